@@ -8,6 +8,7 @@
 import { basename } from 'node:path'
 import process from 'node:process'
 import { refuseCommand } from '../src/runtime.ts'
+import { serverCacheFolder } from './loading/cache-folders.ts'
 
 const reason = refuseCommand('musterd')
 if (reason !== undefined) {
@@ -18,4 +19,5 @@ if (reason !== undefined) {
 const program = basename(process.argv[2] ?? '')
 const isTool = program === 'etcdctl' || program === 'muster'
 if (isTool || program === 'etcd' || program === 'musterd') process.argv.splice(2, 1)
-await (isTool ? import('./muster.ts') : import('./musterd/serve.ts'))
+if (isTool) await import('./muster.ts')
+else await (await import('./loading/from-sources.ts')).runServer(serverCacheFolder())

@@ -91,19 +91,46 @@ const leanFastify = {
   },
 }
 
+/**
+ * The commands load the scripts, and not their sources.
+ *
+ * @type {import('rolldown').Plugin}
+ */
+const fromBundle = {
+  name: 'from-bundle',
+  resolveId: (id) => (id === './loading/from-sources.ts' ? join(root, 'bin', 'loading', 'from-bundle.ts') : null),
+}
+
 /** @param {string} folder where they are written. */
 export async function bundleCommands(folder) {
-  const bundle = await rolldown({
-    input: { muster: join(root, 'bin', 'muster.ts'), musterd: join(root, 'bin', 'musterd.ts') },
+  const commands = { muster: join(root, 'bin', 'muster.ts'), musterd: join(root, 'bin', 'musterd.ts') }
+  await bundle(commands, { dir: folder, chunkFileNames: 'parts/[name]-[hash].js' })
+  // Only scripts, and not modules, can be given the code that an earlier start compiled (bin/loading/cached-scripts.ts).
+  await bundle([join(root, 'bin', 'muster', 'main.ts'), join(root, 'bin', 'musterd', 'serve.ts')], {
+    dir: join(folder, 'parts'),
+    format: 'cjs',
+    strict: true,
+    dynamicImportInCjs: false,
+    entryFileNames: '[name].cjs',
+    chunkFileNames: '[name]-[hash].cjs',
+  })
+}
+
+/**
+ * @param {import('rolldown').InputOption} input
+ * @param {import('rolldown').OutputOptions} output
+ */
+async function bundle(input, output) {
+  const build = await rolldown({
+    input,
     platform: 'node',
     external: NATIVE,
-    plugins: [builtins, peerClient, levelBinding, leanFastify],
+    plugins: [builtins, peerClient, levelBinding, leanFastify, fromBundle],
     // Else every part of a module of Node.js would be looked at after all.
     treeshake: { propertyReadSideEffects: false },
   })
-  await bundle.write({
-    dir: folder,
-    chunkFileNames: 'parts/[name]-[hash].js',
+  await build.write({
+    ...output,
     // One other character would make V8 keep the whole file in two bytes a character.
     charset: 'ascii',
     comments: { legal: true, annotation: false, jsdoc: false },

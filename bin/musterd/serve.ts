@@ -5,11 +5,12 @@
  * (`../musterd.ts`).
  */
 import { openSync } from 'node:fs'
-import nodeModule from 'node:module'
 import process from 'node:process'
+import type { Config } from '../../src/config/config.ts'
+import type { ProcessLog } from '../../src/log.ts'
 import { printable, printableStack } from '../../src/printable.ts'
 import type { Running } from '../../src/start.ts'
-import { keepCompiledCode } from './compile-cache.ts'
+import type { ServiceManager } from '../../src/supervisor/notify.ts'
 
 /** How long a stop may take before the process ends anyway. Supervisors commonly kill after 10 s. */
 const STOP_MS_MAX = 5_000
@@ -18,64 +19,80 @@ const PROGRESS_MS_MAX = 30_000
 /** Two signals in so short a time are one: under npm, Ctrl-C comes from the terminal and again from npm. */
 const SAME_SIGNAL_MS = 1_000
 
-keepCompiledCode()
-// Whoever read the output may go away; that is no reason to stop serving.
-for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
+// There is one process, so there is one of each. `serve` sets them in this order.
+let config: Config
+let output: ProcessLog
+let serviceManager: ServiceManager | undefined
+let started: Running | undefined
+let stoppingSinceMs: number | undefined
 
-// Node.js opens its debugger on this signal, for anybody on this machine.
-process.on('SIGUSR1', () => {})
-if (process.pid === 1) await (await import('../../src/supervisor/first-process.ts')).actAsFirstProcess()
+/**
+ * Resolves once clients are served, and ends the process if they never will be.
+ *
+ * @param keepCompiledCode is called when the code of a whole start has run.
+ */
+export async function serve(keepCompiledCode: () => void): Promise<void> {
+  // Whoever read the output may go away; that is no reason to stop serving.
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})
 
-const { loadConfig } = await import('../../src/config/load.ts')
-const loaded = loadConfig(process.argv.slice(2), process.env)
-if ('exit' in loaded) {
+  // Node.js opens its debugger on this signal, for anybody on this machine.
+  process.on('SIGUSR1', () => {})
+  if (process.pid === 1) await (await import('../../src/supervisor/first-process.ts')).actAsFirstProcess()
+
+  const loaded = await readOptions()
+  config = loaded.config
+  output = await openLog()
+  for (const warning of loaded.warnings) output.log.warn(warning)
+  if (process.env['NOTIFY_SOCKET']) {
+    serviceManager = await (await import('../../src/supervisor/notify.ts')).findServiceManager(process.env)
+  }
+  process.on('SIGTERM', stop)
+  process.on('SIGINT', stop)
+
+  const { start } = await import('../../src/start.ts')
+  // Whoever waits for `READY=1` gives up after a time of its own, and is asked for more while a long start goes on.
+  const running = await start(config, output.log, (sentence) => {
+    serviceManager?.tell(`STATUS=${sentence}\nEXTEND_TIMEOUT_USEC=${PROGRESS_MS_MAX * 1000}`)
+  }).catch(fail)
+  started = running
+  void running.finished.then((fatal) => (fatal === undefined ? end(0) : fail(fatal)))
+  await running.ready.catch(fail)
+
+  keepCompiledCode()
+  const description = printable(running.describe())
+  process.stdout.write(`musterd is ready: ${description}\n`)
+  serviceManager?.tell(`READY=1\nSTATUS=${description}`)
+}
+
+/** Ends the process where the words ask for help or are wrong. */
+async function readOptions(): Promise<{ readonly config: Config; readonly warnings: readonly string[] }> {
+  const { loadConfig } = await import('../../src/config/load.ts')
+  const loaded = loadConfig(process.argv.slice(2), process.env)
+  if (!('exit' in loaded)) return loaded
   const { stdout = '', stderr = '', code } = loaded.exit
   process.stdout.write(stdout)
   process.stderr.write(code !== 0 && asksForJson() ? await fatalJson(stderr.replace(/^musterd: /, '').trim()) : stderr)
   process.exit(code)
 }
-const { config, warnings } = loaded
 
-const { createLog } = await import('../../src/log.ts')
-const { log, flush } = createLog({
-  level: config.logLevel,
-  format: config.logFormat,
-  descriptor: await logDescriptor(config.logOutput),
-  colours: config.logOutput === 'stderr' && process.stderr.isTTY && process.env['NO_COLOR'] === undefined,
-})
-for (const warning of warnings) log.warn(warning)
-
-const serviceManager = process.env['NOTIFY_SOCKET']
-  ? await (await import('../../src/supervisor/notify.ts')).findServiceManager(process.env)
-  : undefined
-
-let stoppingSinceMs: number | undefined
-let started: Running | undefined
-process.on('SIGTERM', stop)
-process.on('SIGINT', stop)
-
-const { start } = await import('../../src/start.ts')
-// Whoever waits for `READY=1` gives up after a time of its own, and is asked for more while a long start goes on.
-const running = await start(config, log, (sentence) => {
-  serviceManager?.tell(`STATUS=${sentence}\nEXTEND_TIMEOUT_USEC=${PROGRESS_MS_MAX * 1000}`)
-}).catch(fail)
-started = running
-void running.finished.then((fatal) => (fatal === undefined ? end(0) : fail(fatal)))
-await running.ready.catch(fail)
-
-nodeModule.flushCompileCache()
-const description = printable(running.describe())
-process.stdout.write(`musterd is ready: ${description}\n`)
-serviceManager?.tell(`READY=1\nSTATUS=${description}`)
+async function openLog(): Promise<ProcessLog> {
+  const { createLog } = await import('../../src/log.ts')
+  return createLog({
+    level: config.logLevel,
+    format: config.logFormat,
+    descriptor: await logDescriptor(config.logOutput),
+    colours: config.logOutput === 'stderr' && process.stderr.isTTY && process.env['NO_COLOR'] === undefined,
+  })
+}
 
 /** A file is appended to, and made for this user's group and no one else when it is missing. */
-async function logDescriptor(output: string): Promise<number> {
-  if (output === 'stderr') return process.stderr.fd
-  if (output === 'stdout') return process.stdout.fd
+async function logDescriptor(target: string): Promise<number> {
+  if (target === 'stderr') return process.stderr.fd
+  if (target === 'stdout') return process.stdout.fd
   try {
-    return openSync(output, 'a', 0o640)
+    return openSync(target, 'a', 0o640)
   } catch (error) {
-    await say(`cannot write the log to ${output}: ${(error as Error).message}`, { code: 'MUSTER_LOG_UNWRITABLE' })
+    await say(`cannot write the log to ${target}: ${(error as Error).message}`, { code: 'MUSTER_LOG_UNWRITABLE' })
     process.exit(1)
   }
 }
@@ -88,7 +105,7 @@ function stop(signal: NodeJS.Signals): void {
     return
   }
   stoppingSinceMs = nowMs
-  log.info({ signal }, 'stopping')
+  output.log.info({ signal }, 'stopping')
   serviceManager?.tell('STOPPING=1\nSTATUS=stopping')
   if (started === undefined) {
     void end(0)
@@ -106,8 +123,8 @@ async function fail(error: unknown): Promise<never> {
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   const why = code.startsWith('MUSTER_') ? { code } : { err: error }
   // Whoever reads the log elsewhere finds there why it ends.
-  if (config.logOutput !== 'stderr') log.fatal(why, messageOf(error))
-  await flush()
+  if (config.logOutput !== 'stderr') output.log.fatal(why, messageOf(error))
+  await output.flush()
   await say(messageOf(error), why)
   return end(1)
 }
@@ -136,6 +153,6 @@ function asksForJson(): boolean {
 
 /** Ends the process once its log is written. */
 async function end(status: 0 | 1): Promise<never> {
-  await flush()
+  await output.flush()
   process.exit(status)
 }

@@ -50,7 +50,7 @@ test('every command that is offered is one, so the table of commands names them 
   const offered = offeredBy(await scriptOf('bash'), ['']).filter((word) => !word.startsWith('-'))
   const listed = [...muster('--help').matchAll(/^ {2}([a-z][\w-]*)/gm)].map(([, name]) => name)
   expect(listed.filter((name) => name !== 'help').sort()).toEqual([...offered].sort())
-  const source = execFileSync('sed', ['-n', '/^const FILES/,/^]/p', `${ROOT}/bin/muster.ts`], { encoding: 'utf8' })
+  const source = execFileSync('sed', ['-n', '/^const FILES/,/^]/p', `${ROOT}/bin/muster/main.ts`], { encoding: 'utf8' })
   const inTable = [...source.matchAll(/commands: \[([^\]]*)\]/g)].flatMap(([, names = '']) =>
     [...names.matchAll(/'([\w-]+)'/g)].map(([, name]) => name),
   )

@@ -46,8 +46,9 @@ test.each([
   const name = `muster-cache-${process.geteuid?.()}`
   await mkdir(join(temporary, name))
   await chmod(join(temporary, name), mode)
-  const child = startChild(NODE, [MUSTERD, '--version'], { env: { TMPDIR: temporary, NODE_COMPILE_CACHE: undefined } })
-  expect(await outcome(child)).toMatchObject({ code: 0 })
+  const env = { TMPDIR: temporary, NODE_COMPILE_CACHE: undefined }
+  const child = startChild(NODE, [MUSTERD, ...(await flags()).words], { cwd: await scratchDir(), env })
+  await expect.poll(() => child.stdout).toContain('musterd is ready')
   expect(await readdir(temporary)).toEqual([name])
   expect((await readdir(join(temporary, name))).length > 0).toBe(isKept)
 })
