@@ -6,7 +6,7 @@
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { hostname, networkInterfaces } from 'node:os'
-import Fastify, { type FastifyInstance } from 'fastify'
+import type { FastifyInstance } from 'fastify'
 import { consoleRoutes } from '../http/console.ts'
 import { Cors } from '../http/cors.ts'
 import type { Listener } from '../http/front.ts'
@@ -14,6 +14,7 @@ import { onlyHosts } from '../http/hosts.ts'
 import { BodyBudget } from '../http/keys/body.ts'
 import { HTTP_LIMITS } from '../http/limits.ts'
 import { Listeners } from '../http/listeners.ts'
+import { pathRouter } from '../http/path-router.ts'
 import type { HttpLog } from '../http/ports.ts'
 import { send, sendEarly, sendNotFound } from '../http/send.ts'
 import { collectBody } from '../proxy/body.ts'
@@ -54,11 +55,9 @@ export class ConsoleServer {
     this.#clusters = new Map(
       clusters.map(({ name, endpoints }) => [encodeURIComponent(name), new UpstreamCluster(endpoints, tls, log)]),
     )
-    this.#app = Fastify({
-      serverFactory: (handler) => {
-        this.#pages = handler
-        return createServer()
-      },
+    this.#app = pathRouter((handler) => {
+      this.#pages = handler
+      return createServer()
     })
     this.#app.setNotFoundHandler((_, reply) => {
       reply.hijack()

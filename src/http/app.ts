@@ -5,8 +5,8 @@
  * connection (front), each resource (its plugin).
  */
 import { AssertionError } from 'node:assert'
-import { METHODS, type Server } from 'node:http'
-import Fastify, { type FastifyInstance } from 'fastify'
+import type { Server } from 'node:http'
+import type { FastifyInstance } from 'fastify'
 import { authRoutes } from './auth.ts'
 import { type ClusterPort, clusterReportRoutes } from './cluster-report.ts'
 import { type ConsoleMode, consoleRoutes } from './console.ts'
@@ -24,6 +24,7 @@ import type { HttpLimits } from './limits.ts'
 import { type LocalLogLevel, localConfigRoutes } from './local-config.ts'
 import { memberRoutes } from './members.ts'
 import { ownUserRoutes } from './own-user.ts'
+import { pathRouter } from './path-router.ts'
 import type { HttpLog, MemberPort } from './ports.ts'
 import { sendMessage, sendNotFound } from './send.ts'
 import { snapshotRoutes } from './snapshot.ts'
@@ -59,18 +60,7 @@ export interface AppOptions {
 /** Builds the instance; `ready()` has still to be awaited. */
 export function buildApp(options: AppOptions): FastifyInstance {
   const { member, cors, guard, log, limits, version, slices, digestsMax, setLogLevel } = options
-  const app = Fastify({
-    serverFactory: (handler) => options.makeServer(handler),
-    logger: false,
-    exposeHeadRoutes: false,
-    // The front has cleaned the path, and etcd knows no other spelling of it.
-    routerOptions: { ignoreTrailingSlash: false, ignoreDuplicateSlashes: false },
-  })
-  // All answers are the same whatever the body is, so none is read: fastify would refuse those that it cannot parse before a
-  // route is asked. And a method that fastify does not know by itself is for the route to refuse, like any other.
-  for (const method of METHODS) {
-    if (method !== 'CONNECT') app.addHttpMethod(method, { hasBody: false, overrideExisting: true })
-  }
+  const app = pathRouter(options.makeServer)
   app.setNotFoundHandler((request, reply) => {
     reply.hijack()
     sendNotFound(reply.raw, cors.pairs(request.raw))

@@ -50,7 +50,7 @@ export async function authRoutes(app: FastifyInstance, options: AuthRoutesOption
   const { cors } = options
   const routes = new AuthRoutes(options)
   for (const path of PATHS) {
-    app.all(`${PREFIX}${path}`, (request, reply) => {
+    app.get(`${PREFIX}${path}`, (request, reply) => {
       reply.hijack()
       const target = parseTarget(request.raw.url ?? '/')
       const { path: decoded, query } = target.kind === 'path' ? target : { path: PREFIX, query: '' }

@@ -37,7 +37,7 @@ export interface MemberRoutesOptions {
 export async function memberRoutes(app: FastifyInstance, { member, cors, guard }: MemberRoutesOptions): Promise<void> {
   const routes = new MemberRoutes(member, guard)
   for (const path of [PREFIX, `${PREFIX}/`, `${PREFIX}/*`]) {
-    app.all(path, (request, reply) => {
+    app.get(path, (request, reply) => {
       reply.hijack()
       const below = decodeURIComponent(request.url.split('?', 1)[0]?.slice(PREFIX.length + 1) ?? '')
       routes.handle({ request: request.raw, response: reply.raw, cors: cors.pairs(request.raw), below })

@@ -10,12 +10,12 @@ import { sendNotAllowed } from './send.ts'
 export type Answer = (response: ServerResponse, cors: HeaderPairs, request: FastifyRequest) => void
 
 /**
- * Registers a path.
+ * Registers a path with an instance that `path-router.ts` made.
  * @param allow the methods as the `Allow` header lists them; any other method gets 405. `'*'`: every method is served alike.
  */
 export function route(app: FastifyInstance, path: string, allow: string, cors: Cors, answer: Answer): void {
   const allowed = allow.split(',')
-  app.all(path, (request, reply) => {
+  app.get(path, (request, reply) => {
     reply.hijack()
     const pairs = cors.pairs(request.raw)
     if (allow === '*' || allowed.includes(request.method)) answer(reply.raw, pairs, request)

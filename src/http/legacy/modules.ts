@@ -104,7 +104,7 @@ function module(
   methods: Readonly<Record<string, Serve>>,
 ): void {
   const budget = new BodyBudget(limits.bodiesBytesMax)
-  app.all(`${prefix}/*`, (request, reply) => {
+  app.get(`${prefix}/*`, (request, reply) => {
     reply.hijack()
     const response = reply.raw
     const pairs = cors.pairs(request.raw)
