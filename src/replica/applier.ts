@@ -75,10 +75,9 @@ export class Applier {
       store.apply(entry, undefined)
       return
     }
-    assert(
-      crc32(entry.data) === entry.checksum,
-      `entry ${entry.index} is not what was proposed: its checksum does not match; replace this member`,
-    )
+    if (crc32(entry.data) !== entry.checksum) {
+      assert.fail(`entry ${entry.index} is not what was proposed: its checksum does not match; replace this member`)
+    }
     const own = entry.origin === this.#parts.id
     if (entry.kind === EntryKind.membership) {
       const refusal = this.#parts.members.apply(entry)

@@ -92,34 +92,27 @@ export function decodePage(key: Buffer, value: Buffer): LogPage {
     value.readUInt32BE(end) === crc32(value.subarray(0, end)),
     `the log page at ${firstIndex} is damaged: its checksum does not match; this member's disk changed it, replace the member`,
   )
+  const view = new DataView(value.buffer, value.byteOffset, value.length)
   const entries: Entry[] = []
-  let at = 0
-  while (at < end) {
-    const dataEnd = at + HEADER_BYTES + value.readUInt32BE(at + 2)
-    assert(dataEnd <= end, `the log page at ${firstIndex} holds an entry that is longer than the page`)
-    entries.push(decodeEntry(value, at, dataEnd, firstIndex + entries.length, entries.at(-1)?.origin))
+  let origin: MemberId | undefined
+  for (let at = 0; at < end; ) {
+    const dataEnd = at + HEADER_BYTES + view.getUint32(at + 2)
+    const index = firstIndex + entries.length
+    const kind = value[at] as EntryKind
+    // Not `assert`, whose message would be put together for each sound entry too.
+    if (dataEnd > end) assert.fail(`the log page at ${firstIndex} holds an entry that is longer than the page`)
+    if (kind > 2) assert.fail(`log entry ${index} has an unknown kind ${kind}`)
+    const term = view.getFloat64(at + 6)
+    const stampMs = view.getFloat64(at + 14)
+    assertCount(term)
+    assertCount(stampMs)
+    origin = originAt(value, at + 34, value[at + 1] ?? 0, origin)
+    const seq = view.getFloat64(at + 22)
+    const data = value.subarray(at + HEADER_BYTES, dataEnd)
+    entries.push({ kind, origin, seq, data, checksum: view.getUint32(at + 30), index, term, stampMs })
     at = dataEnd
   }
   return { firstIndex, entries }
-}
-
-function decodeEntry(value: Buffer, at: number, dataEnd: number, index: Index, likely: MemberId | undefined): Entry {
-  const kind = value[at] as EntryKind
-  assert(kind === 0 || kind === 1 || kind === 2, `log entry ${index} has an unknown kind ${kind}`)
-  const term = value.readDoubleBE(at + 6)
-  const stampMs = value.readDoubleBE(at + 14)
-  assertCount(term)
-  assertCount(stampMs)
-  return {
-    kind,
-    origin: originAt(value, at + 34, value[at + 1] ?? 0, likely),
-    seq: value.readDoubleBE(at + 22),
-    data: value.subarray(at + HEADER_BYTES, dataEnd),
-    checksum: value.readUInt32BE(at + 30),
-    index,
-    term,
-    stampMs,
-  }
 }
 
 /** Neighbours mostly have one origin, and then share its string. */
@@ -139,7 +132,7 @@ export function entriesOf(pages: readonly LogPage[], logStart: Index): Entry[] {
     const nextIndex = pages[i + 1]?.firstIndex ?? Number.POSITIVE_INFINITY
     for (const entry of page.entries) {
       if (entry.index <= logStart || entry.index >= nextIndex) continue
-      assert(entry.index === logStart + 1 + entries.length, `the log has a hole before index ${entry.index}`)
+      if (entry.index !== logStart + 1 + entries.length) assert.fail(`the log has a hole before index ${entry.index}`)
       entries.push(entry)
     }
   }

@@ -8,6 +8,8 @@ import { StoreError } from './store-error.ts'
 
 const BLOCK_BYTES = 64 * 1024
 const MEASURED_CHARS_MIN = 4 * 1024
+/** Where eight bytes become a number. */
+const DOUBLE = new DataView(new ArrayBuffer(8))
 
 /**
  * Builds byte strings one after the other in shared blocks, so that a turn of many small rows costs few allocations.
@@ -52,7 +54,7 @@ export class ByteWriter {
   /** UTF-8 with its length in front. */
   string(value: string): void {
     this.#reserve(4 + utf8BytesMax(value))
-    const written = this.#block.write(value, this.#end + 4, 'utf8')
+    const written = this.#block.write(value, this.#end + 4)
     this.#view.setUint32(this.#end, written)
     this.#end += 4 + written
   }
@@ -60,7 +62,7 @@ export class ByteWriter {
   /** UTF-8 without a length; the end of the piece is its end. */
   text(value: string): void {
     this.#reserve(utf8BytesMax(value))
-    this.#end += this.#block.write(value, this.#end, 'utf8')
+    this.#end += this.#block.write(value, this.#end)
   }
 
   bytes(value: Uint8Array): void {
@@ -127,11 +129,11 @@ export class ByteReader {
   }
 
   u32(): number {
-    return this.#bytes.readUInt32BE(this.#take(4))
+    return int32At(this.#bytes, this.#take(4)) >>> 0
   }
 
   f64(): number {
-    const value = this.#bytes.readDoubleBE(this.#take(8))
+    const value = f64At(this.#bytes, this.#take(8))
     // The same number, but V8 stores it in place. As a double, it would give each index of each node an object of its own.
     return Object.is(value | 0, value) ? value | 0 : value
   }
@@ -143,13 +145,13 @@ export class ByteReader {
   string(): string {
     const length = this.u32()
     const at = this.#take(length)
-    return this.#bytes.toString('utf8', at, at + length)
+    return utf8At(this.#bytes, at, at + length)
   }
 
   /** Everything up to the end, as text. */
   text(): string {
     const at = this.#take(this.remaining)
-    return this.#bytes.toString('utf8', at, this.#end)
+    return utf8At(this.#bytes, at, this.#end)
   }
 
   /** How many bytes are left. */
@@ -168,6 +170,24 @@ export class ByteReader {
     this.#at = at + bytes
     return at
   }
+}
+
+/** The caller knows that the bytes are there. Buffer's own readers check their arguments, which is slow until V8 has optimized them. */
+export function int32At(bytes: Uint8Array, at: number): number {
+  const high = ((bytes[at] as number) << 24) | ((bytes[at + 1] as number) << 16)
+  return high | ((bytes[at + 2] as number) << 8) | (bytes[at + 3] as number)
+}
+
+/** As `int32At`. */
+export function f64At(bytes: Uint8Array, at: number): number {
+  DOUBLE.setInt32(0, int32At(bytes, at))
+  DOUBLE.setInt32(4, int32At(bytes, at + 4))
+  return DOUBLE.getFloat64(0)
+}
+
+/** UTF-8 is the default, and naming it costs a lookup. */
+export function utf8At(bytes: Buffer, from: number, to: number): string {
+  return bytes.toString(undefined, from, to)
 }
 
 function damaged(how: string): StoreError {

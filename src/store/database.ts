@@ -17,7 +17,7 @@ import { FieldError } from './leveldb/fields.ts'
 import { scanTables } from './leveldb/scan.ts'
 import type { RowSpan } from './row-span.ts'
 import { keyAfter, type Row, Section } from './rows.ts'
-import { seal, unseal, unsealShort } from './seal.ts'
+import { headOf, seal, unsealOrFail, unsealShort } from './seal.ts'
 import type { SyncMark } from './sync-mark.ts'
 
 type LevelBatch = ReturnType<LevelDb['batch']>
@@ -104,7 +104,7 @@ export class Database implements Disk {
     const sealed = await this.#db.get(key).catch((error: unknown) => {
       throw diskFailed(this.#directory, 'read', error)
     })
-    return sealed === undefined ? undefined : unsealed(this.#directory, key, sealed)
+    return sealed === undefined ? undefined : unsealOrFail(this.#directory, key, sealed)
   }
 
   async scan(take: (row: RowSpan) => void, sectionMax?: Section): Promise<boolean> {
@@ -115,7 +115,7 @@ export class Database implements Disk {
       const runs = await liveRuns(placeOf(this.#directory))
       const takeSealed = (row: RowSpan): void => {
         if (row.keyBytes[0] === Section.format) return
-        if (!unsealShort(row)) row.setValue(unsealed(this.#directory, row.key(), row.value()))
+        if (!unsealShort(row)) unsealLong(this.#directory, row)
         take(row)
       }
       await scanTables(runs, takeSealed, sectionMax)
@@ -252,7 +252,7 @@ class LevelView implements DiskView {
         const entries: DiskEntry[] = []
         let bytes = 0
         for (const [key, sealed] of await iterator.nextv(options.limit)) {
-          const value = unsealed(this.#directory, key, sealed)
+          const value = unsealOrFail(this.#directory, key, sealed)
           entries.push([key, value])
           // LevelDB has counted compressed bytes.
           bytes += key.length + value.length
@@ -278,10 +278,13 @@ function countValue(count: number): Buffer {
   return value
 }
 
-/** @throws StoreError MUSTER_DATA_DAMAGED when key or value are not what was written. */
-function unsealed(directory: string, key: Buffer, sealed: Buffer): Buffer {
-  const value = unseal(key, sealed)
-  if (value !== undefined) return value
-  const what = `the row ${JSON.stringify(key.toString('latin1', 0, 100))} is not what was written`
-  throw dataDamaged(directory, { file: 'db', what, missing: ANY_KEY })
+/** Unpacks a row of events only for whoever asks: a start needs the indexes of all events, but only the latest events themselves. */
+function unsealLong(directory: string, row: RowSpan): void {
+  const found = headOf(row.key(), row.value())
+  if (found === undefined) {
+    row.setValue(unsealOrFail(directory, row.key(), row.value()))
+    return
+  }
+  const [key, sealed] = [Buffer.from(row.key()), Buffer.from(row.value())]
+  row.setHead(found.head, { length: found.length, read: () => unsealOrFail(directory, key, sealed) })
 }

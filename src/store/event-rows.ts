@@ -7,7 +7,7 @@
  * Value history: 1, first.
  */
 import assert from 'node:assert'
-import { ByteReader, type ByteWriter } from './bytes.ts'
+import { ByteReader, type ByteWriter, f64At } from './bytes.ts'
 import { type Event, makeEvent } from './event.ts'
 import type { NodeView } from './node.ts'
 import { NumberQueue } from './number-queue.ts'
@@ -15,6 +15,8 @@ import { type Row, Section } from './rows.ts'
 import { StoreError } from './store-error.ts'
 
 const VERSION = 1
+/** Behind version and count. */
+const INDEXES_AT = 5
 
 /** A turn with more events than this many bytes gets several rows, so that readers decode them in bounded pieces. */
 const ROW_BYTES_MAX = 1024 * 1024
@@ -57,20 +59,41 @@ export function encodeEvents(writer: ByteWriter, events: readonly Event[]): Buff
   return writer.finish()
 }
 
-/** The indexes of a row's events. Throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER. */
-export function decodeEventIndexes(value: Buffer): number[] {
-  return readIndexes(new ByteReader(value))
+/** How many bytes of a row's value `decodeEventRuns` reads. */
+export function eventHeadBytes(value: Buffer): number {
+  return INDEXES_AT + 8 * value.readUInt32BE(1)
 }
 
-/** All events of a row, in order. Throws as `decodeEventIndexes` does. */
+/** Indexes from `first` to `last`, without a gap. */
+export type EventRun = readonly [first: number, last: number]
+
+/** Which events a row holds. Throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER. */
+export function decodeEventRuns(head: Buffer): EventRun[] {
+  const count = readCount(new ByteReader(head))
+  const indexAt = (at: number): number => f64At(head, INDEXES_AT + 8 * at)
+  const runs: EventRun[] = []
+  for (let from = 0; from < count; ) {
+    const first = indexAt(from)
+    // Indexes rise, so a row without gaps shows by its last one. That is the usual row.
+    let length = indexAt(count - 1) - first === count - 1 - from ? count - from : 1
+    while (from + length < count && indexAt(from + length) === first + length) length += 1
+    runs.push([first, first + length - 1])
+    from += length
+  }
+  return runs
+}
+
+/** All events of a row, in order. Throws as `decodeEventRuns` does. */
 export function decodeEvents(value: Buffer): Event[] {
   const reader = new ByteReader(value)
-  const events = readIndexes(reader).map((index) => decodeEvent(reader, index))
+  const indexes: number[] = []
+  for (let left = readCount(reader); left > 0; left -= 1) indexes.push(reader.f64())
+  const events = indexes.map((index) => decodeEvent(reader, index))
   reader.end()
   return events
 }
 
-function readIndexes(reader: ByteReader): number[] {
+function readCount(reader: ByteReader): number {
   const version = reader.u8()
   if (version !== VERSION) {
     throw new StoreError(
@@ -80,9 +103,7 @@ function readIndexes(reader: ByteReader): number[] {
   }
   const count = reader.u32()
   if (count * 8 > reader.remaining) throw new StoreError('MUSTER_DATA_DAMAGED', 'cannot read events: cut short')
-  const indexes: number[] = []
-  for (let at = 0; at < count; at += 1) indexes.push(reader.f64())
-  return indexes
+  return count
 }
 
 function encodeEvent(writer: ByteWriter, event: Event): void {

@@ -10,14 +10,14 @@
  */
 import assert from 'node:assert'
 import { type Event, eventBytes } from './event.ts'
-import { NumberQueue } from './number-queue.ts'
+import { IndexRuns } from './index-runs.ts'
 import type { HistoryLimits } from './options.ts'
 
 /** The events of one store. */
 export class History {
   readonly #limits: HistoryLimits
   /** Indexes of all events of the window, so that its bound by count is exact whatever rows hold them. */
-  readonly #indexes = new NumberQueue()
+  readonly #indexes = new IndexRuns()
   #events: Event[] = []
   #head = 0
   #bytes = 0
@@ -55,16 +55,15 @@ export class History {
 
   /** Notes an event that just happened. */
   record(event: Event): void {
-    this.noteIndex(event.index)
+    this.noteIndexes(event.index, event.index)
     this.remember(event)
   }
 
-  /** Notes that an event exists, in memory or not. Indexes rise. */
-  noteIndex(index: number): void {
-    if (index <= this.#clearedTo) return
-    assert(this.#indexes.length === 0 || this.#indexes.last() < index, 'events are numbered upwards')
-    this.#indexes.push(index)
-    if (this.#indexes.length > this.#limits.eventsMax) this.clear(this.#indexes.first())
+  /** Notes that all events from `first` to `last` exist, in memory or not. Indexes rise. */
+  noteIndexes(first: number, last: number): void {
+    if (last <= this.#clearedTo) return
+    this.#indexes.add(Math.max(first, this.#clearedTo + 1), last)
+    this.clear(this.#indexes.keepNewest(this.#limits.eventsMax))
   }
 
   /** Keeps an event in memory. Events come in order. */
@@ -85,7 +84,7 @@ export class History {
   clear(clearedTo: number): void {
     if (clearedTo <= this.#clearedTo) return
     this.#clearedTo = clearedTo
-    while (this.#indexes.length > 0 && this.#indexes.first() <= clearedTo) this.#indexes.shift()
+    this.#indexes.dropTo(clearedTo)
     while (this.memoryLength > 0 && (this.#events[this.#head] as Event).index <= clearedTo) this.#forgetOldest()
     if (this.#memoryFrom <= clearedTo) this.#memoryFrom = clearedTo + 1
   }

@@ -6,13 +6,19 @@
  * (snapshot.ts).
  */
 import assert from 'node:assert'
-import { decodeEventIndexes, decodeEvents, EventRowWindow, indexOfEventKey } from './event-rows.ts'
+import { decodeEventRuns, decodeEvents, EventRowWindow, type EventRun, indexOfEventKey } from './event-rows.ts'
 import { History } from './history.ts'
 import { Keyspace, type Siblings } from './keyspace.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from './options.ts'
-import { RowSpan } from './row-span.ts'
+import { type LazyValue, RowSpan } from './row-span.ts'
 import { decodeMarks, decodeNode, type Marks, pathOfKey, Section, zeroMarks } from './rows.ts'
 import { StateMachine } from './state-machine.ts'
+
+interface RecentRow {
+  readonly value: LazyValue
+  /** Of its events. */
+  readonly count: number
+}
 
 /** Builds one state from its rows, which must come in key order: events, marks, nodes. */
 export class Rebuilder {
@@ -20,9 +26,9 @@ export class Rebuilder {
   readonly #generation: number
   readonly #limits: HistoryLimits
   readonly #eventRows: EventRowWindow
-  readonly #indexes: number[][] = []
+  readonly #runs: EventRun[] = []
   /** The newest event rows, as far as they may fit into memory. */
-  readonly #recent: Buffer[] = []
+  readonly #recent: RecentRow[] = []
   #recentBytes = 0
   #recentEvents = 0
   #marks: Marks | undefined
@@ -63,7 +69,7 @@ export class Rebuilder {
     this.#rows += 1
     switch (row.keyBytes[0]) {
       case Section.events:
-        this.#addEvents(row.key(), row.value())
+        this.#addEvents(row)
         return
       case Section.marks:
         this.#marks = decodeMarks(row.value())
@@ -96,32 +102,38 @@ export class Rebuilder {
     if (this.#siblings === undefined) this.#orphans.push(Buffer.from(row.key()))
   }
 
-  #addEvents(key: Buffer, value: Buffer): void {
-    const indexes = decodeEventIndexes(value)
-    const first = indexes[0]
-    assert(first !== undefined && first === indexOfEventKey(key), 'an event row is filed under its first event')
-    this.#indexes.push(indexes)
-    this.#eventRows.note(first, indexes[indexes.length - 1] as number, value.length)
-    this.#recent.push(Buffer.from(value))
+  #addEvents(row: RowSpan): void {
+    const runs = decodeEventRuns(row.head())
+    const first = indexOfEventKey(row.key())
+    assert(runs[0]?.[0] === first, 'an event row is filed under its first event')
+    const value = row.keep()
+    let count = 0
+    for (const run of runs) {
+      this.#runs.push(run)
+      count += run[1] - run[0] + 1
+    }
+    this.#eventRows.note(first, (runs.at(-1) as EventRun)[1], value.length)
+    this.#recent.push({ value, count })
     this.#recentBytes += value.length
-    this.#recentEvents += indexes.length
+    this.#recentEvents += count
     for (;;) {
-      const oldest = this.#indexes[this.#indexes.length - this.#recent.length] as number[]
-      const enough = this.#recentEvents - oldest.length >= this.#limits.memoryEventsMax
+      const oldest = this.#recent[0] as RecentRow
+      const enough = this.#recentEvents - oldest.count >= this.#limits.memoryEventsMax
       const full = this.#recentBytes > this.#limits.memoryBytesMax && this.#recent.length > 1
       if (!enough && !full) return
-      this.#recentBytes -= this.#recent.shift()?.length ?? 0
-      this.#recentEvents -= oldest.length
+      this.#recent.shift()
+      this.#recentBytes -= oldest.value.length
+      this.#recentEvents -= oldest.count
     }
   }
 
   #makeHistory(marks: Marks): History {
     const history = new History(this.#limits, marks.clearedTo)
-    for (const row of this.#indexes) for (const index of row) history.noteIndex(index)
+    for (const [first, last] of this.#runs) history.noteIndexes(first, last)
     history.drawn(marks.storeIndex)
-    const recent = this.#recent.flatMap(decodeEvents)
+    const recent = this.#recent.flatMap(({ value }) => decodeEvents(value.read()))
     const first = recent[0]
-    if (first !== undefined && this.#recent.length < this.#indexes.length && first.index > history.clearedTo) {
+    if (first !== undefined && first.index !== this.#runs[0]?.[0] && first.index > history.clearedTo) {
       history.beginMemoryAt(first.index)
     }
     for (const event of recent) history.remember(event)

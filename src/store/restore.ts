@@ -4,6 +4,7 @@
  * Owns: which generation counts, reading in slices so that the loop never stalls, clearing what nobody refers to. Leaves to
  * others: what is built from rows (rebuild.ts), raft's rows and replaying the log (the replica).
  */
+import { int32At } from './bytes.ts'
 import type { Disk, DiskEntry, DiskView } from './disk.ts'
 import type { StoreOptions } from './options.ts'
 import { Rebuilder } from './rebuild.ts'
@@ -64,7 +65,7 @@ async function scanRows(disk: Disk, generation: number, options: StoreOptions): 
   const isAll = await disk.scan?.((row) => {
     const key = row.keyBytes
     const isOfState = key[0] === Section.nodes || key[0] === Section.events || key[0] === Section.marks
-    if (!isOfState || key.readUInt32BE(1) !== generation) return
+    if (!isOfState || int32At(key, 1) >>> 0 !== generation) return
     rebuilder.addSpan(row)
     if (rebuilder.rows % SLICE_ROWS === 1) options.restoring?.(rebuilder.rows, Buffer.from(row.key()))
   }, Section.nodes)

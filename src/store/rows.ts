@@ -12,7 +12,7 @@
  */
 import assert from 'node:assert'
 import type { StoreStatsJson } from '../api.ts'
-import { ByteReader, type ByteWriter } from './bytes.ts'
+import { ByteReader, type ByteWriter, utf8At } from './bytes.ts'
 import { Children } from './children.ts'
 import { makeDirectory, makeFile, type Node } from './node.ts'
 import { StoreError } from './store-error.ts'
@@ -128,7 +128,7 @@ export function nodeKey(writer: ByteWriter, generation: number, path: string): B
 
 /** The path in a node's key. */
 export function pathOfKey(key: Buffer, length = key.length): string {
-  return key.toString('utf8', KEY_PREFIX_BYTES, length)
+  return utf8At(key, KEY_PREFIX_BYTES, length)
 }
 
 const NODE_DIR = 1

@@ -8,11 +8,17 @@
  * journal, in LevelDB's memory and in every merge. Rows of events gain most, because they repeat keys and values.
  *
  * Format: the value, then the CRC-32 of value and key (u32, big-endian). If all bits of the sum are inverted, the value is a Zstandard frame.
+ * A skippable frame may stand in front of that one. It holds the length of the plain value (u32, little-endian) and a copy of its head, which
+ * is all that a start needs of most rows of events.
  */
 // Zstandard is not imported by name: an old Node.js lacks it, and has to get as far as being refused in a sentence.
 import zlib, { constants, crc32 } from 'node:zlib'
+import { int32At } from './bytes.ts'
 import { crc, crcTables } from './crc.ts'
+import { ANY_KEY, dataDamaged } from './disk-errors.ts'
+import { eventHeadBytes } from './event-rows.ts'
 import type { RowSpan } from './row-span.ts'
+import { Section } from './rows.ts'
 
 const SEAL_BYTES = 4
 const CRC32 = crcTables(0xedb88320)
@@ -23,8 +29,11 @@ const SHORT_BYTES_MAX = 512
 const PACKED_BYTES_MIN = 32 * 1024
 /** Longer rows would hold the loop for too long. */
 const PACKED_BYTES_MAX = 2 * 1024 * 1024
-/** Negative levels only look for repetitions, and pass quickly over values that have none. */
-const PACKING = { params: { [constants.ZSTD_c_compressionLevel]: -1 } }
+/** Negative levels only look for repetitions, and pass quickly over values that have none. Node.js takes -1 for "not given". */
+const PACKING = { [constants.ZSTD_c_compressionLevel]: -2 }
+/** A skippable frame begins with this number, and the length of its content follows. */
+const SKIPPABLE = 0x184d2a50
+const HEAD_AT = 12
 
 /** Rows are sealed in one buffer, which grows with them up to here: a fresh one costs a large row more than copying and summing up. */
 const SCRATCH_BYTES_MAX = 8 * 1024 * 1024
@@ -32,7 +41,7 @@ let scratch = Buffer.allocUnsafeSlow(64 * 1024)
 
 /** The row's value as it is stored. The next call may write over it. */
 export function seal(key: Buffer, plain: Buffer): Buffer {
-  const value = packed(plain)
+  const value = packed(key, plain)
   const end = value.length
   const length = end + Math.max(key.length, SEAL_BYTES)
   const bytes = length <= scratch.length ? scratch : Buffer.allocUnsafeSlow(length)
@@ -47,12 +56,18 @@ export function seal(key: Buffer, plain: Buffer): Buffer {
 
 /** The value that was sealed under `key`, which may be a view of `sealed`; undefined when key or value have changed. */
 export function unseal(key: Buffer, sealed: Buffer): Buffer | undefined {
-  const end = sealed.length - SEAL_BYTES
-  if (end < 0) return undefined
-  const value = sealed.subarray(0, end)
-  const difference = sealed.readInt32BE(end) ^ crc32(key, crc32(value))
-  if (difference === 0) return value
-  return difference === ~0 ? unpacked(value) : undefined
+  const form = formOf(key, sealed)
+  const value = sealed.subarray(0, -SEAL_BYTES)
+  if (form === 'plain') return value
+  return form === 'packed' ? unpacked(value) : undefined
+}
+
+/** As `unseal`. @throws StoreError MUSTER_DATA_DAMAGED, which names `directory`, when key or value are not what was written. */
+export function unsealOrFail(directory: string, key: Buffer, sealed: Buffer): Buffer {
+  const value = unseal(key, sealed)
+  if (value !== undefined) return value
+  const what = `the row ${JSON.stringify(key.toString('latin1', 0, 100))} is not what was written`
+  throw dataDamaged(directory, { file: 'db', what, missing: ANY_KEY })
 }
 
 /** Takes the seal off a short, sound row in place. False: the row is unchanged, and `unseal` has to judge it. */
@@ -61,22 +76,57 @@ export function unsealShort(row: RowSpan): boolean {
   const end = row.to - SEAL_BYTES
   if (end < from || end - from > SHORT_BYTES_MAX) return false
   const sum = crc(CRC32, row.keyBytes, 0, row.keyLength, crc(CRC32, bytes, from, end, 0))
-  if (sum !== bytes.readInt32BE(end)) return false
+  if (sum !== int32At(bytes, end)) return false
   row.to = end
   return true
 }
 
-/** `plain` itself, if compressing it does not pay. */
-function packed(plain: Buffer): Buffer {
-  if (plain.length < PACKED_BYTES_MIN || plain.length > PACKED_BYTES_MAX) return plain
-  const frame = zlib.zstdCompressSync(plain, PACKING)
-  return frame.length < plain.length ? frame : plain
+/** Head and length of a sound, compressed row, without unpacking it. Undefined: it is no such row, and `unseal` has to judge it. */
+export function headOf(key: Buffer, sealed: Buffer): { readonly head: Buffer; readonly length: number } | undefined {
+  const end = frameAt(sealed)
+  if (end === 0 || formOf(key, sealed) !== 'packed') return undefined
+  return { head: sealed.subarray(HEAD_AT, end), length: sealed.readUInt32LE(HEAD_AT - 4) }
 }
 
-function unpacked(frame: Buffer): Buffer | undefined {
+function formOf(key: Buffer, sealed: Buffer): 'plain' | 'packed' | 'changed' {
+  const end = sealed.length - SEAL_BYTES
+  if (end < 0) return 'changed'
+  const sum =
+    end <= SHORT_BYTES_MAX
+      ? crc(CRC32, key, 0, key.length, crc(CRC32, sealed, 0, end, 0))
+      : crc32(key, crc32(sealed.subarray(0, end)))
+  const difference = int32At(sealed, end) ^ sum
+  if (difference === 0) return 'plain'
+  return difference === ~0 ? 'packed' : 'changed'
+}
+
+/** `plain` itself, if compressing it does not pay. */
+function packed(key: Buffer, plain: Buffer): Buffer {
+  if (plain.length < PACKED_BYTES_MIN || plain.length > PACKED_BYTES_MAX) return plain
+  // A compressor that knows the length sets up less memory.
+  const frame = zlib.zstdCompressSync(plain, { params: PACKING, pledgedSrcSize: plain.length })
+  const value = key[0] === Section.events ? withHead(frame, plain) : frame
+  return value.length < plain.length ? value : plain
+}
+
+function withHead(frame: Buffer, plain: Buffer): Buffer {
+  const head = plain.subarray(0, eventHeadBytes(plain))
+  const numbers = Buffer.allocUnsafe(HEAD_AT)
+  numbers.writeUInt32LE(SKIPPABLE, 0)
+  numbers.writeUInt32LE(4 + head.length, 4)
+  numbers.writeUInt32LE(plain.length, 8)
+  return Buffer.concat([numbers, head, frame])
+}
+
+/** Where the Zstandard frame of a compressed value begins. */
+function frameAt(value: Buffer): number {
+  return value.length >= HEAD_AT && value.readUInt32LE(0) === SKIPPABLE ? 8 + value.readUInt32LE(4) : 0
+}
+
+function unpacked(value: Buffer): Buffer | undefined {
   try {
-    const plain = zlib.zstdDecompressSync(frame, { chunkSize: 64 * 1024 })
-    return plain.length > frame.length ? plain : undefined
+    const plain = zlib.zstdDecompressSync(value.subarray(frameAt(value)), { chunkSize: 64 * 1024 })
+    return plain.length > value.length ? plain : undefined
   } catch {
     // Damage has inverted the sum of a row that was not compressed.
     return undefined

@@ -1,6 +1,6 @@
 /** The window of events: exact by count, bounded by bytes, in memory and on disk. */
 import { describe, expect, test } from 'vitest'
-import { decodeEventIndexes } from '../../src/store/event-rows.ts'
+import { decodeEvents } from '../../src/store/event-rows.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits } from '../../src/store/options.ts'
 import { type Row, Section } from '../../src/store/rows.ts'
 import { command, StoreRig, ttl } from '../support/store-rig.ts'
@@ -25,7 +25,7 @@ function keep(disk: Map<string, Row>, rows: readonly Row[]): void {
 function indexesOnDisk(disk: ReadonlyMap<string, Row>): number[] {
   return [...disk.keys()].sort().flatMap((key) => {
     const row = disk.get(key)
-    return row?.type === 'put' ? decodeEventIndexes(row.value) : []
+    return row?.type === 'put' ? decodeEvents(row.value).map(({ index }) => index) : []
   })
 }
 

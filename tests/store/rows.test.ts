@@ -5,9 +5,10 @@ import { ByteReader, ByteWriter } from '../../src/store/bytes.ts'
 import { Children } from '../../src/store/children.ts'
 import { makeEvent } from '../../src/store/event.ts'
 import {
-  decodeEventIndexes,
+  decodeEventRuns,
   decodeEvents,
   encodeEvents,
+  eventHeadBytes,
   eventKey,
   indexOfEventKey,
 } from '../../src/store/event-rows.ts'
@@ -120,10 +121,17 @@ describe('events', () => {
 
   test('come back as they were, and their indexes without decoding them', () => {
     fc.assert(
-      fc.property(fc.array(event, { maxLength: 5 }), (events) => {
+      fc.property(fc.array(fc.tuple(event, fc.constantFrom(1, 1, 2, 2 ** 40)), { maxLength: 8 }), (steps) => {
+        let index = 0
+        const events = steps.map(([one, step]) => {
+          index += step
+          return { ...one, index, node: { ...one.node, modifiedIndex: index } }
+        })
         const value = encodeEvents(new ByteWriter(), events)
         expect(decodeEvents(value)).toEqual(events)
-        expect(decodeEventIndexes(value)).toEqual(events.map((one) => one.index))
+        const runs = decodeEventRuns(value.subarray(0, eventHeadBytes(value)))
+        const indexes = runs.flatMap(([first, last]) => Array.from({ length: last - first + 1 }, (_, n) => first + n))
+        expect(indexes).toEqual(events.map((one) => one.index))
       }),
     )
   })
