@@ -41,6 +41,7 @@ import type { SkippedTime } from './member/skipped-time.ts'
 import { SpaceWatch } from './member/space.ts'
 import { timedDisk } from './member/timed-disk.ts'
 import type { MemberTls } from './member/tls.ts'
+import { unpackInSlices } from './member/unpacking.ts'
 import { Metrics } from './metrics.ts'
 import { PeerServer } from './peer/accept.ts'
 import { PEER_LIMITS, type PeerOptions } from './peer/options.ts'
@@ -310,6 +311,7 @@ export async function startOn(
     await listenForClients(config, http, await loading.handOver(http), log)
     await names.open()
     tellShare(share, config, log)
+    unpackInSlices(replica.store)
     publish()
   }
   const served = new Promise<void>((done) => {

@@ -38,6 +38,7 @@ const ROWS = {
     'a follower with them, after kill -9',
     { id: 'restartMs', label: 'ms until it serves' },
     { id: 'restartCpuMs', label: 'CPU ms until then', digits: 0 },
+    { id: 'relistedMs', label: 'ms until it has listed them all', digits: 0 },
   ),
 } as const
 
@@ -68,7 +69,7 @@ async function run({ cluster, workspace, effort, wanted }: JobContext): Promise<
   const errors = filled.errors > 0 ? [`${filled.errors} of ${bulkKeys} writes failed`] : []
   if (wanted.has('memory')) samples.push({ row: 'memory', values: { growthMebibytes: growth }, errors })
   if (wanted.has('list')) samples.push(await list(leader, bulkKeys))
-  if (wanted.has('restart')) samples.push(await restart(cluster))
+  if (wanted.has('restart')) samples.push(await restart(cluster, bulkKeys))
   return samples
 }
 
@@ -77,14 +78,19 @@ async function list(leader: ClusterMember, keys: number): Promise<Sample> {
   const times: number[] = []
   for (let round = 0; round < LISTS; round++) {
     const begin = performance.now()
-    const { status, bytes } = await getSize(`${leader.clientUrl}/v2/keys/bulk?recursive=true`)
+    errors.push(...(await listOnce(leader, keys)))
     times.push(performance.now() - begin)
-    if (status !== 200 || bytes < keys * VALUE_BYTES) errors.push(`a list answered ${status} with ${bytes} bytes`)
   }
   return { row: 'list', values: { listMs: median(times) }, errors }
 }
 
-async function restart(cluster: Cluster): Promise<Sample> {
+/** @returns what was wrong with the answer. */
+async function listOnce(member: ClusterMember, keys: number): Promise<readonly string[]> {
+  const { status, bytes } = await getSize(`${member.clientUrl}/v2/keys/bulk?recursive=true`)
+  return status === 200 && bytes >= keys * VALUE_BYTES ? [] : [`a list answered ${status} with ${bytes} bytes`]
+}
+
+async function restart(cluster: Cluster, keys: number): Promise<Sample> {
   const [follower] = await cluster.followers()
   if (follower === undefined) throw new Error('the cluster has no follower')
   await cluster.end(follower, 'SIGKILL')
@@ -92,7 +98,10 @@ async function restart(cluster: Cluster): Promise<Sample> {
   cluster.startAgain(follower)
   const errors = (await untilReads(`${follower.clientUrl}/v2/keys/bulk/0/0`)) ? [] : ['the member did not come back']
   const restartMs = performance.now() - begin
-  return { row: 'restart', values: { restartMs, restartCpuMs: cpuMicros([follower.pid]) / 1000 }, errors }
+  const restartCpuMs = cpuMicros([follower.pid]) / 1000
+  // Shows the work that a member puts off until it serves.
+  errors.push(...(await listOnce(follower, keys)))
+  return { row: 'restart', values: { restartMs, restartCpuMs, relistedMs: performance.now() - begin }, errors }
 }
 
 async function untilReads(url: string): Promise<boolean> {

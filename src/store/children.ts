@@ -1,5 +1,5 @@
 /**
- * What a directory holds, by name, in the order of arrival.
+ * What a directory holds, by name.
  *
  * Owns: finding a child, and the census by which a listing of a million keys is taken without looking at each.
  *
@@ -9,6 +9,7 @@
  */
 import assert from 'node:assert'
 import type { Node } from './node.ts'
+import type { PackedFiles } from './packed-files.ts'
 import { ownString } from './path.ts'
 
 const SLASH = 47
@@ -26,6 +27,8 @@ export class Children {
   hiddenCount = 0
   /** Names of the child directories. Undefined: there are none. */
   directories: Set<string> | undefined = undefined
+  /** Files that a start left as bytes. Each becomes a node when it is first asked for. */
+  packed: PackedFiles | undefined = undefined
   readonly #nodes = new Map<number | string, Node>()
   readonly #seed = nextSeed
   /** Where the name begins in the key of each child. */
@@ -34,10 +37,11 @@ export class Children {
   #shared: Map<number, number> | undefined
 
   get size(): number {
-    return this.#nodes.size
+    return this.#nodes.size + (this.packed?.size ?? 0)
   }
 
   get(name: string): Node | undefined {
+    this.#unpackNamed(name)
     const hash = hashName(name, this.#seed)
     const node = this.#nodes.get(hash)
     if (node !== undefined && this.#isNamed(node, name)) return node
@@ -49,6 +53,7 @@ export class Children {
   }
 
   values(): MapIterator<Node> {
+    this.unpack(Number.POSITIVE_INFINITY)
     return this.#nodes.values()
   }
 
@@ -68,26 +73,52 @@ export class Children {
 
   /** Puts a child in place, new or over the one of that name. Its key ends with `name`. A directory is never replaced by a file. */
   hang(name: string, node: Node): void {
-    this.#nameAt = node.key.length - name.length
-    assert(node.key.charCodeAt(this.#nameAt - 1) === SLASH, 'the key of a child ends with its name')
-    const before = this.size
-    const hash = hashName(name, this.#seed)
-    const place = this.#placeOf(name, hash)
-    this.#nodes.set(place, node)
-    if (this.size > before) this.#count(name, hash, place, 1)
-    if (!node.dir) return
-    this.directories ??= new Set()
-    this.directories.add(ownString(name))
+    this.#unpackNamed(name)
+    this.#file(name, node)
+  }
+
+  /** Makes nodes of up to `countMax` packed files. @returns how many that were. */
+  unpack(countMax: number): number {
+    let count = 0
+    for (; count < countMax && this.packed !== undefined; count += 1) {
+      const node = this.packed.takeNext()
+      if (node === undefined) {
+        this.packed = undefined
+        break
+      }
+      // The first child of a directory is never packed, so it is known where names begin.
+      this.#file(node.key.slice(this.#nameAt), node)
+    }
+    return count
   }
 
   /** Takes a child away. */
   unhang(name: string): void {
+    this.#unpackNamed(name)
     const hash = hashName(name, this.#seed)
     const place = this.#placeOf(name, hash)
     if (!this.#nodes.delete(place)) return
     this.#count(name, hash, place, -1)
     this.directories?.delete(name)
     if (this.directories?.size === 0) this.directories = undefined
+  }
+
+  #unpackNamed(name: string): void {
+    const node = this.packed?.take(name)
+    if (node !== undefined) this.#file(name, node)
+  }
+
+  #file(name: string, node: Node): void {
+    this.#nameAt = node.key.length - name.length
+    assert(node.key.charCodeAt(this.#nameAt - 1) === SLASH, 'the key of a child ends with its name')
+    const before = this.#nodes.size
+    const hash = hashName(name, this.#seed)
+    const place = this.#placeOf(name, hash)
+    this.#nodes.set(place, node)
+    if (this.#nodes.size > before) this.#count(name, hash, place, 1)
+    if (!node.dir) return
+    this.directories ??= new Set()
+    this.directories.add(ownString(name))
   }
 
   /** Where the child of this name is filed, or would be. */

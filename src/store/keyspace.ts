@@ -47,13 +47,16 @@ export class Keyspace {
   readonly #changed = new Changed()
   /** Contents of removed directories, from the last to the first to be swept. */
   readonly #orphaned: Iterator<Node>[] = []
+  /** Directories in which a start left files packed (`packer.ts`). */
+  readonly #packed: Children[]
   #storeIndex: number
 
   /** When which node falls due. May hold orphans. */
   readonly due = new ExpiryHeap()
 
   /** An empty tree at a store index. */
-  constructor(storeIndex = 0) {
+  constructor(storeIndex = 0, packed: Children[] = []) {
+    this.#packed = packed
     this.#storeIndex = storeIndex
   }
 
@@ -196,7 +199,7 @@ export class Keyspace {
     const { key } = node
     let slash = key.length - 1
     // `lastIndexOf` leaves compiled code, which costs more than this loop.
-    while (slash > 0 && key[slash] !== '/') slash -= 1
+    while (slash > 0 && key.charCodeAt(slash) !== 47) slash -= 1
     const known = siblings !== undefined && siblings.path.length === slash && key.startsWith(siblings.path)
     const found = known ? siblings : this.#siblingsOf(key, slash)
     if (found === undefined || node.createdIndex < found.directory.createdIndex) return undefined
@@ -211,6 +214,16 @@ export class Keyspace {
   #siblingsOf(key: string, slash: number): Siblings | undefined {
     const { blocked, rest, directory } = this.walk(key)
     return blocked === undefined && rest === slash + 1 ? { path: key.slice(0, slash), directory } : undefined
+  }
+
+  /** Makes nodes of up to `countMax` files that a start left packed. @returns whether some may be left. */
+  unpack(countMax: number): boolean {
+    let left = countMax
+    for (let last = this.#packed.at(-1); last !== undefined && left > 0; last = this.#packed.at(-1)) {
+      left -= last.unpack(left)
+      if (last.packed === undefined) this.#packed.pop()
+    }
+    return this.#packed.length > 0
   }
 
   /** Hands over what changed since the last call: the node now at each path, or undefined where there is none. */

@@ -10,6 +10,7 @@ import { decodeEventRuns, decodeEvents, EventRowWindow, type EventRun, indexOfEv
 import { History } from './history.ts'
 import { Keyspace, type Siblings } from './keyspace.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from './options.ts'
+import type { Packer } from './packer.ts'
 import { type LazyValue, RowSpan } from './row-span.ts'
 import { decodeMarks, decodeNode, type Marks, pathOfKey, Section, zeroMarks } from './rows.ts'
 import { StateMachine } from './state-machine.ts'
@@ -24,6 +25,7 @@ interface RecentRow {
 export class Rebuilder {
   readonly #options: StoreOptions
   readonly #generation: number
+  readonly #packer: Packer | undefined
   readonly #limits: HistoryLimits
   readonly #eventRows: EventRowWindow
   readonly #runs: EventRun[] = []
@@ -37,7 +39,9 @@ export class Rebuilder {
   #orphans: Buffer[] = []
   #rows = 0
 
-  constructor(options: StoreOptions, generation: number) {
+  /** @param packer Without it every row becomes a node at once. */
+  constructor(options: StoreOptions, generation: number, packer?: Packer) {
+    this.#packer = packer
     this.#options = options
     this.#generation = generation
     this.#limits = options.history ?? HISTORY_LIMITS_DEFAULT
@@ -75,7 +79,7 @@ export class Rebuilder {
         this.#marks = decodeMarks(row.value())
         return
       case Section.nodes:
-        this.#addNode(row)
+        if (this.#packer?.pack(row, this.#siblings) !== true) this.#addNode(row)
         return
       default:
         assert.fail('a row of a state is an event, node or marks row')
@@ -97,7 +101,7 @@ export class Rebuilder {
 
   #addNode(row: RowSpan): void {
     const node = decodeNode(pathOfKey(row.keyBytes, row.keyLength), row.bytes, row.from, row.to)
-    this.#tree ??= new Keyspace(this.#marks?.storeIndex ?? 0)
+    this.#tree ??= new Keyspace(this.#marks?.storeIndex ?? 0, this.#packer?.directories)
     this.#siblings = this.#tree.restore(node, this.#siblings)
     if (this.#siblings === undefined) this.#orphans.push(Buffer.from(row.key()))
   }

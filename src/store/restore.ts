@@ -7,6 +7,7 @@
 import { int32At } from './bytes.ts'
 import type { Disk, DiskEntry, DiskView } from './disk.ts'
 import type { StoreOptions } from './options.ts'
+import { PACKING_BOUNDS, Packer } from './packer.ts'
 import { Rebuilder } from './rebuild.ts'
 import {
   GENERATION_KEY,
@@ -61,7 +62,7 @@ export async function restoreStore(disk: Disk, options: StoreOptions = {}): Prom
 
 /** All rows of a generation by the fast way; undefined when it cannot be had. */
 async function scanRows(disk: Disk, generation: number, options: StoreOptions): Promise<Rebuilder | undefined> {
-  const rebuilder = new Rebuilder(options, generation)
+  const rebuilder = new Rebuilder(options, generation, new Packer(PACKING_BOUNDS))
   const isAll = await disk.scan?.((row) => {
     const key = row.keyBytes
     const isOfState = key[0] === Section.nodes || key[0] === Section.events || key[0] === Section.marks

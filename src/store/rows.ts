@@ -12,7 +12,7 @@
  */
 import assert from 'node:assert'
 import type { StoreStatsJson } from '../api.ts'
-import { ByteReader, type ByteWriter, utf8At } from './bytes.ts'
+import { ByteReader, type ByteWriter, f64At, utf8At } from './bytes.ts'
 import { Children } from './children.ts'
 import { makeDirectory, makeFile, type Node } from './node.ts'
 import { StoreError } from './store-error.ts'
@@ -157,6 +157,15 @@ export function decodeNode(path: string, bytes: Buffer, from = 0, to = bytes.len
   } catch (error) {
     throw new StoreError('MUSTER_DATA_DAMAGED', `cannot read the row of "${path}": it holds no node`, { cause: error })
   }
+}
+
+/** Of the row of a file without a TTL; -1 for every other row, and for one that `decodeNode` would refuse. */
+export function createdIndexOfPermanentFile(bytes: Buffer, from: number, to: number): number {
+  const flags = bytes[from]
+  if ((flags !== 0 && flags !== NODE_CHANGED) || to - from < (flags === 0 ? 9 : 17)) return -1
+  const createdIndex = f64At(bytes, from + 1)
+  const isSound = Number.isSafeInteger(createdIndex) && (flags === 0 || Number.isSafeInteger(f64At(bytes, from + 9)))
+  return isSound ? createdIndex : -1
 }
 
 function readNode(path: string, reader: ByteReader): Node {

@@ -1,0 +1,17 @@
+/**
+ * Turns the files that a start left packed (`store/packer.ts`) into nodes, beside the clients' requests.
+ *
+ * Owns: the pace. Whoever asks for a file before its turn has it unpacked at once.
+ */
+import type { StateMachine } from '../store/state-machine.ts'
+
+/** Some 2 ms of work, and a rest after it. */
+const SLICE_FILES = 1000
+const REST_MS = 2
+
+/** Ends by itself within a second, and keeps no process alive. */
+export function unpackInSlices(store: Pick<StateMachine, 'tree'>): void {
+  setTimeout(() => {
+    if (store.tree.unpack(SLICE_FILES)) unpackInSlices(store)
+  }, REST_MS).unref()
+}
