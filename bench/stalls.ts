@@ -1,8 +1,9 @@
 /**
  * `node bench/stalls.ts`: for how long the leader's loop is away at a time, and what clients notice of it.
  *
- * A million keys are stored. Then 64 connections write small values, alone, beside somebody who lists everything, and while a
- * follower that was away gets a snapshot. The loop is looked at every millisecond from within.
+ * 64 connections write small values: to an empty store, to one with a million keys, beside somebody who lists everything, and while a
+ * follower that was away gets a snapshot. The loop is looked at every millisecond from within. A stall is measured by the clock, and by the
+ * processor time of its thread, which leaves out the time in which other processes had the cores.
  */
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -14,6 +15,8 @@ import { runLoad } from './load.ts'
 import type { LoadSpec } from './load-spec.ts'
 import { getSize, getText } from './requests.ts'
 import { Workspace } from './workspace.ts'
+
+const SNAPSHOT_PHASES_MAX = 6
 
 const { values } = parseArgs({
   options: {
@@ -32,14 +35,29 @@ const writes: LoadSpec = {
   ...{ url: leader.clientUrl, method: 'PUT', connections: 64, seconds, keys: 1000, layout: 'flat', valueBytes: 256 },
   query: '',
 }
-const keys = Number(values.keys)
-await runLoad(workspace, { ...writes, keys, layout: 'nested', valueBytes: 100, operationsMax: keys })
-
 const inspector = await Inspector.of(leader)
-const WATCHED = 'globalThis.benchLoop'
-const GET_HOOKS = "process.getBuiltinModule('node:perf_hooks')"
-await evaluate(`${WATCHED} = ${GET_HOOKS}.monitorEventLoopDelay({ resolution: 1 }); ${WATCHED}.enable()`)
+await evaluate(`
+  globalThis.benchStalls = []
+  const now = () => {
+    const { user, system } = process.threadCpuUsage()
+    return [performance.now(), (user + system) / 1000]
+  }
+  let last = now()
+  globalThis.benchLook = () => {
+    const next = now()
+    benchStalls.push([next[0] - last[0], next[1] - last[1]])
+    last = next
+  }
+  globalThis.benchBegin = () => {
+    benchStalls.length = 0
+    last = now()
+    globalThis.benchTimer = setInterval(benchLook, 1)
+  }`)
 
+await runLoad(workspace, writes)
+await phase('writes, with a thousand keys', () => sleep(50))
+const keys = Number(values.keys)
+await runLoad(workspace, { ...writes, connections: 256, keys, layout: 'nested', valueBytes: 100, operationsMax: keys })
 await phase('writes', () => sleep(50))
 await phase('writes, and a list of everything', async () => {
   await getSize(`${leader.clientUrl}/v2/keys/bulk?recursive=true`)
@@ -48,36 +66,39 @@ await cluster.end(away, 'SIGKILL')
 // More than the log keeps for those who are away.
 await runLoad(workspace, { ...writes, operationsMax: 150_000 })
 cluster.startAgain(away)
-await phase('writes, and a snapshot for a follower', async () => {
-  await sleep(50)
-})
-const caughtUp = await getText(`${away.clientUrl}/v2/keys/bulk/0/0`).catch(() => ({ status: 0 }))
-process.stdout.write(`the follower ${caughtUp.status === 200 ? 'serves' : 'is not back yet'}\n`)
+let isBack = false
+const awayUrl = `${away.clientUrl}/v2/keys/bulk/0/0`
+for (let tries = 0; !isBack && tries < SNAPSHOT_PHASES_MAX; tries++) {
+  await phase('writes, and a snapshot for a follower', () => sleep(50))
+  isBack = (await getText(awayUrl).catch(() => undefined))?.status === 200
+}
+process.stdout.write(`the follower ${isBack ? 'serves' : 'is not back yet'}\n`)
 inspector.close()
 await cluster.stop()
 process.exit(0)
 
 /** Load, and `beside` again and again until it is over. */
 async function phase(name: string, beside: () => Promise<unknown>): Promise<void> {
-  await evaluate(`${WATCHED}.reset()`)
+  await evaluate('benchBegin()')
   let isOver = false
   const load = runLoad(workspace, writes).finally(() => {
     isOver = true
   })
   while (!isOver) await Promise.race([load, beside().then(() => sleep(1))])
   const { operations, p50Ms, p99Ms, p999Ms } = await load
-  const [longest, thousandth] = await Promise.all([
-    evaluate(`${WATCHED}.max / 1e6 - 1`),
-    evaluate(`${WATCHED}.percentile(99.9) / 1e6 - 1`),
-  ])
+  const stalls = (await evaluate('clearInterval(benchTimer), benchStalls')) as readonly (readonly number[])[]
+  const [byClock, byWork] = [0, 1].map((column) => {
+    const sorted = stalls.map((stall) => stall[column] ?? 0).sort((a, b) => a - b)
+    return `${sorted.at(-1)?.toFixed(1)} ms (99 % under ${sorted[Math.floor(sorted.length * 0.99)]?.toFixed(1)})`
+  })
   const times = [p50Ms, p99Ms, p999Ms].map((ms) => ms.toFixed(1)).join(', ')
   process.stdout.write(
-    `${name}: longest stall ${longest.toFixed(1)} ms, 99.9 % under ${thousandth.toFixed(1)} ms; ` +
+    `${name}: longest stall ${byClock}, of processor time ${byWork}; ` +
       `${(operations / seconds).toFixed(0)} writes/s, ms at 50, 99 and 99.9 %: ${times}\n`,
   )
 }
 
-async function evaluate(expression: string): Promise<number> {
-  const { result } = (await inspector.call('Runtime.evaluate', { expression })) as { result: { value?: unknown } }
-  return Number(result.value)
+async function evaluate(expression: string): Promise<unknown> {
+  const answer = await inspector.call('Runtime.evaluate', { expression, returnByValue: true })
+  return (answer as { result: { value?: unknown } }).result.value
 }

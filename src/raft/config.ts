@@ -21,7 +21,7 @@ export interface RaftConfig {
   readonly appendBytesMax: number
   /** Appends in flight to one follower. At 1 MiB each and 1 ms round trip, 256 is never the limit on a LAN. */
   readonly inflightCountMax: number
-  /** Bytes in flight to one follower; what a slow one can cost in the sockets' buffers. */
+  /** Bytes in flight to one follower. One that is far behind gets so many in a single turn, at 2 ms of the loop for each MiB. */
   readonly inflightBytesMax: number
   /** Bytes of entries handed out for applying in one batch, so that one turn stays short. */
   readonly appliedBytesMax: number
@@ -43,7 +43,7 @@ export const RAFT_DEFAULTS = {
   goneTicksMax: 8,
   appendBytesMax: 1024 * 1024,
   inflightCountMax: 256,
-  inflightBytesMax: 16 * 1024 * 1024,
+  inflightBytesMax: 4 * 1024 * 1024,
   appliedBytesMax: 4 * 1024 * 1024,
   appliedCountMax: 2000,
   uncommittedBytesMax: 256 * 1024 * 1024,

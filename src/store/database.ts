@@ -10,13 +10,14 @@
  * instead and go with the next batch that does: one write fewer, and a crash loses a suffix and nothing else.
  */
 import { COUNT_KEY, type LevelDb, type OpenedData, openData, placeOf } from './data-directory.ts'
-import type { Disk, DiskEntry, DiskView, EntriesOptions } from './disk.ts'
+import type { Disk, DiskView } from './disk.ts'
 import { ANY_KEY, dataDamaged, diskFailed, fileUnreadable } from './disk-errors.ts'
+import { LevelView } from './level-view.ts'
 import { liveRuns } from './leveldb/check-up.ts'
 import { FieldError } from './leveldb/fields.ts'
 import { scanTables } from './leveldb/scan.ts'
 import type { RowSpan } from './row-span.ts'
-import { keyAfter, type Row, Section } from './rows.ts'
+import { type Row, Section } from './rows.ts'
 import { headOf, seal, unsealOrFail, unsealShort } from './seal.ts'
 import type { SyncMark } from './sync-mark.ts'
 
@@ -24,8 +25,6 @@ type LevelBatch = ReturnType<LevelDb['batch']>
 
 /** Rows that need no sync wait for a batch that does, up to so many bytes. */
 const WAITING_BYTES_MAX = 1024 * 1024
-
-const ENTRIES_BYTES_DEFAULT = 1024 * 1024
 
 /** Rows that are deleted before the loop gets its turn. */
 const CLEARED_KEYS = 1000
@@ -84,15 +83,11 @@ export class Database implements Disk {
   /** Goes through the same batches as everything else: a deletion that a crash undid behind a later write would bring old rows back. */
   async clearRange(gte: Buffer, lt: Buffer): Promise<void> {
     await this.#flush()
-    for (let from = gte; ; ) {
-      const keys = await this.#keys(from, lt)
-      const last = keys.at(-1)
-      if (last === undefined) return
+    for await (const keys of this.#keys(gte, lt)) {
       await this.write(
         keys.map((key) => ({ type: 'del', key })),
         false,
       )
-      from = keyAfter(last)
     }
   }
 
@@ -170,11 +165,16 @@ export class Database implements Disk {
     }
   }
 
-  async #keys(gte: Buffer, lt: Buffer): Promise<readonly Buffer[]> {
+  /** In pieces, all from one iterator, for the reason that `level-view.ts` gives. */
+  async *#keys(gte: Buffer, lt: Buffer): AsyncGenerator<readonly Buffer[], void, void> {
     try {
       const iterator = this.#db.keys({ gte, lt, fillCache: false })
       try {
-        return await iterator.nextv(CLEARED_KEYS)
+        for (;;) {
+          const keys = await iterator.nextv(CLEARED_KEYS)
+          if (keys.length === 0) return
+          yield keys
+        }
       } finally {
         await iterator.close()
       }
@@ -223,52 +223,6 @@ export class Database implements Disk {
     // Whoever asked hears of a failure; the chain itself must not count as unhandled.
     writing.catch(() => {})
     return writing
-  }
-}
-
-class LevelView implements DiskView {
-  readonly #directory: string
-  readonly #db: LevelDb
-  readonly #snapshot: ReturnType<LevelDb['snapshot']>
-
-  constructor(directory: string, db: LevelDb) {
-    this.#directory = directory
-    this.#db = db
-    this.#snapshot = db.snapshot()
-  }
-
-  async entries(gte: Buffer, lt: Buffer, options: EntriesOptions): Promise<DiskEntry[]> {
-    const { bytesMax = ENTRIES_BYTES_DEFAULT } = options
-    try {
-      const iterator = this.#db.iterator({
-        gte,
-        lt,
-        reverse: options.reverse ?? false,
-        snapshot: this.#snapshot,
-        fillCache: false,
-        highWaterMarkBytes: bytesMax,
-      })
-      try {
-        const entries: DiskEntry[] = []
-        let bytes = 0
-        for (const [key, sealed] of await iterator.nextv(options.limit)) {
-          const value = unsealOrFail(this.#directory, key, sealed)
-          entries.push([key, value])
-          // LevelDB has counted compressed bytes.
-          bytes += key.length + value.length
-          if (bytes >= bytesMax) break
-        }
-        return entries
-      } finally {
-        await iterator.close()
-      }
-    } catch (error) {
-      throw diskFailed(this.#directory, 'read', error)
-    }
-  }
-
-  close(): Promise<void> {
-    return this.#snapshot.close()
   }
 }
 

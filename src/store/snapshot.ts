@@ -10,7 +10,8 @@
  * the number of records (f64) and the CRC-32 of every byte before that record.
  */
 import { crc32 } from 'node:zlib'
-import type { Disk, DiskView } from './disk.ts'
+import { ByteWriter } from './bytes.ts'
+import type { Disk, DiskEntry, DiskView } from './disk.ts'
 import type { StoreOptions } from './options.ts'
 import { Rebuilder } from './rebuild.ts'
 import {
@@ -75,36 +76,26 @@ export async function openSnapshot(view: DiskView): Promise<OutgoingSnapshot> {
 }
 
 async function* sendRows(view: DiskView, generation: number): AsyncGenerator<Buffer, void, void> {
-  let pieces: Buffer[] = [MAGIC]
+  const writer = new ByteWriter()
+  writer.bytes(MAGIC)
   let checksum = 0
-  let bytes = MAGIC.length
   let records = 0
-  const add = (piece: Buffer): void => {
-    pieces.push(piece)
-    bytes += piece.length
-  }
   for (const section of [Section.marks, Section.events, Section.nodes]) {
     const range = sectionRange(section, generation)
     for (let from = range.gte; ; ) {
       const entries = await view.entries(from, range.lt, { limit: BATCH_ROWS_MAX, bytesMax: CHUNK_BYTES_MAX })
       const last = entries.at(-1)
       if (last === undefined) break
-      for (const [key, value] of entries) {
-        add(recordHead(section, key.length - KEY_PREFIX_BYTES, value.length))
-        add(key.subarray(KEY_PREFIX_BYTES))
-        add(value)
-        records += 1
-      }
+      addRecords(writer, section, entries)
+      records += entries.length
       from = keyAfter(last[0])
-      if (bytes < CHUNK_BYTES_MAX) continue
-      const chunk = Buffer.concat(pieces)
+      if (writer.length < CHUNK_BYTES_MAX) continue
+      const chunk = writer.finish()
       checksum = crc32(chunk, checksum)
       yield* cut(chunk)
-      pieces = []
-      bytes = 0
     }
   }
-  const rest = Buffer.concat(pieces)
+  const rest = writer.finish()
   checksum = crc32(rest, checksum)
   const end = Buffer.alloc(END_BYTES)
   end.writeDoubleBE(records, 1)
@@ -112,12 +103,15 @@ async function* sendRows(view: DiskView, generation: number): AsyncGenerator<Buf
   yield* cut(Buffer.concat([rest, end]))
 }
 
-function recordHead(section: number, keyBytes: number, valueBytes: number): Buffer {
-  const head = Buffer.allocUnsafe(RECORD_HEAD_BYTES)
-  head[0] = section
-  head.writeUInt32BE(keyBytes, 1)
-  head.writeUInt32BE(valueBytes, 5)
-  return head
+function addRecords(writer: ByteWriter, section: Section, entries: readonly DiskEntry[]): void {
+  writer.expect(entries.reduce((bytes, [key, value]) => bytes + RECORD_HEAD_BYTES + key.length + value.length, 0))
+  for (const [key, value] of entries) {
+    writer.u8(section)
+    writer.u32(key.length - KEY_PREFIX_BYTES)
+    writer.u32(value.length)
+    writer.bytes(key.subarray(KEY_PREFIX_BYTES))
+    writer.bytes(value)
+  }
 }
 
 function* cut(bytes: Buffer): Generator<Buffer, void, void> {

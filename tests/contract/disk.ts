@@ -151,6 +151,23 @@ export function diskContract(name: string, open: OpenDisk): void {
       await view.close()
     })
 
+    test('serves several readers of one view, whatever their ranges and limits', async () => {
+      const disk = await open()
+      const rows = Array.from({ length: 90 }, (_, at) => put(`x${at + 10}`, `${at}`))
+      await disk.write(rows, true)
+      const view = disk.view()
+      const whole = await all(view, 'x', 'y')
+      // Each of these goes on where the read before it stopped, but to another end or in another direction.
+      const next = async (lt: string, reverse: boolean): Promise<string[]> => {
+        await view.entries(...range('x', 'y'), { limit: 5 })
+        return text(await view.entries(...range('x14\0', lt), { limit: 5, reverse }))
+      }
+      expect(await next('x17', false)).toEqual(whole.slice(5, 7))
+      expect(await next('y', true)).toEqual(whole.slice(-5).reverse())
+      expect(await Promise.all([7, 7, 11].map((limit) => all(view, 'x', 'y', limit)))).toEqual([whole, whole, whole])
+      await view.close()
+    })
+
     test('bounds pieces by bytes, and always gives at least one entry', async () => {
       const disk = await open()
       await disk.write(

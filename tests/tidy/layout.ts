@@ -392,6 +392,7 @@ export const IMPURE_FILES: Readonly<Record<string, string>> = {
   'src/replica/driver.ts': 'holds the loop and the one await of the write path',
   'src/replica/snapshots.ts': 'opens and stages snapshots beside the loop',
   'src/store/database.ts': 'is the disk',
+  'src/store/level-view.ts': 'reads the disk',
   'src/store/data-directory.ts': 'opens the disk',
   'src/store/migration.ts': 'rewrites the rows of an older format',
   'src/store/sync-mark.ts': 'writes beside the database how far it got',

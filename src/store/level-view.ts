@@ -1,0 +1,92 @@
+/**
+ * The rows of a LevelDB at one moment.
+ *
+ * Owns: the snapshot and its iterators. A read that goes on behind the last one uses the same iterator. Even a closed iterator keeps its last
+ * rows until a full garbage collection, which then frees all of them at once: after a million rows that held the loop for 400 ms.
+ */
+import type { LevelDb } from './data-directory.ts'
+import type { DiskEntry, DiskView, EntriesOptions } from './disk.ts'
+import { diskFailed } from './disk-errors.ts'
+import { keyAfter } from './rows.ts'
+import { unsealOrFail } from './seal.ts'
+
+const ENTRIES_BYTES_DEFAULT = 1024 * 1024
+
+/** Where a read has stopped. */
+interface Cursor {
+  readonly iterator: { nextv(size: number): Promise<DiskEntry[]>; close(): Promise<void> }
+  readonly lt: Buffer
+  readonly bytesMax: number
+  /** Where the next read begins, if it goes on. */
+  gte: Buffer
+  /** Sealed rows that LevelDB has handed over, and that no read had room for yet. */
+  left: readonly DiskEntry[]
+}
+
+export class LevelView implements DiskView {
+  readonly #directory: string
+  readonly #db: LevelDb
+  readonly #snapshot: ReturnType<LevelDb['snapshot']>
+  /** Of the last read. Undefined while a read uses it. */
+  #resting: Cursor | undefined
+  #isClosed = false
+
+  constructor(directory: string, db: LevelDb) {
+    this.#directory = directory
+    this.#db = db
+    this.#snapshot = db.snapshot()
+  }
+
+  async entries(gte: Buffer, lt: Buffer, options: EntriesOptions): Promise<DiskEntry[]> {
+    const { limit, bytesMax = ENTRIES_BYTES_DEFAULT, reverse = false } = options
+    let toClose: Cursor | undefined
+    try {
+      const cursor = (reverse ? undefined : this.#resume(gte, lt, bytesMax)) ?? this.#begin(gte, lt, bytesMax, reverse)
+      toClose = cursor
+      const entries = await this.#read(cursor, limit)
+      if (entries.length > 0 && !reverse && !this.#isClosed) [toClose, this.#resting] = [this.#resting, cursor]
+      return entries
+    } catch (error) {
+      throw diskFailed(this.#directory, 'read', error)
+    } finally {
+      await toClose?.iterator.close()
+    }
+  }
+
+  async close(): Promise<void> {
+    const resting = this.#resting
+    this.#isClosed = true
+    this.#resting = undefined
+    await Promise.all([resting?.iterator.close(), this.#snapshot.close()])
+  }
+
+  #resume(gte: Buffer, lt: Buffer, bytesMax: number): Cursor | undefined {
+    const cursor = this.#resting
+    if (cursor?.bytesMax !== bytesMax || !cursor.gte.equals(gte) || !cursor.lt.equals(lt)) return undefined
+    this.#resting = undefined
+    return cursor
+  }
+
+  #begin(gte: Buffer, lt: Buffer, bytesMax: number, reverse: boolean): Cursor {
+    const snapshot = this.#snapshot
+    const iterator = this.#db.iterator({ gte, lt, reverse, snapshot, fillCache: false, highWaterMarkBytes: bytesMax })
+    return { iterator, lt, bytesMax, gte, left: [] }
+  }
+
+  async #read(cursor: Cursor, limit: number): Promise<DiskEntry[]> {
+    const rows = cursor.left.length > 0 ? cursor.left : await cursor.iterator.nextv(limit)
+    const entries: DiskEntry[] = []
+    let bytes = 0
+    for (const [key, sealed] of rows) {
+      const value = unsealOrFail(this.#directory, key, sealed)
+      entries.push([key, value])
+      // LevelDB has counted compressed bytes.
+      bytes += key.length + value.length
+      if (bytes >= cursor.bytesMax || entries.length === limit) break
+    }
+    cursor.left = rows.slice(entries.length)
+    const last = entries.at(-1)
+    if (last !== undefined) cursor.gte = keyAfter(last[0])
+    return entries
+  }
+}
