@@ -28,6 +28,7 @@ export interface WatchKeyRequest {
 
 export interface WriteRequest {
   readonly kind: 'write'
+  /** Its strings may be slices of the request. The tree keeps none of them, since members apply what they decode from the log. */
   readonly command: Command
   /** As the request said; `command` holds it where it means something. Who may write is judged by it. */
   readonly recursive: boolean
@@ -50,8 +51,6 @@ export type KeysMethod = 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
 const EMPTY: Form = Object.freeze(emptyForm())
 /** Above this many seconds the arithmetic could leave what 64 bits of nanoseconds hold. */
 const TTL_SIMPLE_MAX_S = 4_000_000_000
-/** Characters of a value that is copied out of its form without a second thought. */
-const COPIED_CHARS_MAX = 16 * 1024
 const UINT64_MAX = 2n ** 64n - 1n
 
 /**
@@ -114,21 +113,15 @@ export function parseKeysRequest(
     return { kind: 'read', path, recursive, sorted: parseBool(form.sorted) === true, quorum }
   }
   const ttl = ttlSeconds === undefined ? undefined : makeTtl(ttlSeconds, clock.wallNowMs())
-  if (form.value !== undefined) form.value = ownValue(form.value, body.length)
   const command =
     method === 'PUT'
-      ? putCommand(ownString(path), form, prevIndex, ttl, refresh)
+      ? putCommand(path, form, prevIndex, ttl, refresh)
       : method === 'POST'
-        ? createCommand(ownString(path), form, ttl, true)
-        : deleteCommand(ownString(path), form, prevIndex)
+        ? createCommand(path, form, ttl, true)
+        : deleteCommand(path, form, prevIndex)
   const recursive = parseBool(form.recursive) === true
   const noValueOnSuccess = parseBool(form.noValueOnSuccess) === true && method !== 'DELETE'
   return { kind: 'write', command, recursive, noValueOnSuccess }
-}
-
-/** A value that will be kept. One that is most of its form may keep that alive: a copy would take long, and spare little. */
-function ownValue(value: string, formLength: number): string {
-  return value.length * 2 > formLength && value.length > COPIED_CHARS_MAX ? value : ownString(value)
 }
 
 /** The error answer of a request that cannot be understood. */
@@ -141,7 +134,7 @@ function putCommand(path: string, form: Form, prevIndex: PrevIndex, ttl: Ttl | u
   const compares = (prevIndex !== 0 || form.prevValue !== undefined) && prevExist !== false
   const value = form.value ?? ''
   if (compares) {
-    const prevValue = ownString(form.prevValue ?? '')
+    const prevValue = form.prevValue ?? ''
     return { kind: 'compareAndSwap', path, value, ttl, refresh, prevIndex, prevValue }
   }
   if (prevExist === true) return { kind: 'update', path, value, ttl, refresh }
@@ -156,7 +149,7 @@ function createCommand(path: string, form: Form, ttl: Ttl | undefined, inOrder: 
 
 function deleteCommand(path: string, form: Form, prevIndex: PrevIndex): Command {
   if (prevIndex !== 0 || form.prevValue !== undefined) {
-    return { kind: 'compareAndDelete', path, prevIndex, prevValue: ownString(form.prevValue ?? '') }
+    return { kind: 'compareAndDelete', path, prevIndex, prevValue: form.prevValue ?? '' }
   }
   return { kind: 'delete', path, dir: parseBool(form.dir) === true, recursive: parseBool(form.recursive) === true }
 }
