@@ -5,7 +5,7 @@ import { unpackInSlices } from '../../src/member/unpacking.ts'
 import { ByteWriter } from '../../src/store/bytes.ts'
 import { Database } from '../../src/store/database.ts'
 import { takeListing } from '../../src/store/listing.ts'
-import type { Node } from '../../src/store/node.ts'
+import { makeFile, type Node } from '../../src/store/node.ts'
 import { PACKING_BOUNDS, Packer, type PackingBounds } from '../../src/store/packer.ts'
 import { Rebuilder } from '../../src/store/rebuild.ts'
 import { restoreStore } from '../../src/store/restore.ts'
@@ -85,6 +85,13 @@ test('each file is found by its name, and only that one is unpacked', () => {
     expect(store.tree.find(`/d/${name}`)).toMatchObject({ key: `/d/${name}`, value: name, createdIndex: at + 1 })
     expect(packedIn(store, '/d')).toBe(49 - at)
   }
+})
+
+test('a packed file that is replaced or taken away without a look does not come back', () => {
+  const children = rebuild(rowsOf(['0', '1', '2']), ROOMY).tree.find('/d')?.children
+  children?.hang('1', makeFile('/d/1', 'new', 9, 9, 0, 0))
+  children?.unhang('2')
+  expect(children?.visible().map(({ value }) => value)).toEqual(['0', 'new'])
 })
 
 test('hidden files, directories, files with a TTL and names beyond ASCII become nodes at once', () => {
