@@ -9,7 +9,7 @@ import type { StateMachine } from '../store/state-machine.ts'
 const SLICE_FILES = 1000
 const REST_MS = 2
 
-/** Ends by itself within a second, and keeps no process alive. */
+/** Ends by itself, after about a second unless the member is busy. It keeps no process alive. */
 export function unpackInSlices(store: Pick<StateMachine, 'tree'>): void {
   setTimeout(() => {
     if (store.tree.unpack(SLICE_FILES)) unpackInSlices(store)

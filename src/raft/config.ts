@@ -21,7 +21,7 @@ export interface RaftConfig {
   readonly appendBytesMax: number
   /** Appends in flight to one follower. At 1 MiB each and 1 ms round trip, 256 is never the limit on a LAN. */
   readonly inflightCountMax: number
-  /** Bytes in flight to one follower. One that is far behind gets so many in a single turn, at 2 ms of the loop for each MiB. */
+  /** Bytes in flight to one follower. One that is far behind gets so many in a single turn, which holds the leader's loop. */
   readonly inflightBytesMax: number
   /** Bytes of entries handed out for applying in one batch, so that one turn stays short. */
   readonly appliedBytesMax: number

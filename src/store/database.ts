@@ -1,9 +1,9 @@
 /**
- * A member's rows in LevelDB: atomic batches in their order, views, a checksum on each row.
+ * A member's rows in LevelDB: atomic batches in their order, and a checksum on each row.
  *
  * Owns: the boundary where rows get their checksums and lose them, and the count that goes with each batch. Leaves to others: opening the
  * directory and finding damage there (data-directory.ts), which rows there are (rows.ts and the replica), when to write
- * (replica/driver.ts).
+ * (replica/driver.ts), reading at one moment (level-view.ts).
  *
  * Nothing is ever written unsynced. LevelDB does not sync a log file that it leaves for the next one, so after a power
  * cut an unsynced batch could be missing while a later, synced one is there. Rows that need no sync wait in memory
