@@ -80,6 +80,23 @@ test('JSON and YAML that do not parse are said, and can be saved all the same', 
   await page.getByText('This is not valid YAML').waitFor()
 })
 
+test.each(['{"a": 1}', '{\n"a": 1,\n"b": "x"\n}'])(
+  'typing replaces a selection that the editor has not heard of yet: %j',
+  async (value) => {
+    await put('/values/coloured.json', value)
+    const page = await openKey('/values/coloured.json')
+    await page.getByRole('button', { name: 'Edit' }).click()
+    const editor = page.getByRole('textbox', { name: 'New value' })
+    await editor.locator('span').first().waitFor()
+    // A browser reports a new selection in a later task, and a key press can overtake that report.
+    await page.evaluate(`addEventListener('selectionchange', (event) => event.stopPropagation(), true)`)
+    await editor.fill('[2]')
+    await page.getByRole('button', { name: 'Save' }).click()
+    await page.getByRole('button', { name: 'Edit' }).waitFor()
+    expect(await storedAt('/values/coloured.json')).toBe('[2]')
+  },
+)
+
 test('a time to live counts down, and is kept when the value changes', async () => {
   await put('/values/lease', 'mine', { ttl: '500' })
   const page = await openKey('/values/lease')

@@ -114,12 +114,24 @@ function extensionsFor({ label, isEditable, onChange }: CodeOptions): Extension 
 const TYPING_OVER = EditorView.domEventHandlers({
   beforeinput: (event, view) => {
     const { data, inputType } = event
-    if (inputType !== 'insertText' || data === null || view.composing || view.state.selection.main.empty) return false
+    if (inputType !== 'insertText' || data === null || view.composing) return false
+    if (view.state.selection.main.empty) adoptSelection(view)
+    if (view.state.selection.main.empty) return false
     view.dispatch(view.state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true })
     event.preventDefault()
     return true
   },
 })
+
+/** The browser reports a new selection in a later task, so typing can come first. */
+function adoptSelection(view: EditorView): void {
+  // Only in Chromium does a shadow root have a selection of its own.
+  const root: DocumentOrShadowRoot & Partial<Pick<Document, 'getSelection'>> = view.root
+  const chosen = root.getSelection?.()
+  if (!chosen?.anchorNode || !chosen.focusNode || chosen.isCollapsed) return
+  const anchor = view.posAtDOM(chosen.anchorNode, chosen.anchorOffset)
+  view.dispatch({ selection: { anchor, head: view.posAtDOM(chosen.focusNode, chosen.focusOffset) } })
+}
 
 function languageOf(format: Format): Extension {
   if (format === 'json') return json()
