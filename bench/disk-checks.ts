@@ -122,7 +122,7 @@ async function costOfStart(): Promise<void> {
   const rows: number[] = []
   const sealed = Array.from({ length: keys }, (_, at) => {
     const key = Buffer.from(`n0000/bench/dir${at % 100}/key${at}`)
-    return [key, Buffer.from(seal(key, Buffer.alloc(100, at)))] as const
+    return [key, seal(key, Buffer.alloc(100, at))] as const
   })
   for (let round = 0; round < ROUNDS; round += 1) {
     files.push(await cpuMs(() => checkFiles({ directory, folder: 'db' }, false)))

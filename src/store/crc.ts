@@ -20,6 +20,9 @@ export function crcTables(polynomial: number): Int32Array {
   return tables
 }
 
+/** For the CRC-32 of zlib. */
+export const CRC32 = crcTables(0xedb88320)
+
 /**
  * The sum of `bytes` from `from` up to, but not including, `to`. It is signed, which V8 keeps without an object.
  *

@@ -11,7 +11,7 @@ import { ANY_KEY, dataDamaged, fileUnreadable, isLocked, LAST_WRITES, openFailed
 import { type CheckedFiles, checkFiles, type Place } from './leveldb/check-up.ts'
 import { mend } from './leveldb/mending.ts'
 import { MIGRATED_KEY, migrate } from './migration.ts'
-import { FORMAT_KEY, FORMAT_VERSION, Section } from './rows.ts'
+import { FORMAT_KEY, FORMAT_VERSION, type Row, Section } from './rows.ts'
 import { unseal } from './seal.ts'
 import { StoreError } from './store-error.ts'
 import { MARK_FILE, type Noted, readMark, SyncMark } from './sync-mark.ts'
@@ -20,6 +20,11 @@ import { MARK_FILE, type Noted, readMark, SyncMark } from './sync-mark.ts'
 export type LevelDb = Level<Buffer, Buffer> & {
   approximateSize(from: Buffer, to: Buffer): Promise<number>
   compactRange(from: Buffer, to: Buffer): Promise<void>
+  /**
+   * What `batch` calls after it has copied and encoded every row, which buffers do not need. A chained batch would keep its bytes until a
+   * full garbage collection.
+   */
+  _batch(rows: readonly Row[], options: { readonly sync: boolean }): Promise<void>
 }
 
 /** Where LevelDB's files are in the data directory. */

@@ -21,7 +21,8 @@ import { type Row, Section } from './rows.ts'
 import { headOf, seal, unsealOrFail, unsealShort } from './seal.ts'
 import type { SyncMark } from './sync-mark.ts'
 
-type LevelBatch = ReturnType<LevelDb['batch']>
+const SYNCED = { sync: true }
+const DONE = Promise.resolve()
 
 /** Rows that need no sync wait for a batch that does, up to so many bytes. */
 const WAITING_BYTES_MAX = 1024 * 1024
@@ -38,14 +39,16 @@ export class Database implements Disk {
   readonly #mark: SyncMark
   /** Batches that were handed to LevelDB, in all of the data's lives. */
   #count: number
+  /** Those of them that are on the disk. */
+  #syncedCount: number
   /** Bytes of rows that went to LevelDB since it was opened. */
   #writtenBytes = 0
   #isClosing = false
-  /** Rows that wait for a synced batch. */
-  #waiting: LevelBatch | undefined
+  /** Sealed rows that wait for a synced batch. */
+  #waiting: Row[] = []
   #waitingBytes = 0
   /** Settles when every write so far has; rejects for good once one has failed. */
-  #written: Promise<void> = Promise.resolve()
+  #written: Promise<void> = DONE
 
   /** Until the first write. */
   #isInTables: boolean
@@ -56,6 +59,7 @@ export class Database implements Disk {
     this.#db = db
     this.#mark = mark
     this.#count = count
+    this.#syncedCount = count
     this.notices = notices
   }
 
@@ -76,7 +80,7 @@ export class Database implements Disk {
     } catch (error) {
       return Promise.reject(diskFailed(this.#directory, 'write to', error))
     }
-    if (!sync && this.#waitingBytes <= WAITING_BYTES_MAX) return Promise.resolve()
+    if (!sync && this.#waitingBytes <= WAITING_BYTES_MAX) return DONE
     return this.#flush()
   }
 
@@ -185,46 +189,47 @@ export class Database implements Disk {
 
   #add(rows: readonly Row[]): void {
     this.#isInTables = false
-    this.#waiting ??= this.#db.batch()
-    const batch = this.#waiting
-    let bytes = 0
     for (const row of rows) {
-      if (row.type === 'put') {
-        batch.put(row.key, seal(row.key, row.value))
-        bytes += row.key.length + row.value.length
-      } else {
-        batch.del(row.key)
-        bytes += row.key.length
-      }
+      const { key } = row
+      this.#waiting.push(row.type === 'put' ? { type: 'put', key, value: seal(key, row.value) } : row)
+      this.#waitingBytes += row.type === 'put' ? key.length + row.value.length : key.length
     }
-    this.#waitingBytes += bytes
   }
 
   /** Writes what waits; settles when everything handed over so far is on disk. */
   #flush(): Promise<void> {
-    const batch = this.#waiting
-    if (batch === undefined) return this.#written
-    this.#waiting = undefined
+    const rows = this.#waiting
+    if (rows.length === 0) return this.#written
+    this.#waiting = []
     this.#writtenBytes += this.#waitingBytes
     this.#waitingBytes = 0
-    const count = ++this.#count
-    batch.put(COUNT_KEY, seal(COUNT_KEY, countValue(count)))
     // LevelDB's binding writes on a pool of threads: two batches under way at once may take effect in either order. One that
     // failed fails all behind it, so that nothing is kept beyond a gap.
-    const writing = this.#written.then(() =>
-      batch.write({ sync: true }).then(
-        () => this.#mark.note(count),
-        (error: unknown) => {
-          throw diskFailed(this.#directory, 'write to', error)
-        },
-      ),
-    )
+    const isNext = this.#syncedCount === this.#count
+    const count = ++this.#count
+    rows.push({ type: 'put', key: COUNT_KEY, value: seal(COUNT_KEY, countValue(count)) })
+    const writing = isNext ? this.#send(rows, count) : this.#written.then(() => this.#send(rows, count))
     this.#written = writing
     // Whoever asked hears of a failure; the chain itself must not count as unhandled.
-    writing.catch(() => {})
+    writing.catch(ignore)
     return writing
   }
+
+  async #send(rows: readonly Row[], count: number): Promise<void> {
+    const beganMs = performance.now()
+    try {
+      // `_batch` leaves this check to its caller, and would crash the process.
+      if (this.#db.status !== 'open') throw new Error('the database is not open')
+      await this.#db._batch(rows, SYNCED)
+    } catch (error) {
+      throw diskFailed(this.#directory, 'write to', error)
+    }
+    this.#syncedCount = count
+    this.#mark.note(count, performance.now() - beganMs)
+  }
 }
+
+function ignore(): void {}
 
 function countValue(count: number): Buffer {
   const value = Buffer.allocUnsafe(8)
@@ -232,7 +237,7 @@ function countValue(count: number): Buffer {
   return value
 }
 
-/** Unpacks a row of events only for whoever asks: a start needs the indexes of all events, but only the latest events themselves. */
+/** Decompresses a row of events only for whoever asks: a start needs the indexes of all events, but only the latest events themselves. */
 function unsealLong(directory: string, row: RowSpan): void {
   const found = headOf(row.key(), row.value())
   if (found === undefined) {

@@ -34,7 +34,7 @@ export interface DiskView {
 export interface Disk {
   /**
    * Writes `rows` as one atomic batch, later rows winning over earlier ones for the same key. Batches take effect in
-   * the order of the calls, and a crash loses a suffix of them only.
+   * the order of the calls, and a crash loses a suffix of them only. The caller leaves the keys unchanged afterwards.
    *
    * @param sync When true, this batch and all before it survive a power cut once the promise resolves, and every view
    *   opened after that shows them. When false, the promise only says that the rows are in order behind the others.

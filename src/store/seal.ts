@@ -14,44 +14,35 @@
 // Zstandard is not imported by name: an old Node.js lacks it, and has to get as far as being refused in a sentence.
 import zlib, { constants, crc32 } from 'node:zlib'
 import { int32At } from './bytes.ts'
-import { crc, crcTables } from './crc.ts'
+import { CRC32, crc } from './crc.ts'
 import { ANY_KEY, dataDamaged } from './disk-errors.ts'
 import { eventHeadBytes } from './event-rows.ts'
 import type { RowSpan } from './row-span.ts'
 import { Section } from './rows.ts'
 
 const SEAL_BYTES = 4
-const CRC32 = crcTables(0xedb88320)
 /** Node.js sums longer rows faster than JavaScript does, in spite of what the call costs. */
 const SHORT_BYTES_MAX = 512
 
 /** For shorter rows, setting up the compressor costs more than it saves. */
-const PACKED_BYTES_MIN = 32 * 1024
+const COMPRESSED_BYTES_MIN = 32 * 1024
 /** Longer rows would hold the loop for too long. */
-const PACKED_BYTES_MAX = 2 * 1024 * 1024
+const COMPRESSED_BYTES_MAX = 2 * 1024 * 1024
 /** Negative levels only look for repetitions, and pass quickly over values that have none. Node.js takes -1 for "not given". */
-const PACKING = { [constants.ZSTD_c_compressionLevel]: -2 }
+const COMPRESSION = { [constants.ZSTD_c_compressionLevel]: -2 }
 /** A skippable frame begins with this number, and the length of its content follows. */
 const SKIPPABLE = 0x184d2a50
 const HEAD_AT = 12
 
-/** Rows are sealed in one buffer, which grows with them up to here: a fresh one costs a large row more than copying and summing up. */
-const SCRATCH_BYTES_MAX = 8 * 1024 * 1024
-let scratch = Buffer.allocUnsafeSlow(64 * 1024)
-
-/** The row's value as it is stored. The next call may write over it. */
+/** The row's value as it is stored. */
 export function seal(key: Buffer, plain: Buffer): Buffer {
-  const value = packed(key, plain)
+  const value = compressed(key, plain)
   const end = value.length
-  const length = end + Math.max(key.length, SEAL_BYTES)
-  const bytes = length <= scratch.length ? scratch : Buffer.allocUnsafeSlow(length)
-  if (length <= SCRATCH_BYTES_MAX) scratch = bytes
-  bytes.set(value)
-  // The key stands where the sum will be: one call for both.
-  bytes.set(key, end)
-  const sum = crc32(bytes.subarray(0, end + key.length))
-  bytes.writeUInt32BE(value === plain ? sum : ~sum >>> 0, end)
-  return bytes.subarray(0, end + SEAL_BYTES)
+  const sealed = Buffer.allocUnsafe(end + SEAL_BYTES)
+  sealed.set(value)
+  const sum = sumOf(key, value, end)
+  sealed.writeInt32BE(value === plain ? sum : ~sum, end)
+  return sealed
 }
 
 /** The value that was sealed under `key`, which may be a view of `sealed`; undefined when key or value have changed. */
@@ -59,7 +50,7 @@ export function unseal(key: Buffer, sealed: Buffer): Buffer | undefined {
   const form = formOf(key, sealed)
   const value = sealed.subarray(0, -SEAL_BYTES)
   if (form === 'plain') return value
-  return form === 'packed' ? unpacked(value) : undefined
+  return form === 'compressed' ? decompressed(value) : undefined
 }
 
 /** As `unseal`. @throws StoreError MUSTER_DATA_DAMAGED, which names `directory`, when key or value are not what was written. */
@@ -81,30 +72,32 @@ export function unsealShort(row: RowSpan): boolean {
   return true
 }
 
-/** Head and length of a sound, compressed row, without unpacking it. Undefined: it is no such row, and `unseal` has to judge it. */
+/** Head and length of a sound, compressed row, without decompressing it. Undefined: it is no such row, and `unseal` has to judge it. */
 export function headOf(key: Buffer, sealed: Buffer): { readonly head: Buffer; readonly length: number } | undefined {
   const end = frameAt(sealed)
-  if (end === 0 || formOf(key, sealed) !== 'packed') return undefined
+  if (end === 0 || formOf(key, sealed) !== 'compressed') return undefined
   return { head: sealed.subarray(HEAD_AT, end), length: sealed.readUInt32LE(HEAD_AT - 4) }
 }
 
-function formOf(key: Buffer, sealed: Buffer): 'plain' | 'packed' | 'changed' {
+function formOf(key: Buffer, sealed: Buffer): 'plain' | 'compressed' | 'changed' {
   const end = sealed.length - SEAL_BYTES
   if (end < 0) return 'changed'
-  const sum =
-    end <= SHORT_BYTES_MAX
-      ? crc(CRC32, key, 0, key.length, crc(CRC32, sealed, 0, end, 0))
-      : crc32(key, crc32(sealed.subarray(0, end)))
-  const difference = int32At(sealed, end) ^ sum
+  const difference = int32At(sealed, end) ^ sumOf(key, sealed, end)
   if (difference === 0) return 'plain'
-  return difference === ~0 ? 'packed' : 'changed'
+  return difference === ~0 ? 'compressed' : 'changed'
+}
+
+/** Of the first `length` bytes of `value`, and the key. Signed. */
+function sumOf(key: Buffer, value: Buffer, length: number): number {
+  const ofValue = length <= SHORT_BYTES_MAX ? crc(CRC32, value, 0, length, 0) : crc32(value.subarray(0, length)) | 0
+  return crc(CRC32, key, 0, key.length, ofValue)
 }
 
 /** `plain` itself, if compressing it does not pay. */
-function packed(key: Buffer, plain: Buffer): Buffer {
-  if (plain.length < PACKED_BYTES_MIN || plain.length > PACKED_BYTES_MAX) return plain
+function compressed(key: Buffer, plain: Buffer): Buffer {
+  if (plain.length < COMPRESSED_BYTES_MIN || plain.length > COMPRESSED_BYTES_MAX) return plain
   // A compressor that knows the length sets up less memory.
-  const frame = zlib.zstdCompressSync(plain, { params: PACKING, pledgedSrcSize: plain.length })
+  const frame = zlib.zstdCompressSync(plain, { params: COMPRESSION, pledgedSrcSize: plain.length })
   const value = key[0] === Section.events ? withHead(frame, plain) : frame
   return value.length < plain.length ? value : plain
 }
@@ -123,7 +116,7 @@ function frameAt(value: Buffer): number {
   return value.length >= HEAD_AT && value.readUInt32LE(0) === SKIPPABLE ? 8 + value.readUInt32LE(4) : 0
 }
 
-function unpacked(value: Buffer): Buffer | undefined {
+function decompressed(value: Buffer): Buffer | undefined {
   try {
     const plain = zlib.zstdDecompressSync(value.subarray(frameAt(value)), { chunkSize: 64 * 1024 })
     return plain.length > value.length ? plain : undefined

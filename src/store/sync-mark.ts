@@ -2,25 +2,28 @@
  * How many writes the disk has, noted in a small file of its own.
  *
  * Owns: the file `SYNCED` in the folder of the database. A journal that was cut between two records, an old copy of one, or one that is
- * gone looks sound; it ends before this mark then. Nobody waits for the mark: it is written after the write that it counts, so an old one
+ * gone looks sound; it ends before this mark then. The mark is not synced, and is written after the write that it counts, so an old one
  * only ever says too little. Leaves to others: the count in the database itself, and comparing the two (`database.ts`).
  *
  * The file has two places, each in a sector of its own: count (f64) and CRC-32 (u32), big-endian. They are written in turn, so that one that
  * was torn or has changed leaves the other.
  */
-import { close, open as openFile, write } from 'node:fs'
+import { close, open as openFile, write, writeSync } from 'node:fs'
 import { readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { crc32 } from 'node:zlib'
+import { CRC32, crc } from './crc.ts'
 import { syncFolder, writeSynced } from './leveldb/mending.ts'
 
 export const MARK_FILE = 'SYNCED'
 const SECTOR_BYTES = 512
 const COUNT_BYTES = 8
 const PLACE_BYTES = COUNT_BYTES + 4
-/** Least time from one note to the next, milliseconds: a note costs some 25 us of processor time, so all of them less than a hundredth of a core. */
-const PAUSE_MS = 3
+/**
+ * After a sync that took no longer, the mark is written on this thread. That takes a few microseconds, a tenth of what another thread costs,
+ * and is done before anything is acknowledged. A slower disk might hold up the loop, so another thread deals with it.
+ */
+const QUICK_SYNC_MS_MAX = 2
 
 /** What the file says. */
 export interface Noted {
@@ -43,13 +46,13 @@ export async function readMark(folder: string): Promise<Noted | undefined> {
 
 function countAt(bytes: Buffer, at: number): number | undefined {
   if (bytes.length < at + PLACE_BYTES) return undefined
-  const isSound = bytes.readUInt32BE(at + COUNT_BYTES) === crc32(bytes.subarray(at, at + COUNT_BYTES))
+  const isSound = bytes.readInt32BE(at + COUNT_BYTES) === crc(CRC32, bytes, at, at + COUNT_BYTES, 0)
   return isSound ? bytes.readDoubleBE(at) : undefined
 }
 
 function putCount(bytes: Buffer, at: number, count: number): void {
   bytes.writeDoubleBE(count, at)
-  bytes.writeUInt32BE(crc32(bytes.subarray(at, at + COUNT_BYTES)), at + COUNT_BYTES)
+  bytes.writeInt32BE(crc(CRC32, bytes, at, at + COUNT_BYTES, 0), at + COUNT_BYTES)
 }
 
 /** The mark of an open database. */
@@ -60,7 +63,6 @@ export class SyncMark {
   #noted: Noted
   #latest: number
   #isWriting = false
-  #pause: NodeJS.Timeout | undefined
   #whenWritten: (() => void) | undefined
 
   private constructor(file: number, noted: Noted) {
@@ -82,43 +84,41 @@ export class SyncMark {
     return new SyncMark(await promisify(openFile)(path, 'r+'), noted ?? { count: 0, place: 0 })
   }
 
-  /** The disk has `count` writes. */
-  note(count: number): void {
+  /** The disk has `count` writes, and took `syncMs` for the last one. */
+  note(count: number, syncMs: number): void {
     this.#latest = count
-    this.#go()
+    if (this.#isWriting) return
+    if (syncMs <= QUICK_SYNC_MS_MAX) this.#writeHere()
+    else this.#writeElsewhere()
   }
 
   /** Resolves when the last count is noted and the file is closed. */
   async close(): Promise<void> {
-    while (this.#isWriting || this.#isBehind) {
-      this.#resume()
-      await new Promise<void>((done) => (this.#whenWritten = done))
-    }
-    this.#resume()
+    while (this.#isWriting) await new Promise<void>((done) => (this.#whenWritten = done))
     await promisify(close)(this.#file)
   }
 
-  get #isBehind(): boolean {
-    return this.#latest !== this.#noted.count
+  #writeHere(): void {
+    try {
+      writeSync(this.#file, this.#bytes, 0, PLACE_BYTES, this.#advance())
+    } catch {
+      // A mark that cannot be written says too little, which is safe. The disk will refuse the next rows too, and that counts.
+    }
   }
 
-  readonly #resume = (): void => {
-    clearTimeout(this.#pause)
-    this.#pause = undefined
-    this.#go()
-  }
-
-  #go(): void {
-    if (!this.#isBehind || this.#isWriting || this.#pause !== undefined) return
+  #writeElsewhere(): void {
     this.#isWriting = true
-    this.#pause = setTimeout(this.#resume, PAUSE_MS).unref()
-    this.#noted = { count: this.#latest, place: 1 - this.#noted.place }
-    putCount(this.#bytes, 0, this.#noted.count)
-    // One that cannot be written says too little, which is safe. The disk will refuse the next write of rows, too, and that one counts.
-    write(this.#file, this.#bytes, 0, PLACE_BYTES, this.#noted.place * SECTOR_BYTES, () => {
+    write(this.#file, this.#bytes, 0, PLACE_BYTES, this.#advance(), () => {
       this.#isWriting = false
-      this.#go()
+      if (this.#latest !== this.#noted.count) this.#writeElsewhere()
       this.#whenWritten?.()
     })
+  }
+
+  /** Prepares the bytes for the latest count, and returns their position in the file. */
+  #advance(): number {
+    this.#noted = { count: this.#latest, place: 1 - this.#noted.place }
+    putCount(this.#bytes, 0, this.#noted.count)
+    return this.#noted.place * SECTOR_BYTES
   }
 }

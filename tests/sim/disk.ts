@@ -98,7 +98,7 @@ export class SimDisk {
       return this.#rows.entriesSync(Buffer.from([section]), Buffer.from([section + 1]))
     })
     const [key, value] = this.#parts.random.pick(rows)
-    const sealed = Buffer.from(seal(key, value))
+    const sealed = seal(key, value)
     const place = this.#parts.random.below(sealed.length)
     sealed[place] = (sealed[place] ?? 0) ^ (1 << this.#parts.random.below(8))
     this.#damaged = [key, sealed]

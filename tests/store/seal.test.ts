@@ -14,7 +14,7 @@ const KEY = Buffer.from('n/key')
 const LONG = Buffer.alloc(100_000, '{"host":"10.0.0.1","port":80}')
 
 test('a long row that repeats itself is stored short, and every changed bit of it is found', () => {
-  const sealed = Buffer.from(seal(KEY, LONG))
+  const sealed = seal(KEY, LONG)
   expect(sealed.length).toBeLessThan(1000)
   expect(unseal(KEY, sealed)?.equals(LONG)).toBe(true)
   expect(unseal(Buffer.from('n/other'), sealed)).toBeUndefined()
@@ -31,7 +31,7 @@ test.each([
   ['random', randomBytes(100_000)],
   ['random text, which only a slow level would shorten', Buffer.from(randomBytes(100_000).toString('base64'))],
 ])('a row that is %s is stored as it is, and an inverted sum is damage', (_, value) => {
-  const sealed = Buffer.from(seal(KEY, value))
+  const sealed = seal(KEY, value)
   expect(sealed.length).toBe(value.length + 4)
   expect(unseal(KEY, sealed)?.equals(value)).toBe(true)
   sealed.writeInt32BE(~sealed.readInt32BE(value.length), value.length)
@@ -63,7 +63,7 @@ test('a compressed row of events shows its indexes without being unpacked, and e
   const rig = new StoreRig()
   const events = Array.from({ length: 5 }, (_, at) => rig.do(command.set(`/${at}`, 'v'.repeat(10_000))))
   const [key, plain] = [eventKey(1, 1), encodeEvents(new ByteWriter(), events)]
-  const sealed = Buffer.from(seal(key, plain))
+  const sealed = seal(key, plain)
   const found = headOf(key, sealed)
   expect([found?.length, found && decodeEventRuns(found.head)]).toEqual([plain.length, [[1, 5]]])
   expect(unseal(key, sealed)?.equals(plain)).toBe(true)
