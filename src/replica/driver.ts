@@ -26,7 +26,12 @@ export interface DriverOptions {
 
 const NODE_LOOP: Loop = {
   next: setImmediate,
-  after: (ms, act) => void setTimeout(act, ms),
+  timer: (ms, act) => {
+    let timer: NodeJS.Timeout | undefined
+    return () => {
+      timer = timer?.refresh() ?? setTimeout(act, ms)
+    }
+  },
   every: (ms, act) => {
     const timer = setInterval(act, ms)
     return () => clearInterval(timer)
@@ -63,8 +68,9 @@ export class Driver {
   readonly #loop: Loop
   #replica: Replica | undefined
   #endTicks = (): void => {}
-  /** `later` was called, and its moment has not come. */
-  #owesCommit = false
+  readonly #setCommitTimer: () => void
+  /** The commit index for which that timer runs; undefined while it does not. */
+  #owedCommit: number | undefined
   /** Who waits for a flush; let go when it cannot come any more. */
   readonly #awaiting = new Set<() => void>()
   #scheduled = false
@@ -79,6 +85,7 @@ export class Driver {
   constructor(options: DriverOptions) {
     this.#options = options
     this.#loop = options.loop ?? NODE_LOOP
+    this.#setCommitTimer = this.#loop.timer(LATER_MS, this.#tellCommit)
   }
 
   /** What the replica calls when there is something to do. Everything that arrives in this pass of the loop shares a turn. */
@@ -89,11 +96,14 @@ export class Driver {
     this.#loop.next(this.#begin)
   }
 
-  /** What the replica calls when followers may hear of a commit in a moment. The next entries usually carry it before. */
-  readonly later = (): void => {
-    if (this.#owesCommit) return
-    this.#owesCommit = true
-    this.#loop.after(LATER_MS, this.#tellCommit)
+  /**
+   * What the replica calls when followers may hear of a commit in a moment. The next entries usually carry it before. So the wait begins
+   * anew with each commit: otherwise it would end between two writes of a steady writer, and cost four messages.
+   */
+  readonly later = (commitIndex: number): void => {
+    if (commitIndex === this.#owedCommit) return
+    this.#owedCommit = commitIndex
+    this.#setCommitTimer()
   }
 
   start(replica: Replica): void {
@@ -154,7 +164,7 @@ export class Driver {
   }
 
   readonly #tellCommit = (): void => {
-    this.#owesCommit = false
+    this.#owedCommit = undefined
     this.#replica?.tellCommit()
   }
 

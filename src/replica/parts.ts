@@ -43,7 +43,7 @@ export interface ReplicaParts {
   /** Called when there is something to do and no turn is under way, or a leader may `overlap` it. */
   readonly wake: () => void
   /** Called when something is owed to followers that may wait a moment: `tellCommit` pays it. Without it the next tick does. */
-  readonly later?: () => void
+  readonly later?: (commitIndex: number) => void
   /** Whether members have room for a larger store. Where not, clients of this member cannot make it grow. Missing: always. */
   readonly hasSpace?: () => boolean
   /** Called once, inside a turn, when this member has applied its own removal. */

@@ -49,8 +49,8 @@ export interface Clock {
 export interface Loop {
   /** Calls `act` in the next pass of the loop, when all has arrived that arrives in this one. */
   next(act: () => void): void
-  /** Calls `act` once, in `ms` milliseconds or a little later. */
-  after(ms: number, act: () => void): void
+  /** Returns a function that sets a timer, or sets it anew if it runs. `act` is called `ms` milliseconds later, or a little after that. */
+  timer(ms: number, act: () => void): () => void
   /** Calls `act` every `ms` milliseconds until the function that it returns is called. A call that was missed is not made up for. */
   every(ms: number, act: () => void): () => void
 }

@@ -44,7 +44,7 @@ export class Replica implements PeerEvents {
   readonly #clock: Clock
   readonly #log: Log
   readonly #wake: () => void
-  readonly #later: () => void
+  readonly #later: (commitIndex: Index) => void
   readonly #raft: Raft
   readonly #waiters: Waiters
   readonly #changes = new MemberChanges()
@@ -215,7 +215,7 @@ export class Replica implements PeerEvents {
     this.#propose()
     if (this.#leader.role.leader !== undefined) this.#proposer.askReads()
     const ready = this.#raft.ready()
-    if (this.#raft.owesCommit) this.#later()
+    if (this.#raft.owesCommit) this.#later(this.#raft.commitIndex)
     if (ready === undefined) {
       this.#inbox.settleOffer(false)
       return this.#flusher.isAsked || this.#store.sweeping ? this.#flushOnly() : undefined

@@ -1,5 +1,5 @@
 /** The loop around a replica, on a disk that can break. */
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { InstallSnapshot } from '../../src/raft/message.ts'
 import { Driver, readRaftState } from '../../src/replica/driver.ts'
 import type { Replica } from '../../src/replica/replica.ts'
@@ -70,6 +70,19 @@ async function until(holds: () => boolean): Promise<void> {
 }
 
 describe('the driver', () => {
+  test('tells followers of a commit 2 ms after the latest one, however often it is reminded', async () => {
+    const { driver, replica } = await start()
+    const told = vi.spyOn(replica, 'tellCommit')
+    vi.useFakeTimers({ toFake: ['setTimeout'] })
+    onTestFinished(() => void vi.useRealTimers())
+    const counts = [5, 6, 7, 7, 7, 7].map((commitIndex) => {
+      driver.later(commitIndex)
+      vi.advanceTimersByTime(1)
+      return told.mock.calls.length
+    })
+    expect(counts).toEqual([0, 0, 0, 1, 1, 2])
+  })
+
   test('answers writes, also those that are asked from inside an answer', async () => {
     const { replica, write } = await start()
     expect(await write('/a')).toMatchObject({ ok: true })

@@ -43,6 +43,16 @@ export class SimProcess implements Loop {
     this.#timeline.in(ms / this.#rate, () => this.run(act))
   }
 
+  timer(ms: number, act: () => void): () => void {
+    let latest = 0
+    return () => {
+      const setting = ++latest
+      this.after(ms, () => {
+        if (setting === latest) act()
+      })
+    }
+  }
+
   every(ms: number, act: () => void): () => void {
     let isWanted = true
     const again = (): void => {
