@@ -8,7 +8,7 @@
  * its client closes its half of the connection.
  */
 
-/** Answers that one pass sends. Too low: more system calls for each. Too high: commits and new clients wait. */
+/** Waiting answers that one pass sends. Too low: more system calls for each. Too high: commits and new clients wait. */
 const ANSWERS_MAX = 64
 /** The same in a pass that accepted a connection, since more may wait behind it. */
 const ACCEPTING_ANSWERS_MAX = 2
@@ -29,10 +29,12 @@ export class Pacer {
     this.#hasAccepted = true
   }
 
-  /** Has `paced` proceed at the end of this pass, or of a later one. */
+  /** Has `paced` proceed at the end of this pass, or of a later one. The first of a pass proceeds at once, so a lone client never waits. */
   add(paced: Paced): void {
-    this.#waiting.push(paced)
+    const isFirst = !this.#isScheduled
+    if (!isFirst) this.#waiting.push(paced)
     this.#schedule()
+    if (isFirst) paced.proceed()
   }
 
   #schedule(): void {
