@@ -4,6 +4,7 @@
  * Owns: the snapshot and its iterators. A read that goes on behind the last one uses the same iterator. Even a closed iterator keeps its last
  * rows until a full garbage collection, which then frees all of them at once: after a million rows that held the loop for 400 ms.
  */
+import { setImmediate as inNextPass } from 'node:timers/promises'
 import type { LevelDb } from './data-directory.ts'
 import type { DiskEntry, DiskView, EntriesOptions } from './disk.ts'
 import { diskFailed } from './disk-errors.ts'
@@ -74,7 +75,8 @@ export class LevelView implements DiskView {
   }
 
   async #read(cursor: Cursor, limit: number): Promise<DiskEntry[]> {
-    const rows = cursor.left.length > 0 ? cursor.left : await cursor.iterator.nextv(limit)
+    // One answer of LevelDB can decompress to many megabytes. Without a pause, a reader would get through all of them in one pass of the loop.
+    const rows = await (cursor.left.length > 0 ? inNextPass(cursor.left) : cursor.iterator.nextv(limit))
     const entries: DiskEntry[] = []
     let bytes = 0
     for (const [key, sealed] of rows) {

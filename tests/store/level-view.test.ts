@@ -1,4 +1,4 @@
-/** What reading a long range leaves to the garbage collector. */
+/** What reading a long range costs the loop and the garbage collector. */
 import { Level } from 'level'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { Database } from '../../src/store/database.ts'
@@ -40,6 +40,26 @@ test('so does a range that is cleared', async () => {
   await disk.clearRange(GTE, LT)
   await disk.write([], true)
   expect([await disk.get(Buffer.from('x999')), keys.mock.calls.length]).toEqual([undefined, 1])
+})
+
+test('rows that come compressed in one answer of LevelDB are decompressed in several passes of the loop', async () => {
+  const disk = await Database.open(await scratchDir())
+  onTestFinished(() => disk.close())
+  const value = Buffer.alloc(100_000, 'v')
+  await disk.write(
+    ['x1', 'x2', 'x3'].map((key) => ({ type: 'put', key: Buffer.from(key), value })),
+    true,
+  )
+  const view = disk.view()
+  const options = { limit: 100, bytesMax: value.length }
+  await view.entries(GTE, LT, options)
+  let hasPassed = false
+  setImmediate(() => {
+    hasPassed = true
+  })
+  const entries = await view.entries(keyAfter(Buffer.from('x1')), LT, options)
+  expect([entries.map(([key]) => String(key)), hasPassed]).toEqual([['x2'], true])
+  await view.close()
 })
 
 test('a view closes while a read is under way, and while an iterator rests', async () => {
