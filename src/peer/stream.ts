@@ -113,8 +113,6 @@ export class Stream {
 
   #onData(chunk: Buffer): void {
     if (this.#cause !== undefined) return
-    // Asks for more now. Otherwise the socket schedules a tick to do it, which costs more than the call.
-    this.#socket.read(0)
     this.#silentTicks = 0
     this.lastHeardMs = this.#clock.monotonicMs()
     try {

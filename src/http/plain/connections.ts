@@ -171,8 +171,6 @@ class PlainConnection implements PlainClient, Paced {
   readonly #onData = (packet: Buffer): void => {
     this.#isSilent = false
     if (!this.#isBusy) {
-      // Asks for more now. Otherwise the socket schedules a tick to do it, which costs more than the call.
-      this.socket.read(0)
       this.#take(packet)
       return
     }
