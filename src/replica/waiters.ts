@@ -5,11 +5,11 @@
  * when leaders change. Calls nobody back by itself: answers are collected and handed out by `flush`, so that a client's
  * code never runs in the middle of a turn.
  */
-import assert from 'node:assert'
 import type { Propose } from '../raft/message.ts'
 import type { Index, Proposal, Term } from '../raft/types.ts'
 import type { Outcome } from '../store/outcome.ts'
 import type { Condition, ConditionCode } from './ports.ts'
+import { WriteLine } from './write-line.ts'
 
 /** What a write ends in. */
 export type WriteAnswer = Outcome | Condition
@@ -44,7 +44,7 @@ export function condition(code: ConditionCode): Condition {
 
 export class Waiters {
   /** In order of arrival, and so of deadline: all wait equally long. */
-  readonly #writes = new Map<number, WriteWaiter>()
+  readonly #writes = new WriteLine<WriteWaiter>()
   /** Writes not handed to the core yet, in order of arrival. */
   #unproposed: WriteWaiter[] = []
   /** Reads not asked for yet. */
@@ -82,8 +82,7 @@ export class Waiters {
   }
 
   addWrite(waiter: WriteWaiter): void {
-    assert(!this.#writes.has(waiter.proposal.seq), 'a request number is used once')
-    this.#writes.set(waiter.proposal.seq, waiter)
+    this.#writes.add(waiter.proposal.seq, waiter)
     this.#bytes += waiter.proposal.data.length
     this.#unproposed.push(waiter)
   }
