@@ -21,8 +21,8 @@ export type LevelDb = Level<Buffer, Buffer> & {
   approximateSize(from: Buffer, to: Buffer): Promise<number>
   compactRange(from: Buffer, to: Buffer): Promise<void>
   /**
-   * What `batch` calls after it has copied and encoded every row, which buffers do not need. A chained batch would keep its bytes until a
-   * full garbage collection.
+   * The inner half of `batch`. The outer half copies and encodes every row, and our rows are buffers already. A chained batch is no
+   * alternative, because it keeps its bytes until a full garbage collection.
    */
   _batch(rows: readonly Row[], options: { readonly sync: boolean }): Promise<void>
 }
