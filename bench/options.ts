@@ -12,6 +12,8 @@ export interface BenchOptions {
   readonly wanted: ReadonlySet<string>
   /** Whether the run only checks that every row works. */
   readonly quick: boolean
+  /** Of writes to a cluster that rows share, before the first of them. */
+  readonly settleSeconds: number
   readonly jsonFile: string | undefined
 }
 
@@ -34,6 +36,9 @@ const QUICK_EFFORT: Effort = {
   ttlKeys: 20,
   failovers: 1,
 }
+
+/** V8 has compiled the write path by then, and the heap has its lasting size. */
+const SETTLE_SECONDS = 10
 
 const ROUNDS_MAX = 1000
 const SECONDS_MAX = 600
@@ -86,6 +91,7 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
     effort: quick ? { ...QUICK_EFFORT, seconds } : { ...FULL_EFFORT, seconds, warmUpSeconds: Math.min(3, seconds) },
     wanted: wantedRows(values.only, rowNames),
     quick,
+    settleSeconds: quick ? 1 : SETTLE_SECONDS,
     jsonFile: values.json,
   }
 }

@@ -24,7 +24,7 @@ const rows = ROWS.filter((row) => options.wanted.has(row.name))
 const lines = rows.flatMap((row) => linesOf(row, runner.samplesOf(row.name)))
 /** A contender that is compared with itself needs a second name. */
 const labels = contenders.map(({ label }, at) => (contenders[0]?.label === label && at > 0 ? `${label} again` : label))
-const facts = { ...machine, effort: effortText(options.effort, options.rounds) }
+const facts = { ...machine, effort: effortText(options) }
 for (const [name, text] of Object.entries(facts)) process.stdout.write(`${name}: ${text}\n`)
 process.stdout.write(`\n${renderTable(labels, lines)}\n`)
 if (options.jsonFile !== undefined) writeFileSync(options.jsonFile, `${JSON.stringify(report(), null, 2)}\n`)

@@ -5,7 +5,8 @@
 import { Cluster } from './cluster.ts'
 import type { Contender } from './contenders.ts'
 import type { BenchOptions } from './options.ts'
-import type { Effort, Job, Sample } from './row.ts'
+import type { Job, Sample } from './row.ts'
+import { settle } from './rows/requests.ts'
 import type { Samples } from './table.ts'
 import type { Workspace } from './workspace.ts'
 
@@ -83,6 +84,7 @@ export class Runner {
     if (running !== undefined) return running
     const cluster = await this.#start(at)
     this.#shared.set(at, cluster)
+    await settle(cluster, this.#workspace, this.#options.settleSeconds)
     return cluster
   }
 
@@ -103,7 +105,8 @@ export class Runner {
 }
 
 /** How much was done, for the head of the table. */
-export function effortText(effort: Effort, rounds: number): string {
+export function effortText({ effort, rounds, settleSeconds }: BenchOptions): string {
   const { seconds, warmUpSeconds, bulkKeys, watchers } = effort
-  return `${rounds} rounds, ${seconds} s each after ${warmUpSeconds} s of warm-up; ${bulkKeys} keys, ${watchers} watchers`
+  const times = `${seconds} s each after ${warmUpSeconds} s of warm-up; shared clusters first settle for ${settleSeconds} s`
+  return `${rounds} rounds, ${times}; ${bulkKeys} keys, ${watchers} watchers`
 }

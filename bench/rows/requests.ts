@@ -2,10 +2,12 @@
  * Rates and latencies of reads and writes: to the leader with 1, 64 and 256 connections, through a follower, and reads with
  * and without quorum.
  */
+import type { Cluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
 import type { Goal, Job, JobContext, Measure, Row, Sample } from '../row.ts'
+import type { Workspace } from '../workspace.ts'
 
 const VALUE_BYTES = 256
 const KEYS = 1000
@@ -22,16 +24,17 @@ interface Work {
 }
 
 const HALF = 0.5
+const PUT_64: Work = {
+  name: 'put64',
+  title: 'PUT, 64 connections',
+  method: 'PUT',
+  connections: 64,
+  at: 'leader',
+  query: '',
+  goals: { rate: 2, p99: 0.8, cpu: HALF },
+}
 const WORKS: readonly Work[] = [
-  {
-    name: 'put64',
-    title: 'PUT, 64 connections',
-    method: 'PUT',
-    connections: 64,
-    at: 'leader',
-    query: '',
-    goals: { rate: 2, p99: 0.8, cpu: HALF },
-  },
+  PUT_64,
   {
     name: 'putrandom64',
     title: 'PUT of random values, 64',
@@ -108,28 +111,35 @@ const WORKS: readonly Work[] = [
 ]
 
 /** One job a row: each puts its load on a cluster that others use too. */
-export const requestJobs: readonly Job[] = WORKS.map((work) => {
+export const requestJobs: readonly Job[] = WORKS.map((work) => jobOf(work, false))
+
+/** The first seconds of a cluster, while V8 still compiles and the heap still grows. */
+export const freshJob: Job = jobOf(
+  { ...PUT_64, name: 'putfresh64', title: 'PUT just after the start, 64', goals: {} },
+  true,
+)
+
+/** Writes to a new cluster for a while, so that rows find it as it is for the rest of its life. */
+export async function settle(cluster: Cluster, workspace: Workspace, seconds: number): Promise<void> {
+  await runLoad(workspace, specOf(PUT_64, (await cluster.leader()).clientUrl, seconds))
+}
+
+function jobOf(work: Work, ownCluster: boolean): Job {
   const row: Row = { name: work.name, title: work.title, measures: measuresOf(work) }
-  return { rows: [row], ownCluster: false, run: async (context) => [await run(work, context)] }
-})
+  return { rows: [row], ownCluster, run: async (context) => [await run(work, context)] }
+}
+
+function specOf({ method, connections, query, form }: Work, url: string, seconds: number): LoadSpec {
+  const values = { valueBytes: VALUE_BYTES, ...(form === undefined ? {} : { form }) }
+  return { url, method, connections, query, seconds, keys: KEYS, layout: 'flat', ...values }
+}
 
 async function run(work: Work, { cluster, workspace, effort }: JobContext): Promise<Sample> {
   const leader = await cluster.leader()
   const target = work.at === 'leader' ? leader : (await cluster.followers())[0]
   if (target === undefined) throw new Error('the cluster has no follower')
-  const { method, connections, query } = work
-  const spec: LoadSpec = {
-    url: target.clientUrl,
-    method,
-    connections,
-    query,
-    seconds: effort.seconds,
-    keys: KEYS,
-    layout: 'flat',
-    valueBytes: VALUE_BYTES,
-    ...(work.form === undefined ? {} : { form: work.form }),
-  }
-  if (method !== 'PUT') await runLoad(workspace, { ...spec, method: 'PUT', query: '', operationsMax: KEYS })
+  const spec = specOf(work, target.clientUrl, effort.seconds)
+  if (work.method !== 'PUT') await runLoad(workspace, { ...spec, method: 'PUT', query: '', operationsMax: KEYS })
   await runLoad(workspace, { ...spec, seconds: effort.warmUpSeconds })
   const before = cpuMicros(cluster.pids)
   const leaderBefore = cpuMicros([leader.pid])
