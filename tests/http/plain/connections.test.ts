@@ -134,12 +134,15 @@ test('a request that comes in pieces is served', async () => {
   expect(parseAnswer(await connection.answer()).status).toBe(201)
 })
 
-test.for(['PUT', 'get'])('a %s whose first packet fills the buffer of the socket is read to its end', async (method) => {
-  const connection = await http.connect()
-  // Both ends are in this process, so all of it waits in the kernel before the server reads the first 64 KiB.
-  connection.socket.end(requestText(method, '/v2/keys/a', `value=${'x'.repeat(100_000)}`))
-  expect(parseAnswer(await connection.untilClosed()).status).toBe(method === 'PUT' ? 201 : 405)
-})
+test.for(['PUT', 'get'])(
+  'a %s whose first packet fills the buffer of the socket is read to its end',
+  async (method) => {
+    const connection = await http.connect()
+    // Both ends are in this process, so all of it waits in the kernel before the server reads the first 64 KiB.
+    connection.socket.end(requestText(method, '/v2/keys/a', `value=${'x'.repeat(100_000)}`))
+    expect(parseAnswer(await connection.untilClosed()).status).toBe(method === 'PUT' ? 201 : 405)
+  },
+)
 
 test('at the end what is under way is answered, with the end announced, and idle connections are closed', async () => {
   const { member, server } = http
