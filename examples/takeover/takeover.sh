@@ -14,7 +14,7 @@ keys=$clients/v2/keys
 
 # Puts jobs into a queue, and notes each that was acknowledged.
 producer() {
-  while true; do
+  until [ -e enough ]; do
     if curl -sf -o /dev/null -X POST "$keys/jobs" -d value=job; then echo job >>acknowledged; else sleep 0.1; fi
   done
 }
@@ -59,8 +59,9 @@ musterd $options 2>musterd.log &
 started
 sleep 2
 
-kill $producing
-wait $producing || true
+# A killed producer would leave its curl behind, which could add a job after they are counted.
+touch enough
+wait $producing
 queued=$(curl -sf "$keys/jobs" | grep -o '"value":"job"' | wc -l)
 until [ "$(wc -l <seen)" -ge "$queued" ]; do sleep 0.1; done
 echo "acknowledged: $(wc -l <acknowledged), in the queue: $queued, seen by the watcher: $(wc -l <seen)"
