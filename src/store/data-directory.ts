@@ -2,17 +2,19 @@
  * The data directory of a member, up to an open LevelDB whose rows may be believed.
  *
  * Owns: whether the directory is ours, the order of the checks, the format and its row, the count of writes. Leaves to others: the files
- * (`leveldb/`), rows of an older format (`migration.ts`), reading and writing (`database.ts`).
+ * (`leveldb/`, `ring/`), rows of an older format (`migration.ts`), reading and writing (`database.ts`).
  */
 import { mkdir, readdir, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Level } from 'level'
 import { ANY_KEY, dataDamaged, fileUnreadable, isLocked, LAST_WRITES, openFailed } from './disk-errors.ts'
+import { COUNT_KEY, countIn, LevelWriter } from './level-writer.ts'
 import { type CheckedFiles, checkFiles, type Place } from './leveldb/check-up.ts'
 import { mend } from './leveldb/mending.ts'
 import { MIGRATED_KEY, migrate } from './migration.ts'
-import { FORMAT_KEY, FORMAT_VERSION, type Row, Section } from './rows.ts'
-import { unseal } from './seal.ts'
+import { checkRing, type Replay, readReplay } from './ring/replay.ts'
+import { RingFile } from './ring/ring-file.ts'
+import { FORMAT_KEY, FORMAT_VERSION, type Row } from './rows.ts'
 import { StoreError } from './store-error.ts'
 import { MARK_FILE, type Noted, readMark, SyncMark } from './sync-mark.ts'
 
@@ -44,13 +46,15 @@ const WRITE_BUFFER_BYTES_MIN = 256 * 1024
 /** Of the disk. */
 const WRITE_BUFFER_PART = 1 / 64
 
-/** Where the count of writes stands, which goes with each of them. */
-export const COUNT_KEY: Buffer = Buffer.from([Section.format, 0x63])
+/** No row has this key. Asked to compact it, LevelDB only moves its journal into a table. */
+const NO_KEY = Buffer.from([0xff])
 
 /** A database that was checked. */
 export interface OpenedData {
   readonly db: LevelDb
   readonly mark: SyncMark
+  /** Undefined: this system cannot use one. */
+  readonly ring: RingFile | undefined
   /** How many synced writes it holds. */
   readonly count: number
   /** What was put right, one sentence each. */
@@ -91,9 +95,11 @@ export async function openData(directory: string, meanwhile?: () => void): Promi
     const isReady = await checkFormat(directory, db, noted)
     mark = await SyncMark.open(folder, noted)
     if (!isReady) await migrate(db)
-    const count = await readCount(directory, db)
-    if (noted !== undefined && count < noted.count) throw gone(directory, noted, count)
-    return { db, mark, count, notices, isInTables: isReady }
+    const storedCount = await readCount(directory, db)
+    const replay = await readReplay(placeOf(directory), storedCount)
+    if (noted !== undefined && replay.count < noted.count) throw gone(directory, noted, replay.count)
+    if (replay.usedCount > storedCount) await store(directory, db, replay)
+    return { db, mark, ring: await RingFile.open(folder), count: replay.usedCount, notices, isInTables: isReady }
   } catch (error) {
     await mark?.close()
     await db.close()
@@ -146,13 +152,14 @@ function foreign(directory: string, found: readonly string[]): StoreError {
 
 /** Checks the files. Where another process has them open they change meanwhile, and look damaged. */
 async function look(place: Place, mayLackEnds: boolean): Promise<CheckedFiles> {
+  const check = (): Promise<CheckedFiles> => checkRing(place).then(() => checkFiles(place, mayLackEnds))
   try {
-    return await checkFiles(place, mayLackEnds)
+    return await check()
   } catch (error) {
     if (!(error instanceof StoreError) || error.code !== 'MUSTER_DATA_DAMAGED') throw error
     await checkLock(place.directory)
     // That process may have ended while the files were read.
-    return checkFiles(place, mayLackEnds)
+    return check()
   }
 }
 
@@ -194,9 +201,17 @@ async function checkFormat(directory: string, db: LevelDb, noted: Noted | undefi
 
 async function readCount(directory: string, db: LevelDb): Promise<number> {
   const row = await db.get(COUNT_KEY)
-  const value = row === undefined ? Buffer.alloc(8) : unseal(COUNT_KEY, row)
-  if (value !== undefined) return value.readDoubleBE()
+  const count = row === undefined ? 0 : countIn(row)
+  if (count !== undefined) return count
   throw dataDamaged(directory, { file: FOLDER, what: 'the count of its writes has changed', missing: LAST_WRITES })
+}
+
+/** Gives LevelDB what only the ring had. It goes on into a table, because a start reads the tables itself. */
+async function store(directory: string, db: LevelDb, { rows, usedCount }: Replay): Promise<void> {
+  const writer = new LevelWriter(directory, db)
+  writer.add(rows, usedCount)
+  await writer.store()
+  await db.compactRange(NO_KEY, NO_KEY)
 }
 
 /** The database ends before the mark. */

@@ -1,27 +1,32 @@
 /**
  * A member's rows in LevelDB: atomic batches in their order, and a checksum on each row.
  *
- * Owns: the boundary where rows get their checksums and lose them, and the count that goes with each batch. Leaves to others: opening the
- * directory and finding damage there (data-directory.ts), which rows there are (rows.ts and the replica), when to write
+ * Owns: the boundary where rows get their checksums and lose them, the count that goes with each batch, and the way that a batch takes. Leaves
+ * to others: opening the directory and finding damage there (data-directory.ts), which rows there are (rows.ts and the replica), when to write
  * (replica/driver.ts), reading at one moment (level-view.ts).
+ *
+ * A small batch is synced in the ring (ring/), which is quicker than LevelDB. Its rows follow into LevelDB when half the ring is full, or
+ * before anybody reads. A large batch goes to LevelDB at once, behind them.
  *
  * Nothing is ever written unsynced. LevelDB does not sync a log file that it leaves for the next one, so after a power
  * cut an unsynced batch could be missing while a later, synced one is there. Rows that need no sync wait in memory
  * instead and go with the next batch that does: one write fewer, and a crash loses a suffix and nothing else.
  */
-import { COUNT_KEY, type LevelDb, type OpenedData, openData, placeOf } from './data-directory.ts'
+import { type LevelDb, type OpenedData, openData, placeOf } from './data-directory.ts'
 import type { Disk, DiskView } from './disk.ts'
 import { ANY_KEY, dataDamaged, diskFailed, fileUnreadable } from './disk-errors.ts'
 import { LevelView } from './level-view.ts'
+import { LevelWriter } from './level-writer.ts'
 import { liveRuns } from './leveldb/check-up.ts'
 import { FieldError } from './leveldb/fields.ts'
 import { scanTables } from './leveldb/scan.ts'
+import { RING_BATCH_BYTES_MAX, type RingFile } from './ring/ring-file.ts'
+import { bytesInRing } from './ring/sectors.ts'
 import type { RowSpan } from './row-span.ts'
 import { type Row, Section } from './rows.ts'
 import { headOf, seal, unsealOrFail, unsealShort } from './seal.ts'
 import type { SyncMark } from './sync-mark.ts'
 
-const SYNCED = { sync: true }
 const DONE = Promise.resolve()
 
 /** Rows that need no sync wait for a batch that does, up to so many bytes. */
@@ -37,7 +42,11 @@ export class Database implements Disk {
   readonly #directory: string
   readonly #db: LevelDb
   readonly #mark: SyncMark
-  /** Batches that were handed to LevelDB, in all of the data's lives. */
+  readonly #ring: RingFile | undefined
+  readonly #level: LevelWriter
+  /** Settles when LevelDB has all that stands in the half of the ring that is used next. */
+  #otherHalfStored: Promise<void> = DONE
+  /** Batches that were handed to the disk, in all of the data's lives. */
   #count: number
   /** Those of them that are on the disk. */
   #syncedCount: number
@@ -53,11 +62,13 @@ export class Database implements Disk {
   /** Until the first write. */
   #isInTables: boolean
 
-  private constructor(directory: string, { db, mark, count, notices, isInTables }: OpenedData) {
+  private constructor(directory: string, { db, mark, ring, count, notices, isInTables }: OpenedData) {
     this.#isInTables = isInTables
     this.#directory = directory
     this.#db = db
     this.#mark = mark
+    this.#ring = ring
+    this.#level = new LevelWriter(directory, db)
     this.#count = count
     this.#syncedCount = count
     this.notices = notices
@@ -87,6 +98,7 @@ export class Database implements Disk {
   /** Goes through the same batches as everything else: a deletion that a crash undid behind a later write would bring old rows back. */
   async clearRange(gte: Buffer, lt: Buffer): Promise<void> {
     await this.#flush()
+    await this.#level.store()
     for await (const keys of this.#keys(gte, lt)) {
       await this.write(
         keys.map((key) => ({ type: 'del', key })),
@@ -96,10 +108,11 @@ export class Database implements Disk {
   }
 
   view(): DiskView {
-    return new LevelView(this.#directory, this.#db)
+    return new LevelView(this.#directory, this.#db, this.#level.store())
   }
 
   async get(key: Buffer): Promise<Buffer | undefined> {
+    await this.#level.store()
     const sealed = await this.#db.get(key).catch((error: unknown) => {
       throw diskFailed(this.#directory, 'read', error)
     })
@@ -153,6 +166,7 @@ export class Database implements Disk {
    * writes go on meanwhile.
    */
   async compact(): Promise<void> {
+    await this.#level.store()
     for (const section of Object.values(Section)) {
       if (this.#isClosing) return
       await this.#db.compactRange(Buffer.from([section]), Buffer.from([section + 1]))
@@ -162,8 +176,9 @@ export class Database implements Disk {
   async close(): Promise<void> {
     this.#isClosing = true
     try {
-      await this.#flush()
+      await this.#flush().finally(() => this.#level.store())
     } finally {
+      await this.#ring?.close()
       await this.#mark.close()
       await this.#db.close()
     }
@@ -203,11 +218,9 @@ export class Database implements Disk {
     this.#waiting = []
     this.#writtenBytes += this.#waitingBytes
     this.#waitingBytes = 0
-    // LevelDB's binding writes on a pool of threads: two batches under way at once may take effect in either order. One that
-    // failed fails all behind it, so that nothing is kept beyond a gap.
+    // One batch at a time. One that failed fails all behind it, so that nothing is kept beyond a gap.
     const isNext = this.#syncedCount === this.#count
     const count = ++this.#count
-    rows.push({ type: 'put', key: COUNT_KEY, value: seal(COUNT_KEY, countValue(count)) })
     const writing = isNext ? this.#send(rows, count) : this.#written.then(() => this.#send(rows, count))
     this.#written = writing
     // Whoever asked hears of a failure; the chain itself must not count as unhandled.
@@ -217,25 +230,34 @@ export class Database implements Disk {
 
   async #send(rows: readonly Row[], count: number): Promise<void> {
     const beganMs = performance.now()
+    const ring = this.#ring
+    const bytes = bytesInRing(rows)
     try {
-      // `_batch` leaves this check to its caller, and would crash the process.
-      if (this.#db.status !== 'open') throw new Error('the database is not open')
-      await this.#db._batch(rows, SYNCED)
+      if (this.#level.failure !== undefined) throw this.#level.failure
+      if (ring === undefined || bytes > RING_BATCH_BYTES_MAX) {
+        this.#level.add(rows, count)
+        await this.#level.store()
+      } else {
+        if (!ring.hasRoomFor(bytes)) await this.#changeHalves(ring)
+        await ring.write(rows, count)
+        this.#level.add(rows, count)
+      }
     } catch (error) {
       throw diskFailed(this.#directory, 'write to', error)
     }
     this.#syncedCount = count
     this.#mark.note(count, performance.now() - beganMs)
   }
+
+  /** LevelDB takes the full half while the other is written. If it falls behind by a whole half, writes wait for it. */
+  async #changeHalves(ring: RingFile): Promise<void> {
+    await this.#otherHalfStored
+    this.#otherHalfStored = this.#level.store()
+    ring.changeHalves()
+  }
 }
 
 function ignore(): void {}
-
-function countValue(count: number): Buffer {
-  const value = Buffer.allocUnsafe(8)
-  value.writeDoubleBE(count)
-  return value
-}
 
 /** Decompresses a row of events only for whoever asks: a start needs the indexes of all events, but only the latest events themselves. */
 function unsealLong(directory: string, row: RowSpan): void {

@@ -13,6 +13,8 @@ import { unsealOrFail } from './seal.ts'
 
 const ENTRIES_BYTES_DEFAULT = 1024 * 1024
 
+type Snapshot = ReturnType<LevelDb['snapshot']>
+
 /** Where a read has stopped. */
 interface Cursor {
   readonly iterator: { nextv(size: number): Promise<DiskEntry[]>; close(): Promise<void> }
@@ -27,22 +29,27 @@ interface Cursor {
 export class LevelView implements DiskView {
   readonly #directory: string
   readonly #db: LevelDb
-  readonly #snapshot: ReturnType<LevelDb['snapshot']>
+  readonly #snapshot: Promise<Snapshot>
   /** Of the last read. Undefined while a read uses it. */
   #resting: Cursor | undefined
   #isClosed = false
 
-  constructor(directory: string, db: LevelDb) {
+  /** @param stored the view shows the moment at which this resolves. */
+  constructor(directory: string, db: LevelDb, stored: Promise<void>) {
     this.#directory = directory
     this.#db = db
-    this.#snapshot = db.snapshot()
+    this.#snapshot = stored.then(() => db.snapshot())
+    // The first read reports a failure, if there is a read.
+    this.#snapshot.catch(ignore)
   }
 
   async entries(gte: Buffer, lt: Buffer, options: EntriesOptions): Promise<DiskEntry[]> {
     const { limit, bytesMax = ENTRIES_BYTES_DEFAULT, reverse = false } = options
     let toClose: Cursor | undefined
     try {
-      const cursor = (reverse ? undefined : this.#resume(gte, lt, bytesMax)) ?? this.#begin(gte, lt, bytesMax, reverse)
+      const snapshot = await this.#snapshot
+      const resumed = reverse ? undefined : this.#resume(gte, lt, bytesMax)
+      const cursor = resumed ?? this.#begin(snapshot, gte, lt, bytesMax, reverse)
       toClose = cursor
       const entries = await this.#read(cursor, limit)
       if (entries.length > 0 && !reverse && !this.#isClosed) [toClose, this.#resting] = [this.#resting, cursor]
@@ -58,7 +65,7 @@ export class LevelView implements DiskView {
     const resting = this.#resting
     this.#isClosed = true
     this.#resting = undefined
-    await Promise.all([resting?.iterator.close(), this.#snapshot.close()])
+    await Promise.all([resting?.iterator.close(), this.#snapshot.then((snapshot) => snapshot.close(), ignore)])
   }
 
   #resume(gte: Buffer, lt: Buffer, bytesMax: number): Cursor | undefined {
@@ -68,8 +75,7 @@ export class LevelView implements DiskView {
     return cursor
   }
 
-  #begin(gte: Buffer, lt: Buffer, bytesMax: number, reverse: boolean): Cursor {
-    const snapshot = this.#snapshot
+  #begin(snapshot: Snapshot, gte: Buffer, lt: Buffer, bytesMax: number, reverse: boolean): Cursor {
     const iterator = this.#db.iterator({ gte, lt, reverse, snapshot, fillCache: false, highWaterMarkBytes: bytesMax })
     return { iterator, lt, bytesMax, gte, left: [] }
   }
@@ -92,3 +98,5 @@ export class LevelView implements DiskView {
     return entries
   }
 }
+
+function ignore(): void {}

@@ -5,14 +5,18 @@
  * behind, since nobody could tell which are missing: a watcher that asks for them is told that they are gone. Leaves to others: the files
  * (`leveldb/salvage.ts`), raft's rows and the log (the replica), founding a cluster with the state (`member/salvage.ts`).
  */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { ByteWriter } from './bytes.ts'
 import { Children } from './children.ts'
-import { COUNT_KEY } from './data-directory.ts'
-import { salvageFiles } from './leveldb/salvage.ts'
+import { COUNT_KEY, countIn } from './level-writer.ts'
+import { type SalvagedFiles, salvageFiles } from './leveldb/salvage.ts'
 import { MIGRATED_KEY } from './migration.ts'
 import { makeDirectory, type Node } from './node.ts'
 import type { StoreOptions } from './options.ts'
 import { Rebuilder } from './rebuild.ts'
+import { RING_FILE } from './ring/ring-file.ts'
+import { readSectors } from './ring/sectors.ts'
 import {
   decodeMarks,
   decodeNode,
@@ -47,7 +51,7 @@ export interface Salvaged {
 
 /** Reads what is left of the database in `folder`, and changes nothing there. */
 export async function salvageStore(folder: string, options: StoreOptions): Promise<Salvaged> {
-  const files = await salvageFiles(folder)
+  const files = await withRing(await salvageFiles(folder), folder)
   const sound = new Map<string, Buffer>()
   const deleted = new Set<string>()
   let { lost } = files
@@ -79,6 +83,19 @@ export async function salvageStore(folder: string, options: StoreOptions): Promi
   const keys = decoded.filter(({ key, dir }) => !dir && key.startsWith('/')).length
   const { store, rows } = rebuild(nodes, marks, options, writer)
   return { store, rows, keys, lost, raftRows: entries.filter(([key]) => key[0] === Section.raft) }
+}
+
+/** Lays the whole batches of the ring over what LevelDB had, as far as they are newer. */
+async function withRing(files: SalvagedFiles, folder: string): Promise<SalvagedFiles> {
+  const bytes = await readFile(join(folder, RING_FILE)).catch((error: NodeJS.ErrnoException) => error)
+  if (bytes instanceof Error) return bytes.code === 'ENOENT' ? files : { ...files, lost: files.lost + 1 }
+  const countRow = files.rows.get(COUNT_KEY.toString('latin1'))
+  const { batches, damagedAt } = readSectors(bytes, (countRow && countIn(countRow)) ?? 0)
+  const rows = new Map(files.rows)
+  for (const row of batches.flatMap((batch) => batch.rows)) {
+    rows.set(row.key.toString('latin1'), row.type === 'put' ? row.value : undefined)
+  }
+  return { rows, lost: files.lost + damagedAt.length }
 }
 
 /** Rows of format 1 have no checksums; while they were getting them, only those up to a key had. */

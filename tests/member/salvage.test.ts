@@ -6,6 +6,8 @@ import { type EmbeddedServer, startServer } from '../../src/entry/server.ts'
 import { bootstrap } from '../../src/replica/bootstrap.ts'
 import { initialRows } from '../../src/replica/raft-rows.ts'
 import { Database } from '../../src/store/database.ts'
+import { BLOCK_BYTES } from '../../src/store/ring/sectors.ts'
+import { hasDirectWrites } from '../support/direct-writes.ts'
 import { randomFrom } from '../support/fence-rig.ts'
 import { damageAtRandom } from '../support/random-damage.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -49,23 +51,26 @@ async function countKeys(server: EmbeddedServer): Promise<number> {
   return leaves.length
 }
 
-/** The journal that is written to, with one bit changed in its middle. */
-async function damageJournal(dataDir: string): Promise<string> {
-  const name =
-    (await readdir(join(dataDir, 'db')))
+/** Changes one bit among the last writes: in the ring, or in the journal on a system that has none. */
+async function damageLastWrites(dataDir: string): Promise<string> {
+  const names = await readdir(join(dataDir, 'db'))
+  const journal =
+    names
       .filter((file) => file.endsWith('.log'))
       .sort()
       .at(-1) ?? ''
-  const path = join(dataDir, 'db', name)
+  const hasRing = await hasDirectWrites()
+  const path = join(dataDir, 'db', hasRing ? 'RING' : journal)
   const bytes = await readFile(path)
-  bytes[bytes.length >> 1] = (bytes[bytes.length >> 1] as number) ^ 4
+  const at = hasRing ? (KEYS / 4) * BLOCK_BYTES : bytes.length >> 1
+  bytes[at] = (bytes[at] as number) ^ 4
   await writeFile(path, bytes)
   return path
 }
 
 test('one changed bit: it names the file and the way on, and then loses one write of all', async () => {
   const { dataDir, clusterId } = await killed()
-  const path = await damageJournal(dataDir)
+  const path = await damageLastWrites(dataDir)
   const before = await readdir(join(dataDir, 'db'))
   const sentence = new RegExp(`may be missing: ${path}: .*Restore a backup.* or start it with --damaged-data=use`)
   await expect(startOn(dataDir, 'stop')).rejects.toMatchObject({
@@ -88,7 +93,7 @@ test('one changed bit: it names the file and the way on, and then loses one writ
 
 test('a crash while the databases are exchanged is made good at the next start', async () => {
   const { dataDir } = await killed()
-  await damageJournal(dataDir)
+  await damageLastWrites(dataDir)
   await (await startOn(dataDir, 'use')).stop()
   const [kept = ''] = await readdir(join(dataDir, 'damaged'))
   for (const isMoved of [false, true]) {

@@ -17,12 +17,13 @@ const ONE = process.env['DAMAGE_SEED']
 const BASE = ONE === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(ONE)
 
 const LIVES: Readonly<Record<string, readonly Life[]>> = {
-  'a young database, all in its journal': [{ writes: 40, valueBytes: 300 }],
+  'a young database, all in its ring': [{ writes: 40, valueBytes: 300 }],
   'a database with tables and a journal': [
     { writes: 60, valueBytes: 300 },
     { writes: 60, valueBytes: 300 },
     { writes: 30, valueBytes: 300 },
   ],
+  'a database that has gone round its ring': [{ writes: 400, valueBytes: 300 }],
   'large values, in several journals and pieces': [{ writes: 40, valueBytes: 150_000 }],
 }
 
@@ -58,7 +59,7 @@ for (const [at, [name, lives]] of Object.entries(LIVES).entries()) {
     expect(await start(sound, written)).toBeUndefined()
     await rm(sound, { recursive: true })
     const refused = new Map<string, number>()
-    const cases = ONE === undefined ? Math.ceil(CASES * (at === 2 ? 0.1 : 0.45)) : 1
+    const cases = ONE === undefined ? Math.ceil(CASES * (at === 3 ? 0.1 : 0.3)) : 1
     for (let seed = BASE; seed < BASE + cases; seed += 1) {
       const directory = join(scratch, 'case')
       await cp(written.directory, directory, { recursive: true })

@@ -27,11 +27,18 @@ async function killed(): Promise<{ readonly directory: string; readonly folder: 
     await eventually('the mark', async () => (await readMark(join(live, 'db')))?.count === count)
     const directory = await scratchDir()
     await cp(live, directory, { recursive: true })
+    // It would make up for what the journal lacks.
+    await rm(join(directory, 'db', 'RING'), { force: true })
     return directory
   }
-  for (let at = 0; at < 3; at += 1) await disk.write([put(`x${at}`, 'v'.repeat(100))], true)
+  const write = async (key: string): Promise<void> => {
+    await disk.write([put(key, 'v'.repeat(100))], true)
+    // A read makes LevelDB take the write.
+    await disk.get(Buffer.from(key))
+  }
+  for (let at = 0; at < 3; at += 1) await write(`x${at}`)
   const earlier = await copy(4)
-  for (let at = 3; at < 6; at += 1) await disk.write([put(`x${at}`, 'v'.repeat(100))], true)
+  for (let at = 3; at < 6; at += 1) await write(`x${at}`)
   const directory = await copy(7)
   return { directory, folder: join(directory, 'db'), earlier: join(earlier, 'db') }
 }
@@ -61,6 +68,13 @@ const FAULTS: Readonly<Record<string, readonly [(files: Files) => Promise<void>,
       await truncate(path, (size / records.length) * (records.length - 1))
     },
     /ends with write 6, and write 7 was on the disk/,
+  ],
+  'a changed record of the journal': [
+    async ({ folder, journal }) => {
+      const bytes = await readFile(join(folder, journal))
+      await writeFile(join(folder, journal), bytes.fill('w', 50, 51))
+    },
+    /\.log: the record at byte 0 is not what was written/,
   ],
   'an older copy of the journal': [
     ({ folder, earlier, journal }) => cp(join(earlier, journal), join(folder, journal)),

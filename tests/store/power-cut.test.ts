@@ -5,7 +5,9 @@
  */
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { Level } from 'level'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import type { LevelDb } from '../../src/store/data-directory.ts'
 import { Database } from '../../src/store/database.ts'
 import type { Row } from '../../src/store/rows.ts'
 import { allRows, below, type Random, seeded } from '../support/data-damage.ts'
@@ -45,6 +47,22 @@ function torn(bytes: Buffer, synced: number, random: Random): Buffer {
   return left
 }
 
+/** The ring, of which any sectors may still be as they were before the write. */
+function tornRing(before: Buffer, after: Buffer, random: Random): Buffer {
+  const left = Buffer.from(after)
+  const lost = random() ** 3
+  for (let at = 0; at < left.length; at += 512) if (random() < lost) before.copy(left, at, at, at + 512)
+  return left
+}
+
+/** From a few bytes to more than the ring takes, with zeros as any value may have them. */
+function someValue(random: Random): Buffer {
+  const bytes = below(random, 2 * 10 ** (1 + below(random, 5)))
+  if (random() < 0.2) return Buffer.alloc(bytes)
+  // What can be compressed would always fit into the ring.
+  return Buffer.from(Array.from({ length: bytes }, () => below(random, 256)))
+}
+
 test('a torn last write is dropped, and everything before it is there', {
   timeout: 60_000 + CUTS * 5_000,
 }, async () => {
@@ -53,24 +71,40 @@ test('a torn last write is dropped, and everything before it is there', {
   const scratch = await scratchDir()
   let disk = await Database.open(live)
   onTestFinished(() => disk.close())
+  const batches = vi.spyOn(Level.prototype as LevelDb, '_batch')
+  onTestFinished(() => batches.mockRestore())
+  const files = async (): Promise<Files> => {
+    await Promise.all(batches.mock.results.map(({ value }) => value))
+    batches.mockClear()
+    return settled(join(live, 'db'))
+  }
+  // The database is not asked: a read would move the rows from the ring to LevelDB.
+  const written = new Map<string, string>()
+  const writtenRows = (): string =>
+    [...written.keys()]
+      .sort()
+      .map((key) => `${key}=${written.get(key)}`)
+      .join('\n')
   for (let cut = 0, round = 0; cut < CUTS; round += 1) {
     const write = (): Promise<void> => {
-      // From a few bytes to several blocks, with zeros as any value may have them.
-      const bytes = below(random, 10 ** (1 + below(random, 5)))
-      const value = random() < 0.2 ? Buffer.alloc(bytes) : Buffer.alloc(bytes, `${below(random, 1e9)} `)
-      const rows = [0, 1, 2].map((at): Row => ({ type: 'put', key: Buffer.from(`x${round % 50}-${at}`), value }))
-      return disk.write(rows, true)
+      const value = someValue(random)
+      const keys = [0, 1, 2].map((at) => `x${round % 50}-${at}`)
+      for (const key of keys) written.set(key, value.toString('latin1'))
+      return disk.write(
+        keys.map((key): Row => ({ type: 'put', key: Buffer.from(key), value })),
+        true,
+      )
     }
     for (let some = below(random, 20); some > 0; some -= 1) await write()
     if (random() < 0.2) {
       await disk.close()
       disk = await Database.open(live)
     }
-    const before = await settled(join(live, 'db'))
-    const rowsBefore = await allRows(disk)
+    const before = await files()
+    const rowsBefore = writtenRows()
     await write()
-    const after = await settled(join(live, 'db'))
-    const rowsAfter = await allRows(disk)
+    const after = await files()
+    const rowsAfter = writtenRows()
     for (let one = 0; one < CUTS_OF_ONE_WRITE; one += 1, cut += 1) {
       const directory = join(scratch, 'cut')
       const folder = join(directory, 'db')
@@ -81,6 +115,7 @@ test('a torn last write is dropped, and everything before it is there', {
         const synced = before.get(name)?.length ?? 0
         // A table is synced before the MANIFEST names it.
         if (name.endsWith('.ldb')) await writeFile(join(folder, name), bytes)
+        if (name === 'RING') await writeFile(join(folder, name), tornRing(before.get(name) as Buffer, bytes, random))
         if (!/^(\d+\.log|MANIFEST-\d+)$/.test(name) || bytes.length === synced) continue
         await writeFile(join(folder, name), torn(bytes, synced, random))
       }
