@@ -1,8 +1,9 @@
 /**
  * Which tests run when, and how many at once.
  *
- * Twelve groups. `npm test` runs three, which take four minutes at most: `unit` (everything in memory or on one socket), `sim` (the simulator)
- * and `core` (real processes that do what every user does). Then there are `slow` (as `unit`, but each file takes many seconds),
+ * Thirteen groups. `npm test` runs four, which take four minutes at most: `unit` (everything in memory or on one socket), `shared` (the same,
+ * for files that can share a process), `sim` (the simulator) and `core` (real processes that do what every user does).
+ * Then there are `slow` (as `unit`, but each file takes many seconds),
  * `e2e` (real processes, short),
  * `timed` (those of them that need the machine or its usual ports for themselves),
  * `long` (files named `*.long.test.ts`, which CI and `npm run test:heavy` run), `clients` (programs of others against real
@@ -39,10 +40,13 @@ const SLOW = [
   'tests/transfer/store-index.test.ts',
   'tests/transfer/ttl-keeper.test.ts',
 ]
+/** Their code keeps no state in modules, so their files can share a process. Loading the sources anew would take longer than the tests. */
+const SHARING = ['tests/{auth,config,raft,replica,store,takeover}/**/*.test.ts']
 /** They judge stalls and lateness, or start servers as pages do, at the ports of every installation: nothing runs beside them. */
 const TIMED = [
   'tests/e2e/bad-input.test.ts',
   'tests/e2e/failover.test.ts',
+  'tests/e2e/render-delay.test.ts',
   'tests/e2e/start.test.ts',
   'tests/e2e/ttl.test.ts',
   'tests/examples/**/*.test.ts',
@@ -62,7 +66,30 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['tests/**/*.test.ts'],
-          exclude: [LONG, DIFF, FAULTS, 'tests/sim/**', CLIENTS, CONSOLE, MONITORING, ...PROCESSES, ...SLOW],
+          exclude: [
+            LONG,
+            DIFF,
+            FAULTS,
+            'tests/sim/**',
+            CLIENTS,
+            CONSOLE,
+            MONITORING,
+            ...PROCESSES,
+            ...SLOW,
+            ...SHARING,
+          ],
+          testTimeout: 20_000,
+          maxWorkers: 3,
+          sequence: { groupOrder: 0 },
+        },
+      },
+      {
+        extends: true,
+        test: {
+          name: 'shared',
+          include: SHARING,
+          exclude: [LONG, ...SLOW],
+          isolate: false,
           testTimeout: 20_000,
           maxWorkers: 3,
           sequence: { groupOrder: 0 },

@@ -11,9 +11,6 @@ import { freePort } from '../support/free-port.ts'
 import { MemberProcess, planMembers } from '../support/member-process.ts'
 import { makeScratchDir, scratchDir, startChild } from '../support/scratch.ts'
 
-/** Changes whose way to the file is timed. */
-const CHANGES = 9
-
 let folder: string
 let member: MemberProcess
 let client: MusterClient
@@ -136,31 +133,6 @@ describe('muster render', () => {
     await child.untilOutput(/there is no template resource/)
     child.kill('SIGTERM')
     expect(await child.exited, child.stderr).toEqual({ code: 0, signal: null })
-  })
-
-  test(`follows: the median way of ${CHANGES} changes to the file takes less than 100 ms`, async () => {
-    const prefix = freshPrefix()
-    await client.set(`${prefix}/n`, 'first')
-    const folder = await confd(prefix, '{{getv "/n"}}')
-    muster(['render', '--confdir', folder])
-    const out = join(folder, 'out')
-    await until(out, 'first')
-    const tookMs: number[] = []
-    for (let n = 0; n < CHANGES; n += 1) {
-      // Alone, as on an idle cluster: the change before has settled.
-      const restMs = performance.now() + 1_100
-      await eventually('a rest', () => performance.now() > restMs)
-      const beganMs = performance.now()
-      await client.set(`${prefix}/n`, String(n))
-      await until(out, String(n))
-      tookMs.push(performance.now() - beganMs)
-    }
-    tookMs.sort((a, b) => a - b)
-    const median = tookMs[tookMs.length >> 1] ?? Number.POSITIVE_INFINITY
-    console.log(
-      `a change reaches the file after ${tookMs.map((ms) => ms.toFixed(1)).join(', ')} ms; median ${median.toFixed(1)}`,
-    )
-    expect(median).toBeLessThan(100)
   })
 
   test('serves its status; a dead store and a lost history leave the file, and it goes on when the store is back', async () => {
