@@ -1,5 +1,5 @@
 /**
- * `node bench/breakdown.ts [ROW…]`: where the time of the whole machine goes under each row of requests, as a Markdown table.
+ * `node bench/breakdown.ts [ROW…]`: where the time of the whole machine goes under each row of requests and watchers, as a Markdown table.
  *
  * V8's profiler (`profile.ts`) sees one thread. This sees all members, their other threads, the kernel and wrk. It needs Linux, `perf`, and
  * the right to sample every core.
@@ -13,6 +13,7 @@ import { Cluster } from './cluster.ts'
 import { contender, isInstalled } from './contenders.ts'
 import { FULL_EFFORT } from './options.ts'
 import { requestJobs } from './rows/requests.ts'
+import { watchJob } from './rows/watch.ts'
 import { Workspace } from './workspace.ts'
 
 /** Sampling begins when the keys are written and the warm-up is over, and ends before the load does. */
@@ -28,13 +29,14 @@ const PARTS: readonly (readonly [title: string, pattern: RegExp])[] = [
   ['main threads: V8 and Node.js', /MainThread/],
   ['collector and compiler threads', /V8Worker/],
   ['LevelDB and syncs', /libuv-worker|kworker/],
-  ['wrk', /^\s*wrk/],
+  ['clients', /^\s*(wrk|watchers)/],
   ['idle', /swapper/],
   ['other', /./],
 ]
 
 const wanted = process.argv.slice(2)
-const names = requestJobs.map(({ rows }) => rows[0]?.name ?? '')
+const jobs = [...requestJobs, watchJob]
+const names = jobs.map(({ rows }) => rows[0]?.name ?? '')
 if (!isInstalled('perf') || !isInstalled('wrk') || wanted.some((name) => !names.includes(name))) {
   process.stderr.write(`node bench/breakdown.ts [ROW…] needs perf and wrk on the PATH. Rows: ${names.join(', ')}\n`)
   process.exit(2)
@@ -44,7 +46,7 @@ const file = join(workspace.folder('perf'), 'samples')
 const cluster = await Cluster.start(contender('muster'), workspace)
 printRow(['row', ...PARTS.map(([title]) => title)])
 printRow(['---', ...PARTS.map(() => '---:')])
-for (const [at, job] of requestJobs.entries()) {
+for (const [at, job] of jobs.entries()) {
   const name = names[at] ?? ''
   if (wanted.length > 0 && !wanted.includes(name)) continue
   await Promise.all([job.run({ cluster, workspace, effort: EFFORT, wanted: new Set([name]) }), record()])

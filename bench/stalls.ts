@@ -2,8 +2,9 @@
  * `node bench/stalls.ts`: for how long the leader's loop is away at a time, and what clients notice of it.
  *
  * 64 connections write small values: to an empty store, to one with a million keys, beside somebody who lists everything, and while a
- * follower that was away gets a snapshot. The loop is looked at every millisecond from within. A stall is measured by the clock, and by the
- * processor time of its thread, which leaves out the time in which other processes had the cores.
+ * follower that was away gets a snapshot. One more phase is the benchmark's row of watchers. The loop is looked at every millisecond from
+ * within. A stall is measured by the clock, and by the processor time of its thread, which leaves out the time in which other processes had
+ * the cores.
  */
 import process from 'node:process'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -13,10 +14,14 @@ import { contender } from './contenders.ts'
 import { INSPECTED, Inspector } from './inspector.ts'
 import { runLoad } from './load.ts'
 import type { LoadSpec } from './load-spec.ts'
+import { FULL_EFFORT } from './options.ts'
 import { getSize, getText } from './requests.ts'
+import { watchJob } from './rows/watch.ts'
 import { Workspace } from './workspace.ts'
 
 const SNAPSHOT_PHASES_MAX = 6
+/** Watchers connect before the loop is looked at, and leave after. */
+const WATCH_MARGIN_SECONDS = 3
 
 const { values } = parseArgs({
   options: {
@@ -56,6 +61,7 @@ await evaluate(`
 
 await runLoad(workspace, writes)
 await phase('writes, with a thousand keys', () => sleep(50))
+await watchPhase()
 const keys = Number(values.keys)
 await runLoad(workspace, { ...writes, connections: 256, keys, layout: 'nested', valueBytes: 100, operationsMax: keys })
 await phase('writes', () => sleep(50))
@@ -86,16 +92,28 @@ async function phase(name: string, beside: () => Promise<unknown>): Promise<void
   })
   while (!isOver) await Promise.race([load, beside().then(() => sleep(1))])
   const { operations, p50Ms, p99Ms, p999Ms } = await load
+  const times = [p50Ms, p99Ms, p999Ms].map((ms) => ms.toFixed(1)).join(', ')
+  await report(name, `${(operations / seconds).toFixed(0)} writes/s, ms at 50, 99 and 99.9 %: ${times}`)
+}
+
+async function watchPhase(): Promise<void> {
+  const effort = { ...FULL_EFFORT, warmUpSeconds: 0, seconds: seconds + WATCH_MARGIN_SECONDS * 2 }
+  const job = watchJob.run({ cluster, workspace, effort, wanted: new Set(['watch']) })
+  await sleep(WATCH_MARGIN_SECONDS * 1000)
+  await evaluate('benchBegin()')
+  await sleep(seconds * 1000)
+  await report(`${effort.watchers} watchers`, 'one writer')
+  await job
+}
+
+/** Stops looking, and prints what was seen. */
+async function report(name: string, load: string): Promise<void> {
   const stalls = (await evaluate('clearInterval(benchTimer), benchStalls')) as readonly (readonly number[])[]
   const [byClock, byWork] = [0, 1].map((column) => {
     const sorted = stalls.map((stall) => stall[column] ?? 0).sort((a, b) => a - b)
     return `${sorted.at(-1)?.toFixed(1)} ms (99 % under ${sorted[Math.floor(sorted.length * 0.99)]?.toFixed(1)})`
   })
-  const times = [p50Ms, p99Ms, p999Ms].map((ms) => ms.toFixed(1)).join(', ')
-  process.stdout.write(
-    `${name}: longest stall ${byClock}, of processor time ${byWork}; ` +
-      `${(operations / seconds).toFixed(0)} writes/s, ms at 50, 99 and 99.9 %: ${times}\n`,
-  )
+  process.stdout.write(`${name}: longest stall ${byClock}, of processor time ${byWork}; ${load}\n`)
 }
 
 async function evaluate(expression: string): Promise<unknown> {

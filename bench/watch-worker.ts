@@ -22,6 +22,8 @@ const OPEN_MS_MAX = 20_000
 /** How long events may take after the last write. */
 const DRAIN_MS_MAX = 10_000
 
+// `breakdown.ts` tells this process from the members by its name.
+process.title = 'watchers'
 const spec = JSON.parse(process.argv[2] ?? '') as WatchSpec
 const { hostname, port } = new URL(spec.url)
 const body = formOf(fillerOf(spec.valueBytes))

@@ -1,26 +1,26 @@
 /**
  * Events on their way to the sockets of watchers.
  *
- * Owns: rendering an event once with its chunk framing, gathering what one pass of the loop brings for each stream into
- * one write, when a stream has room, closing those that do not drain. Leaves to others: who watches what (store), requests
- * (watch).
+ * Owns: rendering an event once with its chunk framing, gathering what comes for each stream into one write, spreading those writes over
+ * passes of the loop, when a stream has room, closing those that do not drain. Leaves to others: who watches what (store), requests (watch).
  *
- * All streams share one log of the pass. A stream notes which stretch of it is its own; a thousand streams that saw the same
- * events write the same bytes.
+ * All streams share one log. A stream notes which stretch of it is its own; streams that saw the same events write the same bytes.
  *
- * A write to a socket costs nearly the same for one event as for ten. So after a pass that took long the streams rest for as long: other
- * requests get the loop, and the events that come meanwhile share the next write.
+ * A round writes to every stream that waited when it began, in slices. A write to a socket costs nearly the same for one event as for ten. So
+ * while events keep coming, the streams rest after a slice for as long as it took: other requests get the loop, and more events share a write.
  */
 import type { ServerResponse } from 'node:http'
 import type { Event } from '../../store/event.ts'
 import { renderEvent } from './json.ts'
 
-/** A pass that took less is followed by no rest. Some hundred streams take so long. */
-const REST_MS_MIN = 2
-/** The most by which a rest delays an event. */
+/** After so long a slice ends. A shorter one is followed by no rest. About a hundred streams take so long. */
+const SLICE_MS = 2
+/** The longest rest, however slow a write was. */
 const REST_MS_MAX = 10
 /** So much for one stream ends a rest: more would save little, and count against the stream's buffer. */
 const REST_BYTES_MAX = 16 * 1024
+/** If a stream has gathered so much and gets more, writers are outrunning the rounds. They then wait until the round is over. */
+const SLICED_BYTES_MAX = 128 * 1024
 
 /** One stream whose headers have been sent. */
 export class StreamSink {
@@ -47,8 +47,16 @@ export class FanOut {
   readonly #stallMsMax: number
   #log: Buffer[] = []
   #events: Event[] = []
+  /** The place of the first event that the log still holds. Places count on for ever. */
+  #logFrom = 0
+  /** The streams of the present round, the next one last. */
+  #round: StreamSink[] = []
+  /** Where the log ended when that round began. */
+  #roundFrom = 0
+  /** Those of the next round. */
   #dirty: StreamSink[] = []
   #ended: { readonly response: ServerResponse; readonly event: Event }[] = []
+  #isOutrun = false
   #scheduled = false
   #rest: NodeJS.Timeout | undefined
 
@@ -69,7 +77,7 @@ export class FanOut {
     const waiting = sink.bytes + socket.writableLength
     if (waiting > this.#bufferBytesMax) return false
     const position = this.#note(event)
-    const size = (this.#log[position] as Buffer).length
+    const size = (this.#log[position - this.#logFrom] as Buffer).length
     if (waiting + size > this.#bufferBytesMax && waiting > socket.writableHighWaterMark) return false
     if (sink.bytes === 0) {
       this.#dirty.push(sink)
@@ -78,6 +86,7 @@ export class FanOut {
       sink.earlier.push(this.#stretch(sink.from, sink.to))
       sink.from = position
     }
+    if (sink.bytes > SLICED_BYTES_MAX) this.#isOutrun = true
     sink.to = position + 1
     sink.bytes += size
     if (sink.bytes > REST_BYTES_MAX) this.#schedule()
@@ -90,10 +99,13 @@ export class FanOut {
    */
   ready(sink: StreamSink): Promise<void> | undefined {
     if (sink.bytes === 0) return untilDrained(sink, this.#stallMsMax)
-    // What was gathered goes to the socket in this pass; only then is it known whether the client reads.
-    this.#schedule()
-    const flushed = new Promise((resolve) => setImmediate(resolve))
-    return flushed.then(() => untilDrained(sink, this.#stallMsMax))
+    // What was gathered goes to the socket in this pass, ahead of its turn; only then is it known whether the client reads.
+    return new Promise((resolve) => {
+      setImmediate(() => {
+        if (sink.bytes > 0) writeOut(sink, this.#stretch(sink.from, sink.to))
+        resolve(untilDrained(sink, this.#stallMsMax))
+      })
+    })
   }
 
   /** Ends a long poll with its event. */
@@ -111,69 +123,108 @@ export class FanOut {
     return true
   }
 
-  /** Place of the event in the log of this pass. */
+  get #logTo(): number {
+    return this.#logFrom + this.#log.length
+  }
+
+  /** Place of the event in the log. It lies behind the start of the round, because what lies before goes when the round ends. */
   #note(event: Event): number {
-    const last = this.#events.length - 1
-    if (last >= 0 && this.#events[last] === event) return last
+    if (this.#events.at(-1) === event && this.#logTo > this.#roundFrom) return this.#logTo - 1
     const buffer = (event.rendered as Buffer | undefined) ?? frame(event)
     event.rendered = buffer
     this.#events.push(event)
     this.#log.push(buffer)
     if (this.#rest === undefined) this.#schedule()
-    return last + 1
+    return this.#logTo - 1
   }
 
   #schedule(): void {
     if (this.#scheduled) return
     this.#scheduled = true
-    setImmediate(() => this.#flush())
+    setImmediate(() => {
+      this.#scheduled = false
+      this.#slice()
+    })
   }
 
-  #flush(): void {
-    this.#scheduled = false
+  #slice(): void {
+    clearTimeout(this.#rest)
+    this.#rest = undefined
+    this.#endPolls(performance.now() + SLICE_MS)
     const beganMs = performance.now()
-    const dirty = this.#dirty
-    this.#dirty = []
+    this.#writeStreams(this.#isOutrun ? Number.POSITIVE_INFINITY : beganMs + SLICE_MS)
+    this.#isOutrun = false
+    const tookMs = performance.now() - beganMs
+    // A lone event gains nothing by a rest within its round.
+    const isLone = this.#round.length > 0 && this.#logTo === this.#roundFrom
+    if (tookMs >= SLICE_MS && !isLone && this.#ended.length === 0) {
+      this.#rest = setTimeout(() => this.#slice(), Math.min(tookMs, REST_MS_MAX))
+    } else if (this.#round.length + this.#log.length + this.#ended.length > 0) {
+      this.#schedule()
+    }
+  }
+
+  #writeStreams(untilMs: number): void {
+    if (this.#round.length === 0) {
+      this.#round = this.#dirty.reverse()
+      this.#dirty = []
+      this.#roundFrom = this.#logTo
+    }
     let from = -1
     let to = -1
     let bytes: Buffer | undefined
-    for (const sink of dirty) {
+    for (let sink = this.#round.pop(); sink !== undefined; sink = this.#round.pop()) {
+      if (sink.bytes === 0) continue
       if (bytes === undefined || sink.from !== from || sink.to !== to) {
         from = sink.from
         to = sink.to
         bytes = this.#stretch(from, to)
       }
-      const socket = sink.response.socket
-      if (socket !== null && !socket.destroyed) {
-        for (const earlier of sink.earlier) socket.write(earlier)
-        socket.write(bytes)
-      }
-      if (sink.earlier.length > 0) sink.earlier = []
-      sink.bytes = 0
+      writeOut(sink, bytes)
+      if (performance.now() >= untilMs) break
     }
-    const tookMs = performance.now() - beganMs
-    clearTimeout(this.#rest)
-    this.#rest = tookMs < REST_MS_MIN ? undefined : setTimeout(() => this.#flush(), Math.min(tookMs, REST_MS_MAX))
+    if (this.#round.length === 0) this.#forgetUpTo(this.#roundFrom)
+  }
+
+  #forgetUpTo(place: number): void {
+    const count = place - this.#logFrom
     // The history keeps events for a long time; their bytes are wanted now and hardly ever again.
-    for (const event of this.#events) event.rendered = undefined
-    this.#events = []
-    this.#log = []
-    const ended = this.#ended
-    this.#ended = []
+    for (const event of this.#events.splice(0, count)) event.rendered = undefined
+    this.#log.splice(0, count)
+    this.#logFrom = place
+  }
+
+  #endPolls(untilMs: number): void {
     let text = ''
     let shown: Event | undefined
-    for (const { response, event } of ended) {
+    let count = 0
+    for (const { response, event } of this.#ended) {
       if (event !== shown) {
         text = renderEvent(event)
         shown = event
       }
       response.end(text)
+      count += 1
+      if (performance.now() >= untilMs) break
     }
+    this.#ended.splice(0, count)
   }
 
   #stretch(from: number, to: number): Buffer {
-    return to - from === 1 ? (this.#log[from] as Buffer) : Buffer.concat(this.#log.slice(from, to))
+    const first = from - this.#logFrom
+    return to - from === 1 ? (this.#log[first] as Buffer) : Buffer.concat(this.#log.slice(first, first + to - from))
   }
+}
+
+/** Hands all that a stream has gathered to its socket. `bytes` are those of its stretch. */
+function writeOut(sink: StreamSink, bytes: Buffer): void {
+  const { socket } = sink.response
+  if (socket !== null && !socket.destroyed) {
+    for (const earlier of sink.earlier) socket.write(earlier)
+    socket.write(bytes)
+  }
+  if (sink.earlier.length > 0) sink.earlier = []
+  sink.bytes = 0
 }
 
 function frame(event: Event): Buffer {
