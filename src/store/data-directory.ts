@@ -22,11 +22,18 @@ import { MARK_FILE, type Noted, readMark, SyncMark } from './sync-mark.ts'
 export type LevelDb = Level<Buffer, Buffer> & {
   approximateSize(from: Buffer, to: Buffer): Promise<number>
   compactRange(from: Buffer, to: Buffer): Promise<void>
-  /**
-   * The inner half of `batch`. The outer half copies and encodes every row, and our rows are buffers already. A chained batch is no
-   * alternative, because it keeps its bytes until a full garbage collection.
-   */
+  /** The inner half of `batch`. The outer half copies and encodes every row, and our rows are buffers already. */
   _batch(rows: readonly Row[], options: { readonly sync: boolean }): Promise<void>
+  _chainedBatch(): LevelBatch
+}
+
+/** The inner half of a chained batch. Unlike the outer half, it can be used again after it was written. */
+export interface LevelBatch {
+  _put(key: Buffer, value: Buffer): void
+  _del(key: Buffer): void
+  _write(options: { readonly sync: boolean }): Promise<void>
+  _clear(): void
+  close(): Promise<void>
 }
 
 /** Where LevelDB's files are in the data directory. */
@@ -208,9 +215,7 @@ async function readCount(directory: string, db: LevelDb): Promise<number> {
 
 /** Gives LevelDB what only the ring had. It goes on into a table, because a start reads the tables itself. */
 async function store(directory: string, db: LevelDb, { rows, usedCount }: Replay): Promise<void> {
-  const writer = new LevelWriter(directory, db)
-  writer.add(rows, usedCount)
-  await writer.store()
+  await new LevelWriter(directory, db).write(rows, usedCount)
   await db.compactRange(NO_KEY, NO_KEY)
 }
 

@@ -235,12 +235,11 @@ export class Database implements Disk {
     try {
       if (this.#level.failure !== undefined) throw this.#level.failure
       if (ring === undefined || bytes > RING_BATCH_BYTES_MAX) {
-        this.#level.add(rows, count)
-        await this.#level.store()
+        await this.#level.write(rows, count)
       } else {
         if (!ring.hasRoomFor(bytes)) await this.#changeHalves(ring)
         await ring.write(rows, count)
-        this.#level.add(rows, count)
+        this.#level.gather(rows, count)
       }
     } catch (error) {
       throw diskFailed(this.#directory, 'write to', error)

@@ -3,8 +3,10 @@
  *
  * Owns: their order, the row with the count, and that each is synced before the next begins. LevelDB's binding writes on a pool of threads,
  * where two batches could overtake each other. Leaves to others: when rows have to go, and so how many wait (`database.ts`).
+ *
+ * Rows gather in the binding's memory. As buffers they would outlive V8's young generation, which made full collections twice as frequent.
  */
-import type { LevelDb } from './data-directory.ts'
+import type { LevelBatch, LevelDb } from './data-directory.ts'
 import { diskFailed } from './disk-errors.ts'
 import { type Row, Section } from './rows.ts'
 import { seal, unseal } from './seal.ts'
@@ -13,13 +15,15 @@ import { seal, unseal } from './seal.ts'
 export const COUNT_KEY: Buffer = Buffer.from([Section.format, 0x63])
 
 const SYNCED = { sync: true }
+/** Batches that are kept for the next use, because only a full garbage collection frees their memory. One gathers, and two may be under way. */
+const SPARE_BATCHES_MAX = 3
 
 export class LevelWriter {
   readonly #directory: string
   readonly #db: LevelDb
-  #rows: Row[] = []
-  /** Of the last batch among these rows. Undefined: no batch waits. */
-  #count: number | undefined
+  /** With the count of the last rows in it. Undefined: nothing waits. */
+  #gathered: { readonly batch: LevelBatch; count: number } | undefined
+  readonly #spare: LevelBatch[] = []
   /** Rejects for good once a batch has failed, so that nothing is kept beyond a gap. */
   #stored: Promise<void> = Promise.resolve()
   #failure: Error | undefined
@@ -34,35 +38,55 @@ export class LevelWriter {
     return this.#failure
   }
 
-  /** Keeps sealed rows, which end with the batch of that count, until `store` is called. */
-  add(rows: readonly Row[], count: number): void {
-    for (const row of rows) this.#rows.push(row)
-    this.#count = count
+  /** Keeps the sealed rows of the write with that count until `store` is called. */
+  gather(rows: readonly Row[], count: number): void {
+    this.#gathered ??= { batch: this.#spare.pop() ?? this.#db._chainedBatch(), count }
+    this.#gathered.count = count
+    add(this.#gathered.batch, rows)
   }
 
-  /** Settles when LevelDB has synced all that was added. Whoever waits for it at once goes on before any later rows are written. */
+  /** Settles when LevelDB has synced all that it was given. Whoever waits for it at once goes on before any later rows are written. */
   store(): Promise<void> {
-    if (this.#count === undefined) return this.#stored
-    const rows = this.#rows
-    rows.push(countRow(this.#count))
-    this.#rows = []
-    this.#count = undefined
-    this.#stored = this.#stored.then(() => this.#write(rows))
+    if (this.#gathered === undefined) return this.#stored
+    const { batch, count } = this.#gathered
+    this.#gathered = undefined
+    add(batch, [countRow(count)])
+    return this.#inTurn(async () => {
+      await batch._write(SYNCED)
+      batch._clear()
+      if (this.#spare.length < SPARE_BATCHES_MAX) this.#spare.push(batch)
+      else await batch.close()
+    })
+  }
+
+  /** As `gather` and `store`, for rows of any size: their memory is freed at once. */
+  write(rows: readonly Row[], count: number): Promise<void> {
+    void this.store()
+    return this.#inTurn(() => this.#db._batch([...rows, countRow(count)], SYNCED))
+  }
+
+  #inTurn(write: () => Promise<void>): Promise<void> {
+    this.#stored = this.#stored.then(async () => {
+      try {
+        // The inner methods leave this check to their caller, and would crash the process.
+        if (this.#db.status !== 'open') throw new Error('the database is not open')
+        await write()
+      } catch (error) {
+        throw diskFailed(this.#directory, 'write to', error)
+      }
+    })
     // Often nobody waits. The next write reports the failure then.
     this.#stored.catch((error: Error) => {
       this.#failure = error
     })
     return this.#stored
   }
+}
 
-  async #write(rows: readonly Row[]): Promise<void> {
-    try {
-      // `_batch` leaves this check to its caller, and would crash the process.
-      if (this.#db.status !== 'open') throw new Error('the database is not open')
-      await this.#db._batch(rows, SYNCED)
-    } catch (error) {
-      throw diskFailed(this.#directory, 'write to', error)
-    }
+function add(batch: LevelBatch, rows: readonly Row[]): void {
+  for (const row of rows) {
+    if (row.type === 'put') batch._put(row.key, row.value)
+    else batch._del(row.key)
   }
 }
 

@@ -139,10 +139,10 @@ const LEVEL: readonly Bug[] = [
   {
     name: 'batches of LevelDB overtake each other',
     file: 'src/store/level-writer.ts',
-    find: 'this.#stored = this.#stored.then(() => this.#write(rows))',
-    put: 'this.#stored = this.#write(rows)',
+    find: 'this.#stored = this.#stored.then(async () => {',
+    put: 'this.#stored = Promise.resolve().then(async () => {',
     risks: 'data',
-    test: 'tests/store/ring/order.test.ts',
+    test: 'tests/store/synced.test.ts',
   },
   {
     name: 'batches overtake each other in the ring',

@@ -5,13 +5,12 @@
  */
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Level } from 'level'
-import { expect, onTestFinished, test, vi } from 'vitest'
-import type { LevelDb } from '../../src/store/data-directory.ts'
+import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../src/store/database.ts'
 import type { Row } from '../../src/store/rows.ts'
 import { allRows, below, type Random, seeded } from '../support/data-damage.ts'
 import { eventually } from '../support/eventually.ts'
+import { aroundLevelWrites } from '../support/level-writes.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 const CUTS = Number(process.env['POWER_CUTS'] ?? 30)
@@ -71,11 +70,15 @@ test('a torn last write is dropped, and everything before it is there', {
   const scratch = await scratchDir()
   let disk = await Database.open(live)
   onTestFinished(() => disk.close())
-  const batches = vi.spyOn(Level.prototype as LevelDb, '_batch')
-  onTestFinished(() => batches.mockRestore())
+  let levelWrite = Promise.resolve()
+  aroundLevelWrites((write) => (levelWrite = write()))
   const files = async (): Promise<Files> => {
-    await Promise.all(batches.mock.results.map(({ value }) => value))
-    batches.mockClear()
+    // One write may wait behind another.
+    for (let waited: unknown; waited !== levelWrite; ) {
+      waited = levelWrite
+      await levelWrite
+      await new Promise(setImmediate)
+    }
     return settled(join(live, 'db'))
   }
   // The database is not asked: a read would move the rows from the ring to LevelDB.

@@ -2,20 +2,18 @@
 import { constants } from 'node:fs'
 import { readdir, readFile, readlink, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Level } from 'level'
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import type { LevelDb } from '../../../src/store/data-directory.ts'
 import { Database } from '../../../src/store/database.ts'
 import { RING_BYTES, RingFile } from '../../../src/store/ring/ring-file.ts'
 import { BLOCK_BYTES } from '../../../src/store/ring/sectors.ts'
 import type { Row } from '../../../src/store/rows.ts'
 import { hasDirectWrites } from '../../support/direct-writes.ts'
+import { aroundLevelWrites } from '../../support/level-writes.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const KEY = Buffer.from('xa')
 /** Small writes that fill the ring. */
 const LAP = RING_BYTES / BLOCK_BYTES
-const level = Level.prototype as LevelDb
 
 afterEach(() => vi.restoreAllMocks())
 
@@ -32,11 +30,7 @@ async function open(directory?: string): Promise<Database> {
 /** LevelDB writes nothing until the returned function is called. */
 function holdLevel(): () => void {
   const { promise, resolve } = Promise.withResolvers<void>()
-  const write = level._batch
-  vi.spyOn(level, '_batch').mockImplementation(async function (this: LevelDb, rows, options) {
-    await promise
-    await write.call(this, rows, options)
-  })
+  aroundLevelWrites((write) => promise.then(write))
   onTestFinished(() => resolve())
   return resolve
 }
@@ -102,7 +96,8 @@ describe.skipIf(!(await hasDirectWrites()))('the ring', () => {
   test('takes nothing more once LevelDB has failed, and loses nothing that it took', async () => {
     const directory = await scratchDir()
     const disk = await open(directory)
-    vi.spyOn(level, '_batch').mockRejectedValueOnce(new Error('no space left'))
+    let writes = 0
+    aroundLevelWrites((write) => (++writes === 1 ? Promise.reject(new Error('no space left')) : write()))
     for (let value = 0; value <= LAP / 2; value += 1) await disk.write(put(value), true)
     const failed = { code: 'MUSTER_DISK_FAILED', message: expect.stringContaining('no space left') }
     await expect(disk.write(put(-1), true)).rejects.toMatchObject(failed)
