@@ -12,7 +12,7 @@ import { COUNT_KEY, countIn, LevelWriter } from './level-writer.ts'
 import { type CheckedFiles, checkFiles, type Place } from './leveldb/check-up.ts'
 import { mend } from './leveldb/mending.ts'
 import { MIGRATED_KEY, migrate } from './migration.ts'
-import { checkRing, type Replay, readReplay } from './ring/replay.ts'
+import { checkRing, readReplay } from './ring/replay.ts'
 import { RingFile } from './ring/ring-file.ts'
 import { FORMAT_KEY, FORMAT_VERSION, type Row } from './rows.ts'
 import { StoreError } from './store-error.ts'
@@ -53,9 +53,6 @@ const WRITE_BUFFER_BYTES_MIN = 256 * 1024
 /** Of the disk. */
 const WRITE_BUFFER_PART = 1 / 64
 
-/** No row has this key. Asked to compact it, LevelDB only moves its journal into a table. */
-const NO_KEY = Buffer.from([0xff])
-
 /** A database that was checked. */
 export interface OpenedData {
   readonly db: LevelDb
@@ -66,8 +63,11 @@ export interface OpenedData {
   readonly count: number
   /** What was put right, one sentence each. */
   readonly notices: readonly string[]
-  /** LevelDB has moved everything from journals into tables as it opened them, and nothing was written since. */
-  readonly isInTables: boolean
+  /**
+   * LevelDB moves everything from journals into tables as it opens them. These sealed rows came from the ring after that. Undefined: other
+   * rows were written too.
+   */
+  readonly beyondTables: readonly Row[] | undefined
 }
 
 /** Where the files of the database in `directory` are. */
@@ -105,8 +105,9 @@ export async function openData(directory: string, meanwhile?: () => void): Promi
     const storedCount = await readCount(directory, db)
     const replay = await readReplay(placeOf(directory), storedCount)
     if (noted !== undefined && replay.count < noted.count) throw gone(directory, noted, replay.count)
-    if (replay.usedCount > storedCount) await store(directory, db, replay)
-    return { db, mark, ring: await RingFile.open(folder), count: replay.usedCount, notices, isInTables: isReady }
+    if (replay.usedCount > storedCount) await new LevelWriter(directory, db).write(replay.rows, replay.usedCount)
+    const ring = await RingFile.open(folder)
+    return { db, mark, ring, count: replay.usedCount, notices, beyondTables: isReady ? replay.rows : undefined }
   } catch (error) {
     await mark?.close()
     await db.close()
@@ -211,12 +212,6 @@ async function readCount(directory: string, db: LevelDb): Promise<number> {
   const count = row === undefined ? 0 : countIn(row)
   if (count !== undefined) return count
   throw dataDamaged(directory, { file: FOLDER, what: 'the count of its writes has changed', missing: LAST_WRITES })
-}
-
-/** Gives LevelDB what only the ring had. It goes on into a table, because a start reads the tables itself. */
-async function store(directory: string, db: LevelDb, { rows, usedCount }: Replay): Promise<void> {
-  await new LevelWriter(directory, db).write(rows, usedCount)
-  await db.compactRange(NO_KEY, NO_KEY)
 }
 
 /** The database ends before the mark. */

@@ -20,6 +20,7 @@ import { LevelWriter } from './level-writer.ts'
 import { liveRuns } from './leveldb/check-up.ts'
 import { FieldError } from './leveldb/fields.ts'
 import { scanTables } from './leveldb/scan.ts'
+import { Overlay } from './ring/overlay.ts'
 import { RING_BATCH_BYTES_MAX, type RingFile } from './ring/ring-file.ts'
 import { bytesInRing } from './ring/sectors.ts'
 import type { RowSpan } from './row-span.ts'
@@ -60,10 +61,10 @@ export class Database implements Disk {
   #written: Promise<void> = DONE
 
   /** Until the first write. */
-  #isInTables: boolean
+  #beyondTables: readonly Row[] | undefined
 
-  private constructor(directory: string, { db, mark, ring, count, notices, isInTables }: OpenedData) {
-    this.#isInTables = isInTables
+  private constructor(directory: string, { db, mark, ring, count, notices, beyondTables }: OpenedData) {
+    this.#beyondTables = beyondTables
     this.#directory = directory
     this.#db = db
     this.#mark = mark
@@ -120,7 +121,8 @@ export class Database implements Disk {
   }
 
   async scan(take: (row: RowSpan) => void, sectionMax?: Section): Promise<boolean> {
-    if (!this.#isInTables) return false
+    const replayed = this.#beyondTables
+    if (replayed === undefined) return false
     // As long as there is an iterator, LevelDB deletes none of the tables that it would read.
     const hold = this.#db.keys()
     try {
@@ -130,7 +132,9 @@ export class Database implements Disk {
         if (!unsealShort(row)) unsealLong(this.#directory, row)
         take(row)
       }
-      await scanTables(runs, takeSealed, sectionMax)
+      const overlay = new Overlay(replayed, takeSealed)
+      await scanTables(runs, overlay.take, sectionMax)
+      overlay.finish(sectionMax)
       return true
     } catch (error) {
       if (error instanceof FieldError) {
@@ -203,7 +207,7 @@ export class Database implements Disk {
   }
 
   #add(rows: readonly Row[]): void {
-    this.#isInTables = false
+    this.#beyondTables = undefined
     for (const row of rows) {
       const { key } = row
       this.#waiting.push(row.type === 'put' ? { type: 'put', key, value: seal(key, row.value) } : row)

@@ -93,7 +93,7 @@ const FAULTS: Readonly<Record<string, readonly [(files: Killed) => Promise<void>
 }
 
 describe.skipIf(!(await hasDirectWrites()))('the ring', () => {
-  test('its writes are there after a kill, and in tables that a start can read itself', async () => {
+  test('its writes are there after a kill, also for a start that reads the tables itself', async () => {
     const disk = await open((await killed()).directory)
     const scanned: string[] = []
     expect(await disk.scan((row) => scanned.push(String(row.key())))).toBe(true)
