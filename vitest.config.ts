@@ -40,7 +40,7 @@ const SLOW = [
   'tests/transfer/store-index.test.ts',
   'tests/transfer/ttl-keeper.test.ts',
 ]
-/** Their code keeps no state in modules, so their files can share a process. Loading the sources anew would take longer than the tests. */
+/** Nothing that their code keeps in modules changes a result, so their files can share a process. Loading the sources anew would take longer than the tests. */
 const SHARING = ['tests/{auth,config,raft,replica,store,takeover}/**/*.test.ts']
 /** They judge stalls and lateness, or start servers as pages do, at the ports of every installation: nothing runs beside them. */
 const TIMED = [

@@ -37,6 +37,8 @@ const writer = new ByteWriter()
 
 /** Encodes a command. The bytes are never changed afterwards. */
 export function encodeCommand(command: Command): Uint8Array {
+  // The last command may have been refused halfway.
+  if (writer.length > 0) writer.finish()
   writer.u8(VERSION)
   writer.u8(Code[command.kind])
   switch (command.kind) {

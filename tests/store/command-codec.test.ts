@@ -66,6 +66,12 @@ test('a value of megabytes is encoded and decoded', () => {
   expect(decodeCommand(encodeCommand(command))).toEqual(command)
 })
 
+test('a command that is refused leaves nothing in front of the next', () => {
+  const next: Command = { kind: 'advanceIndex', to: 7 }
+  expect(() => encodeCommand({ kind: 'advanceIndex', to: -1 })).toThrow('index')
+  expect(decodeCommand(encodeCommand(next))).toEqual(next)
+})
+
 test('an index that leaves no room for steps, or is none, is never proposed', () => {
   for (const to of [ADVANCED_INDEX_MAX + 1, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY]) {
     expect(() => encodeCommand({ kind: 'advanceIndex', to })).toThrow('index')
