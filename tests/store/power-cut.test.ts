@@ -7,6 +7,7 @@ import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../src/store/database.ts'
+import { RING_BATCH_BYTES_MAX } from '../../src/store/ring/ring-file.ts'
 import type { Row } from '../../src/store/rows.ts'
 import { allRows, below, type Random, seeded } from '../support/data-damage.ts'
 import { eventually } from '../support/eventually.ts'
@@ -89,8 +90,7 @@ test('a torn last write is dropped, and everything before it is there', {
       .map((key) => `${key}=${written.get(key)}`)
       .join('\n')
   for (let cut = 0, round = 0; cut < CUTS; round += 1) {
-    const write = (): Promise<void> => {
-      const value = someValue(random)
+    const write = (value = someValue(random)): Promise<void> => {
       const keys = [0, 1, 2].map((at) => `x${round % 50}-${at}`)
       for (const key of keys) written.set(key, value.toString('latin1'))
       return disk.write(
@@ -103,9 +103,12 @@ test('a torn last write is dropped, and everything before it is there', {
       await disk.close()
       disk = await Database.open(live)
     }
+    const last = someValue(random)
+    // A batch that may pass the ring would take two steps of LevelDB, and a cut tears only one. A read makes it take the first.
+    if (last.length > RING_BATCH_BYTES_MAX / 4) await disk.get(Buffer.from('x'))
     const before = await files()
     const rowsBefore = writtenRows()
-    await write()
+    await write(last)
     const after = await files()
     const rowsAfter = writtenRows()
     for (let one = 0; one < CUTS_OF_ONE_WRITE; one += 1, cut += 1) {
