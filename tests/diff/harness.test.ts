@@ -8,9 +8,9 @@ import { EXPLANATIONS, Uses } from './explained.ts'
 import { findDifference } from './find.ts'
 import { inOneOrder } from './json-text.ts'
 import { Pair, whyNoEtcd } from './pair.ts'
-import type { Observation } from './run.ts'
+import { type Observation, runSequence } from './run.ts'
 import { anySequence } from './sequences.ts'
-import { fill } from './steps.ts'
+import { type Ask, fill } from './steps.ts'
 
 test('every explained difference is a row of COMPATIBILITY.md, once', () => {
   const rows = readFileSync(join(ROOT, 'COMPATIBILITY.md'), 'utf8')
@@ -64,6 +64,20 @@ describe.skipIf(missing !== undefined)(
     })
 
     afterAll(() => pair.end())
+
+    test('cannot hide in the last event of a stream, which is always waited for', async () => {
+      const plain = { headers: [], body: undefined, contentType: '', chunkBytes: 0 }
+      const steps: Ask[] = [
+        { ...plain, kind: 'watch', method: 'GET', target: '/v2/keys/{p}/a?wait=true&stream=true' },
+        { ...plain, kind: 'ask', method: 'PUT', target: '/v2/keys/{p}/a?value=1' },
+      ]
+      // The event races the answer to its write, and seldom loses on both servers.
+      for (let round = 0; round < 300; round += 1) {
+        const [watch] = (await runSequence(pair, steps, 5_000)).observations
+        const body = expect.stringContaining('"action":"set"')
+        expect(watch).toMatchObject({ etcd: { body }, muster: { body } })
+      }
+    })
 
     const BREAKS: readonly (readonly [what: string, breaks: (text: string) => string, request: RegExp])[] = [
       [

@@ -112,6 +112,7 @@ export async function runSequence(pair: Pair, steps: readonly Step[], patienceMs
       }
     }
     await due.settle(pair)
+    if (watches.length > 0) await letEventsArrive(pair)
     for (const watch of watches) {
       const [etcd, muster] = await presentOfBoth(watch, patienceMs)
       observations[watch.at] = { ...(observations[watch.at] as Observation), etcd, muster }
@@ -149,6 +150,14 @@ async function askRaw(side: Side, text: string): Promise<{ received: Received; s
   } finally {
     wire.close()
   }
+}
+
+/** An event may follow the answer to its write. Once muster's has come, etcd's is waited for. */
+async function letEventsArrive({ muster }: Pair): Promise<void> {
+  // muster sends it in the next pass of its loop at the latest, which may still answer the first of these before it.
+  for (let pass = 0; pass < 2; pass += 1) await muster.ask('GET /version HTTP/1.1\r\nHost: a\r\n\r\n')
+  // The event and that answer may be read in one pass here, in either order.
+  await new Promise(setImmediate)
 }
 
 /** What a watch got on both sides, once both have got as much, or one has had its time. */
