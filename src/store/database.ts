@@ -20,9 +20,9 @@ import { LevelWriter } from './level-writer.ts'
 import { liveRuns } from './leveldb/check-up.ts'
 import { FieldError } from './leveldb/fields.ts'
 import { scanTables } from './leveldb/scan.ts'
-import { Overlay } from './ring/overlay.ts'
 import { RING_BATCH_BYTES_MAX, type RingFile } from './ring/ring-file.ts'
 import { bytesInRing } from './ring/sectors.ts'
+import type { TakeRows } from './row-block.ts'
 import type { RowSpan } from './row-span.ts'
 import { type Row, Section } from './rows.ts'
 import { headOf, seal, unsealOrFail, unsealShort } from './seal.ts'
@@ -120,21 +120,15 @@ export class Database implements Disk {
     return sealed === undefined ? undefined : unsealOrFail(this.#directory, key, sealed)
   }
 
-  async scan(take: (row: RowSpan) => void, sectionMax?: Section): Promise<boolean> {
-    const replayed = this.#beyondTables
-    if (replayed === undefined) return false
+  async scan(take: (row: RowSpan) => void, sectionMax?: Section, offer?: TakeRows<number>): Promise<boolean> {
+    // Making LevelDB write a table of these would mean waiting for the merges that it begins when it opens.
+    const newer = this.#beyondTables
+    if (newer === undefined) return false
     // As long as there is an iterator, LevelDB deletes none of the tables that it would read.
     const hold = this.#db.keys()
     try {
       const runs = await liveRuns(placeOf(this.#directory))
-      const takeSealed = (row: RowSpan): void => {
-        if (row.keyBytes[0] === Section.format) return
-        if (!unsealShort(row)) unsealLong(this.#directory, row)
-        take(row)
-      }
-      const overlay = new Overlay(replayed, takeSealed)
-      await scanTables(runs, overlay.take, sectionMax)
-      overlay.finish(sectionMax)
+      await scanTables(runs, unsealing(this.#directory, take, offer), { newer, sectionMax })
       return true
     } catch (error) {
       if (error instanceof FieldError) {
@@ -261,6 +255,21 @@ export class Database implements Disk {
 }
 
 function ignore(): void {}
+
+/** Takes sealed rows, and passes them on as `Disk.scan` says. */
+function unsealing(directory: string, take: (row: RowSpan) => void, offer: TakeRows<number> | undefined): TakeRows {
+  return (rows, from, to) => {
+    let unsealedTo = from
+    for (let at = from; at < to; at += 1) {
+      if (at >= unsealedTo) unsealedTo = unsealShort(rows, at, to)
+      if (offer !== undefined && at < unsealedTo) at = offer(rows, at, unsealedTo)
+      if (at === to || rows.sectionOf(at) === Section.format) continue
+      const row = rows.span(at)
+      if (at === unsealedTo) unsealLong(directory, row)
+      take(row)
+    }
+  }
+}
 
 /** Decompresses a row of events only for whoever asks: a start needs the indexes of all events, but only the latest events themselves. */
 function unsealLong(directory: string, row: RowSpan): void {

@@ -4,6 +4,7 @@
  * Owns: what a write, a view and a range promise. Leaves to others: LevelDB (database.ts), the fake of the simulator
  * (tests), which rows there are (rows.ts, and the replica's own).
  */
+import type { TakeRows } from './row-block.ts'
 import type { RowSpan } from './row-span.ts'
 import type { Row, Section } from './rows.ts'
 
@@ -54,8 +55,9 @@ export interface Disk {
    * only. Where a disk cannot do it, or not now, it has none of this or resolves with false: then some rows may have been shown.
    *
    * @param sectionMax rows of later sections are not wanted.
+   * @param offer may be shown several rows before `take` is. It takes some from the front, and returns the first that it has left.
    */
-  scan?(take: (row: RowSpan) => void, sectionMax?: Section): Promise<boolean>
+  scan?(take: (row: RowSpan) => void, sectionMax?: Section, offer?: TakeRows<number>): Promise<boolean>
   /** One row, or undefined. Sees at least every synced write. */
   get(key: Buffer): Promise<Buffer | undefined>
   /** Writes what is unsynced, then closes. No call may follow. */

@@ -5,7 +5,7 @@
  * asked for in its first second. Leaves to others: which rows wait (`rebuild.ts`), where their nodes hang (`children.ts`).
  */
 import type { Node } from './node.ts'
-import type { RowSpan } from './row-span.ts'
+import type { RowBlock } from './row-block.ts'
 import { decodeNode } from './rows.ts'
 
 /** The bytes of all such files of one tree. They are freed when the last of its directories lets go. */
@@ -44,21 +44,32 @@ export class PackedFiles {
   }
 
   /**
-   * Copies a row whose name begins at `nameAt` of its key. Names are ASCII, and come in ascending order.
+   * Copies rows whose names follow `prefixBytes` in their keys. Names are ASCII, and come in ascending order.
    *
-   * @returns false if there is no room for it.
+   * @returns `to`, or the first row for which there is no room.
    */
-  add({ keyBytes, keyLength, bytes, from, to }: RowSpan, nameAt: number): boolean {
+  add(
+    { keys, keyFrom, keyTo, values, valueFrom, valueTo }: RowBlock,
+    from: number,
+    to: number,
+    prefixBytes: number,
+  ): number {
     const packing = this.#packing
-    const valueAt = packing.end + keyLength - nameAt
-    const end = valueAt + to - from
-    if (end > packing.bytes.length) return false
-    for (let at = nameAt; at < keyLength; at += 1) packing.bytes[packing.end + at - nameAt] = keyBytes[at] as number
-    bytes.copy(packing.bytes, valueAt, from, to)
-    this.#places.push(packing.end, valueAt, end)
-    packing.end = end
-    this.#size += 1
-    return true
+    const { bytes } = packing
+    for (let at = from; at < to; at += 1) {
+      const nameFrom = (keyFrom[at] as number) + prefixBytes
+      const nameBytes = (keyTo[at] as number) - nameFrom
+      const nameAt = packing.end
+      const valueAt = nameAt + nameBytes
+      const end = valueAt + (valueTo[at] as number) - (valueFrom[at] as number)
+      if (end > bytes.length) return at
+      for (let byte = 0; byte < nameBytes; byte += 1) bytes[nameAt + byte] = keys[nameFrom + byte] as number
+      values.copy(bytes, valueAt, valueFrom[at], valueTo[at])
+      this.#places.push(nameAt, valueAt, end)
+      packing.end = end
+      this.#size += 1
+    }
+    return to
   }
 
   /** Hands out the file of that name, if it is left. */

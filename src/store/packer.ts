@@ -7,8 +7,8 @@
 import type { Children } from './children.ts'
 import type { Siblings } from './keyspace.ts'
 import { PackedFiles, Packing } from './packed-files.ts'
-import type { RowSpan } from './row-span.ts'
-import { createdIndexOfPermanentFile, KEY_PREFIX_BYTES } from './rows.ts'
+import type { RowBlock } from './row-block.ts'
+import { createdIndexOfPermanentFile, Section, sectionKey } from './rows.ts'
 
 export interface PackingBounds {
   readonly filesMax: number
@@ -28,48 +28,66 @@ export class Packer {
   /** The directories that have packed files. */
   readonly directories: Children[] = []
   readonly #bounds: PackingBounds
+  /** What the keys of all nodes begin with. */
+  readonly #section: Buffer
   #packing: Packing | undefined
   #count = 0
   /** The directory of the last row, and the bytes of its children's keys in front of their names. */
   #siblings: Siblings | undefined
   #prefix: Buffer = Buffer.alloc(0)
 
-  constructor(bounds: PackingBounds) {
+  constructor(bounds: PackingBounds, generation: number) {
     this.#bounds = bounds
+    this.#section = sectionKey(Section.nodes, generation)
   }
 
   /**
+   * Packs rows from `from` on, until one may not wait.
+   *
    * @param siblings where the last row went that became a node. Only rows of the same directory are packed.
-   * @returns whether the row was packed.
+   * @returns the first row that is left.
    */
-  pack(row: RowSpan, siblings: Siblings | undefined): boolean {
-    if (siblings === undefined || this.#count >= this.#bounds.filesMax) return false
+  pack(rows: RowBlock, from: number, to: number, siblings: Siblings): number {
     const { directory, path } = siblings
-    if (createdIndexOfPermanentFile(row.bytes, row.from, row.to) < directory.createdIndex) return false
+    const allowedTo = Math.min(to, from + this.#bounds.filesMax - this.#count)
+    const filesTo = endOfPermanentFiles(rows, from, allowedTo, directory.createdIndex)
+    if (filesTo === from) return from
     if (siblings !== this.#siblings) {
       this.#siblings = siblings
-      this.#prefix = Buffer.from(`${path}/`)
+      this.#prefix = Buffer.concat([this.#section, Buffer.from(`${path}/`)])
     }
-    if (!hasPlainNameAfter(this.#prefix, row)) return false
+    const plainTo = endOfPlainNames(rows, from, filesTo, this.#prefix)
+    if (plainTo === from) return from
     const children = directory.children as Children
     if (children.packed === undefined) {
       this.#packing ??= new Packing(this.#bounds.bytesMax)
       children.packed = new PackedFiles(this.#packing, `${path}/`)
       this.directories.push(children)
     }
-    if (!children.packed.add(row, KEY_PREFIX_BYTES + this.#prefix.length)) return false
-    this.#count += 1
-    return true
+    const left = children.packed.add(rows, from, plainTo, this.#prefix.length)
+    this.#count += left - from
+    return left
   }
 }
 
-/** Whether the row's path is `prefix` and one visible name in ASCII, where bytes and characters are in the same order. */
-function hasPlainNameAfter(prefix: Buffer, { keyBytes, keyLength }: RowSpan): boolean {
-  const nameAt = KEY_PREFIX_BYTES + prefix.length
-  if (keyLength <= nameAt || keyBytes[nameAt] === UNDERSCORE) return false
-  for (let at = nameAt; at < keyLength; at += 1) {
-    if (keyBytes[at] === SLASH || (keyBytes[at] as number) > 127) return false
+/** The first row that is no file without a TTL, or is older than its directory. */
+function endOfPermanentFiles(rows: RowBlock, from: number, to: number, createdIndexMin: number): number {
+  const { values, valueFrom, valueTo } = rows
+  for (let at = from; at < to; at += 1) {
+    if (createdIndexOfPermanentFile(values, valueFrom[at] as number, valueTo[at] as number) < createdIndexMin) return at
   }
-  for (let at = 0; at < prefix.length; at += 1) if (keyBytes[KEY_PREFIX_BYTES + at] !== prefix[at]) return false
-  return true
+  return to
+}
+
+/** The first row whose key is not `prefix` and one visible name in ASCII, where bytes and characters are in the same order. */
+function endOfPlainNames({ keys, keyFrom, keyTo }: RowBlock, from: number, to: number, prefix: Buffer): number {
+  for (let at = from; at < to; at += 1) {
+    const start = keyFrom[at] as number
+    const end = keyTo[at] as number
+    const nameAt = start + prefix.length
+    if (end <= nameAt || keys[nameAt] === UNDERSCORE) return at
+    for (let byte = nameAt; byte < end; byte += 1) if (keys[byte] === SLASH || (keys[byte] as number) > 127) return at
+    for (let byte = 0; byte < prefix.length; byte += 1) if (keys[start + byte] !== prefix[byte]) return at
+  }
+  return to
 }

@@ -11,6 +11,7 @@ import { History } from './history.ts'
 import { Keyspace, type Siblings } from './keyspace.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from './options.ts'
 import type { Packer } from './packer.ts'
+import type { RowBlock } from './row-block.ts'
 import { type LazyValue, RowSpan } from './row-span.ts'
 import { decodeMarks, decodeNode, type Marks, pathOfKey, Section, zeroMarks } from './rows.ts'
 import { StateMachine } from './state-machine.ts'
@@ -71,7 +72,7 @@ export class Rebuilder {
   /** As `add`. */
   addSpan(row: RowSpan): void {
     this.#rows += 1
-    switch (row.keyBytes[0]) {
+    switch (row.section) {
       case Section.events:
         this.#addEvents(row)
         return
@@ -79,11 +80,19 @@ export class Rebuilder {
         this.#marks = decodeMarks(row.value())
         return
       case Section.nodes:
-        if (this.#packer?.pack(row, this.#siblings) !== true) this.#addNode(row)
+        this.#addNode(row)
         return
       default:
         assert.fail('a row of a state is an event, node or marks row')
     }
+  }
+
+  /** Takes the next rows as far as they can stay packed. They may be of any section or generation. @returns the first that is left. */
+  pack(rows: RowBlock, from: number, to: number): number {
+    if (this.#packer === undefined || this.#siblings === undefined) return from
+    const left = this.#packer.pack(rows, from, to, this.#siblings)
+    this.#rows += left - from
+    return left
   }
 
   /** Ends the rows. Of no rows at all an empty store is made. */
@@ -100,7 +109,7 @@ export class Rebuilder {
   }
 
   #addNode(row: RowSpan): void {
-    const node = decodeNode(pathOfKey(row.keyBytes, row.keyLength), row.bytes, row.from, row.to)
+    const node = decodeNode(pathOfKey(row.keyBytes, row.keyFrom, row.keyTo), row.bytes, row.from, row.to)
     this.#tree ??= new Keyspace(this.#marks?.storeIndex ?? 0, this.#packer?.directories)
     this.#siblings = this.#tree.restore(node, this.#siblings)
     if (this.#siblings === undefined) this.#orphans.push(Buffer.from(row.key()))

@@ -9,6 +9,8 @@ import type { Disk, DiskEntry, DiskView } from './disk.ts'
 import type { StoreOptions } from './options.ts'
 import { PACKING_BOUNDS, Packer } from './packer.ts'
 import { Rebuilder } from './rebuild.ts'
+import type { TakeRows } from './row-block.ts'
+import type { RowSpan } from './row-span.ts'
 import {
   GENERATION_KEY,
   generationRanges,
@@ -62,14 +64,25 @@ export async function restoreStore(disk: Disk, options: StoreOptions = {}): Prom
 
 /** All rows of a generation by the fast way; undefined when it cannot be had. */
 async function scanRows(disk: Disk, generation: number, options: StoreOptions): Promise<Rebuilder | undefined> {
-  const rebuilder = new Rebuilder(options, generation, new Packer(PACKING_BOUNDS))
-  const isAll = await disk.scan?.((row) => {
-    const key = row.keyBytes
-    const isOfState = key[0] === Section.nodes || key[0] === Section.events || key[0] === Section.marks
-    if (!isOfState || int32At(key, 1) >>> 0 !== generation) return
+  const rebuilder = new Rebuilder(options, generation, new Packer(PACKING_BOUNDS, generation))
+  let nextTold = 1
+  const take = (row: RowSpan): void => {
+    const { section } = row
+    const isOfState = section === Section.nodes || section === Section.events || section === Section.marks
+    if (!isOfState || int32At(row.keyBytes, row.keyFrom + 1) >>> 0 !== generation) return
     rebuilder.addSpan(row)
-    if (rebuilder.rows % SLICE_ROWS === 1) options.restoring?.(rebuilder.rows, Buffer.from(row.key()))
-  }, Section.nodes)
+    if (rebuilder.rows >= nextTold) tell(row)
+  }
+  const offer: TakeRows<number> = (rows, from, to) => {
+    const left = rebuilder.pack(rows, from, to)
+    if (left > from && rebuilder.rows >= nextTold) tell(rows.span(left - 1))
+    return left
+  }
+  const tell = (last: RowSpan): void => {
+    nextTold = rebuilder.rows + SLICE_ROWS
+    options.restoring?.(rebuilder.rows, Buffer.from(last.key()))
+  }
+  const isAll = await disk.scan?.(take, Section.nodes, offer)
   return isAll === true ? rebuilder : undefined
 }
 

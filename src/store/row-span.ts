@@ -1,7 +1,7 @@
 /**
  * A row, seen where its bytes lie.
  *
- * Owns: the form in which a start hands rows from the tables to the tree. Making a Buffer for each key and value would cost as much as
+ * Owns: the form in which a start hands a single row to the tree. Making a Buffer for each key and value would cost as much as
  * building the node. Whoever hands a span over may reuse it and its bytes for the next row.
  */
 
@@ -12,9 +12,10 @@ export interface LazyValue {
 }
 
 export class RowSpan {
-  /** The key is the first `keyLength` of these. */
+  /** The key lies in these, from `keyFrom` up to `keyTo`. */
   keyBytes: Buffer
-  keyLength: number
+  keyFrom = 0
+  keyTo: number
   /** The value lies in these, from `from` up to `to`. */
   bytes: Buffer
   from = 0
@@ -24,13 +25,18 @@ export class RowSpan {
 
   constructor(key: Buffer, value: Buffer) {
     this.keyBytes = key
-    this.keyLength = key.length
+    this.keyTo = key.length
     this.bytes = value
     this.to = value.length
   }
 
+  /** The first byte of the key. */
+  get section(): number {
+    return this.keyBytes[this.keyFrom] as number
+  }
+
   key(): Buffer {
-    return this.keyBytes.subarray(0, this.keyLength)
+    return this.keyBytes.subarray(this.keyFrom, this.keyTo)
   }
 
   value(): Buffer {

@@ -127,8 +127,8 @@ export function nodeKey(writer: ByteWriter, generation: number, path: string): B
 }
 
 /** The path in a node's key. */
-export function pathOfKey(key: Buffer, length = key.length): string {
-  return utf8At(key, KEY_PREFIX_BYTES, length)
+export function pathOfKey(key: Buffer, from = 0, to = key.length): string {
+  return utf8At(key, from + KEY_PREFIX_BYTES, to)
 }
 
 const NODE_DIR = 1

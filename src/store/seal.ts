@@ -17,7 +17,7 @@ import { int32At } from './bytes.ts'
 import { CRC32, crc } from './crc.ts'
 import { ANY_KEY, dataDamaged } from './disk-errors.ts'
 import { eventHeadBytes } from './event-rows.ts'
-import type { RowSpan } from './row-span.ts'
+import type { RowBlock } from './row-block.ts'
 import { Section } from './rows.ts'
 
 const SEAL_BYTES = 4
@@ -61,15 +61,22 @@ export function unsealOrFail(directory: string, key: Buffer, sealed: Buffer): Bu
   throw dataDamaged(directory, { file: 'db', what, missing: ANY_KEY })
 }
 
-/** Takes the seal off a short, sound row in place. False: the row is unchanged, and `unseal` has to judge it. */
-export function unsealShort(row: RowSpan): boolean {
-  const { bytes, from } = row
-  const end = row.to - SEAL_BYTES
-  if (end < from || end - from > SHORT_BYTES_MAX) return false
-  const sum = crc(CRC32, row.keyBytes, 0, row.keyLength, crc(CRC32, bytes, from, end, 0))
-  if (sum !== int32At(bytes, end)) return false
-  row.to = end
-  return true
+/**
+ * Takes the seals off short, sound rows in place, from `from` on.
+ *
+ * @returns `to`, or the first row that is not such a one. It is unchanged, and `unseal` has to judge it.
+ */
+export function unsealShort(rows: RowBlock, from: number, to: number): number {
+  const { keys, keyFrom, keyTo, values, valueFrom, valueTo } = rows
+  for (let at = from; at < to; at += 1) {
+    const start = valueFrom[at] as number
+    const end = (valueTo[at] as number) - SEAL_BYTES
+    if (end < start || end - start > SHORT_BYTES_MAX) return at
+    const sum = crc(CRC32, keys, keyFrom[at] as number, keyTo[at] as number, crc(CRC32, values, start, end, 0))
+    if (sum !== int32At(values, end)) return at
+    valueTo[at] = end
+  }
+  return to
 }
 
 /** Head and length of a sound, compressed row, without decompressing it. Undefined: it is no such row, and `unseal` has to judge it. */

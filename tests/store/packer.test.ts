@@ -9,6 +9,7 @@ import { makeFile, type Node } from '../../src/store/node.ts'
 import { PACKING_BOUNDS, Packer, type PackingBounds } from '../../src/store/packer.ts'
 import { Rebuilder } from '../../src/store/rebuild.ts'
 import { restoreStore } from '../../src/store/restore.ts'
+import { DELETED, RowBlock } from '../../src/store/row-block.ts'
 import { nodeKey, type Row } from '../../src/store/rows.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -17,10 +18,13 @@ import { command, StoreRig, ttl } from '../support/store-rig.ts'
 
 /** The state of `rows`, of which later ones win. Without bounds nothing is packed. */
 function rebuild(rows: readonly Row[], bounds?: PackingBounds): StateMachine {
-  const rebuilder = new Rebuilder({}, 1, bounds && new Packer(bounds))
-  const latest = new Map(rows.map((row) => [row.key.toString('latin1'), row]))
-  for (const row of [...latest.values()].sort((a, b) => a.key.compare(b.key))) {
-    if (row.type === 'put') rebuilder.add(row.key, row.value)
+  const rebuilder = new Rebuilder({}, 1, bounds && new Packer(bounds, 1))
+  const block = RowBlock.of(rows)
+  for (let at = 0; at < block.count; at += 1) {
+    const deleted = block.valueTo.subarray(0, block.count).indexOf(DELETED, at)
+    const to = deleted === -1 ? block.count : deleted
+    at = rebuilder.pack(block, at, to)
+    if (at < to) rebuilder.addSpan(block.span(at))
   }
   return rebuilder.finish()
 }
@@ -112,6 +116,16 @@ test('what a removed directory left on the disk does not come back in a new one'
   rig.do(command.set('/d/new', 'v'))
   const unswept = rig.store.drainRows().filter(({ type }) => type === 'put')
   expect(rebuild([...left, ...unswept], ROOMY).digest()).toBe(rig.store.digest())
+})
+
+test('a file of another generation is left alone', () => {
+  const rebuilder = new Rebuilder({}, 1, new Packer(ROOMY, 1))
+  const block = RowBlock.of(rowsOf(['0', '1']))
+  const last = block.count - 1
+  for (let at = 0; at < last; at += 1) rebuilder.addSpan(block.span(at))
+  const other: Row = { type: 'put', key: nodeKey(new ByteWriter(), 2, '/d/1'), value: block.span(last).value() }
+  expect(rebuilder.pack(RowBlock.of([other]), 0, 1)).toBe(0)
+  expect(rebuilder.pack(block, last, block.count)).toBe(block.count)
 })
 
 test('a row that holds no node is refused at the start, and not when it is asked for', () => {

@@ -5,7 +5,7 @@ import { ByteWriter } from '../../src/store/bytes.ts'
 import { Database } from '../../src/store/database.ts'
 import { decodeEventRuns, encodeEvents, eventKey } from '../../src/store/event-rows.ts'
 import { restoreStore } from '../../src/store/restore.ts'
-import { RowSpan } from '../../src/store/row-span.ts'
+import { RowBlock } from '../../src/store/row-block.ts'
 import { headOf, seal, unseal, unsealShort } from '../../src/store/seal.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
@@ -45,10 +45,9 @@ test.each([0, 1, 7, 8, 9, 100])(
     const block = Buffer.concat([KEY, seal(KEY, value), Buffer.from('the next row')])
     const end = KEY.length + length + 4
     const read = (bytes: Buffer): Buffer | undefined => {
-      const row = new RowSpan(bytes, bytes)
-      row.keyLength = KEY.length
-      row.setValue(bytes, KEY.length, end)
-      return unsealShort(row) ? row.value() : undefined
+      const rows = Object.assign(new RowBlock(), { keys: bytes, values: bytes })
+      rows.add(0, KEY.length, KEY.length, end)
+      return unsealShort(rows, 0, 1) === 1 ? rows.span(0).value() : undefined
     }
     expect(read(block)).toEqual(value)
     for (let bit = 0; bit < end * 8; bit++) {

@@ -9,11 +9,12 @@ import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ANY_KEY, dataDamaged, fileUnreadable, LAST_WRITES } from '../disk-errors.ts'
 import { StoreError } from '../store-error.ts'
+import { compareRows } from './block.ts'
 import { FieldError } from './fields.ts'
 import { findGap } from './journals.ts'
 import { type LogFile, readLogFile } from './log-file.ts'
 import { type Manifest, readManifest, type TablePlace } from './manifest.ts'
-import { compareRows, type TableFile } from './run.ts'
+import type { TableFile } from './run.ts'
 import { checkTable, type Pace } from './table.ts'
 
 const MANIFEST = /^MANIFEST-\d+$/

@@ -37,9 +37,13 @@ export class FieldReader {
   /** As many bytes. */
   take(length: number): Buffer {
     const from = this.#at
+    this.skip(length)
+    return this.#bytes.subarray(from, this.#at)
+  }
+
+  skip(length: number): void {
     this.#at += length
     if (this.#at > this.#bytes.length) throw new FieldError('it ends too soon')
-    return this.#bytes.subarray(from, this.#at)
   }
 
   /** A byte string with its length in front. */

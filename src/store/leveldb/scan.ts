@@ -1,73 +1,109 @@
 /**
  * Every row of a LevelDB in the order of keys, read from its tables.
  *
- * Owns: merging them. A start reads all rows once, and LevelDB's own way to hand out a row costs more than building a node of it. Leaves to
- * others: taking tables apart (`run.ts`), that all rows are in tables and that these stay (`../database.ts`).
+ * Owns: merging them, and laying newer rows over them. A start reads all rows once, and LevelDB's own way to hand out a row costs more than
+ * building a node of it. Leaves to others: taking tables apart (`run.ts`), which rows are in no table, and that the tables stay
+ * (`../database.ts`).
  */
-import type { RowSpan } from '../row-span.ts'
+import { DELETED, RowBlock, type TakeRows } from '../row-block.ts'
+import type { Row } from '../rows.ts'
 import { Run, type TableFile } from './run.ts'
 
-/** Sees a row. The bytes are its own during the call only. */
-export type Take = (row: RowSpan) => void
+export interface ScanOptions {
+  /** Rows that were written after all that the tables hold, in that order. */
+  readonly newer?: readonly Row[]
+  /** The scan ends at the first key that begins with a greater byte. */
+  readonly sectionMax?: number | undefined
+}
 
 /**
- * Reads all rows.
+ * Reads all rows. `take` sees no deletions.
  *
  * @param runs the tables of each run, whose keys follow each other.
- * @param sectionMax the scan ends at the first key that begins with a greater byte.
  * @throws FieldError when a table is not what was written; what the system says when one cannot be read.
  */
 export async function scanTables(
   runs: readonly (readonly TableFile[])[],
-  take: Take,
-  sectionMax = 0xff,
+  take: TakeRows,
+  { newer = [], sectionMax = 0xff }: ScanOptions = {},
 ): Promise<void> {
   const all = runs.map((tables) => new Run(tables))
   try {
-    const open: Run[] = []
-    for (const run of all) if (await begins(run)) open.push(run)
+    const open = newer.length === 0 ? [] : [new Cursor(RowBlock.of(newer))]
+    for (const run of all) if (await begins(run)) open.push(new Cursor(run.rows, run))
     const last = new LastKey()
-    for (let run = firstOf(open); run !== undefined; run = firstOf(open)) {
-      if ((run.key[0] as number) > sectionMax) return
-      const hasRow = takeRows(run, firstOf(open, run), last, take, sectionMax)
-      if (!hasRow && !(await begins(run))) open.splice(open.indexOf(run), 1)
+    for (let first = firstOf(open); first !== undefined; first = firstOf(open)) {
+      const { rows, at, run } = first
+      if (rows.sectionOf(at) > sectionMax) return
+      // Of a key the newest row counts, and comes first.
+      const isLive = rows.valueTo[at] !== DELETED && !last.is(rows, at)
+      first.at = isLive ? endOfStretch(first, firstOf(open, first), sectionMax) : at + 1
+      last.note(rows, first.at - 1)
+      if (isLive) take(rows, at, first.at)
+      if (first.at < rows.count) continue
+      first.at = 0
+      if (run === undefined || !(run.nextBlock() || (await begins(run)))) open.splice(open.indexOf(first), 1)
     }
   } finally {
     await Promise.all(all.map((run) => run.close()))
   }
 }
 
-/** Takes rows until it is the rival's turn: most come from one table for a long time. @returns false when `run` has to read more. */
-function takeRows(run: Run, rival: Run | undefined, last: LastKey, take: Take, sectionMax: number): boolean {
-  do {
-    // Of a key the newest row counts, and comes first.
-    if (!last.is(run)) {
-      last.note(run)
-      if (run.hasValue) take(run.row)
-    }
-    if (!run.next()) return false
-  } while ((run.key[0] as number) <= sectionMax && (rival === undefined || isBefore(run, rival)))
-  return true
+/** The next row of a run, or of the newer rows. */
+class Cursor {
+  readonly rows: RowBlock
+  readonly run: Run | undefined
+  at = 0
+
+  constructor(rows: RowBlock, run?: Run) {
+    this.rows = rows
+    this.run = run
+  }
+
+  get number(): number {
+    return this.run?.numberOf(this.at) ?? Number.POSITIVE_INFINITY
+  }
+}
+
+/** How far the rows from a cursor on can be taken together: most come from one table for a long time. */
+function endOfStretch({ rows, at }: Cursor, rival: Cursor | undefined, sectionMax: number): number {
+  let end = at + 1
+  while (end < rows.count && rows.valueTo[end] !== DELETED && rows.sectionOf(end) <= sectionMax) {
+    if (rival !== undefined && compareKeys(rows, end, rival) >= 0) break
+    end += 1
+  }
+  return end
 }
 
 async function begins(run: Run): Promise<boolean> {
-  while (await run.load()) if (run.next()) return true
+  while (await run.load()) if (run.nextBlock()) return true
   return false
 }
 
-function firstOf(runs: readonly Run[], without?: Run): Run | undefined {
-  let first: Run | undefined
-  for (const run of runs) if (run !== without && (first === undefined || isBefore(run, first))) first = run
+function firstOf(cursors: readonly Cursor[], without?: Cursor): Cursor | undefined {
+  let first: Cursor | undefined
+  for (const cursor of cursors) {
+    if (cursor !== without && (first === undefined || isBefore(cursor, first))) first = cursor
+  }
   return first
 }
 
-function isBefore(a: Run, b: Run): boolean {
-  const length = Math.min(a.keyLength, b.keyLength)
-  for (let at = 0; at < length; at += 1) {
-    const difference = (a.key[at] as number) - (b.key[at] as number)
-    if (difference !== 0) return difference < 0
+function isBefore(a: Cursor, b: Cursor): boolean {
+  const order = compareKeys(a.rows, a.at, b)
+  return order === 0 ? a.number > b.number : order < 0
+}
+
+/** By hand, because a call of `Buffer.compare` for every row would cost more. */
+function compareKeys({ keys, keyFrom, keyTo }: RowBlock, at: number, { rows: other, at: otherAt }: Cursor): number {
+  const from = keyFrom[at] as number
+  const otherFrom = other.keyFrom[otherAt] as number
+  const length = (keyTo[at] as number) - from
+  const otherLength = (other.keyTo[otherAt] as number) - otherFrom
+  for (let byte = 0; byte < length && byte < otherLength; byte += 1) {
+    const difference = (keys[from + byte] as number) - (other.keys[otherFrom + byte] as number)
+    if (difference !== 0) return difference
   }
-  return a.keyLength === b.keyLength ? a.number > b.number : a.keyLength < b.keyLength
+  return length - otherLength
 }
 
 /** The key of the row that came last. */
@@ -75,17 +111,20 @@ class LastKey {
   #key = Buffer.alloc(1024)
   #length = -1
 
-  is({ key, keyLength }: Run): boolean {
-    if (keyLength !== this.#length) return false
+  is({ keys, keyFrom, keyTo }: RowBlock, at: number): boolean {
+    const from = keyFrom[at] as number
+    if ((keyTo[at] as number) - from !== this.#length) return false
     // Neighbours differ at their ends.
-    for (let at = keyLength - 1; at >= 0; at -= 1) if (key[at] !== this.#key[at]) return false
+    for (let byte = this.#length - 1; byte >= 0; byte -= 1) if (keys[from + byte] !== this.#key[byte]) return false
     return true
   }
 
-  note({ key, keyLength }: Run): void {
-    if (keyLength > this.#key.length) this.#key = Buffer.alloc(2 * keyLength)
+  note({ keys, keyFrom, keyTo }: RowBlock, at: number): void {
+    const from = keyFrom[at] as number
+    const length = (keyTo[at] as number) - from
+    if (length > this.#key.length) this.#key = Buffer.alloc(2 * length)
     const last = this.#key
-    for (let at = 0; at < keyLength; at += 1) last[at] = key[at] as number
-    this.#length = keyLength
+    for (let byte = 0; byte < length; byte += 1) last[byte] = keys[from + byte] as number
+    this.#length = length
   }
 }

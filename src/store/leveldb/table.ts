@@ -105,8 +105,10 @@ function listed(index: Buffer): readonly Block[] {
     fields.number()
     const keyBytes = fields.number()
     const placeBytes = fields.number()
-    fields.take(keyBytes)
-    blocks.push(blockOf(new FieldReader(fields.take(placeBytes))))
+    fields.skip(keyBytes)
+    const placeEnd = fields.at + placeBytes
+    blocks.push(blockOf(fields))
+    if (fields.at !== placeEnd) throw new FieldError('its index is not what was written')
   }
   return blocks
 }

@@ -21,7 +21,10 @@ async function scan(place: Place): Promise<Scan> {
   const scanned: Entry[] = []
   try {
     const runs = await liveRuns(place)
-    await scanTables(runs, (row) => scanned.push([Buffer.from(row.key()), Buffer.from(row.value())]))
+    await scanTables(runs, (rows, from, to) => {
+      for (let at = from; at < to; at += 1)
+        scanned.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
+    })
     return { runs, scanned }
   } catch (error) {
     // Tables were merged twice meanwhile: that comes to an end.
