@@ -114,9 +114,12 @@ test('alone: USR1 compares with the store, USR2 tells what is known, as do a fil
 
 test('beside a command: it gets its environment, and its status is ours', async () => {
   const { start, read } = await rig()
-  const code = 'process.stdout.write(process.env.MUSTER_SERVICE_ID + "\\n"); setTimeout(() => process.exit(7), 1500)'
+  const mayEnd = join(await scratchDir(), 'may-end')
+  const code = `process.stdout.write(process.env.MUSTER_SERVICE_ID + "\\n")
+    setInterval(() => fs.existsSync(${JSON.stringify(mayEnd)}) && process.exit(7), 20)`
   const agent = start('register', 'beside', '--port', '8080', '--id', 'a', '--', process.execPath, '-e', code)
   await eventually('the address', () => read('/services/beside/a'))
+  await writeFile(mayEnd, '')
   expect((await agent.exited).code).toBe(7)
   expect(agent.stdout).toBe('a\n')
   expect(await read('/services/beside/a')).toBeUndefined()
