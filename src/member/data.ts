@@ -107,6 +107,7 @@ async function openWith(
   const disk = await Database.open(directory, loading?.meanwhile)
   try {
     for (const notice of disk.notices) log.warn({}, notice)
+    if (!disk.hasRing) log.info({}, 'db/RING cannot be made or written directly here: writes are as safe, but slower')
     const diskBytes = (await roomOf(directory))?.allBytes ?? Number.POSITIVE_INFINITY
     const storeOptions = storeSettings(config, disk, diskBytes)
     const restoring = (rows: number, last: Buffer): void => loading?.read(disk, rows, last)

@@ -150,6 +150,11 @@ export class Database implements Disk {
     return all ? Math.min(1, (before ?? 0) / all) : 0
   }
 
+  /** False: this system cannot write to the ring, so LevelDB syncs every batch itself. */
+  get hasRing(): boolean {
+    return this.#ring !== undefined
+  }
+
   get writtenBytes(): number {
     return this.#writtenBytes
   }

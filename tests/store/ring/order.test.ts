@@ -35,6 +35,20 @@ function holdLevel(): () => void {
   return resolve
 }
 
+test('where the ring cannot be opened, LevelDB takes every write', async () => {
+  const directory = await scratchDir()
+  vi.spyOn(RingFile, 'open').mockResolvedValueOnce(undefined)
+  const disk = await open(directory)
+  expect(disk.hasRing).toBe(false)
+  const levelWrite = vi.fn((write: () => Promise<void>) => write())
+  aroundLevelWrites(levelWrite)
+  await disk.write(put(1), true)
+  expect(levelWrite).toHaveBeenCalledOnce()
+  await disk.close()
+  const again = await open(directory)
+  expect([again.hasRing, String(await again.get(KEY))]).toEqual([await hasDirectWrites(), '1'])
+})
+
 describe.skipIf(!(await hasDirectWrites()))('the ring', () => {
   test('is open so that each write is synced before it returns', async () => {
     const directory = await realpath(await scratchDir())
