@@ -83,6 +83,8 @@ export function untilExit(child: ChildProcess): Promise<void> {
 
 /** Settings of the calling shell must not reach the servers: both sides run with their defaults. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
-  const kept = Object.entries(process.env).filter(([name]) => !/^(ETCD_|MUSTER_|NODE_OPTIONS$)/.test(name))
+  const kept = Object.entries(process.env).filter(
+    ([name]) => !/^(ETCD_|MUSTER_|NODE_OPTIONS$|NODE_EXTRA_CA_CERTS$)/.test(name),
+  )
   return Object.fromEntries(kept)
 }
