@@ -38,8 +38,8 @@ export class CachedScripts {
     const module = { exports: {} }
     this.#modules.set(path, module)
     const folder = dirname(path)
-    const outside = createRequire(path)
-    const require = (id: string): unknown => (id.startsWith('./') ? this.load(join(folder, id)) : outside(id))
+    const require = (id: string): unknown =>
+      id.startsWith('./') ? this.load(join(folder, id)) : createRequire(path)(id)
     this.#compile(path).runInThisContext()(module.exports, require, module, path, folder)
     return module.exports
   }

@@ -4,11 +4,8 @@
  * Owns: putting its parts together, and in which order they end. Leaves to others: listening (listeners), requests (front,
  * keys/, app).
  */
-import { createServer } from 'node:http'
 import type { Duplex } from 'node:stream'
-import type { FastifyInstance } from 'fastify'
 import { type Metrics, RequestMeter } from '../metrics.ts'
-import { buildApp } from './app.ts'
 import type { ClusterPort } from './cluster-report.ts'
 import type { ConsoleMode } from './console.ts'
 import { Cors, type CorsOption } from './cors.ts'
@@ -18,6 +15,7 @@ import { Guard } from './guard.ts'
 import { onlyHosts } from './hosts.ts'
 import { KeysRoutes } from './keys/routes.ts'
 import { Slices } from './keys/slices.ts'
+import { LateApp } from './late-app.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import { Listeners, type MakeSecureServer } from './listeners.ts'
 import type { LocalLogLevel } from './local-config.ts'
@@ -57,7 +55,7 @@ export interface HttpServerOptions {
 export class HttpServer {
   readonly #limits: HttpLimits
   readonly #keys: KeysRoutes
-  readonly #app: FastifyInstance
+  readonly #app: LateApp
   readonly #listeners: Listeners
   /** Where only metrics and health are served. */
   readonly #metricsListeners: Listeners
@@ -74,8 +72,7 @@ export class HttpServer {
     const meter = options.metrics?.requests ?? new RequestMeter()
     this.#keys = new KeysRoutes(member, this.#limits, meter, slices, guard)
     if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.#keys.watchCount)
-    let rest: Listener | undefined
-    this.#app = buildApp({
+    this.#app = new LateApp({
       member,
       cors,
       guard,
@@ -89,17 +86,8 @@ export class HttpServer {
       legacyEndpoints: options.legacyEndpoints ?? false,
       closing: this.#end.signal,
       digestsMax: this.#limits.listingsMax,
-      makeServer: (handler) => {
-        rest = handler
-        return createServer()
-      },
     })
-    const front = frontListener(
-      this.#keys,
-      cors,
-      (request, response) => rest?.(request, response),
-      () => this.#closing !== undefined,
-    )
+    const front = frontListener(this.#keys, cors, this.#app.serve, () => this.#closing !== undefined)
     const listener = onlyHosts(options.hostWhitelist ?? [], front)
     const limits = this.#limits
     const parts = { limits, log, makeSecureServer: options.makeSecureServer }
@@ -122,19 +110,19 @@ export class HttpServer {
    * @param urls `http:`, and `https:` where `makeSecureServer` was given; port 0 takes any free port.
    */
   async listen(urls: readonly URL[]): Promise<void> {
-    await this.#app.ready()
+    this.#app.buildSoon()
     await this.#listeners.listen(urls)
   }
 
   /** Listens like `listen`, for nothing but `/metrics` and `/health`. */
   async listenForMetrics(urls: readonly URL[]): Promise<void> {
-    await this.#app.ready()
+    this.#app.buildSoon()
     await this.#metricsListeners.listen(urls)
   }
 
   /** Goes on at the addresses where `early` has served so far. */
   async takeOver(early: EarlyServer): Promise<void> {
-    await this.#app.ready()
+    this.#app.buildSoon()
     await this.#metricsListeners.takeOver(early.metrics)
     await this.#listeners.takeOver(early.clients)
   }
