@@ -31,21 +31,39 @@ export async function scanTables(
   try {
     const open = newer.length === 0 ? [] : [new Cursor(RowBlock.of(newer))]
     for (const run of all) if (await begins(run)) open.push(new Cursor(run.rows, run))
+    open.sort((a, b) => (isBefore(a, b) ? -1 : 1))
     const last = new LastKey()
-    for (let first = firstOf(open); first !== undefined; first = firstOf(open)) {
-      const { rows, at, run } = first
-      if (rows.sectionOf(at) > sectionMax) return
-      // Of a key the newest row counts, and comes first.
-      const isLive = rows.valueTo[at] !== DELETED && !last.is(rows, at)
-      first.at = isLive ? endOfStretch(first, firstOf(open, first), sectionMax) : at + 1
-      last.note(rows, first.at - 1)
-      if (isLive) take(rows, at, first.at)
-      if (first.at < rows.count) continue
-      first.at = 0
-      if (run === undefined || !(run.nextBlock() || (await begins(run)))) open.splice(open.indexOf(first), 1)
+    while (open.length > 0 && takeRows(open, last, take, sectionMax)) {
+      const { run } = open[0] as Cursor
+      if (run !== undefined && (await begins(run))) moveBack(open)
+      else open.shift()
     }
   } finally {
     await Promise.all(all.map((run) => run.close()))
+  }
+}
+
+/**
+ * Takes rows until the first cursor has no more at hand.
+ *
+ * @param open in the order of their next rows.
+ * @returns false if the scan is over instead.
+ */
+function takeRows(open: Cursor[], last: LastKey, take: TakeRows, sectionMax: number): boolean {
+  for (;;) {
+    const first = open[0] as Cursor
+    const { rows, at } = first
+    if (rows.sectionOf(at) > sectionMax) return false
+    // Of a key the newest row counts, and comes first.
+    const isLive = rows.valueTo[at] !== DELETED && !last.is(rows, at)
+    first.at = isLive ? endOfStretch(first, open.at(1), sectionMax) : at + 1
+    last.note(rows, first.at - 1)
+    if (isLive) take(rows, at, first.at)
+    if (first.at === rows.count) {
+      first.at = 0
+      if (first.run?.nextBlock() !== true) return true
+    }
+    moveBack(open)
   }
 }
 
@@ -80,12 +98,12 @@ async function begins(run: Run): Promise<boolean> {
   return false
 }
 
-function firstOf(cursors: readonly Cursor[], without?: Cursor): Cursor | undefined {
-  let first: Cursor | undefined
-  for (const cursor of cursors) {
-    if (cursor !== without && (first === undefined || isBefore(cursor, first))) first = cursor
-  }
-  return first
+/** Puts the first cursor, which has gone on, in its place among the others. */
+function moveBack(open: Cursor[]): void {
+  const moved = open[0] as Cursor
+  let at = 0
+  for (; at + 1 < open.length && isBefore(open[at + 1] as Cursor, moved); at += 1) open[at] = open[at + 1] as Cursor
+  open[at] = moved
 }
 
 function isBefore(a: Cursor, b: Cursor): boolean {
