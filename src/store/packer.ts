@@ -27,17 +27,19 @@ const UNDERSCORE = 95
 export class Packer {
   /** The directories that have packed files. */
   readonly directories: Children[] = []
-  readonly #bounds: PackingBounds
+  readonly #bytesMax: number
   /** What the keys of all nodes begin with. */
   readonly #section: Buffer
   #packing: Packing | undefined
-  #count = 0
+  /** How many more may be packed. None once the bytes are used up. */
+  #filesLeft: number
   /** The directory of the last row, and the bytes of its children's keys in front of their names. */
   #siblings: Siblings | undefined
   #prefix: Buffer = Buffer.alloc(0)
 
   constructor(bounds: PackingBounds, generation: number) {
-    this.#bounds = bounds
+    this.#bytesMax = bounds.bytesMax
+    this.#filesLeft = bounds.filesMax
     this.#section = sectionKey(Section.nodes, generation)
   }
 
@@ -49,45 +51,51 @@ export class Packer {
    */
   pack(rows: RowBlock, from: number, to: number, siblings: Siblings): number {
     const { directory, path } = siblings
-    const allowedTo = Math.min(to, from + this.#bounds.filesMax - this.#count)
-    const filesTo = endOfPermanentFiles(rows, from, allowedTo, directory.createdIndex)
-    if (filesTo === from) return from
+    // Most rows that cannot wait fail here, before a prefix is made for their directory.
+    if (this.#filesLeft === 0 || !isPermanentFile(rows, from, directory.createdIndex)) return from
     if (siblings !== this.#siblings) {
       this.#siblings = siblings
       this.#prefix = Buffer.concat([this.#section, Buffer.from(`${path}/`)])
     }
-    const plainTo = endOfPlainNames(rows, from, filesTo, this.#prefix)
+    const plainTo = endOfPlainFiles(
+      rows,
+      from,
+      Math.min(to, from + this.#filesLeft),
+      this.#prefix,
+      directory.createdIndex,
+    )
     if (plainTo === from) return from
     const children = directory.children as Children
     if (children.packed === undefined) {
-      this.#packing ??= new Packing(this.#bounds.bytesMax)
+      this.#packing ??= new Packing(this.#bytesMax)
       children.packed = new PackedFiles(this.#packing, `${path}/`)
       this.directories.push(children)
     }
     const left = children.packed.add(rows, from, plainTo, this.#prefix.length)
-    this.#count += left - from
+    this.#filesLeft = left < plainTo ? 0 : this.#filesLeft - (left - from)
     return left
   }
 }
 
-/** The first row that is no file without a TTL, or is older than its directory. */
-function endOfPermanentFiles(rows: RowBlock, from: number, to: number, createdIndexMin: number): number {
-  const { values, valueFrom, valueTo } = rows
-  for (let at = from; at < to; at += 1) {
-    if (createdIndexOfPermanentFile(values, valueFrom[at] as number, valueTo[at] as number) < createdIndexMin) return at
-  }
-  return to
+/** The first row that has to become a node at once. */
+function endOfPlainFiles(rows: RowBlock, from: number, to: number, prefix: Buffer, createdIndexMin: number): number {
+  let at = from
+  while (at < to && hasPlainName(rows, at, prefix) && isPermanentFile(rows, at, createdIndexMin)) at += 1
+  return at
 }
 
-/** The first row whose key is not `prefix` and one visible name in ASCII, where bytes and characters are in the same order. */
-function endOfPlainNames({ keys, keyFrom, keyTo }: RowBlock, from: number, to: number, prefix: Buffer): number {
-  for (let at = from; at < to; at += 1) {
-    const start = keyFrom[at] as number
-    const end = keyTo[at] as number
-    const nameAt = start + prefix.length
-    if (end <= nameAt || keys[nameAt] === UNDERSCORE) return at
-    for (let byte = nameAt; byte < end; byte += 1) if (keys[byte] === SLASH || (keys[byte] as number) > 127) return at
-    for (let byte = 0; byte < prefix.length; byte += 1) if (keys[start + byte] !== prefix[byte]) return at
-  }
-  return to
+/** Whether the row is a file without a TTL. One that is older than its directory is an orphan, and does not count. */
+function isPermanentFile({ values, valueFrom, valueTo }: RowBlock, at: number, createdIndexMin: number): boolean {
+  return createdIndexOfPermanentFile(values, valueFrom[at] as number, valueTo[at] as number) >= createdIndexMin
+}
+
+/** Whether the row's key is `prefix` and one visible name in ASCII, where bytes and characters are in the same order. */
+function hasPlainName({ keys, keyFrom, keyTo }: RowBlock, at: number, prefix: Buffer): boolean {
+  const start = keyFrom[at] as number
+  const end = keyTo[at] as number
+  const nameAt = start + prefix.length
+  if (end <= nameAt || keys[nameAt] === UNDERSCORE) return false
+  for (let byte = nameAt; byte < end; byte += 1) if (keys[byte] === SLASH || (keys[byte] as number) > 127) return false
+  for (let byte = 0; byte < prefix.length; byte += 1) if (keys[start + byte] !== prefix[byte]) return false
+  return true
 }

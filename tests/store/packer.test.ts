@@ -1,6 +1,6 @@
 /** Files that a start leaves packed: nobody can tell them from nodes, and their number is bounded. */
 import fc from 'fast-check'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { unpackInSlices } from '../../src/member/unpacking.ts'
 import { ByteWriter } from '../../src/store/bytes.ts'
 import { Database } from '../../src/store/database.ts'
@@ -10,6 +10,7 @@ import { PACKING_BOUNDS, Packer, type PackingBounds } from '../../src/store/pack
 import { Rebuilder } from '../../src/store/rebuild.ts'
 import { restoreStore } from '../../src/store/restore.ts'
 import { DELETED, RowBlock } from '../../src/store/row-block.ts'
+import * as rowFormat from '../../src/store/rows.ts'
 import { nodeKey, type Row } from '../../src/store/rows.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -126,6 +127,18 @@ test('a file of another generation is left alone', () => {
   const other: Row = { type: 'put', key: nodeKey(new ByteWriter(), 2, '/d/1'), value: block.span(last).value() }
   expect(rebuilder.pack(RowBlock.of([other]), 0, 1)).toBe(0)
   expect(rebuilder.pack(block, last, block.count)).toBe(block.count)
+})
+
+test.each([
+  ['hidden', '_', ROOMY],
+  ['beyond the bound in bytes', '', { ...ROOMY, bytesMax: 30 }],
+])('rows that are %s are not looked at again for each row in front of them', (_, mark, bounds) => {
+  const rows = rowsOf(Array.from({ length: 500 }, (_, at) => `${mark}${at}`))
+  const look = vi.spyOn(rowFormat, 'createdIndexOfPermanentFile')
+  onTestFinished(() => look.mockRestore())
+  rebuild(rows, bounds)
+  expect(look).toHaveBeenCalled()
+  expect(look.mock.calls.length).toBeLessThanOrEqual(2 * rows.length)
 })
 
 test('a row that holds no node is refused at the start, and not when it is asked for', () => {
