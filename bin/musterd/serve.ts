@@ -11,7 +11,7 @@ import type { ProcessLog } from '../../src/log.ts'
 import { printable, printableStack } from '../../src/printable.ts'
 import type { Running } from '../../src/start.ts'
 import type { ServiceManager } from '../../src/supervisor/notify.ts'
-import { keepCollectionsShort } from './short-collections.ts'
+import { keepPausesShort } from './short-pauses.ts'
 
 /** How long a stop may take before the process ends anyway. Supervisors commonly kill after 10 s. */
 const STOP_MS_MAX = 5_000
@@ -60,7 +60,7 @@ export async function serve(keepCompiledCode: () => void): Promise<void> {
   await running.ready.catch(fail)
 
   keepCompiledCode()
-  keepCollectionsShort()
+  keepPausesShort()
   const description = printable(running.describe())
   process.stdout.write(`musterd is ready: ${description}\n`)
   serviceManager?.tell(`READY=1\nSTATUS=${description}`)

@@ -1,0 +1,89 @@
+/**
+ * Keeps V8's own work from holding up clients.
+ *
+ * Owns: the flags of V8 that `musterd` sets. A command cannot pass flags to its own Node.js, so these are all flags that V8 reads anew each
+ * time. Programs that embed a member keep their own settings. `bench/README.md` says what each is worth.
+ */
+import { constants, PerformanceObserver } from 'node:perf_hooks'
+import process from 'node:process'
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8'
+
+const MIB = 1024 * 1024
+/** A later V8 may not know the flags, and would complain on standard error. */
+const V8_MAJOR_MAX = 14
+
+/** Allocated between two collections. Too low: more objects outlive one, and are copied. Too high: longer pauses. */
+const YOUNG_BYTES = 4 * MIB
+/** V8's default. */
+const FULL_PERCENT_MAX = 80
+
+const SMALL_HEAP_BYTES_MAX = 48 * MIB
+/** What V8 itself allows a busy program, if its heap may reach `ROOMY_LIMIT_BYTES_MIN`. With a lower limit it saves memory, and so do we. */
+const GROWTH_PERCENT = 300
+const ROOMY_LIMIT_BYTES_MIN = 2048 * MIB
+const GROWTH_AS_V8_LIKES = 0
+
+/** Calls after which V8's two compilers take a function up. Its defaults are 400 and 3,000. */
+const CALLS_FOR_MAGLEV = 100
+const CALLS_FOR_TURBOFAN = 400
+
+/** Call it once the code is loaded: V8 refuses compiled code that was kept under other flags. */
+export function keepPausesShort(): void {
+  if (Number.parseInt(process.versions.v8, 10) > V8_MAJOR_MAX) return
+  const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ').replaceAll('_', '-')
+  if (!/semi-space|minor-gc/.test(given)) collectYoungOften()
+  if (!/heap-growing/.test(given) && getHeapStatistics().heap_size_limit >= ROOMY_LIMIT_BYTES_MIN) letSmallHeapGrow()
+  if (!/invocation-count/.test(given)) compileEarly()
+}
+
+/**
+ * Under load V8 lets the young generation grow to tens of megabytes. Every write leaves objects that live on, so one collection then copies
+ * thousands of writes, takes all cores for it, and holds every client for 10 to 20 ms. Collecting often, and waking few threads for it, costs
+ * about the same in sum. The size of that generation is fixed when Node.js starts, but how full it may get is not.
+ */
+function collectYoungOften(): void {
+  setFlagsFromString('--no-parallel-scavenge')
+  setFlagsFromString('--no-concurrent-array-buffer-sweeping')
+  const setTrigger = numberFlag('minor-gc-task-trigger')
+  new PerformanceObserver(() => {
+    setTrigger(Math.min(FULL_PERCENT_MAX, Math.ceil((100 * YOUNG_BYTES) / youngCapacity())))
+  }).observe({ type: 'gc' })
+}
+
+/**
+ * V8 grants a calm program only a few megabytes between two full collections. A steady writer uses these up every three seconds, and each
+ * collection then keeps two cores busy for 20 ms. So a small heap gets the room that it would get under load.
+ */
+function letSmallHeapGrow(): void {
+  const setGrowth = numberFlag('heap-growing-percent')
+  const decide = (): void => {
+    setGrowth(getHeapStatistics().used_heap_size <= SMALL_HEAP_BYTES_MAX ? GROWTH_PERCENT : GROWTH_AS_V8_LIKES)
+  }
+  decide()
+  new PerformanceObserver((list) => {
+    if (list.getEntries().some((entry) => entry.toJSON().detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR)) decide()
+  }).observe({ type: 'gc' })
+}
+
+/**
+ * Much of the write path runs once a turn, or more rarely. By default V8 is still compiling that after a minute of load, in jobs of up to 30 ms,
+ * and a thread that wakes up on the same core waits for them. With lower counts it is done within seconds.
+ */
+function compileEarly(): void {
+  setFlagsFromString(`--invocation-count-for-maglev=${CALLS_FOR_MAGLEV}`)
+  setFlagsFromString(`--invocation-count-for-turbofan=${CALLS_FOR_TURBOFAN}`)
+}
+
+/** Returns a function that sets the flag, unless it has that value already. */
+function numberFlag(name: string): (value: number) => void {
+  let present: number | undefined
+  return (value) => {
+    if (value !== present) setFlagsFromString(`--${name}=${value}`)
+    present = value
+  }
+}
+
+function youngCapacity(): number {
+  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')
+  return young === undefined ? 0 : young.space_used_size + young.space_available_size
+}

@@ -1,0 +1,85 @@
+/** V8 follows the flags that keep its pauses short. */
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { NODE, ROOT } from '../support/child.ts'
+import { startChild } from '../support/scratch.ts'
+
+const TUNING = `
+  import { keepPausesShort } from ${JSON.stringify(join(ROOT, 'bin/musterd/short-pauses.ts'))}
+  if (process.argv[1] === 'tuned') keepPausesShort()`
+
+/** Allocates as a member under load does, and prints the most MiB that the young generation held once it had grown. */
+const ALLOCATING = `
+  import { getHeapSpaceStatistics } from 'node:v8'
+  const kept = []
+  let most = 0
+  for (let pass = 0; pass < 4000; pass++) {
+    for (let at = 0; at < 1000; at++) kept[(pass * 1000 + at) % 100_000] = { pass, at }
+    await new Promise(setImmediate)
+    const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')
+    if (pass > 2000) most = Math.max(most, young.space_used_size)
+  }
+  console.log(most / 2 ** 20)`
+
+/** Makes a full collection with a small heap, and then two with a large one. */
+const GROWING = `
+  gc()
+  globalThis.kept = Array.from({ length: 100 }, () => new Array(200_000).fill(0))
+  const isHeard = new Promise((heard) => {
+    new PerformanceObserver((list) => list.getEntries().some((entry) => entry.detail.kind === 4) && heard()).observe({ type: 'gc' })
+  })
+  gc()
+  const alive = setInterval(() => {}, 1000)
+  await isHeard.then(() => new Promise(setImmediate))
+  clearInterval(alive)
+  gc()`
+
+/** Prints whether a function is fully optimized after fewer calls than V8 asks for by default. */
+const CALLING = `
+  const once = (a) => a + 1
+  const call = () => { for (let at = 0; at < 2000; at++) once(at) };
+  %NeverOptimizeFunction(call)
+  call()
+  console.log(%ActiveTierIsTurbofan(once))`
+
+async function outputOf(program: string, how: string, flags: readonly string[]): Promise<string> {
+  const child = startChild(NODE, [...flags, '--input-type=module', '-e', TUNING + program, how])
+  expect({ code: (await child.exited).code, stderr: child.stderr }).toEqual({ code: 0, stderr: '' })
+  return child.stdout
+}
+
+async function youngMebibytes(how: string, ...flags: string[]): Promise<number> {
+  return Number(await outputOf(ALLOCATING, how, [...flags, '--no-allocation-site-pretenuring']))
+}
+
+/** By which factor V8 lets the small heap grow, and the large one. Told to save memory, it would not choose 4 by itself. */
+async function growth(limitMebibytes: number): Promise<{ small: number; large: number }> {
+  const flags = ['--expose-gc', '--trace-gc-verbose', '--optimize-for-size', `--max-old-space-size=${limitMebibytes}`]
+  const trace = await outputOf(GROWING, 'tuned', flags)
+  const factors = [...trace.matchAll(/\[HeapController\].*?factor ([\d.]+)/g)].map((match) => Number(match[1]))
+  return { small: Math.max(...factors), large: factors.at(-1) ?? Number.NaN }
+}
+
+test('the young generation is collected long before V8 would do it', async () => {
+  expect(await youngMebibytes('tuned')).toBeLessThan((await youngMebibytes('left alone')) / 2)
+})
+
+test('an operator who has chosen its size gets that', async () => {
+  expect(await youngMebibytes('tuned', '--min-semi-space-size=32', '--max-semi-space-size=32')).toBeGreaterThan(20)
+})
+
+test('a small heap gets room to grow, and a large one does not', async () => {
+  const { small, large } = await growth(4096)
+  expect(small).toBe(4)
+  expect(large).toBeLessThan(4)
+})
+
+test('where memory is short, V8 decides how the heap grows', async () => {
+  expect((await growth(512)).small).toBeLessThan(4)
+})
+
+test('functions are compiled early, unless the operator has chosen when', async () => {
+  const flags = ['--allow-natives-syntax', '--no-concurrent-recompilation']
+  expect(await outputOf(CALLING, 'tuned', flags)).toBe('true\n')
+  expect(await outputOf(CALLING, 'tuned', [...flags, '--invocation-count-for-turbofan=3000'])).toBe('false\n')
+})
