@@ -2,7 +2,7 @@
  * Keeps V8's own work from holding up clients.
  *
  * Owns: the flags of V8 that `musterd` sets. A command cannot pass flags to its own Node.js, so these are all flags that V8 reads anew each
- * time. Programs that embed a member keep their own settings. `bench/README.md` says what each is worth.
+ * time. Programs that embed a member keep their own settings. `bench/README.md` says what they gain and cost.
  */
 import { constants, PerformanceObserver } from 'node:perf_hooks'
 import process from 'node:process'
@@ -27,13 +27,24 @@ const GROWTH_AS_V8_LIKES = 0
 const CALLS_FOR_MAGLEV = 100
 const CALLS_FOR_TURBOFAN = 400
 
+/** Sets a flag anew after collections, among which there may have been a full one. */
+type Adjust = (wasFull: boolean) => void
+
 /** Call it once the code is loaded: V8 refuses compiled code that was kept under other flags. */
 export function keepPausesShort(): void {
   if (Number.parseInt(process.versions.v8, 10) > V8_MAJOR_MAX) return
   const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ').replaceAll('_', '-')
-  if (!/semi-space|minor-gc/.test(given)) collectYoungOften()
-  if (!/heap-growing/.test(given) && getHeapStatistics().heap_size_limit >= ROOMY_LIMIT_BYTES_MIN) letSmallHeapGrow()
+  const isRoomy = getHeapStatistics().heap_size_limit >= ROOMY_LIMIT_BYTES_MIN
+  const adjustments: Adjust[] = []
+  if (!/semi-space|minor-gc/.test(given)) adjustments.push(collectYoungOften())
+  if (!/heap-growing/.test(given) && isRoomy) adjustments.push(letSmallHeapGrow())
   if (!/invocation-count/.test(given)) compileEarly()
+  new PerformanceObserver((list) => {
+    const wasFull = list
+      .getEntries()
+      .some((entry) => entry.toJSON().detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR)
+    for (const adjust of adjustments) adjust(wasFull)
+  }).observe({ type: 'gc' })
 }
 
 /**
@@ -41,28 +52,26 @@ export function keepPausesShort(): void {
  * thousands of writes, takes all cores for it, and holds every client for 10 to 20 ms. Collecting often, and waking few threads for it, costs
  * about the same in sum. The size of that generation is fixed when Node.js starts, but how full it may get is not.
  */
-function collectYoungOften(): void {
+function collectYoungOften(): Adjust {
   setFlagsFromString('--no-parallel-scavenge')
   setFlagsFromString('--no-concurrent-array-buffer-sweeping')
   const setTrigger = numberFlag('minor-gc-task-trigger')
-  new PerformanceObserver(() => {
-    setTrigger(Math.min(FULL_PERCENT_MAX, Math.ceil((100 * YOUNG_BYTES) / youngCapacity())))
-  }).observe({ type: 'gc' })
+  return () => setTrigger(Math.min(FULL_PERCENT_MAX, Math.ceil((100 * YOUNG_BYTES) / youngCapacity())))
 }
 
 /**
  * V8 grants a calm program only a few megabytes between two full collections. A steady writer uses these up every three seconds, and each
  * collection then keeps two cores busy for 20 ms. So a small heap gets the room that it would get under load.
  */
-function letSmallHeapGrow(): void {
+function letSmallHeapGrow(): Adjust {
   const setGrowth = numberFlag('heap-growing-percent')
   const decide = (): void => {
     setGrowth(getHeapStatistics().used_heap_size <= SMALL_HEAP_BYTES_MAX ? GROWTH_PERCENT : GROWTH_AS_V8_LIKES)
   }
   decide()
-  new PerformanceObserver((list) => {
-    if (list.getEntries().some((entry) => entry.toJSON().detail.kind === constants.NODE_PERFORMANCE_GC_MAJOR)) decide()
-  }).observe({ type: 'gc' })
+  return (wasFull) => {
+    if (wasFull) decide()
+  }
 }
 
 /**

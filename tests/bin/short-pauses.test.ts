@@ -34,13 +34,15 @@ const GROWING = `
   clearInterval(alive)
   gc()`
 
-/** Prints whether a function is fully optimized after fewer calls than V8 asks for by default. */
-const CALLING = `
-  const once = (a) => a + 1
-  const call = () => { for (let at = 0; at < 2000; at++) once(at) };
-  %NeverOptimizeFunction(call)
-  call()
-  console.log(%ActiveTierIsTurbofan(once))`
+/** Prints whether the compiler has taken a function up after so many calls. */
+function calling(calls: number, compiler: string): string {
+  return `
+    const once = (a) => a + 1
+    const call = () => { for (let at = 0; at < ${calls}; at++) once(at) };
+    %NeverOptimizeFunction(call)
+    call()
+    console.log(%ActiveTierIs${compiler}(once))`
+}
 
 async function outputOf(program: string, how: string, flags: readonly string[]): Promise<string> {
   const child = startChild(NODE, [...flags, '--input-type=module', '-e', TUNING + program, how])
@@ -78,8 +80,11 @@ test('where memory is short, V8 decides how the heap grows', async () => {
   expect((await growth(512)).small).toBeLessThan(4)
 })
 
-test('functions are compiled early, unless the operator has chosen when', async () => {
+test.each([
+  { compiler: 'Maglev', calls: 300, byDefault: '--invocation-count-for-maglev=400' },
+  { compiler: 'Turbofan', calls: 2000, byDefault: '--invocation-count-for-turbofan=3000' },
+])('$compiler compiles early, unless the operator has chosen when', async ({ compiler, calls, byDefault }) => {
   const flags = ['--allow-natives-syntax', '--no-concurrent-recompilation']
-  expect(await outputOf(CALLING, 'tuned', flags)).toBe('true\n')
-  expect(await outputOf(CALLING, 'tuned', [...flags, '--invocation-count-for-turbofan=3000'])).toBe('false\n')
+  expect(await outputOf(calling(calls, compiler), 'tuned', flags)).toBe('true\n')
+  expect(await outputOf(calling(calls, compiler), 'tuned', [...flags, byDefault])).toBe('false\n')
 })
