@@ -3,6 +3,8 @@
 Owns: what they need and a machine of today lacks, and which are run. They use fixed ports, so they want a network of their own.
 Left out are those over TLS, whose certificates are signed with SHA-1, and those of users, which a newer API than theirs breaks. The status is 0 when all that are run hold.
 """
+import contextlib
+import json
 import sys
 import time
 import types
@@ -19,8 +21,7 @@ sys.modules.update({'nose': nose, 'nose.tools': nose.tools})
 
 from etcd.tests.integration import helpers, test_simple  # noqa: E402
 
-START_S = 30
-SETTLE_S = 2
+WAIT_S = 30
 # Each of TestClusterFunctions starts three members; one of them is enough to see a client reconnect.
 WANTED = ['TestSimple', 'TestErrors', 'TestWatch', 'TestClusterFunctions.test_reconnect']
 
@@ -32,21 +33,25 @@ kill_one = helpers.EtcdProcessHelper.kill_one
 
 def run_until_served(self, number=1, proc_args=None):
     run(self, number, list(proc_args or []))
-    until = time.monotonic() + START_S
     # A client learns of the members when it is made: by then all have to be known to all.
-    for slot in range(number):
-        while machines_of(self.port_range_start + slot) < number:
-            assert time.monotonic() < until, 'the members do not serve'
-            time.sleep(0.05)
+    wait_for('all members', lambda: all(len(answer.split(b', ')) == number for answer in answers(self, '/v2/machines')))
 
 
-def machines_of(port):
-    """How many members the one at the port knows clients to be served by."""
-    try:
-        with urllib.request.urlopen(f'http://127.0.0.1:{port}/v2/machines', timeout=START_S) as answer:
-            return len(answer.read().split(b', '))
-    except OSError:
-        return 0
+def wait_for(what, holds):
+    until = time.monotonic() + WAIT_S
+    while True:
+        with contextlib.suppress(OSError):
+            if holds():
+                return
+        assert time.monotonic() < until, f'waited {WAIT_S} s for {what}'
+        time.sleep(0.05)
+
+
+def answers(helper, path):
+    """What each running member answers. Raises OSError while one of them does not."""
+    for slot in helper.processes:
+        with urllib.request.urlopen(f'http://127.0.0.1:{helper.port_range_start + slot}{path}', timeout=WAIT_S) as answer:
+            yield answer.read()
 
 
 def stop_all(self):
@@ -55,9 +60,9 @@ def stop_all(self):
 
 
 def kill_one_and_wait(self, slot):
-    """A test goes on with the others: as its author has it, once they had time to elect a leader."""
+    """A test goes on with the others: as its author has it, once they have a leader."""
     kill_one(self, slot)
-    time.sleep(SETTLE_S)
+    wait_for('a leader', lambda: any(json.loads(answer)['state'] == 'StateLeader' for answer in answers(self, '/v2/stats/self')))
 
 
 helpers.EtcdProcessHelper.run = run_until_served
