@@ -1,24 +1,21 @@
 /** How long a change takes from a real member into a file of `muster render`. It judges time, so nothing runs beside it. */
-import { mkdir, readFile, writeFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { NODE } from '../support/child.ts'
 import { startCluster } from '../support/cluster.ts'
 import { MUSTER } from '../support/commands.ts'
+import { confd } from '../support/confdir.ts'
 import { eventually } from '../support/eventually.ts'
-import { scratchDir, startChild } from '../support/scratch.ts'
+import { startChild } from '../support/scratch.ts'
 
 const CHANGES = 9
 
 test(`the median way of ${CHANGES} changes to the file takes less than 100 ms`, async () => {
   const cluster = await startCluster({ members: 1 })
   const [url = ''] = cluster.urls
-  const folder = await scratchDir()
+  const folder = await confd('/', '{{getv "/n"}}')
   const out = join(folder, 'out')
-  await mkdir(join(folder, 'conf.d'))
-  await mkdir(join(folder, 'templates'))
-  await writeFile(join(folder, 'templates/a.tmpl'), '{{getv "/n"}}')
-  await writeFile(join(folder, 'conf.d/a.toml'), `[template]\nsrc = "a.tmpl"\ndest = "${out}"\nkeys = ["/"]\n`)
   const change = async (value: string): Promise<void> => {
     await cluster.client.put(url, '/n', { value })
     await eventually(`the file to hold ${value}`, async () => (await readFile(out, 'utf8')) === value)

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
 import { type Child, NODE } from '../support/child.ts'
 import { MUSTER } from '../support/commands.ts'
+import { confd } from '../support/confdir.ts'
 import { eventually } from '../support/eventually.ts'
 import { freePort } from '../support/free-port.ts'
 import { MemberProcess, planMembers } from '../support/member-process.ts'
@@ -39,16 +40,6 @@ function freshPrefix(): string {
 
 function muster(words: readonly string[], env: NodeJS.ProcessEnv = {}): Child {
   return startChild(NODE, [MUSTER, ...words], { env: { ETCDCTL_ENDPOINTS: member.url, ...env } })
-}
-
-async function confd(prefix: string, source: string, toml = ''): Promise<string> {
-  const folder = await scratchDir()
-  await mkdir(join(folder, 'conf.d'))
-  await mkdir(join(folder, 'templates'))
-  await writeFile(join(folder, 'templates/a.tmpl'), source)
-  const resource = `[template]\nsrc = "a.tmpl"\ndest = "${join(folder, 'out')}"\nprefix = "${prefix}"\nkeys = ["/"]\n${toml}\n`
-  await writeFile(join(folder, 'conf.d/a.toml'), resource)
-  return folder
 }
 
 /** A program that shows what it has at once, and takes a while until it knows what to do at HUP. */
