@@ -25,10 +25,10 @@ WAIT_S = 30
 # Each of TestClusterFunctions starts three members; one of them is enough to see a client reconnect.
 WANTED = ['TestSimple', 'TestErrors', 'TestWatch', 'TestClusterFunctions.test_reconnect']
 
-# They wait two seconds for every process, whatever it does. Here the end of the wait is what they wait for.
-helpers.time = types.SimpleNamespace(sleep=lambda _seconds: time.sleep(0.1))
+# They wait two seconds for every process, whatever it does. The functions below wait for the event itself.
+helpers.time = types.SimpleNamespace(sleep=lambda _seconds: None)
 run = helpers.EtcdProcessHelper.run
-kill_one = helpers.EtcdProcessHelper.kill_one
+kill_and_remove = helpers.EtcdProcessHelper.kill_one
 
 
 def run_until_served(self, number=1, proc_args=None):
@@ -52,6 +52,14 @@ def answers(helper, path):
     for slot in helper.processes:
         with urllib.request.urlopen(f'http://127.0.0.1:{helper.port_range_start + slot}{path}', timeout=WAIT_S) as answer:
             yield answer.read()
+
+
+def kill_one(helper, slot):
+    """The process has to be gone before its data are removed and its ports are used again."""
+    _directory, process = helper.processes[slot]
+    process.kill()
+    process.wait(WAIT_S)
+    kill_and_remove(helper, slot)
 
 
 def stop_all(self):
