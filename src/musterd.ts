@@ -7,6 +7,7 @@ import { randomInt } from 'node:crypto'
 import { join, resolve } from 'node:path'
 import type { Duplex } from 'node:stream'
 import type { Logger } from 'pino'
+import { giveSeat } from './admission/seats.ts'
 import type { Config } from './config/config.ts'
 import { packageFolder, packageVersion } from './config/version.ts'
 import { correctDate } from './http/date.ts'
@@ -21,6 +22,7 @@ import type { MemberData } from './member/data.ts'
 import { MemberNames } from './member/dns.ts'
 import { MemberFigures } from './member/figures.ts'
 import { FolderSize, type Room, roomOf } from './member/folder-size.ts'
+import { Greetings } from './member/greetings.ts'
 import { untilLedByAnother } from './member/hand-over.ts'
 import { Leaving } from './member/leave.ts'
 import { listenAll, listenForClients } from './member/listen.ts'
@@ -88,6 +90,8 @@ export interface MemberHome {
   readonly tell?: ((sentence: string) => void) | undefined
   /** After how many milliseconds it does. For tests. */
   readonly longStartMs?: number
+  /** Ends a start that waits for the other members. */
+  readonly signal?: AbortSignal | undefined
   /** Tells how much room its disk has. For tests. */
   readonly room?: () => Promise<Room | undefined>
 }
@@ -136,17 +140,9 @@ export async function startOn(
       ended(error)
     },
   })
+  const greetings = new Greetings(restored.raft.identity, config, () => replica)
   const peerOptions: PeerOptions = {
-    identity: {
-      clusterId,
-      memberId: id,
-      heartbeatMs: config.heartbeatIntervalMs,
-      electionMs: config.electionTimeoutMs,
-      // The list rules once there is one: a data directory may be started without the options that it was made with.
-      get peerUrls() {
-        return replica.store.members.get(id)?.peerURLs ?? config.initialAdvertisePeerUrls.map((url) => url.href)
-      },
-    },
+    identity: greetings.identity,
     events: {
       receive: (messages) => replica.receive(neighbours.admit(messages)),
       unreachable: (remote, unsent) => replica.unreachable(remote, unsent),
@@ -164,10 +160,12 @@ export async function startOn(
     ...peerOptions,
     snapshotSource: { open: (offer) => driver.openSnapshot(offer) },
     removed: (by) => leaving.turnedAway(by),
+    reached: (other, url) => replica.members.reachedAt(other, url),
   })
-  const replica = new Replica({
+  const replica: Replica = new Replica({
     settings: replicaSettings(config, id, diskBytes),
     restored: restored.raft,
+    roster: restored.roster,
     store: restored.store,
     generation: restored.generation,
     transport,
@@ -219,6 +217,9 @@ export async function startOn(
     isRemoved: (other) => replica.store.members.isRemoved(other) && !replica.members.isServed(other),
     members: () => replica.store.members.list().map((member) => ({ ...member, id: memberId(member.id) })),
     appliedIndex: () => replica.store.appliedIndex,
+    objectionTo: greetings.objectionTo,
+    greeted: greetings.greeted,
+    seat: (wish) => giveSeat({ replica, isConnected, log }, wish),
     rejoin: (wish) => replace({ replica, isConnected, clock: systemClock, log }, wish),
     version: () => JSON.stringify({ etcdserver: '2.3.8', etcdcluster: '2.3.0' }),
   })
@@ -273,6 +274,7 @@ export async function startOn(
     throw error
   }
   const peerUrls = peerServer.addresses().map((url) => url.origin)
+  greetings.begin(log)
   transport.setRemotes(replica.members.remotes())
   driver.start(replica)
   comparisons.begin()
@@ -282,6 +284,7 @@ export async function startOn(
   memberTime?.attend({ clusterId, replica, wake: driver.wake })
   const note = new NoteKeeper({
     ...{ directory: resolve(config.dataDir), clusterId, memberId: id, store: restored.store, log },
+    roster: replica.members.roster,
   })
   const lostPassword = new LostPassword({ directory: resolve(config.dataDir), member: port, clock: systemClock, log })
   const scrub = new Scrub({ directory: resolve(config.dataDir), alarms: replica.alarms, log })
@@ -356,6 +359,7 @@ export async function startOn(
     await driver.stop()
     await transport.close()
     await peerServer.close()
+    greetings.end()
     tls.close()
     await note.stop()
     await scrub.stop()

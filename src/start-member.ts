@@ -29,6 +29,7 @@ export async function startMember(config: Config, log: Logger, home: MemberHome 
   let data: MemberData | undefined
   try {
     data = await openData(config, log, async () => (await tls()).peer, {
+      signal: home.signal,
       read: (...progress) => loading.read(...progress),
       // If it fails, so does the import below.
       meanwhile: () => void import('./musterd.ts').catch(() => {}),

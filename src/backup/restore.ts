@@ -3,7 +3,7 @@
  *
  * Owns: what is kept (keys, hidden ones too, indexes, times to live, users, roles) and what is not (the old members, the old ids, the past
  * of watches), and that a data directory is there whole or not at all. Every member makes its own from the same file and the same
- * options, and all come out equal, so that they start as one cluster without a word between them. Source of the ids: API page, 13.5.
+ * options, and all come out equal, so that they can found one cluster when they start (`admission/`). Source of the ids: API page, 13.5.
  */
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
@@ -11,7 +11,7 @@ import { join } from 'node:path'
 import { ADVANCED_INDEX_MAX } from '../api.ts'
 import { compareMemberIds, type SnapshotMeta } from '../raft/types.ts'
 import { clusterId, type InitialMember, initialMemberId } from '../replica/bootstrap.ts'
-import { initialRows, type RaftState } from '../replica/raft-rows.ts'
+import { initialRows, type RaftState, restoredRow } from '../replica/raft-rows.ts'
 import type { Command } from '../store/command.ts'
 import { Database } from '../store/database.ts'
 import { currentGenerationRow, FIRST_GENERATION } from '../store/rows.ts'
@@ -92,9 +92,9 @@ async function restoreInto(directory: string, options: RestoreOptions): Promise<
   const disk = await Database.open(directory)
   try {
     const contents = await readContents(options.file, disk)
-    const raft = found(contents, options)
+    const raft = restoredState(contents, options)
     const rows = [...contents.store.drainRows(), ...initialRows(raft), currentGenerationRow(FIRST_GENERATION)]
-    await disk.write(rows, true)
+    await disk.write([...rows, restoredRow(raft)], true)
     return { contents, ...raft.identity }
   } finally {
     await disk.close()
@@ -106,7 +106,10 @@ async function restoreInto(directory: string, options: RestoreOptions): Promise<
  *
  * The ids come from the file too: they differ from those of the cluster that was saved, whose members might still be about.
  */
-function found({ store, head, fileDigest }: Contents, options: RestoreOptions): RaftState {
+export function restoredState(
+  { store, head, fileDigest }: Pick<Contents, 'store' | 'fileDigest'> & { readonly head: { readonly clockMs: number } },
+  options: Omit<RestoreOptions, 'file' | 'dataDir'>,
+): RaftState {
   const { name, token, indexAhead } = options
   const members = options.members
     .map((member) => ({ ...member, id: initialMemberId(member.peerUrls, `${token} ${fileDigest}`) }))

@@ -87,6 +87,7 @@ async function startAt(options: ServerOptions, ports: Ports, log: Logger): Promi
   try {
     member = await startMember(serverConfig(options, dataDir, ports), log, {
       isEmbedded: true,
+      signal: options.signal,
       ...timeOf(options.clock),
     })
     const server = new Embedded(member, dataDir, removeData)

@@ -8,23 +8,17 @@
 import { open, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
-import type { MemberJson } from '../api.ts'
+import type { Past } from '../admission/enroll.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { Log } from '../replica/ports.ts'
+import type { Roster } from '../replica/roster.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 
 const FILE = 'cluster.json'
 /** How often a running member looks whether the list has changed, milliseconds. What is missed for so long is a hint less. */
 const LOOK_MS = 1000
 
-export interface ClusterNote {
-  readonly clusterId: string
-  readonly memberId: MemberId
-  /** Everybody, this member included. */
-  readonly members: readonly MemberJson[]
-  /** The others were asked for a new place, and this member has not begun there yet. */
-  readonly isLeaving: boolean
-}
+export type ClusterNote = Past
 
 /** Reads the note in `directory`. Undefined: there is none; `unreadable`: it is damaged too. */
 export async function readNote(directory: string): Promise<ClusterNote | 'unreadable' | undefined> {
@@ -61,6 +55,7 @@ export interface NoteParts {
   readonly clusterId: string
   readonly memberId: MemberId
   readonly store: Pick<StateMachine, 'members'>
+  readonly roster: Pick<Roster, 'data'>
   readonly log: Log
 }
 
@@ -68,7 +63,7 @@ export interface NoteParts {
 export class NoteKeeper {
   readonly #parts: NoteParts
   readonly #looking: NodeJS.Timeout
-  #version: number | undefined
+  #version: string | undefined
   #writing: Promise<void> = Promise.resolve()
 
   constructor(parts: NoteParts) {
@@ -85,11 +80,12 @@ export class NoteKeeper {
   }
 
   #look(): void {
-    const { directory, clusterId, memberId: self, store, log } = this.#parts
-    const { version } = store.members
+    const { directory, clusterId, memberId: self, store, roster, log } = this.#parts
+    const { founding } = roster.data
+    const version = `${store.members.version} ${founding}`
     if (version === this.#version) return
     this.#version = version
-    const note = { clusterId, memberId: self, members: store.members.list(), isLeaving: false }
+    const note = { clusterId, memberId: self, founding, members: store.members.list(), isLeaving: false }
     this.#writing = this.#writing
       .then(async () => {
         const before = await readNote(directory)

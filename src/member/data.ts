@@ -2,7 +2,7 @@
  * A member's data as it starts: the open disk, and what it says; or, where the data are damaged or lost, what `--damaged-data` says.
  *
  * Owns: telling damage from other troubles, the choice, and the sentence of a member that stops for it. Leaves to others: finding
- * damage (`store/`), sound data (`start-state.ts`), the new place in the cluster (`rejoin.ts`), what is left of a lone member's data (`salvage.ts`), the old files (`set-aside.ts`).
+ * damage (`store/`), sound data (`start-state.ts`), the new place in the cluster (`admission/`), what is left of a lone member's data (`salvage.ts`), the old files (`set-aside.ts`).
  *
  * A member that stops for damage has listened nowhere and dialled nobody: a supervisor may start it again and again at no cost to the others.
  */
@@ -10,9 +10,11 @@ import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { newApplication, seekerOf, type Unseated } from '../admission/enroll.ts'
+import { seek } from '../admission/seek.ts'
+import type { Application } from '../admission/seeker.ts'
 import type { Config } from '../config/config.ts'
 import type { PeerTls } from '../peer/options.ts'
-import { joining } from '../replica/joining.ts'
 import type { Log } from '../replica/ports.ts'
 import { seedNames } from '../store/children.ts'
 import { Database } from '../store/database.ts'
@@ -20,16 +22,16 @@ import type { StoreOptions } from '../store/options.ts'
 import { StoreError } from '../store/store-error.ts'
 import { holdsEtcd } from '../takeover/etcd-folder.ts'
 import { systemClock } from './clock.ts'
-import { readNote } from './cluster-note.ts'
+import { type ClusterNote, readNote, writeNote } from './cluster-note.ts'
 import { roomOf } from './folder-size.ts'
 import type { Loading } from './loading.ts'
 import { MemberError } from './member-error.ts'
 import { checkNeighbours, withFolder } from './new-folder.ts'
-import { hasOthers, newPlace } from './rejoin.ts'
 import { finishSalvage, salvage } from './salvage.ts'
+import { type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
 import { setAside } from './set-aside.ts'
 import { storeSettings } from './settings.ts'
-import { begin, type StartState, startState } from './start-state.ts'
+import { type StartState, startState } from './start-state.ts'
 
 export interface MemberData {
   /** The caller closes it. */
@@ -43,6 +45,8 @@ export interface MemberData {
 interface Onlooker extends Pick<Loading, 'read'> {
   /** See `Database.open`. */
   readonly meanwhile?: () => void
+  /** Ends a wait for the other members. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /**
@@ -68,33 +72,49 @@ export async function openData(
   if (isNew) await checkNeighbours(directory)
   // Without this folder the directory would look like somebody else's.
   if (noted !== undefined || isOfEtcd) await mkdir(join(directory, 'db'), { recursive: true, mode: 0o700 })
-  const open = (stateOf: (disk: Database, options: StoreOptions) => Promise<StartState>): Promise<MemberData> =>
-    openWith(config, directory, log, stateOf, loading)
-  try {
-    return await open(async (disk, options) =>
-      startState(disk, config, options, log, await openTls(), noted !== undefined),
+  const past = noted === 'unreadable' ? undefined : noted
+  const lost: Unseated = { holds: 'lost', past }
+  const parts = async (): Promise<SearchParts> => ({ config, log, tls: await openTls(), signal: loading?.signal })
+  const open = (ifEmpty?: Unseated): Promise<MemberData> =>
+    openWith(
+      config,
+      directory,
+      log,
+      async (disk, options) => startState(disk, options, await parts(), ifEmpty),
+      loading,
     )
+  try {
+    return await open(noted === undefined ? undefined : lost)
   } catch (error) {
     const loss = lossOf(error)
     if (loss === undefined) throw withFolder(error, directory)
-    const note = noted === 'unreadable' ? undefined : noted
-    const isOfSeveral = hasOthers(note, config)
+    const isOfSeveral = seekerOf(startFlags(config), lost).otherUrls.length > 0
+    const reason = whatIsWrong(loss, directory)
     if (config.damagedData === 'use' && (!isOfSeveral || config.forceNewCluster)) {
-      log.warn({ reason: whatIsWrong(loss, directory) }, 'the data are damaged or lost: going on with what can be read')
-      if (!(await salvage(directory, note, config, log))) throw stopped(loss, directory, true)
-      return open(async (disk, options) => startState(disk, config, options, log, await openTls()))
+      log.warn({ reason }, 'the data are damaged or lost: going on with what can be read')
+      if (!(await salvage(directory, past, config, log))) throw stopped(loss, directory, true)
+      return open()
     }
     if (config.damagedData !== 'rejoin' || !isOfSeveral) throw stopped(loss, directory, isOfSeveral)
-    log.warn(
-      { reason: whatIsWrong(loss, directory) },
-      'the data are damaged or lost: this member asks the others for a new place in the cluster',
-    )
-    const { listing, memberId } = await newPlace(note, { directory, config, tls: await openTls(), log })
-    const aside = loss instanceof StoreError ? await setAside(directory, systemClock.wallMs()) : undefined
-    const kept = aside === undefined ? '' : `; the damaged files are in ${aside}, and may be deleted`
-    log.warn({ member: memberId }, `this member has a new place in the cluster, and is sent all data anew${kept}`)
-    return open((disk, options) => begin(disk, joining(listing.clusterId, memberId, listing.members, options)))
+    log.warn({ reason }, 'the data are damaged: this member asks the others for a new place in the cluster')
+    await untilReplaceable(directory, past, await parts())
+    const aside = await setAside(directory, systemClock.wallMs())
+    log.warn({ aside }, 'the damaged files were set aside. They may be deleted once this member serves again')
+    return open(lost)
   }
+}
+
+/** Damaged data stay where they are until a majority of their own cluster has answered: they may be the best copy that is left. */
+async function untilReplaceable(directory: string, past: ClusterNote | undefined, parts: SearchParts): Promise<void> {
+  const damaged: Unseated = { holds: 'damaged', past }
+  const search = new SeatSearch(parts)
+  // Members of older releases replace it as soon as they are asked, and the next start has to know.
+  const keep = async ({ replaces }: Application): Promise<void> => {
+    if (past !== undefined && replaces !== undefined) await writeNote(directory, { ...past, isLeaving: true })
+  }
+  const seeker = seekerOf(startFlags(parts.config), damaged)
+  const found = await seek(seeker, newApplication(damaged, search.randomId()), keep, search)
+  if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
 }
 
 async function openWith(
@@ -127,8 +147,9 @@ function lossOf(error: unknown): StoreError | MemberError | undefined {
 /** What a member that stops for its data says: what is wrong, what may be missing, how to go on. One sentence after the other, in one line. */
 function stopped(loss: StoreError | MemberError, directory: string, isOfSeveral: boolean): Error {
   const way = isOfSeveral
-    ? 'The other members have what it acknowledged: start it with --damaged-data=rejoin, and they send it everything again'
-    : 'Restore a backup of the data directory, or start it with --damaged-data=use to go on with what can be read'
+    ? 'If most of the other members have their data, start it with --damaged-data=rejoin, and they send it everything again'
+    : 'Restore a snapshot into another data directory (muster snapshot restore; a copy of the directory of a running member is no backup), ' +
+      'or start it with --damaged-data=use to go on with what can be read'
   const sentence = `${whatIsWrong(loss, directory)}. Nothing was changed. ${way}`
   return loss instanceof StoreError
     ? new StoreError(loss.code, sentence, { cause: loss, damage: loss.damage })

@@ -6,6 +6,7 @@
  * disk before anybody hears of it, and this may be cut short anywhere: the next start goes on.
  */
 import { setTimeout as wait } from 'node:timers/promises'
+import { removed, taken } from '../admission/refusals.ts'
 import type { Config } from '../config/config.ts'
 import {
   askFounding,
@@ -25,7 +26,6 @@ import type { EtcdData } from '../takeover/read-etcd.ts'
 import { membersOf } from '../takeover/rows.ts'
 import { TakeoverError } from '../takeover/takeover-error.ts'
 import { agree, farthest, hear, isLike, isMajority } from './founder.ts'
-import { checkNeverServed } from './join.ts'
 import { listenAll } from './listen.ts'
 import { MemberError } from './member-error.ts'
 
@@ -182,9 +182,8 @@ class Founding {
 
 /** @throws MemberError */
 function checkPlace(listing: Listing, self: MemberId): void {
-  if (!listing.members.some(({ id }) => id === self)) {
-    const sentence = 'this member was removed from the cluster: remove its data directory and add it again'
-    throw new MemberError('MUSTER_MEMBER_REMOVED', sentence)
-  }
-  checkNeverServed(({ id }) => id === self, [listing])
+  const listed = listing.members.find(({ id }) => id === self)
+  if (listed?.clientURLs.length === 0) return
+  const { code, sentence } = listed === undefined ? removed() : taken(self)
+  throw new MemberError(code, sentence)
 }

@@ -6,6 +6,7 @@
  * the change is committed; so it stays until the cluster has let it go: that is an entry by which a majority knows (`forget`). It
  * hears of that in its log, or from a member that turns it away. Leaves to others: stopping (`musterd.ts`).
  */
+import { removed } from '../admission/refusals.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Log } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -40,13 +41,13 @@ export class Leaving {
 
   /** This member has applied its own removal, or did so in an earlier life. */
   removed(): void {
-    this.#begin('')
+    this.#begin(undefined)
   }
 
   /** Another member, `by`, has let this one go: nothing of it is needed any more. */
   turnedAway(by: MemberId): void {
     this.#isTurnedAway = true
-    this.#begin(`, says ${by}`)
+    this.#begin(by)
   }
 
   /** The process ends for another reason. */
@@ -55,11 +56,11 @@ export class Leaving {
     clearInterval(this.#looking)
   }
 
-  #begin(says: string): void {
+  #begin(says: MemberId | undefined): void {
     if (this.#hasBegun) return
     this.#hasBegun = true
     const { replica, log, isServing, closeClients, over } = this.#parts
-    const sentence = `this member was removed from the cluster${says}: remove its data directory and add it again`
+    const { sentence } = removed(says)
     const isAsked = isServing()
     if (isAsked) log.warn({ member: replica.id }, `${sentence}. It answers what it was asked, and stops`)
     const closing = closeClients()

@@ -14,11 +14,13 @@ export type MemberErrorCode =
   | 'MUSTER_JOIN_FAILED'
   /** This member has been part of the cluster before, and its data are gone. */
   | 'MUSTER_ALREADY_BOOTSTRAPPED'
+  /** This member holds a backup, and its cluster has gone on with another disk in its place. */
+  | 'MUSTER_RESTORED_ALONE'
   /** Damaged data were to be put aside, and there is no place for more. */
   | 'MUSTER_DAMAGED_DATA_KEPT'
   /** A new cluster was to be made of a member that has no data. */
   | 'MUSTER_NOTHING_TO_KEEP'
-  /** The cluster removed this member; its data is of no use any more. */
+  /** The cluster removed this member. */
   | 'MUSTER_MEMBER_REMOVED'
 
 export class MemberError extends Error {

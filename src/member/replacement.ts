@@ -1,29 +1,19 @@
 /**
- * Gives a member whose data are damaged a new place in the cluster, when it asks for one at the peer port.
+ * Gives a new place in the cluster to a member of a release without rosters, when its data are damaged.
  *
- * Owns: who gets one, and the changes that make it: the old id is removed, since its votes and acknowledgements may be forgotten, and a
- * new one is added with the same peer URLs. Each step may have been made before, by this member or another that did not get to answer.
- * Leaves to others: the request (`peer/rejoin.ts`), who asks (`rejoin.ts`), when the new id votes (`replica/stewardship.ts`).
- *
- * `--strict-reconfig-check` has no say: the old member counts in majorities and is not there, the new one counts once it is.
+ * Owns: who gets one. Such a member names no disk, so its word counts on whether it has asked before. Each step may have been made
+ * before, by this member or another that did not get to answer. Leaves to others: the request (`peer/rejoin.ts`), the same for members
+ * of this release (`admission/seats.ts`).
  */
+import { caughtUp, change, checkAbsent, NotNow, type SeatParts } from '../admission/seats.ts'
 import type { RejoinAnswer, RejoinWish } from '../peer/rejoin.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
 import { addedMemberId } from '../replica/bootstrap.ts'
-import type { MemberRequest } from '../replica/member-entry.ts'
-import type { Clock, Log } from '../replica/ports.ts'
-import type { Replica } from '../replica/replica.ts'
+import type { Clock } from '../replica/ports.ts'
 
-export interface ReplacementParts {
-  readonly replica: Pick<Replica, 'quorumRead' | 'changeMembers' | 'store' | 'members'>
-  /** Whether a stream between `id` and this member stands, in either direction. */
-  isConnected(id: MemberId): boolean
+export interface ReplacementParts extends SeatParts {
   readonly clock: Clock
-  readonly log: Log
 }
-
-/** A change that was not made, and why. */
-class NotNow extends Error {}
 
 /** Answers a member that asks for a new place. Changes nothing where the members that run are no majority. */
 export async function replace(parts: ReplacementParts, wish: RejoinWish): Promise<RejoinAnswer> {
@@ -54,7 +44,7 @@ async function placeAt(parts: ReplacementParts, peerUrls: readonly string[]): Pr
     if (holder === undefined) break
     const id = memberId(holder.id)
     if (isUntouched(parts, id)) return id
-    if (parts.isConnected(id)) throw new NotNow(`member ${id} runs at ${holder.peerURLs.join(', ')}, and is well`)
+    checkAbsent(parts, id, holder.peerURLs)
     parts.log.warn({ member: id, peerUrls }, 'a member lost its data and asks for a new place: its old id is removed')
     await change(parts, { kind: 'remove', id })
   }
@@ -67,25 +57,4 @@ async function placeAt(parts: ReplacementParts, peerUrls: readonly string[]): Pr
 function isUntouched({ replica }: ReplacementParts, id: MemberId): boolean {
   const { store, members } = replica
   return store.members.get(id)?.clientURLs.length === 0 && members.membership.learners.includes(id)
-}
-
-function caughtUp({ replica }: ReplacementParts): Promise<void> {
-  return new Promise((done, failed) => {
-    replica.quorumRead((refused) => {
-      if (refused === undefined) done()
-      else failed(new NotNow(`the members that run are no majority, or have no leader yet (${refused.condition})`))
-    })
-  })
-}
-
-function change({ replica }: ReplacementParts, request: MemberRequest): Promise<void> {
-  return new Promise((done, failed) => {
-    replica.changeMembers(request, (answer) => {
-      if (answer.ok) done()
-      else {
-        const reason = 'refusal' in answer ? answer.refusal : answer.condition
-        failed(new NotNow(`the change "${request.kind}" of member ${request.id} was not made (${reason})`))
-      }
-    })
-  })
 }

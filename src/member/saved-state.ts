@@ -18,7 +18,7 @@ const REST_MS_MAX = 100
 
 export interface SavingParts {
   readonly driver: Pick<Driver, 'openView'>
-  readonly replica: Pick<Replica, 'clockNowMs'>
+  readonly replica: Pick<Replica, 'clockNowMs' | 'members'>
   readonly clock: Pick<Clock, 'wallMs'>
   readonly clusterId: string
   /** This member's name. */
@@ -35,6 +35,8 @@ export async function openSavedState(parts: SavingParts): Promise<SavedState> {
     const index = marks.storeIndex
     const head = {
       ...{ takenAt: new Date(clock.wallMs()).toISOString(), version, clusterId, member, index },
+      // A cluster that is older than such ids is still another one than any that is founded after it.
+      founding: replica.members.roster.data.founding || clusterId,
       // The last entry may be long ago.
       clockMs: Math.floor(Math.max(marks.stampMs, replica.clockNowMs())),
     }

@@ -1,22 +1,22 @@
 /**
- * What a member starts from: the data directory's own rows, a new cluster, or a place in one that runs.
+ * What a member starts from: the data directory's own rows, the data of an etcd, or a seat that it has to find first.
  *
- * Owns: the choice, and the first rows of a new data directory. Leaves to others: what rows mean (`replica/`, `store/`), the
- * ids and state of a new cluster (`replica/bootstrap.ts`), joining one (`join.ts`).
+ * Owns: the choice, and `--force-new-cluster`. Leaves to others: what rows mean (`replica/`, `store/`), founding or joining a cluster
+ * (`admission/`).
  */
 import { AssertionError } from 'node:assert'
+import { enroll, readApplication, type StartFlags, seekerOf, type Unseated } from '../admission/enroll.ts'
+import { removed } from '../admission/refusals.ts'
 import { checkBootstrap } from '../config/bootstrap.ts'
-import type { Config } from '../config/config.ts'
 import { resolveInitialCluster } from '../discovery/resolve.ts'
-import type { PeerTls } from '../peer/options.ts'
 import { isMember } from '../raft/membership.ts'
 import { EntryKind, memberId } from '../raft/types.ts'
-import { type Bootstrap, bootstrap, initialMemberId } from '../replica/bootstrap.ts'
+import { initialMemberId } from '../replica/bootstrap.ts'
 import { readRaftState } from '../replica/driver.ts'
 import { joining } from '../replica/joining.ts'
-import type { Log } from '../replica/ports.ts'
-import { initialRows, type RaftState, REFOUNDED_KEY, refoundedRow } from '../replica/raft-rows.ts'
+import { initialRows, type RaftState, REFOUNDED_KEY, refoundedRow, seatRows } from '../replica/raft-rows.ts'
 import { refound } from '../replica/refound.ts'
+import { loneRoster, type RosterData, UNNAMED } from '../replica/roster.ts'
 import type { Disk } from '../store/disk.ts'
 import type { StoreOptions } from '../store/options.ts'
 import { restoreStore } from '../store/restore.ts'
@@ -25,10 +25,9 @@ import type { StateMachine } from '../store/state-machine.ts'
 import { StoreError } from '../store/store-error.ts'
 import { holdsEtcd } from '../takeover/etcd-folder.ts'
 import { systemClock } from './clock.ts'
-import { checkFirstStart, joinState } from './join.ts'
 import { MemberError } from './member-error.ts'
+import { randomId, type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
 
-const REMOVED = 'this member was removed from the cluster: remove its data directory and add it again'
 const LOST = 'this member has been part of a cluster, and its data are not in its data directory'
 
 /** Everything a member's parts start from. */
@@ -36,49 +35,96 @@ export interface StartState {
   readonly raft: RaftState
   readonly store: StateMachine
   readonly generation: number
+  readonly roster: RosterData
 }
 
+/** The same before the roster is certain. */
+type Read = Omit<StartState, 'roster'>
+
 /**
- * Restores what `disk` holds, or founds the cluster of `config` and writes its first rows.
+ * Restores what `disk` holds; or waits until it has a seat, however long that takes, and writes its first rows.
  *
  * What a removed member holds is returned too, as long as its vote may be needed: it serves nobody with it.
  *
- * @param hadData this member has been part of a cluster: when `disk` is empty, its data are lost, and it must not begin anew.
+ * @param ifEmpty what it means when `disk` holds nothing. `lost`: this member has been part of a cluster, and must not begin anew.
  * @throws MemberError, BootstrapError, DiscoveryError or StoreError, each with one sentence for the user.
  */
 export async function startState(
   disk: Disk,
-  given: Config,
   options: StoreOptions,
-  log: Log,
-  tls: PeerTls | undefined,
-  hadData = false,
+  parts: SearchParts,
+  ifEmpty: Unseated = { holds: 'nothing' },
 ): Promise<StartState> {
+  const { config, log } = parts
+  const isNew = ifEmpty.holds === 'nothing'
   // What etcd left is older than what is lost.
-  const raft =
-    (await soundly(() => readRaftState(disk))) ??
-    (hadData ? undefined : await takenOver(disk, given, options, log, tls))
-  if (raft !== undefined) {
-    if (given.discovery !== '' || given.discoverySrv !== '') {
-      log.warn({}, 'discovery is ignored: the data directory says which cluster this member belongs to')
-    }
-    const { stateMachine: store, generation } = await soundly(() => restoreStore(disk, options))
-    const state = { raft, store, generation }
-    if (store.members.isRemoved(raft.identity.memberId)) return removedState(state, given)
-    if (given.forceNewCluster) return refounded(disk, state, given, log)
-    // The option was taken away: when it comes again, it is meant again.
-    if ((await disk.get(REFOUNDED_KEY)) !== undefined) await disk.write([{ type: 'del', key: REFOUNDED_KEY }], true)
-    return state
+  const raft = (await soundly(() => readRaftState(disk))) ?? (isNew ? await takenOver(disk, options, parts) : undefined)
+  if (raft === undefined) {
+    if (isNew) return seated(disk, await firstFlags(disk, parts), ifEmpty, options, parts)
+    const flags = startFlags(config)
+    if (flags.mayRejoin && seekerOf(flags, ifEmpty).otherUrls.length > 0)
+      return seated(disk, flags, ifEmpty, options, parts)
+    throw new MemberError('MUSTER_ALREADY_BOOTSTRAPPED', LOST)
   }
-  if (hadData) throw new MemberError('MUSTER_ALREADY_BOOTSTRAPPED', LOST)
-  const ownPeerUrls = given.initialAdvertisePeerUrls.map((url) => url.href)
-  const config = await resolveInitialCluster(given, (token) => initialMemberId(ownPeerUrls, token), { log })
+  if (config.discovery !== '' || config.discoverySrv !== '') {
+    log.warn({}, 'discovery is ignored: the data directory says which cluster this member belongs to')
+  }
+  const { stateMachine: store, generation } = await soundly(() => restoreStore(disk, options))
+  const state = { raft, store, generation }
+  if (store.members.isRemoved(raft.identity.memberId)) {
+    // Until the cluster has let it go it may be needed for one more vote (`leave.ts`).
+    const { code, sentence } = removed()
+    if (!isMember(raft.membership, raft.identity.memberId) || config.forceNewCluster)
+      throw new MemberError(code, sentence)
+  }
+  if (config.forceNewCluster) return refounded(disk, state, parts)
+  // The option was taken away: when it comes again, it is meant again.
+  if ((await disk.get(REFOUNDED_KEY)) !== undefined) await disk.write([{ type: 'del', key: REFOUNDED_KEY }], true)
+  if (raft.isRestored !== true) return withRoster(disk, state)
+  return seated(disk, startFlags(config), { holds: 'backup', restored: state }, options, parts)
+}
+
+/** The flags of a member that has never run, with the members that discovery names. */
+async function firstFlags(disk: Disk, { config: given, log }: SearchParts): Promise<StartFlags> {
+  const flags = startFlags(given)
+  const discovered = (await soundly(() => readApplication(disk)))?.discovered
+  if (discovered?.token === given.discovery) return { ...flags, ...discovered, isDiscovered: true }
+  const config = await resolveInitialCluster(given, (token) => initialMemberId(flags.peerUrls, token), { log })
   checkBootstrap(config)
-  const fresh =
-    config.initialClusterState === 'existing'
-      ? await joinState(config, options, tls)
-      : await newCluster(config, options, tls)
-  return begin(disk, fresh)
+  return { ...startFlags(config), isDiscovered: given.discovery !== '' && config.initialClusterState === 'new' }
+}
+
+async function seated(
+  disk: Disk,
+  flags: StartFlags,
+  directory: Unseated,
+  options: StoreOptions,
+  parts: SearchParts,
+): Promise<StartState> {
+  const search = new SeatSearch(parts)
+  try {
+    const found = await enroll(disk, flags, directory, options, search)
+    if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
+    const { raft, store, roster } = found
+    if (directory.holds === 'lost') {
+      parts.log.warn(
+        { member: raft.identity.memberId },
+        'this member has a new place in the cluster, and is sent all data anew',
+      )
+    }
+    return { raft, store, roster, generation: store.generation }
+  } finally {
+    await search.close()
+  }
+}
+
+/** Data of etcd or of an older release get the id of their disk here. The others remember it from the first handshake on. */
+async function withRoster(disk: Disk, state: Read): Promise<StartState> {
+  const { identity, roster: known } = state.raft
+  if (known !== undefined) return { ...state, roster: known }
+  const roster = loneRoster(UNNAMED, identity.memberId, randomId())
+  await disk.write(seatRows(identity, roster), true)
+  return { ...state, roster }
 }
 
 /** Rows that contradict each other are damage, too: each of them may be as it was written, and others be gone. */
@@ -95,10 +141,8 @@ async function soundly<T>(read: () => Promise<T>): Promise<T> {
 /** What an etcd left in the data directory, as this member's own; undefined where there was none. */
 async function takenOver(
   disk: Disk,
-  config: Config,
   options: StoreOptions,
-  log: Log,
-  tls: PeerTls | undefined,
+  { config, log, tls }: SearchParts,
 ): Promise<RaftState | undefined> {
   const { dataDir } = config
   if (!holdsEtcd(dataDir)) return undefined
@@ -120,39 +164,15 @@ async function takenOver(
     log.info(fields, "took over etcd's data: its own files stay as they are")
   } else {
     await (await import('../takeover/note.ts')).writeNote(dataDir, data)
-    await begin(disk, joining(place.clusterId, memberId(data.memberId), place.members, options))
+    const { raft, store } = joining(place.clusterId, memberId(data.memberId), place.members, options)
+    await disk.write([...initialRows(raft), ...store.drainRows(), currentGenerationRow(FIRST_GENERATION)], true)
     log.info({}, "another member took over this etcd cluster's data, and sends them: etcd's own files stay as they are")
   }
   return readRaftState(disk)
 }
 
-/** Writes the first rows of a data directory, after which every start finds them. */
-export async function begin(disk: Disk, fresh: Bootstrap): Promise<StartState> {
-  const rows = [...initialRows(fresh.raft), ...fresh.store.drainRows(), currentGenerationRow(FIRST_GENERATION)]
-  await disk.write(rows, true)
-  return { ...fresh, generation: FIRST_GENERATION }
-}
-
-/** One that the cluster has let go starts no more; until then it may be needed for one more vote (`leave.ts`). */
-function removedState(state: StartState, config: Config): StartState {
-  const { membership, identity } = state.raft
-  const isLetGo = !isMember(membership, identity.memberId)
-  if (isLetGo || config.forceNewCluster) throw new MemberError('MUSTER_MEMBER_REMOVED', REMOVED)
-  return state
-}
-
-async function newCluster(config: Config, options: StoreOptions, tls: PeerTls | undefined): Promise<Bootstrap> {
-  const members = config.initialCluster.map(({ name, peerUrls }) => ({
-    name,
-    peerUrls: peerUrls.map((url) => url.href),
-  }))
-  const fresh = bootstrap(members, config.name, config.initialClusterToken, options)
-  await checkFirstStart(config, fresh.raft.identity, tls)
-  return fresh
-}
-
 /** Whether this member is all of its cluster already, also when what its log holds is applied. */
-function isWhole({ raft, store }: StartState): boolean {
+function isWhole({ raft, store }: Read): boolean {
   const { membership, entries, identity } = raft
   const { voters, learners } = membership
   const isAlone = voters.length === 1 && voters[0] === identity.memberId && learners.length === 0
@@ -160,12 +180,12 @@ function isWhole({ raft, store }: StartState): boolean {
 }
 
 /** Whether the others, if there were any, would look for this member there. */
-function isAt({ raft, store }: StartState, peerUrls: readonly string[]): boolean {
+function isAt({ raft, store }: Read, peerUrls: readonly string[]): boolean {
   const known = store.members.get(raft.identity.memberId)?.peerURLs ?? []
   return known.toSorted().join() === peerUrls.toSorted().join()
 }
 
-async function refounded(disk: Disk, state: StartState, config: Config, log: Log): Promise<StartState> {
+async function refounded(disk: Disk, state: Read, { config, log }: SearchParts): Promise<StartState> {
   const { raft, store, generation } = state
   if (store.appliedIndex === 0) {
     const why = 'it joined a cluster and was never sent the data. Use the data directory of another member'
@@ -175,13 +195,14 @@ async function refounded(disk: Disk, state: StartState, config: Config, log: Log
   // Whoever leaves the option on gets one new cluster, and not one with each start.
   if ((await disk.get(REFOUNDED_KEY)) !== undefined && isWhole(state) && isAt(state, peerUrls)) {
     log.warn({}, '--force-new-cluster changes nothing: an earlier start has done what it says. Take the option away')
-    return state
+    return withRoster(disk, state)
   }
   const { raft: alone, rows } = refound(raft, store, peerUrls, systemClock.wallMs())
-  await disk.write([...rows, refoundedRow()], true)
+  const roster = loneRoster(randomId(), alone.identity.memberId, randomId())
+  await disk.write([...rows, refoundedRow(), ...seatRows(alone.identity, roster)], true)
   log.warn(
     { clusterId: alone.identity.clusterId, peerUrls },
     'made a new cluster of this member alone, with all its keys. Take --force-new-cluster away, or the next start may do it again',
   )
-  return { raft: alone, store, generation }
+  return { raft: alone, store, generation, roster }
 }

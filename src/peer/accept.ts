@@ -32,6 +32,8 @@ import type { PeerServerOptions } from './options.ts'
 import { QuietLog } from './quiet-log.ts'
 import { PLACE_HEADER, REJOIN_PATH, type RejoinAnswer, readWish } from './rejoin.ts'
 import { type ReportPort, serveReports } from './report.ts'
+import { rosterHeaders } from './roster-header.ts'
+import { serveSeats } from './seat.ts'
 import { SnapshotReceiver } from './snapshot-receive.ts'
 import { Stream } from './stream.ts'
 import { serveVitals, type VitalsPort } from './vitals.ts'
@@ -159,7 +161,7 @@ export class PeerServer {
     app.removeAllContentTypeParsers()
     app.addContentTypeParser(SNAPSHOT_TYPE, (_request, payload, done) => done(null, payload))
     app.get('/members', (_request, reply) => {
-      reply.header(CLUSTER_HEADER, identity.clusterId)
+      reply.header(CLUSTER_HEADER, identity.clusterId).headers(rosterHeaders(identity.roster))
       reply.header('content-type', 'application/json')
       return reply.send(listingBody(this.#options.members()))
     })
@@ -190,7 +192,8 @@ export class PeerServer {
       // What is left of the body is not read: the connection ends with the answer.
       return reply.header('connection', 'close').code(refusal.status).send(refusalBody(refusal))
     })
-    const { comparisons, reports, vitals } = this.#options
+    const { comparisons, reports, vitals, seat } = this.#options
+    if (seat !== undefined) serveSeats(app, seat, identity)
     if (comparisons !== undefined) serveComparisons(app, comparisons, identity, this.#options)
     if (reports !== undefined) serveReports(app, reports, identity, this.#options)
     if (vitals !== undefined) serveVitals(app, vitals, identity, this.#options)

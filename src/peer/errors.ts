@@ -16,6 +16,10 @@ export type PeerErrorCode =
   | 'MUSTER_PEER_PROTOCOL'
   /** The two belong to different clusters (409). */
   | 'MUSTER_PEER_CLUSTER'
+  /** The two have one cluster id, but hold the data of different foundings (409). */
+  | 'MUSTER_PEER_FOUNDING'
+  /** One of the two knows another disk under the member id of the other (409). */
+  | 'MUSTER_PEER_DISK'
   /** The dialler means to reach another member than the one that answers (409). */
   | 'MUSTER_PEER_WRONG_MEMBER'
   /** A setting that must agree in the whole cluster differs (409). */

@@ -5,29 +5,19 @@
  * page in a browser cannot send them unasked. Leaves to others: what a member promises, and what follows (`member/founder.ts`,
  * `member/founding.ts`).
  */
-import assert from 'node:assert'
-import { once } from 'node:events'
-import {
-  createServer,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  type Server,
-  type ServerResponse,
-} from 'node:http'
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { type MemberId, memberId } from '../raft/types.ts'
 import { openClient } from './dial.ts'
 import { PeerError } from './errors.ts'
 import { CLUSTER_HEADER, LISTING_BYTES_MAX, type Listing, listingBody, readListing } from './listing.ts'
 import type { ListedMember, PeerTls } from './options.ts'
+import { WaitingPort } from './waiting-port.ts'
 
 export const FOUNDING_PATH = '/muster/v1/peer/founding'
 /** Of the answer of a member that runs: how far its log is applied. */
 export const APPLIED_HEADER = 'muster-applied-index'
 const BALLOT_HEADER = 'muster-ballot'
 const CHOICE_HEADER = 'muster-founder'
-/** A request has no body, so it is over soon. Milliseconds. */
-const REQUEST_MS_MAX = 5_000
-const CONNECTIONS_MAX = 256
 
 /** The number of an attempt to agree. No two attempts have the same. */
 export interface Ballot {
@@ -90,31 +80,19 @@ export interface WaitingMember {
 /** The peer port of a member that waits for the others. */
 export class FoundingServer {
   readonly #member: WaitingMember
-  readonly #tls: PeerTls | undefined
-  readonly #servers: Server[] = []
+  readonly #port: WaitingPort
 
   constructor(member: WaitingMember, tls: PeerTls | undefined) {
     this.#member = member
-    this.#tls = tls
+    this.#port = new WaitingPort((request, response) => void this.#answer(request, response), tls)
   }
 
-  async listen({ protocol, hostname, port }: URL): Promise<void> {
-    const options = { requestTimeout: REQUEST_MS_MAX }
-    const answer = (request: IncomingMessage, response: ServerResponse): void => void this.#answer(request, response)
-    const isSecure = protocol === 'https:'
-    assert(!isSecure || this.#tls !== undefined, 'https URLs are listened at only where TLS is configured')
-    const server = isSecure ? (this.#tls as PeerTls).createServer(options, answer) : createServer(options, answer)
-    server.maxConnections = CONNECTIONS_MAX
-    const listening = once(server, 'listening')
-    server.listen({ host: hostname.replace(/^\[|\]$/g, ''), port: Number(port || (isSecure ? 443 : 80)) })
-    await listening
-    this.#servers.push(server)
+  listen(url: URL): Promise<void> {
+    return this.#port.listen(url)
   }
 
-  async close(): Promise<void> {
-    const closing = this.#servers.map((server) => new Promise((closed) => server.close(closed)))
-    for (const server of this.#servers) server.closeAllConnections()
-    await Promise.all(closing)
+  close(): Promise<void> {
+    return this.#port.close()
   }
 
   async #answer({ url, method, headers }: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -9,8 +9,10 @@
 import type { IncomingHttpHeaders } from 'node:http'
 import type { MemberId } from '../raft/types.ts'
 import { memberId } from '../raft/types.ts'
+import type { RosterData } from '../replica/roster.ts'
 import type { PeerErrorCode } from './errors.ts'
 import type { PeerIdentity } from './options.ts'
+import { parseRoster, ROSTER_HEADER, rosterHeaders } from './roster-header.ts'
 
 /** The oldest and the newest protocol version that this build speaks. */
 const PROTOCOL_OLDEST = 1
@@ -36,6 +38,8 @@ const HEADER = {
 
 /** Where the sender is to be reached: URLs with commas between. Not everybody sends it. */
 const URLS_HEADER = 'muster-peer-urls'
+/** The same, sent only by a member that is not where the list of members says. */
+const MOVED_HEADER = 'muster-moved-to'
 const URLS_LENGTH_MAX = 2000
 
 /** Why a handshake failed; the JSON body of the answer. */
@@ -62,13 +66,19 @@ export interface Greeting {
 export interface Membership {
   isMember(id: MemberId): boolean
   isRemoved(id: MemberId): boolean
+  /** Why nothing of `from` may count. @param roster undefined: its release has none. */
+  objectionTo?(from: MemberId, roster: RosterData | undefined): Refusal | undefined
+  /** A handshake of `from` was accepted. Called before anything that came with it is read. */
+  greeted?(from: MemberId, roster: RosterData | undefined, movedTo: readonly string[]): void
 }
 
 /** The headers with which `identity` asks to reach `to`. */
 export function greetingHeaders(identity: PeerIdentity, to: MemberId): Record<string, string> {
-  const urls = identity.peerUrls?.join(',') ?? ''
+  const { peerUrls = [], movedTo = [], roster } = identity
   return {
-    ...(urls === '' || urls.length > URLS_LENGTH_MAX ? {} : { [URLS_HEADER]: urls }),
+    ...urlsHeader(URLS_HEADER, [...peerUrls, ...movedTo]),
+    ...urlsHeader(MOVED_HEADER, movedTo),
+    ...rosterHeaders(roster),
     [HEADER.protocol]: `${PROTOCOL_OLDEST}-${PROTOCOL_NEWEST}`,
     [HEADER.cluster]: identity.clusterId,
     [HEADER.from]: identity.memberId,
@@ -122,6 +132,11 @@ export function checkGreeting(
   if (from === identity.memberId) {
     return refuse(409, 'MUSTER_PEER_WRONG_MEMBER', 'own member id', identity.memberId, from)
   }
+  const roster = parseRoster(text(ROSTER_HEADER))
+  if (roster === undefined && ROSTER_HEADER in headers) return bad(ROSTER_HEADER, text(ROSTER_HEADER))
+  // Before all that the list says: a member of another founding must not be told that it was removed.
+  const objection = membership.objectionTo?.(from, roster)
+  if (objection !== undefined) return objection
   if (membership.isRemoved(from)) {
     return { status: 410, code: 'MUSTER_PEER_REMOVED', message: `member ${from} was removed from this cluster` }
   }
@@ -151,6 +166,7 @@ export function checkGreeting(
       `${text(HEADER.election)} ms`,
     )
   }
+  membership.greeted?.(from, roster, parseUrls(text(MOVED_HEADER)) ?? [])
   return { from, protocol, guestUrls }
 }
 
@@ -171,6 +187,8 @@ const CODES: ReadonlySet<string> = new Set<PeerErrorCode>([
   'MUSTER_PEER_BAD_HANDSHAKE',
   'MUSTER_PEER_PROTOCOL',
   'MUSTER_PEER_CLUSTER',
+  'MUSTER_PEER_FOUNDING',
+  'MUSTER_PEER_DISK',
   'MUSTER_PEER_WRONG_MEMBER',
   'MUSTER_PEER_SETTINGS',
   'MUSTER_PEER_UNKNOWN',
@@ -221,7 +239,13 @@ function parseId(text: string): MemberId | undefined {
   }
 }
 
-function parseUrls(header: string | undefined): readonly string[] | undefined {
+function urlsHeader(name: string, urls: readonly string[]): Record<string, string> {
+  const text = urls.join(',')
+  return text === '' || text.length > URLS_LENGTH_MAX ? {} : { [name]: text }
+}
+
+/** Reads URLs with commas between; undefined when they make no sense. */
+export function parseUrls(header: string | undefined): readonly string[] | undefined {
   if (header === undefined || header.length > URLS_LENGTH_MAX) return undefined
   const urls = header.split(',')
   const isEach = urls.every((url) => /^https?:\/\/[^/?#@\s]+$/.test(url) && URL.canParse(url))

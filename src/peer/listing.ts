@@ -2,18 +2,25 @@
  * Asking at a peer port who is in the cluster, before one is in it.
  *
  * Owns: the request, its limits, the list's bytes, whose ids are numbers of 64 bits. Source: API page, 7.4. Leaves to others: whom to ask, and what
- * follows from the answer (`member/join.ts`).
+ * follows from the answer (`admission/`).
  */
 import type { IncomingHttpHeaders } from 'node:http'
+import type { Client } from 'undici'
+import type { Answer } from '../admission/seeker.ts'
 import { memberId } from '../raft/types.ts'
-import { openClient } from './dial.ts'
+import type { RosterData } from '../replica/roster.ts'
+import { APPLICANT_HEADER, parseApplicant } from './applicant.ts'
+import { connectError, openClient } from './dial.ts'
 import { PeerError } from './errors.ts'
 import type { ListedMember, PeerTls } from './options.ts'
+import { parseRoster, ROSTER_HEADER } from './roster-header.ts'
 
 /** A cluster as one of its members lists it. */
 export interface Listing {
   readonly clusterId: string
   readonly members: readonly ListedMember[]
+  /** Missing: that member runs an older release. */
+  readonly roster?: RosterData
 }
 
 /** Names the cluster in an answer that lists its members. */
@@ -22,24 +29,44 @@ export const CLUSTER_HEADER = 'x-etcd-cluster-id'
 /** Longest answer read, bytes: some 20,000 members. */
 export const LISTING_BYTES_MAX = 4 * 1024 * 1024
 
-/** Asks at `url`. Rejects, within `timeoutMs`, when there is no answer or none that makes sense. */
-export async function fetchListing(url: string, tls: PeerTls | undefined, timeoutMs: number): Promise<Listing> {
-  const client = openClient(url, tls, LISTING_BYTES_MAX)
+/** Asks at `url`, and ends within `timeoutMs`, or when `over` does. Never rejects. */
+export async function lookAt(
+  url: string,
+  tls: PeerTls | undefined,
+  timeoutMs: number,
+  over?: AbortSignal,
+): Promise<Answer> {
+  let client: Client | undefined
   try {
-    const signal = AbortSignal.timeout(timeoutMs)
-    const { statusCode, headers, body } = await client.request({ path: '/members', method: 'GET', signal })
+    client = openClient(url, tls, LISTING_BYTES_MAX)
+    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(over === undefined ? [] : [over])])
+    // A request that still connects does not hear its signal.
+    signal.addEventListener('abort', () => void client?.destroy(new Error('it did not answer in time')).catch(() => {}))
+    const { statusCode, headers, body } = await client.request({ path: '/members', method: 'GET' })
     const text = await body.text()
-    if (statusCode === 200) return readListing(url, headers, text)
-    throw new PeerError('MUSTER_PEER_UNREACHABLE', `${url} answered with status ${statusCode}, and no list of members`)
+    if (statusCode === 200) return { url, listing: readListing(url, headers, text) }
+    if (APPLICANT_HEADER in headers) return { url, applicant: parseApplicant(String(headers[APPLICANT_HEADER])) }
+    return { url, silence: `${url} answered with status ${statusCode}, and no list of members` }
+  } catch (error) {
+    return { url, silence: (error instanceof PeerError ? error : connectError(url, error as Error, tls)).message }
   } finally {
-    await client.destroy().catch(() => {})
+    await client?.destroy().catch(() => {})
   }
+}
+
+/** The same for whoever needs a list. Rejects when there is none. */
+export async function fetchListing(url: string, tls: PeerTls | undefined, timeoutMs: number): Promise<Listing> {
+  const answer = await lookAt(url, tls, timeoutMs)
+  if ('listing' in answer) return answer.listing
+  throw new PeerError('MUSTER_PEER_UNREACHABLE', 'silence' in answer ? answer.silence : `${url} has no cluster yet`)
 }
 
 /** Reads an answer of `url` that holds a list. Throws when it makes no sense. */
 export function readListing(url: string, headers: IncomingHttpHeaders, text: string): Listing {
   const clusterId = headers[CLUSTER_HEADER]
-  if (typeof clusterId === 'string') return { clusterId, members: parseMembers(text) }
+  const roster = parseRoster(headers[ROSTER_HEADER])
+  if (roster === undefined && ROSTER_HEADER in headers) throw new TypeError(`cannot use header "${ROSTER_HEADER}"`)
+  if (typeof clusterId === 'string') return { clusterId, members: parseMembers(text), ...(roster && { roster }) }
   throw new PeerError('MUSTER_PEER_UNREACHABLE', `${url} answered without saying which cluster it belongs to`)
 }
 

@@ -5,10 +5,13 @@
  */
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
+import type { SeatAnswer, SeatWish } from '../admission/seeker.ts'
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Clock, Log, PeerEvents } from '../replica/ports.ts'
+import type { RosterData } from '../replica/roster.ts'
 import type { ComparisonPort } from './comparison.ts'
+import type { Membership } from './handshake.ts'
 import type { RejoinAnswer, RejoinWish } from './rejoin.ts'
 import type { PeerTransport } from './transport.ts'
 
@@ -22,6 +25,10 @@ export interface PeerIdentity {
   readonly electionMs: number
   /** Where we are to be reached: for members that do not know us yet. Without it they refuse us. Read for each handshake: it may change. */
   readonly peerUrls?: readonly string[]
+  /** Where we are, if the list of members says something else. Read for each handshake. */
+  readonly movedTo?: readonly string[]
+  /** Read for each handshake. Without it we pass for a member of an older release. */
+  readonly roster?: RosterData
 }
 
 /** Every bound of the peer layer. */
@@ -121,6 +128,8 @@ export interface PeerTransportOptions extends PeerOptions {
   readonly snapshotSource: SnapshotSource
   /** `by` refused us because we were removed from the cluster. May come more than once, from more than one member. */
   removed(by: MemberId): void
+  /** A stream to `id` was opened at `url`. */
+  reached?(id: MemberId, url: string): void
 }
 
 /** A member as the peer listener shows it at `/members`. */
@@ -131,18 +140,18 @@ export interface ListedMember {
   readonly clientURLs: readonly string[]
 }
 
-export interface PeerServerOptions extends PeerOptions {
+export interface PeerServerOptions extends PeerOptions, Membership {
   /** Counts what is received, and dials members that dialled us. */
   readonly transport: PeerTransport
   readonly snapshotSink: SnapshotSink
   /** Without it data are compared with nobody. */
   readonly comparisons?: ComparisonPort
-  isMember(id: MemberId): boolean
-  isRemoved(id: MemberId): boolean
   members(): readonly ListedMember[]
   /** How far this member has applied the log. */
   appliedIndex(): number
-  /** Gives a member whose data are damaged a new place in the cluster. Never rejects. */
+  /** Gives a seat to a disk that has none. Never rejects. */
+  seat?(wish: SeatWish): Promise<SeatAnswer>
+  /** The same for a member of an older release whose data are damaged. Never rejects. */
   rejoin(wish: RejoinWish): Promise<RejoinAnswer>
   /** Body of GET `/version`, JSON text. */
   version(): string

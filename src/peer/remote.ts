@@ -110,8 +110,9 @@ export class Remote {
   /** New URLs; the stream that stands is kept. */
   setUrls(urls: readonly string[]): void {
     if (urls.length === this.#urls.length && urls.every((url, i) => url === this.#urls[i])) return
+    // Snapshots go where the stream stands.
+    this.#urlAt = this.#stream === undefined ? 0 : Math.max(0, urls.indexOf(this.url))
     this.#urls = urls
-    this.#urlAt = 0
     this.#couldNotDial = true
     this.dialNow()
   }
@@ -222,14 +223,17 @@ export class Remote {
 
   #dial(): void {
     const { identity, limits, tls } = this.#options
-    this.#giveUp = dial({ url: this.url, to: this.id, identity, timeoutMs: limits.dialTimeoutMs, tls }, (answer) => {
+    const { url } = this
+    this.#giveUp = dial({ url, to: this.id, identity, timeoutMs: limits.dialTimeoutMs, tls }, (answer) => {
       this.#giveUp = undefined
-      if ('socket' in answer) this.#opened(answer.socket)
+      if ('socket' in answer) this.#opened(answer.socket, url)
       else this.#failed(answer.error)
     })
   }
 
-  #opened(socket: Extract<DialAnswer, { socket: unknown }>['socket']): void {
+  #opened(socket: Extract<DialAnswer, { socket: unknown }>['socket'], url: string): void {
+    // The URLs may have changed during the attempt.
+    this.#urlAt = Math.max(0, this.#urls.indexOf(url))
     const { clock, limits, log } = this.#options
     const stream = new Stream(socket, 'dialler', limits, clock, {
       frame: () => {},
@@ -240,7 +244,8 @@ export class Remote {
     this.#connectedSinceMs = clock.monotonicMs()
     this.#mayBeGone = true
     this.#lastFailure = undefined
-    log.info({ remote: this.id, url: this.url }, 'connected to another member')
+    log.info({ remote: this.id, url }, 'connected to another member')
+    this.#options.reached?.(this.id, url)
     this.#options.events.connected()
   }
 

@@ -23,6 +23,8 @@ export type WarningCode =
   | 'MUSTER_NO_SPACE'
   /** The wall clock of this member is not that of the others. */
   | 'MUSTER_CLOCK_DIFFERS'
+  /** A member is refused because it is of another founding, or one of the two disks is not the one that voted. */
+  | 'MUSTER_FOREIGN_DATA'
 
 export interface Alarm {
   readonly code: AlarmCode | WarningCode

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto'
 import { compareMemberIds, type MemberId, type Membership, memberId, type SnapshotMeta } from '../raft/types.ts'
 import type { StoreOptions } from '../store/options.ts'
 import { StateMachine } from '../store/state-machine.ts'
-import type { RaftState } from './raft-rows.ts'
+import type { Identity, RaftState } from './raft-rows.ts'
 
 /** One member as `--initial-cluster` names it. */
 export interface InitialMember {
@@ -40,10 +40,23 @@ export function addedMemberId(peerUrls: readonly string[], wallMs: number): Memb
   return memberId(firstEightBytes([...[...peerUrls].sort(), String(Math.floor(wallMs / 1000))]))
 }
 
+/** Id under which `disk` goes on for the member `lost`. Every member computes the same. */
+export function successorId(lost: MemberId, disk: string): MemberId {
+  return memberId(firstEightBytes([lost, disk]))
+}
+
 /** Id of a cluster: from the ids of its initial members in ascending order. */
 export function clusterId(ids: readonly MemberId[]): string {
   const bytes = [...ids].sort(compareMemberIds).map((id) => Buffer.from(id.padStart(16, '0'), 'hex'))
   return firstEightBytes(bytes)
+}
+
+/** Who the member of that name is in a new cluster. @param name must be one of `members`. */
+export function initialIdentity(members: readonly InitialMember[], name: string, token: string): Identity {
+  const self = members.find((member) => member.name === name)
+  if (self === undefined) throw new TypeError(`cannot bootstrap as "${name}": it is not among the initial members`)
+  const ids = members.map(({ peerUrls }) => initialMemberId(peerUrls, token))
+  return { clusterId: clusterId(ids), memberId: initialMemberId(self.peerUrls, token) }
 }
 
 /**
@@ -58,29 +71,18 @@ export function bootstrap(
   token: string,
   options: StoreOptions,
 ): Bootstrap {
-  const ids = new Map<string, MemberId>()
-  for (const member of members) ids.set(member.name, initialMemberId(member.peerUrls, token))
-  const self = ids.get(name)
-  if (self === undefined) throw new TypeError(`cannot bootstrap as "${name}": it is not among the initial members`)
-
-  const voters = [...ids.values()].sort(compareMemberIds)
-  const membership: Membership = { voters, learners: [] }
+  const identity = initialIdentity(members, name, token)
+  const founders = members
+    .map(({ peerUrls }) => ({ id: initialMemberId(peerUrls, token), peerUrls }))
+    .sort((a, b) => compareMemberIds(a.id, b.id))
+  const membership: Membership = { voters: founders.map(({ id }) => id), learners: [] }
   const store = new StateMachine(options)
-  const inOrder = [...members].sort((a, b) => compareMemberIds(ids.get(a.name) ?? self, ids.get(b.name) ?? self))
-  store.found(
-    inOrder.map(({ name: memberName, peerUrls }) => ({
-      kind: 'putMember',
-      id: ids.get(memberName) ?? self,
-      peerUrls,
-      name: undefined,
-      clientUrls: undefined,
-    })),
-  )
+  store.found(founders.map((founder) => ({ kind: 'putMember', ...founder, name: undefined, clientUrls: undefined })))
   store.apply({ index: FOUNDING_INDEX, term: 0, stampMs: 0 }, undefined)
   const logStart: SnapshotMeta = { index: FOUNDING_INDEX, term: 0, stampMs: 0, membership }
   return {
     raft: {
-      identity: { clusterId: clusterId(voters), memberId: self },
+      identity,
       hardState: { term: 0, vote: undefined, commitIndex: FOUNDING_INDEX },
       logStart,
       membership,

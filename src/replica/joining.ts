@@ -2,7 +2,7 @@
  * What a member of a running cluster begins with: nothing, and knowing where the others are.
  *
  * Owns: that state. It is at entry 0, before the cluster was founded, so no log fits it and the leader sends a snapshot. Until
- * then this member is a learner in its own eyes, and never stands. Leaves to others: who the others are (`member/join.ts`).
+ * then this member is a learner in its own eyes, and never stands. Leaves to others: who the others are (`admission/`).
  */
 import type { MemberJson } from '../api.ts'
 import type { MemberId } from '../raft/types.ts'

@@ -12,11 +12,14 @@ import { type MemberId, type Membership, type MembershipChange, memberId } from 
 import type { Command } from '../store/command.ts'
 import type { MemberList } from '../store/members.ts'
 
-/** Asked for by an operator. */
+/** Asked for by an operator, or for a disk that wants a seat (`admission/seats.ts`). */
 export type MemberRequest =
   | { readonly kind: 'add'; readonly id: MemberId; readonly peerUrls: readonly string[] }
   | { readonly kind: 'update'; readonly id: MemberId; readonly peerUrls: readonly string[] }
-  | { readonly kind: 'remove'; readonly id: MemberId }
+  /** `forDisk`: it makes way for that disk, which is to have the id `successorId`. */
+  | { readonly kind: 'remove'; readonly id: MemberId; readonly forDisk?: string }
+  /** From now on only this disk may be that member. */
+  | { readonly kind: 'claim'; readonly id: MemberId; readonly disk: string }
 
 export type MemberChange =
   | Exclude<MemberRequest, { readonly kind: 'update' }>
@@ -54,8 +57,16 @@ const VERSION = 1
 /** Each costs the leader memory, a connection that is dialled for ever, and a place in the log that must be kept. Voters are bounded by what runs. */
 export const LEARNERS_MAX = 16
 
-/** The bytes of a change, as they stand in the log: JSON of `[version, kind, id, peerUrls, seenIndex]`, the last only where there is one. */
+/**
+ * The bytes of a change, as they stand in the log: JSON of `[version, kind, id, peerUrls, seenIndex, disk]`, the last two only where
+ * needed. Releases without rosters stop at a kind that they do not know, and pass over further fields. So a claim is written as an
+ * `add` with a disk: they refuse it, since the id exists, and hold the same list as everybody else.
+ */
 export function encodeMemberChange(change: MemberChange): Uint8Array {
+  const disk = change.kind === 'claim' ? change.disk : change.kind === 'remove' ? change.forDisk : undefined
+  if (disk !== undefined) {
+    return Buffer.from(JSON.stringify([VERSION, change.kind === 'claim' ? 'add' : 'remove', change.id, [], null, disk]))
+  }
   const seen = change.kind === 'update' && change.seenIndex !== undefined ? [change.seenIndex] : []
   const peerUrls = 'peerUrls' in change ? change.peerUrls : []
   return Buffer.from(JSON.stringify([VERSION, change.kind, change.id, peerUrls, ...seen]))
@@ -63,12 +74,15 @@ export function encodeMemberChange(change: MemberChange): Uint8Array {
 
 /** Reads what `encodeMemberChange` wrote. Fails on anything else: skipping a change would make this member differ from others. */
 export function decodeMemberChange(data: Uint8Array): MemberChange {
-  const [version, kind, id, peerUrls, seenIndex] = JSON.parse(Buffer.from(data).toString()) as unknown[]
+  const [version, kind, id, peerUrls, seenIndex, disk] = JSON.parse(Buffer.from(data).toString()) as unknown[]
   assert(
     version === VERSION && KINDS.includes(String(kind)) && Array.isArray(peerUrls),
     `cannot apply a membership change of version ${version}: this data needs a newer muster`,
   )
   const change = { kind, id: memberId(String(id)), peerUrls: peerUrls.map(String) }
+  if (typeof disk === 'string') {
+    return kind === 'add' ? { kind: 'claim', id: change.id, disk } : { kind: 'remove', id: change.id, forDisk: disk }
+  }
   if (kind !== 'update') return change as MemberChange
   return { ...change, kind, seenIndex: typeof seenIndex === 'number' ? seenIndex : undefined }
 }
@@ -101,6 +115,7 @@ export function refusalOf(
       if (members.get(id) === undefined) return 'idNotFound'
       return voters.length === 1 && voters[0] === id ? 'lastVoter' : undefined
     case 'promote':
+    case 'claim':
       return members.get(id) === undefined ? 'idNotFound' : undefined
     case 'forget':
       return members.isRemoved(id) ? undefined : 'idNotFound'
@@ -119,6 +134,7 @@ export function coreChangeOf({ kind, id }: MemberChange): MembershipChange | und
     case 'forget':
       return { kind: 'remove', id }
     case 'update':
+    case 'claim':
       return undefined
   }
 }
@@ -135,6 +151,7 @@ export function storeCommandOf(change: MemberChange): Command | undefined {
       return { kind: 'removeMember', id }
     case 'promote':
     case 'forget':
+    case 'claim':
       return undefined
   }
 }

@@ -1,20 +1,33 @@
 /**
  * Who is in the cluster, as this member has applied it.
  *
- * Owns: that a membership entry changes core, member list and transport, in that order; which others there are to talk to.
+ * Owns: that a membership entry changes core, member list, roster and transport, in that order; which others there are to talk to.
  * Leaves to others: what a change means (`member-entry.ts`), who asks for one.
  */
 import assert from 'node:assert'
 import type { Raft } from '../raft/raft.ts'
 import { type Entry, type MemberId, type Membership, memberId } from '../raft/types.ts'
+import type { Row } from '../store/rows.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import { coreChangeOf, decodeMemberChange, type MemberRefusal, refusalOf, storeCommandOf } from './member-entry.ts'
+import { Addresses } from './addresses.ts'
+import { successorId } from './bootstrap.ts'
+import {
+  coreChangeOf,
+  decodeMemberChange,
+  type MemberChange,
+  type MemberRefusal,
+  refusalOf,
+  storeCommandOf,
+} from './member-entry.ts'
 import type { Log, Transport } from './ports.ts'
+import { type RaftState, rosterRow } from './raft-rows.ts'
+import { Roster, type RosterData } from './roster.ts'
 import type { ReplicaStats } from './stats.ts'
 
 export interface MembersParts {
   readonly id: MemberId
-  readonly membership: Membership
+  readonly restored: Pick<RaftState, 'identity' | 'membership'>
+  readonly roster: RosterData
   readonly raft: Pick<Raft, 'applyMembership' | 'leave'>
   readonly store: StateMachine
   readonly transport: Pick<Transport, 'setRemotes'>
@@ -25,7 +38,10 @@ export interface MembersParts {
 }
 
 export class Members {
+  /** Whoever changes it from outside asks for a flush. */
+  readonly roster: Roster
   readonly #parts: MembersParts
+  readonly #addresses = new Addresses()
   #membership: Membership
   /** Of the list, when the transport was last told of it. */
   #toldVersion: number
@@ -36,8 +52,9 @@ export class Members {
 
   constructor(parts: MembersParts) {
     this.#parts = parts
-    this.#membership = parts.membership
-    this.#toldMembership = parts.membership
+    this.roster = new Roster(parts.id, parts.roster, (id) => parts.store.members.isRemoved(id))
+    this.#membership = parts.restored.membership
+    this.#toldMembership = this.#membership
     this.#toldVersion = parts.store.members.version
   }
 
@@ -63,9 +80,25 @@ export class Members {
     const { voters, learners } = this.#membership
     for (const id of [...voters, ...learners]) {
       const urls = store.members.get(id)?.peerURLs ?? store.members.removedUrls(id)
-      if (id !== self) remotes.set(id, urls)
+      if (id !== self) remotes.set(id, this.#addresses.of(id, urls))
     }
     return remotes
+  }
+
+  /** `id` may be at these URLs, besides those in the list. None: it is where the list says. */
+  mayBeAt(id: MemberId, urls: readonly string[]): void {
+    if (this.isServed(id) && this.#addresses.suggest(id, urls)) this.#parts.transport.setRemotes(this.remotes())
+  }
+
+  /** `id` has answered at `url`, which is tried first from now on. */
+  reachedAt(id: MemberId, url: string): void {
+    if (this.#addresses.reached(id, url)) this.#parts.transport.setRemotes(this.remotes())
+  }
+
+  /** Adds the row of the roster, if it has changed. */
+  drainRoster(rows: Row[]): void {
+    const roster = this.roster.takeUnsaved()
+    if (roster !== undefined) rows.push(rosterRow(this.#parts.restored.identity.clusterId, roster))
   }
 
   /** Applies a membership entry. Returns why nothing was changed, if so. */
@@ -80,6 +113,7 @@ export class Members {
     const coreChange = coreChangeOf(change)
     if (coreChange !== undefined) this.#membership = raft.applyMembership(coreChange)
     store.apply(entry, storeCommandOf(change))
+    this.#bindDisk(change)
     log.info({ change: change.kind, member: change.id, index: entry.index }, 'the members of the cluster changed')
     for (const { id } of store.members.list())
       assert(this.isServed(memberId(id)), 'every member of the list gets the log')
@@ -105,19 +139,30 @@ export class Members {
     if (store.members.isRemoved(id)) raft.leave()
   }
 
-  /** Once a turn: what was applied reaches the transport. Returns whether anything has changed. */
+  /** Once a turn: what was applied reaches the transport. Returns whether anything has changed that the disk must not forget. */
   tellTransport(): boolean {
     const { id, store, transport, stats } = this.#parts
     const { version } = store.members
-    if (version === this.#toldVersion && this.#membership === this.#toldMembership) return false
+    if (version === this.#toldVersion && this.#membership === this.#toldMembership) return this.roster.isUnsaved
     this.#toldVersion = version
     this.#toldMembership = this.#membership
     transport.setRemotes(this.remotes())
     stats.keepOnly((other) => this.isServed(other))
+    this.#addresses.keepOnly((other) => this.isServed(other))
     if (!this.#isRemoved && store.members.isRemoved(id)) {
       this.#isRemoved = true
       this.#parts.removed?.()
     }
     return true
+  }
+
+  #bindDisk(change: MemberChange): void {
+    if (change.kind === 'remove' && change.forDisk !== undefined) {
+      this.roster.bind(successorId(change.id, change.forDisk), change.forDisk)
+    }
+    // A member that has served under an older release has had a disk, though no roster names it.
+    if (change.kind === 'claim' && this.#parts.store.members.get(change.id)?.clientURLs.length === 0) {
+      this.roster.bind(change.id, change.disk)
+    }
   }
 }

@@ -10,6 +10,7 @@ import type { LargeBounds } from './large-proposals.ts'
 import type { LogBounds } from './log-keeper.ts'
 import type { Clock, Log, Transport } from './ports.ts'
 import type { RaftState } from './raft-rows.ts'
+import type { RosterData } from './roster.ts'
 
 export interface ReplicaSettings extends FlushBounds {
   readonly raft: RaftConfig
@@ -33,6 +34,8 @@ export interface ReplicaSettings extends FlushBounds {
 export interface ReplicaParts {
   readonly settings: ReplicaSettings
   readonly restored: RaftState
+  /** As it is on the disk. */
+  readonly roster: RosterData
   readonly store: StateMachine
   readonly generation: number
   readonly transport: Transport

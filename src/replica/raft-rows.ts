@@ -1,5 +1,5 @@
 /**
- * Hard state, log start, membership and identity as rows; and everything the raft rows say, read together.
+ * Hard state, log start, membership, identity and roster as rows; and everything the raft rows say, read together.
  *
  * Owns: their keys and bytes in section `r`, but for the log's pages (`log-pages.ts`). Every value is checked when it is read: a row that fails its checksum stops
  * the member, it is never guessed at. Reading from the disk is the driver's; `readRaftRows` only decodes.
@@ -18,6 +18,7 @@ import {
 } from '../raft/types.ts'
 import type { Row } from '../store/rows.ts'
 import { decodePage, entriesOf, type LogPage, PAGE_KIND, PAGE_SECTION } from './log-pages.ts'
+import type { RosterData } from './roster.ts'
 
 /** Who this data directory belongs to. Written once, with the first rows. */
 export interface Identity {
@@ -36,6 +37,10 @@ export interface RaftState {
   readonly entries: readonly Entry[]
   /** First indexes of the pages on disk that hold them, ascending. */
   readonly pageStarts: readonly Index[]
+  /** Missing until this disk has a seat, and in the data of older releases. */
+  readonly roster?: RosterData
+  /** It was made from a backup, and has never run. */
+  readonly isRestored?: boolean
 }
 
 const SECTION = PAGE_SECTION
@@ -44,7 +49,12 @@ const HARD_STATE = Buffer.from([SECTION, 0x68])
 const LOG_START = Buffer.from([SECTION, 0x73])
 const MEMBERSHIP = Buffer.from([SECTION, 0x6d])
 const REFOUNDED = Buffer.from([SECTION, 0x66])
+const ROSTER = Buffer.from([SECTION, 0x64])
+const RESTORED = Buffer.from([SECTION, 0x62])
 const TRAILER_BYTES = 4
+
+/** Key of the row that a member keeps while it has no seat (`admission/`). It may be the only one. */
+export const APPLICATION_KEY = Buffer.from([SECTION, 0x61])
 
 /** Key of the row that says how this cluster came to be, for reading it alone. */
 export const REFOUNDED_KEY = REFOUNDED
@@ -98,6 +108,29 @@ export function refoundedRow(): Row {
   return checkedRow(REFOUNDED, [])
 }
 
+/** The roster as a row. An older release passes over it, also when it makes another cluster of the data: so it names its cluster. */
+export function rosterRow(clusterId: string, roster: RosterData): Row {
+  return checkedRow(ROSTER, [clusterId, JSON.stringify(roster)])
+}
+
+/** The rows that give a disk its seat. */
+export function seatRows({ clusterId }: Identity, roster: RosterData): Row[] {
+  return [rosterRow(clusterId, roster), { type: 'del', key: APPLICATION_KEY }, { type: 'del', key: RESTORED }]
+}
+
+/** Says that `state` comes from a backup. An older release leaves the row, so it holds only while the term is the same. */
+export function restoredRow({ identity, hardState }: RaftState): Row {
+  return checkedRow(RESTORED, [identity.clusterId, hardState.term])
+}
+
+export function applicationRow(application: object): Row {
+  return checkedRow(APPLICATION_KEY, [JSON.stringify(application)])
+}
+
+export function readApplicationRow(value: Buffer): unknown {
+  return JSON.parse(String((uncheck(APPLICATION_KEY, value) as unknown[])[0]))
+}
+
 /** The first rows of a data directory. */
 export function initialRows(state: RaftState): Row[] {
   const { identity, hardState, logStart, membership } = state
@@ -132,6 +165,7 @@ export function readRaftRows(rows: Iterable<readonly [Buffer, Buffer]>): RaftSta
     if (kind === PAGE_KIND) pages.push(decodePage(key, value))
     else fixed.set(kind, uncheck(key, value) as unknown[])
   }
+  fixed.delete(APPLICATION_KEY[1] ?? 0)
   if (fixed.size === 0 && pages.length === 0) return undefined
 
   const identity = fixed.get(IDENTITY[1] ?? 0)
@@ -149,7 +183,14 @@ export function readRaftRows(rows: Iterable<readonly [Buffer, Buffer]>): RaftSta
     stampMs: Number(startStampMs),
     membership: readMembership(voters, learners),
   }
+  const ofThisCluster = (key: Buffer): unknown => {
+    const [clusterId, content] = fixed.get(key[1] ?? 0) ?? []
+    return clusterId === identity[0] ? content : undefined
+  }
+  const roster = ofThisCluster(ROSTER)
   return {
+    ...(roster === undefined ? {} : { roster: JSON.parse(String(roster)) as RosterData }),
+    ...(ofThisCluster(RESTORED) === hard[0] ? { isRestored: true } : {}),
     identity: { clusterId: String(identity[0]), memberId: memberId(String(identity[1])) },
     hardState: {
       term: Number(hard[0]),

@@ -95,7 +95,7 @@ export class Replica implements PeerEvents {
     const changes = this.#changes
     this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: settings.requestMsMax })
     this.#stewardship = new Stewardship({ roundMs: settings.awayMsMax, farewellMs: settings.farewellMs })
-    const members = new Members({ ...parts, id, membership, raft: this.#raft, stats: this.stats })
+    const members = new Members({ ...parts, id, raft: this.#raft, stats: this.stats })
     this.members = members
     this.#keeper = keeper
     this.#flusher = new Flusher(settings)
@@ -370,6 +370,7 @@ export class Replica implements PeerEvents {
     this.#flusher.begin()
     for (const row of this.#store.drainRows()) rows.push(row)
     this.#logRows.membership(this.members.membership, rows)
+    this.members.drainRoster(rows)
     const trimTo = this.#keeper.trimTo(this.#raft.heldIndex)
     if (trimTo !== undefined) this.#logRows.trim(this.#raft.compact(trimTo), rows)
   }

@@ -59,7 +59,7 @@ describe('members that change', () => {
       await left?.stop()
       if (left !== undefined) gone.push(left)
       loads.delete(leaver)
-      expect(leaver.child.stderr).toMatch(/this member was removed from the cluster: remove its data directory/)
+      expect(leaver.child.stderr).toMatch(/this member was removed from the cluster: to use it again, add it/)
     }
 
     await Promise.all([...loads.values()].map((load) => load.stop()))

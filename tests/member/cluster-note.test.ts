@@ -5,6 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { type ClusterNote, NoteKeeper, readNote, writeNote } from '../../src/member/cluster-note.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { bootstrap } from '../../src/replica/bootstrap.ts'
+import { loneRoster } from '../../src/replica/roster.ts'
 import { eventually } from '../support/eventually.ts'
 import { RecordedLog } from '../support/peer-members.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -36,7 +37,8 @@ test('a note is read as it was written; with any byte changed it is unreadable',
 test('the note of a running member follows its list of members', async () => {
   const directory = await scratchDir()
   const { raft, store } = bootstrap([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
-  const keeper = new NoteKeeper({ directory, ...raft.identity, store, log: new RecordedLog() })
+  const roster = { data: loneRoster('f1', raft.identity.memberId, 'd1') }
+  const keeper = new NoteKeeper({ directory, ...raft.identity, store, roster, log: new RecordedLog() })
   onTestFinished(() => keeper.stop())
   const noted = async () => {
     const note = await readNote(directory)

@@ -39,9 +39,7 @@ test('one that serves sends its clients away at once, and ends as asked when it 
   const { leaving, state, warned, ends, letClientsGo } = makeLeaving(true)
   leaving.removed()
   expect(state.closed).toBe(1)
-  expect(warned).toEqual([
-    expect.stringMatching(/^this member was removed from the cluster: remove its data directory/),
-  ])
+  expect(warned).toEqual([expect.stringMatching(/^this member was removed from the cluster: to use it again, add it/)])
   letClientsGo()
   await vi.advanceTimersByTimeAsync(1000)
   expect(ends).toEqual([])
@@ -85,7 +83,7 @@ test('one that is turned away goes at once: whoever does that needs it no more',
 
 test('one that was started after its removal ends with an error, and says who told it', async () => {
   for (const [tell, sentence] of [
-    [(leaving: Leaving) => leaving.removed(), /^this member was removed from the cluster: remove its data directory/],
+    [(leaving: Leaving) => leaving.removed(), /^this member was removed from the cluster: to use it again, add it/],
     [(leaving: Leaving) => leaving.turnedAway(OTHER), /^this member was removed from the cluster, says b2: remove its/],
   ] as const) {
     const { leaving, state, ends, letClientsGo } = makeLeaving(false)

@@ -29,7 +29,7 @@ async function start(disk: FakeDisk, ...more: string[]) {
   const nothing = (): void => {}
   const warn = (_: object, message: string): number => warned.push(message)
   const log = { debug: nothing, info: nothing, warn, error: nothing }
-  return { warned, ...(await startState(disk, configOf(...more), {}, log, undefined)) }
+  return { warned, ...(await startState(disk, {}, { config: configOf(...more), log, tls: undefined })) }
 }
 
 interface Past {

@@ -22,6 +22,8 @@ export interface Bug {
   readonly test?: string
   /** A test file that sees it too, and is asked where the simulator sees nothing. */
   readonly seenToo?: string
+  /** It shows only in the runs of `tests/sim/lifecycle/`. */
+  readonly needsOperator?: boolean
 }
 
 /** Whether the piece of `bug` stands in the text of its file, once. */

@@ -7,12 +7,15 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Bug, fits, plant } from './bug.ts'
+import type { RunKind } from './seeds.ts'
 
 export const ROOT = join(import.meta.dirname, '..', '..')
 const COPIED = ['src', 'tests', 'bin', 'package.json', 'tsconfig.json', 'vitest.config.ts']
 
 export class Copy {
   readonly folder = mkdtempSync(join(tmpdir(), 'muster-mutants-'))
+  /** The kinds of run in which the bugs show that were planted last. */
+  runs: readonly RunKind[] = []
   readonly #remove = (): void => rmSync(this.folder, { recursive: true, force: true })
   /** Files that have bugs in them now, and how they were. */
   readonly #healthy = new Map<string, string>()
@@ -26,6 +29,8 @@ export class Copy {
   /** Puts `bugs` in, in place of those before. */
   plant(bugs: readonly Bug[]): void {
     this.heal()
+    const kinds = bugs.flatMap((bug): RunKind[] => (bug.needsOperator === true ? ['lifecycle'] : ['changing', 'small']))
+    this.runs = [...new Set(kinds)]
     for (const bug of bugs) {
       const text = this.#read(bug.file)
       if (!this.#healthy.has(bug.file)) this.#healthy.set(bug.file, text)

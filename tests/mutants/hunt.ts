@@ -69,7 +69,7 @@ export async function checkTypes(bugs: readonly Bug[]): Promise<void> {
     extends: './tsconfig.json',
     // What a bug no longer uses is no error here.
     compilerOptions: { noUnusedLocals: false, noUnusedParameters: false },
-    include: ['src/raft', 'src/replica', 'src/store'],
+    include: ['src/raft', 'src/replica', 'src/store', 'src/admission'],
   }
   writeFileSync(join(copy.folder, 'bugs.json'), JSON.stringify(config))
   const { status, output } = await run(copy, [join('node_modules', 'typescript', 'bin', 'tsc'), '-p', 'bugs.json'])
@@ -96,7 +96,7 @@ async function runSeeds(copy: Copy, from: number, to: number): Promise<SeedLine 
 async function trySeeds(copy: Copy, from: number, to: number): Promise<readonly [SeedLine, string | undefined]> {
   const heap = `--max-old-space-size=${HEAP_MB_MAX}`
   const program = join('tests', 'mutants', 'seeds.ts')
-  const { status, output, wasSilent } = await run(copy, [heap, program, String(from), String(to)])
+  const { status, output, wasSilent } = await run(copy, [heap, program, String(from), String(to), ...copy.runs])
   const lines = output.split('\n').flatMap((line) => (line.startsWith('{"seed"') ? [JSON.parse(line) as SeedLine] : []))
   const last = lines.at(-1)
   if (last?.by !== undefined || last?.seed === to) return [last, undefined]
@@ -171,16 +171,17 @@ function halvesOf(bugs: readonly Bug[]): readonly (readonly Bug[])[] {
 }
 
 /** Whether seeds go well without a bug, as far as is known. */
-const wellness = new Map<number, boolean>()
+const wellness = new Map<string, boolean>()
 
 /** Whether a seed goes well without a bug. One that does not proves nothing, and has to be mended before anything else. */
 async function isWell(copy: Copy, seed: number): Promise<boolean> {
-  const known = wellness.get(seed)
+  const key = `${seed} ${copy.runs}`
+  const known = wellness.get(key)
   if (known !== undefined) return known
   copy.heal()
   const line = await runSeeds(copy, seed, seed)
   if (line !== undefined) fails(`seed ${seed}`, line.report ?? line.by ?? '')
-  wellness.set(seed, line === undefined)
+  wellness.set(key, line === undefined)
   return line === undefined
 }
 

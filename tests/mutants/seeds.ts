@@ -1,18 +1,19 @@
 /**
- * Runs seeds of the simulator one after the other until one fails: `node seeds.ts FROM TO`.
+ * Runs seeds of the simulator one after the other until one fails: `node seeds.ts FROM TO KIND…`.
  *
  * Owns: a process that is started in a copy of the tree, and what it prints: one line of JSON for each seed, see `SeedLine`.
  */
 import { AssertionError } from 'node:assert'
+import { runLifecycle } from '../sim/lifecycle/run.ts'
 import { type Membership, runSeed } from '../sim/soak.ts'
 
-/** Each seed is run with members that change or not, and with so few that one vote decides. */
-const MEMBERSHIPS: readonly Membership[] = ['changing', 'small']
+/** A seed is run with members that change or not, with so few that one vote decides, or with an operator. */
+export type RunKind = Membership | 'lifecycle'
 
 /** What is said of a seed. Without `by` it went well. */
 export interface SeedLine {
   readonly seed: number
-  readonly membership?: Membership
+  readonly membership?: RunKind
   /** Who saw that something is wrong. */
   readonly by?: string
   readonly report?: string
@@ -39,9 +40,9 @@ function say(line: SeedLine): void {
 
 async function runSeeds(from: number, to: number): Promise<void> {
   for (let seed = from; seed <= to; seed++) {
-    for (const membership of MEMBERSHIPS) {
+    for (const membership of process.argv.slice(4) as RunKind[]) {
       try {
-        await runSeed(seed, membership)
+        await (membership === 'lifecycle' ? runLifecycle(seed) : runSeed(seed, membership))
       } catch (error) {
         say({ seed, membership, by: nameOf(error), report: error instanceof Error ? error.message : String(error) })
         return

@@ -7,6 +7,7 @@ import { Expirer } from '../../src/replica/expirer.ts'
 import { LogKeeper } from '../../src/replica/log-keeper.ts'
 import { MemberChanges } from '../../src/replica/member-changes.ts'
 import { Members } from '../../src/replica/members.ts'
+import { loneRoster } from '../../src/replica/roster.ts'
 import { Waiters } from '../../src/replica/waiters.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { ME, makeEntry, makeWaiter, SILENT, setCommand } from './builders.ts'
@@ -19,7 +20,8 @@ function makeApplier(appliedTerm = 0) {
   const changes = new MemberChanges()
   const members = new Members({
     id: ME,
-    membership: { voters: [ME], learners: [] },
+    restored: { identity: { clusterId: 'c1', memberId: ME }, membership: { voters: [ME], learners: [] } },
+    roster: loneRoster('f1', ME, 'd1'),
     raft: { applyMembership: () => ({ voters: [ME], learners: [memberId('b2')] }), leave: () => {} },
     store,
     transport: { setRemotes: () => {} },

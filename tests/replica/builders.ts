@@ -9,6 +9,7 @@ import type { ReplicaParts, ReplicaSettings } from '../../src/replica/parts.ts'
 import type { Log } from '../../src/replica/ports.ts'
 import { initialRows } from '../../src/replica/raft-rows.ts'
 import { Replica } from '../../src/replica/replica.ts'
+import { loneRoster } from '../../src/replica/roster.ts'
 import type { WriteAnswer, WriteWaiter } from '../../src/replica/waiters.ts'
 import type { Command } from '../../src/store/command.ts'
 import { encodeCommand } from '../../src/store/command-codec.ts'
@@ -70,6 +71,7 @@ export function makeReplica(names = ['a'], more: Partial<ReplicaParts> & { setti
   const parts: ReplicaParts = {
     settings: makeSettings(fresh.raft.identity.memberId),
     restored: fresh.raft,
+    roster: loneRoster('f1', fresh.raft.identity.memberId, 'd1'),
     store: fresh.store,
     generation: FIRST_GENERATION,
     transport: { send: (messages) => sent.push(...messages), setRemotes: () => {}, sendSnapshot: () => {} },

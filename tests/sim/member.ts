@@ -14,6 +14,7 @@ import type { Log, Transport } from '../../src/replica/ports.ts'
 import { initialRows } from '../../src/replica/raft-rows.ts'
 import { refound } from '../../src/replica/refound.ts'
 import { Replica } from '../../src/replica/replica.ts'
+import { loneRoster } from '../../src/replica/roster.ts'
 import type { DiskWrite } from '../../src/replica/turn.ts'
 import { diskHistoryReader } from '../../src/store/history-reader.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
@@ -151,6 +152,8 @@ export class SimMember implements WatchedMember {
     const replica = new Replica({
       settings: replicaSettings(settings, this.id, random.float),
       restored,
+      // Disks keep their ids here. `lifecycle/` is where they do not.
+      roster: loneRoster('f1', this.id, 'd1'),
       store,
       generation,
       transport: {

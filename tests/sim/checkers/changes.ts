@@ -62,7 +62,7 @@ export class ChangesChecker {
     if (members.isRemoved(request.id)) return true
     if (request.kind === 'remove') return false
     const urls = members.get(request.id)?.peerURLs
-    if (request.kind === 'add') return urls !== undefined
+    if (request.kind !== 'update') return urls !== undefined
     // Of several any may come last.
     return this.#countOf('update', request.id) > 1 || urls?.join() === request.peerUrls.join()
   }

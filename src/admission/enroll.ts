@@ -1,0 +1,129 @@
+/**
+ * From a data directory without a seat to one that a replica can start on.
+ *
+ * Owns: what flags and directory make of a seeker, and the rows that give it its seat. The id of a disk stands in the same database as
+ * its votes, so neither outlives the other. Leaves to `seek.ts` how the seat is found.
+ */
+import type { MemberJson } from '../api.ts'
+import { type Bootstrap, bootstrap, type InitialMember, initialIdentity } from '../replica/bootstrap.ts'
+import { joining } from '../replica/joining.ts'
+import {
+  APPLICATION_KEY,
+  applicationRow,
+  type Identity,
+  initialRows,
+  readApplicationRow,
+  seatRows,
+} from '../replica/raft-rows.ts'
+import type { RosterData } from '../replica/roster.ts'
+import type { Disk } from '../store/disk.ts'
+import type { StoreOptions } from '../store/options.ts'
+import { currentGenerationRow, FIRST_GENERATION } from '../store/rows.ts'
+import type { Refusal } from './refusals.ts'
+import { type SeekPorts, seek } from './seek.ts'
+import type { Application, Seeker } from './seeker.ts'
+
+/** The flags that matter for a start. */
+export interface StartFlags {
+  readonly name: string
+  readonly peerUrls: readonly string[]
+  readonly initialCluster: readonly InitialMember[]
+  readonly initialClusterState: 'new' | 'existing'
+  readonly token: string
+  readonly mayRejoin: boolean
+  /** `initialCluster` comes from a discovery token, which is `token`. */
+  readonly isDiscovered?: boolean
+}
+
+/** What is known of data that are gone. */
+export interface Past extends Identity {
+  /** Everybody, this member included. */
+  readonly members: readonly MemberJson[]
+  /** Missing in what older releases have noted. */
+  readonly founding?: string
+  /** It has asked older members for a new place, and may have got one. */
+  readonly isLeaving: boolean
+}
+
+/** What a data directory holds, if it has no seat. */
+export type Unseated =
+  | { readonly holds: 'nothing' }
+  | { readonly holds: 'backup'; readonly restored: Bootstrap }
+  | { readonly holds: 'lost' | 'damaged'; readonly past: Past | undefined }
+
+export function seekerOf(flags: StartFlags, directory: Unseated): Seeker {
+  const { name, peerUrls, initialCluster, token, mayRejoin } = flags
+  const flagged = initialCluster.filter((member) => member.name !== name).flatMap((member) => member.peerUrls)
+  const seeker = { name, peerUrls, initialCluster, mayRejoin, founding: undefined }
+  if (directory.holds === 'nothing') {
+    const state = flags.initialClusterState
+    const identity = state === 'new' ? initialIdentity(initialCluster, name, token) : undefined
+    return { ...seeker, state, identity, otherUrls: flagged }
+  }
+  const past =
+    directory.holds === 'backup'
+      ? { ...directory.restored.raft.identity, members: directory.restored.store.members.list() }
+      : directory.past
+  const listed = past?.members.filter(({ id }) => id !== past.memberId).flatMap(({ peerURLs }) => peerURLs) ?? []
+  const known = {
+    ...seeker,
+    identity: past && { clusterId: past.clusterId, memberId: past.memberId },
+    // Most members are started again without the flags that they were made with.
+    peerUrls: past?.members.find(({ id }) => id === past.memberId)?.peerURLs ?? peerUrls,
+    otherUrls: [...new Set([...listed, ...flagged])],
+  }
+  if (directory.holds !== 'backup') return { ...known, state: directory.holds, founding: directory.past?.founding }
+  const founders = directory.restored.store.members.list().map((one) => ({ name: one.name, peerUrls: one.peerURLs }))
+  // A backup is never given up for the data of others.
+  return { ...known, state: 'restored', initialCluster: founders, mayRejoin: false }
+}
+
+export function newApplication(directory: Unseated, disk: string): Application {
+  const past = 'past' in directory ? directory.past : undefined
+  return past?.isLeaving === true ? { disk, replaces: past.memberId } : { disk }
+}
+
+/** A member that has its seat. */
+export interface Enrolled extends Bootstrap {
+  readonly kind: 'enrolled'
+  readonly roster: RosterData
+}
+
+/** What an earlier start has kept that found no seat. */
+export async function readApplication(disk: Disk): Promise<Application | undefined> {
+  const row = await disk.get(APPLICATION_KEY)
+  return row && (readApplicationRow(row) as Application)
+}
+
+/** Finds a seat for `disk`, however long that takes, and writes the rows with which every later start finds it. */
+export async function enroll(
+  disk: Disk,
+  flags: StartFlags,
+  directory: Unseated,
+  options: StoreOptions,
+  ports: SeekPorts,
+): Promise<Enrolled | Refusal> {
+  const seeker = seekerOf(flags, directory)
+  const { token, initialCluster, isDiscovered } = flags
+  const application = {
+    ...((await readApplication(disk)) ?? newApplication(directory, ports.randomId())),
+    ...(isDiscovered && { discovered: { token, initialCluster } }),
+  }
+  const found = await seek(seeker, application, (next) => disk.write([applicationRow(next)], true), ports)
+  if (found.kind === 'refuse') return found
+  if (found.kind === 'confirmed') throw new TypeError('damaged data are set aside before a member is enrolled')
+
+  const { memberId, roster, listing } = found
+  if (directory.holds === 'backup') {
+    await disk.write(seatRows(directory.restored.raft.identity, roster), true)
+    return { kind: 'enrolled', ...directory.restored, roster }
+  }
+  const isFounder = seeker.state === 'new' && memberId === seeker.identity?.memberId
+  const { raft, store } =
+    listing === undefined || (isFounder && listing.clusterId === seeker.identity?.clusterId)
+      ? bootstrap(initialCluster, flags.name, token, options)
+      : joining(listing.clusterId, memberId, listing.members, options)
+  const rows = [...initialRows(raft), ...store.drainRows(), currentGenerationRow(FIRST_GENERATION)]
+  await disk.write([...rows, ...seatRows(raft.identity, roster)], true)
+  return { kind: 'enrolled', raft, store, roster }
+}

@@ -1,0 +1,82 @@
+/**
+ * Asking a running member for a seat in its cluster.
+ *
+ * Owns: the request and its answer, on both sides. The wish stands in a header: a page in a browser cannot send that unasked. Leaves
+ * to others: who asks (`admission/decide.ts`), who gets a seat (`admission/seats.ts`).
+ */
+import type { FastifyInstance } from 'fastify'
+import type { SeatAnswer, SeatWish } from '../admission/seeker.ts'
+import { memberId } from '../raft/types.ts'
+import { openClient } from './dial.ts'
+import { parseRefusal, parseUrls, type Refusal, refusalBody } from './handshake.ts'
+import type { PeerIdentity, PeerTls } from './options.ts'
+import { checkId } from './roster-header.ts'
+
+const SEAT_PATH = '/muster/v1/peer/seat'
+const WISH_HEADER = 'muster-wish'
+const KINDS: readonly string[] = ['claim', 'replace', 'confirm'] satisfies SeatWish['kind'][]
+
+/** Registers the route. */
+export function serveSeats(
+  app: FastifyInstance,
+  give: (wish: SeatWish) => Promise<SeatAnswer>,
+  { clusterId }: PeerIdentity,
+): void {
+  const answer = async (header: unknown): Promise<Refusal | undefined> => {
+    const wish = parseWish(header)
+    if (wish === undefined) {
+      return { status: 400, code: 'MUSTER_PEER_BAD_HANDSHAKE', message: `cannot use header "${WISH_HEADER}"` }
+    }
+    if (wish.clusterId !== clusterId) {
+      const message = `cluster id differs: it is ${clusterId} here and ${wish.clusterId} there`
+      return { status: 409, code: 'MUSTER_PEER_CLUSTER', message }
+    }
+    const given = await give(wish)
+    if (given.kind === 'notNow') return { status: 503, code: 'MUSTER_PEER_REJOIN_REFUSED', message: given.reason }
+    if (given.kind === 'done') return undefined
+    return {
+      status: 410,
+      code: 'MUSTER_PEER_REMOVED',
+      message: `member ${wish.memberId} was removed from this cluster`,
+    }
+  }
+  app.post(SEAT_PATH, async (request, reply) => {
+    const refusal = await answer(request.headers[WISH_HEADER])
+    reply.header('content-type', 'application/json')
+    return refusal === undefined ? reply.send('{}') : reply.code(refusal.status).send(refusalBody(refusal))
+  })
+}
+
+/** Rejects when there is no answer before `signal` ends. */
+export async function askForSeat(
+  url: string,
+  wish: SeatWish,
+  tls: PeerTls | undefined,
+  signal: AbortSignal,
+): Promise<SeatAnswer> {
+  const client = openClient(url, tls)
+  try {
+    const headers = { [WISH_HEADER]: JSON.stringify(wish) }
+    const { statusCode, body } = await client.request({ path: SEAT_PATH, method: 'POST', headers, signal })
+    const text = await body.text()
+    if (statusCode === 200) return { kind: 'done' }
+    const { code, message } = parseRefusal(statusCode, text)
+    return code === 'MUSTER_PEER_REMOVED'
+      ? { kind: 'removed' }
+      : { kind: 'notNow', reason: `${url} refused: ${message}` }
+  } finally {
+    await client.destroy().catch(() => {})
+  }
+}
+
+function parseWish(header: unknown): SeatWish | undefined {
+  try {
+    const { kind, clusterId, founding, memberId: id, disk, peerUrls: urls } = JSON.parse(String(header)) as SeatWish
+    const peerUrls = parseUrls(urls.join(','))
+    if (!KINDS.includes(kind) || peerUrls === undefined) return undefined
+    const ids = { clusterId: checkId(clusterId), memberId: memberId(checkId(id)), disk: checkId(disk) }
+    return { kind, ...ids, founding: String(founding), peerUrls }
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,70 @@
+/** Bugs of a member's start, which show when an operator empties, restores, removes or moves members (`tests/sim/lifecycle/`). */
+import type { Bug } from './bug.ts'
+
+const DECIDE = 'src/admission/decide.ts'
+const ENROLL = 'src/admission/enroll.ts'
+const CHARTER = 'src/admission/charter.ts'
+const ROSTER = 'src/replica/roster.ts'
+
+const BUGS: readonly Bug[] = [
+  {
+    name: 'the id of a disk is computed from flags, so an emptied member votes again',
+    file: ENROLL,
+    find: 'newApplication(directory, ports.randomId())',
+    put: "newApplication(directory, Buffer.from(flags.name).toString('hex'))",
+    risks: 'data',
+  },
+  {
+    name: 'an empty member that hears nobody takes that for a first start',
+    file: CHARTER,
+    find: 'if (size === 1) return { chosen: fresh }',
+    put: 'if (others.length === 0) return { chosen: fresh }',
+    risks: 'progress',
+  },
+  {
+    name: 'a survivor follows the members of another founding',
+    file: ROSTER,
+    find: 'if (theirs === undefined) return undefined',
+    put: 'if (theirs === undefined || theirs.founding !== this.#data.founding) return undefined',
+    risks: 'data',
+  },
+  {
+    name: 'a member that an operator removed adds itself back',
+    file: 'src/admission/seats.ts',
+    find: '    const isReplaced = disks[successor] === disk && !members.isRemoved(successor)\n',
+    put:
+      '    const isReplaced = !members.isRemoved(successor)\n' +
+      "    if (isReplaced) await change(parts, { kind: 'add', id: successor, peerUrls: wish.peerUrls })\n",
+    risks: 'progress',
+  },
+  {
+    name: 'an emptied member knows its cluster only by the id that its flags give, and not a restored one',
+    file: DECIDE,
+    find: "return isListed && (state === 'new' || identity === undefined)",
+    put: 'return isListed && identity === undefined',
+    risks: 'progress',
+  },
+  {
+    name: 'a founder proposes a charter of its own though another may be in use',
+    file: CHARTER,
+    find: 'acceptedOf(promisers)[0]?.charter ?? fresh',
+    put: 'fresh',
+    risks: 'progress',
+  },
+  {
+    name: 'the roster is not written to the disk',
+    file: 'src/replica/members.ts',
+    find: 'if (roster !== undefined) rows.push(',
+    put: 'if (roster?.hadOlder === true) rows.push(',
+    risks: 'progress',
+  },
+  {
+    name: 'a member is looked for only where the list says',
+    file: 'src/replica/addresses.ts',
+    find: '[...reached, ...listed, ...further]',
+    put: '[...reached, ...listed]',
+    risks: 'progress',
+  },
+]
+
+export const ADMISSION_BUGS: readonly Bug[] = BUGS.map((bug) => ({ ...bug, needsOperator: true }))

@@ -1,0 +1,181 @@
+/**
+ * One machine: an address, a data directory, and now and then a process.
+ *
+ * Owns: a start as `member/data.ts` and `member/start-state.ts` order it, with the true `admission/` on simulated ports. Leaves to
+ * `running.ts` the member that comes of it.
+ */
+import type { Applicant } from '../../../src/admission/charter.ts'
+import { enroll, newApplication, type Past, type StartFlags, seekerOf } from '../../../src/admission/enroll.ts'
+import { type SeekPorts, seek } from '../../../src/admission/seek.ts'
+import type { Answer, SeatAnswer } from '../../../src/admission/seeker.ts'
+import type { StartState } from '../../../src/member/start-state.ts'
+import { isMember } from '../../../src/raft/membership.ts'
+import { readRaftState } from '../../../src/replica/driver.ts'
+import type { Disk } from '../../../src/store/disk.ts'
+import { restoreStore } from '../../../src/store/restore.ts'
+import { SurvivingCopy } from '../checkers/surviving-copy.ts'
+import { SimDisk } from '../disk.ts'
+import { SimProcess } from '../process.ts'
+import { Running } from './running.ts'
+import type { Site } from './site.ts'
+
+/** The product's pauses are for a second of election timeout, which is five times ours. */
+const TIME_SCALE = 0.2
+const REQUEST_MS_MAX = 1500
+
+export class Machine {
+  readonly name: string
+  url: string
+  disk: SimDisk
+  /** `cluster.json`. */
+  past: Past | undefined
+  isDamaged = false
+  copy = new SurvivingCopy()
+  running: Running | undefined
+  /** It has been seen to vote, with the disk that it has now. */
+  isSound = false
+  readonly #site: Site
+  #process: SimProcess | undefined
+  #applicant: Applicant | undefined
+  #lives = 0
+  #moves = 0
+
+  constructor(site: Site, name: string) {
+    this.#site = site
+    this.name = name
+    this.url = `http://${name}-0`
+    this.disk = this.#newDisk()
+  }
+
+  get isUp(): boolean {
+    return this.#process !== undefined
+  }
+
+  /** Whether it is at one of these URLs, or has been. */
+  owns(urls: readonly string[]): boolean {
+    return urls.some((url) => url.startsWith(`http://${this.name}-`))
+  }
+
+  move(): void {
+    this.stop()
+    this.url = `http://${this.name}-${++this.#moves}`
+  }
+
+  /** `database` leaves `cluster.json`; `damage` leaves everything, but unreadable. */
+  lose(what: 'disk' | 'database' | 'damage'): void {
+    this.stop()
+    this.isSound = false
+    this.copy = new SurvivingCopy()
+    this.isDamaged = what === 'damage'
+    this.disk = this.#newDisk()
+    if (what === 'disk') this.past = undefined
+  }
+
+  /** The disk, for somebody who is no member. */
+  offline(): Disk {
+    return this.disk.port(new SimProcess(this.#site.timeline, this.#site.random, 1))
+  }
+
+  start(flags: StartFlags): void {
+    if (this.isUp) return
+    const site = this.#site
+    const process = new SimProcess(site.timeline, site.random, 1)
+    this.#process = process
+    site.note(`${this.name} starts at ${this.url} (${flags.initialClusterState}${flags.mayRejoin ? ', rejoin' : ''})`)
+    this.#stateOf(process, flags)
+      .then((state) => {
+        if (process.isOver) return
+        this.#applicant = undefined
+        if (typeof state === 'string') this.exit(state)
+        else this.running = new Running({ site, machine: this, process, flags, state, life: ++this.#lives })
+      })
+      .catch(site.fail)
+  }
+
+  /** The power fails. */
+  stop(): void {
+    if (this.#process === undefined) return
+    this.#process.end()
+    this.#process = undefined
+    this.#applicant = undefined
+    this.running?.end()
+    this.running = undefined
+    this.disk.crash()
+  }
+
+  exit(why: string): void {
+    this.#site.note(`${this.name} exits: ${why}`)
+    this.stop()
+  }
+
+  /** @returns why it does not start, if so. */
+  async #stateOf(process: SimProcess, flags: StartFlags): Promise<StartState | string> {
+    const ports = this.#ports(process)
+    const { past } = this
+    let hadData = past !== undefined
+    if (this.isDamaged) {
+      if (!flags.mayRejoin) return 'its data are damaged'
+      const damaged = { holds: 'damaged', past } as const
+      const found = await seek(
+        seekerOf(flags, damaged),
+        newApplication(damaged, ports.randomId()),
+        async () => {},
+        ports,
+      )
+      if (found.kind === 'refuse') return found.code
+      this.isDamaged = false
+      hadData = true
+    }
+    const disk = this.disk.port(process)
+    const options = { history: this.#site.settings.history, nextPass: process.next }
+    const raft = await readRaftState(disk)
+    if (raft === undefined) {
+      if (hadData && !flags.mayRejoin) return 'its data are lost'
+      const found = await enroll(disk, flags, hadData ? { holds: 'lost', past } : { holds: 'nothing' }, options, ports)
+      return found.kind === 'refuse' ? found.code : { ...found, generation: found.store.generation }
+    }
+    const { stateMachine: store, generation } = await restoreStore(disk, options)
+    if (!process.isOver) this.copy.found(this.name, store)
+    const { memberId } = raft.identity
+    if (store.members.isRemoved(memberId) && !isMember(raft.membership, memberId)) return 'it was removed'
+    if (raft.roster !== undefined) return { raft, store, generation, roster: raft.roster }
+    const found = await enroll(disk, flags, { holds: 'backup', restored: { raft, store } }, options, ports)
+    return found.kind === 'refuse' ? found.code : { ...found, generation }
+  }
+
+  #ports(process: SimProcess): SeekPorts {
+    const site = this.#site
+    const pause = (ms: number): Promise<void> => new Promise((resolve) => process.after(ms, resolve))
+    const lookAt = async (url: string): Promise<Answer> => {
+      await pause(site.delayMs())
+      const other = site.reach(this, url)
+      const listing = other?.running?.listing()
+      const applicant = other === undefined ? undefined : other.#applicant
+      // What it says is out of date when it arrives.
+      await pause(site.delayMs())
+      return listing ? { url, listing } : applicant ? { url, applicant } : { url, silence: `no answer from ${url}` }
+    }
+    return {
+      look: (urls) => Promise.all(urls.map(lookAt)),
+      request: async ({ url, wish }) => {
+        await pause(site.delayMs())
+        const lost: SeatAnswer = { kind: 'notNow', reason: `no answer from ${url}` }
+        const giving = site.reach(this, url)?.running?.giveSeat(wish) ?? lost
+        const answer = await Promise.race([giving, pause(REQUEST_MS_MAX).then(() => lost)])
+        await pause(site.delayMs())
+        return site.random.chance(0.1) ? lost : answer
+      },
+      show: async (applicant) => {
+        if (!process.isOver) this.#applicant = applicant
+      },
+      pause: (ms) => pause(ms * TIME_SCALE),
+      randomId: () => site.randomId(),
+      log: site.logOf(this.name),
+    }
+  }
+
+  #newDisk(): SimDisk {
+    const { timeline, random } = this.#site
+    return new SimDisk({ timeline, random, latencyMs: () => random.between(0.2, 4) })
+  }
+}

@@ -1,0 +1,34 @@
+/**
+ * Seeds with an operator who empties disks, restores backups, removes members and moves them.
+ *
+ * `SIM_SEED=n` replays one. `SIM_LIFECYCLES=n` says how many to run, from `SIM_BASE` on or from a base drawn anew each time and printed.
+ */
+import { randomInt } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { runLifecycle } from './run.ts'
+
+const ONE = process.env['SIM_SEED']
+const COUNT = Number(process.env['SIM_LIFECYCLES'] ?? 100)
+const BASE = Number(process.env['SIM_BASE'] ?? randomInt(2 ** 32))
+
+if (ONE !== undefined) {
+  test(`seed ${ONE} loses nothing`, async () => {
+    expect(await runLifecycle(Number(ONE))).toMatchObject({ acknowledged: expect.any(Number) })
+  })
+} else {
+  test(`${COUNT} seeds from ${BASE} on lose nothing, and a cluster that lost a minority mends`, async () => {
+    const total: Record<string, number> = {}
+    for (let seed = BASE; seed < BASE + COUNT; seed++) {
+      for (const [name, count] of Object.entries(await runLifecycle(seed))) total[name] = (total[name] ?? 0) + count
+    }
+    console.log(`${COUNT} seeds from ${BASE} on: ${JSON.stringify(total)}`)
+    // Runs that do nothing would pass every check.
+    expect(total['acknowledged']).toBeGreaterThan(COUNT * 10)
+    expect(total['lose']).toBeGreaterThan(COUNT / 5)
+    if (COUNT >= 1000) expect(Object.keys(total).filter((name) => total[name] === 0)).toEqual([])
+  })
+
+  test('a seed gives the same run every time', async () => {
+    expect(await runLifecycle(7)).toEqual(await runLifecycle(7))
+  })
+}
