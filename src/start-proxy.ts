@@ -21,6 +21,8 @@ import { TlsSide } from './tls/tls-side.ts'
 const DRAIN_MS_MAX = 1500
 /** What a member that works may take beside two elections. Milliseconds. */
 const ANSWER_MS = 6000
+/** The least time that a member gets to answer a probe. Milliseconds. */
+const PROBE_MS_MIN = 1000
 /** How long a member may take to say who is in the cluster. Milliseconds. */
 const LIST_MS_MAX = 5000
 
@@ -58,6 +60,8 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
     readMsMax: config.proxyReadTimeoutMs,
     // A member answers a write with an error by then, also while others are elected.
     answerMsMax: ANSWER_MS + 2 * config.electionTimeoutMs,
+    // Whoever has raised the election timeout expects slow answers.
+    probeMs: Math.max(PROBE_MS_MIN, config.electionTimeoutMs),
     list: async (url) => (await fetchListing(url, peer, LIST_MS_MAX)).members,
     remember,
     log,

@@ -57,6 +57,14 @@ export class Endpoints {
     return isNews
   }
 
+  /** `url` hangs, and goes to the end of the list, so that requests do not come back to it. If it was the first, `healthyUrl` is now. */
+  replace(url: string, healthyUrl: string): void {
+    this.worked(healthyUrl)
+    if (!this.#urls.includes(url)) return
+    const first = this.#urls[0] === url && this.#urls.includes(healthyUrl) ? [healthyUrl] : []
+    this.#urls = [...first, ...this.#urls.filter((other) => other !== url && other !== first[0]), url]
+  }
+
   /** It answered. */
   worked(url: string): void {
     if (this.#failedUntilMs.size > 0) this.#failedUntilMs.delete(url)

@@ -37,7 +37,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
   readonly #request: IncomingMessage
   readonly #response: ServerResponse
   readonly #body: Buffer | undefined
-  readonly #urls: readonly string[]
+  #urls: readonly string[]
   readonly #headers: string[]
   readonly #isSafe: boolean
   readonly #isWatch: boolean
@@ -79,6 +79,21 @@ export class Exchange implements Dispatcher.DispatchHandler {
     }
     this.#end('no_endpoint')
     sendMessage(this.#response, 503, [], [], 'httpproxy: zero endpoints currently available')
+  }
+
+  /** The member on which `leave` would end its wait; undefined: none. */
+  get waitsAt(): string | undefined {
+    // A write may still succeed, and cannot be sent again. Any other answer that has begun may still end.
+    const canLeave = this.#isWatch || (this.#isSafe && !this.#isAnswering)
+    return canLeave && !this.#isOver ? this.#urls[this.#at] : undefined
+  }
+
+  /** Its member hangs. A read goes on to `healthyUrl`; a watch that has begun is cut, which its client takes for "ask again". */
+  leave(healthyUrl: string): void {
+    // Without a connection it is up to the dial timeout.
+    if (this.#controller === undefined) return
+    this.#urls = this.#urls.toSpliced(this.#at + 1, 0, healthyUrl)
+    this.#controller.abort(new Error('the member hangs'))
   }
 
   onRequestStart(controller: Dispatcher.DispatchController): void {

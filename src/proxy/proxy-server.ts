@@ -2,7 +2,7 @@
  * A process that keeps no data and passes requests on to the members of a cluster. Source: API page, 14.
  *
  * Owns: what the proxy answers itself, its bounds, and putting its parts together. Leaves to others: one request
- * (`exchange.ts`), who the members are (`membership.ts`), listening (`http/listeners.ts`).
+ * (`exchange.ts`), who the members are (`membership.ts`), leaving one that hangs (`failover.ts`), listening (`http/listeners.ts`).
  */
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -17,6 +17,7 @@ import { Metrics } from '../metrics.ts'
 import { collectBody } from './body.ts'
 import { Endpoints } from './endpoints.ts'
 import { Exchange, type ExchangePort } from './exchange.ts'
+import { Failover } from './failover.ts'
 import { PASSED_HEADER } from './headers.ts'
 import { type ListedMember, Membership } from './membership.ts'
 import { Upstreams, type UpstreamTls } from './upstreams.ts'
@@ -33,6 +34,8 @@ export interface ProxyServerOptions {
   readonly readMsMax: number
   /** How long a member may take to begin its answer to anything but a watch. Milliseconds. */
   readonly answerMsMax: number
+  /** See `FailoverOptions`. */
+  readonly probeMs: number
   /** Asks at one peer URL who is in the cluster. */
   readonly list: (peerUrl: string) => Promise<readonly ListedMember[]>
   /** Remembers where the members are. */
@@ -62,6 +65,7 @@ export class ProxyServer {
   readonly #endpoints: Endpoints
   readonly #upstreams: Upstreams
   readonly #membership: Membership
+  readonly #failover: Failover
   readonly #listeners: Listeners
   readonly #cors: Cors
   readonly #held: BodyBudget
@@ -121,6 +125,7 @@ export class ProxyServer {
       cors: (request) => this.#cors.pairs(request),
       ended: (_method, fate) => this.#ended(fate),
     }
+    this.#failover = new Failover({ endpoints: this.#endpoints, port: this.#port, probeMs: options.probeMs, log })
     const listener = onlyHosts(options.hostWhitelist ?? [], (request, response) => this.#serve(request, response))
     this.#listeners = new Listeners({ listener, limits: this.#limits, log, makeSecureServer: options.makeSecureServer })
     this.#register()
@@ -143,6 +148,7 @@ export class ProxyServer {
     // As a member does it: clients take that for "ask again".
     for (const response of this.#watches) response.destroy()
     this.#membership.stop()
+    this.#failover.stop()
     await this.#listeners.close(graceMs)
     await this.#upstreams.close()
   }
@@ -204,7 +210,8 @@ export class ProxyServer {
       }
       // The answer to a GET does not depend on its body, and not every member would read it.
       const body = method === 'GET' || method === 'HEAD' ? undefined : answer.body
-      new Exchange(this.#port, request, response, body, this.#endpoints.available(), isWatch).start()
+      const exchange = new Exchange(this.#port, request, response, body, this.#endpoints.available(), isWatch)
+      this.#failover.run(exchange, response)
     })
   }
 

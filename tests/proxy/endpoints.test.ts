@@ -19,6 +19,19 @@ test('one that failed is passed over for a while, and then is in its place again
   expect(endpoints.available()).toEqual(['a', 'b', 'c'])
 })
 
+test('one that hangs goes to the end for good, and the healthy one takes its place only if it was the first', () => {
+  const { endpoints } = make()
+  endpoints.set(['a', 'b', 'c'])
+  endpoints.failed('c')
+  endpoints.replace('a', 'c')
+  expect(endpoints.available()).toEqual(['c', 'b', 'a'])
+  endpoints.replace('b', 'a')
+  expect(endpoints.available()).toEqual(['c', 'a', 'b'])
+  endpoints.replace('gone', 'b')
+  endpoints.replace('c', 'gone')
+  expect(endpoints.available()).toEqual(['a', 'b', 'c'])
+})
+
 test('one that answers is worth asking at once', () => {
   const { endpoints } = make()
   endpoints.set(['a', 'b'])

@@ -66,6 +66,7 @@ beforeAll(async () => {
     writeMsMax: 1000,
     readMsMax: 0,
     answerMsMax: 10_000,
+    probeMs: 1000,
     list: async () => [{ peerURLs: [], clientURLs: [`http://127.0.0.1:${member.port}`] }],
     remember: () => {},
     log,

@@ -48,6 +48,7 @@ async function proxyFor(clientUrls: readonly string[], options: Partial<ProxySer
     writeMsMax: 5000,
     readMsMax: 0,
     answerMsMax: 10_000,
+    probeMs: 600_000,
     list: async () => [{ peerURLs: ['http://10.0.0.1:2380'], clientURLs: clientUrls }],
     remember: (urls) => remembered.push(urls),
     log: { debug: note, info: note, warn: note, error: note },
@@ -400,5 +401,56 @@ describe('members that lead nowhere', () => {
     })
     const other = await proxyFor([watched.url], { answerMsMax: 100 })
     expect(await ask(`${other.url}/v2/keys/a?wait=true`)).toMatchObject({ status: 200, text: 'event' })
+  })
+})
+
+describe('a member that begins to hang', () => {
+  /** A proxy whose first member holds all requests, and whose probes it answers until `hang` is called. */
+  async function rig(probed: Handler = () => {}) {
+    let isHanging = false
+    const held: ServerResponse[] = []
+    const first = await upstream((request, response) => {
+      if (request.url === '/health') return isHanging ? probed(request, response) : response.end()
+      if (request.url?.includes('wait=true')) response.flushHeaders()
+      return held.push(response)
+    })
+    const second = await upstream((_, response) => response.end('second'))
+    // Only probes can move this proxy. The second member is not known until the first holds what it should.
+    const clientURLs = [first.url]
+    const list = async () => [{ peerURLs: [], clientURLs: [...clientURLs] }]
+    const options = { list, refreshMs: 10, probeMs: 200, answerMsMax: 600_000, failureWaitMs: 0 }
+    const { url, lines } = await proxyFor([], options)
+    await endpoints(url, 1)
+    const hang = async (requests: number): Promise<void> => {
+      await eventually('the requests to arrive', () => held.length === requests)
+      isHanging = true
+      clientURLs.push(second.url)
+    }
+    return { url, lines, held, second, hang }
+  }
+
+  test('is left without any request, and not returned to', async () => {
+    const { url, lines, held, hang } = await rig()
+    await hang(0)
+    await eventually('it to be left', () => lines.some((line) => line.includes('fails its health checks')))
+    expect((await ask(`${url}/v2/keys/a`, { method: 'PUT' })).text).toBe('second')
+    expect(held).toEqual([])
+  })
+
+  test.each<[string, Handler]>([
+    ['is frozen', () => {}],
+    ['is cut off from the others', (_, response) => response.writeHead(503).end()],
+  ])('and %s: watches are cut, reads go on to another, and a write is not sent twice', async (_, probed) => {
+    const { url, held, second, hang } = await rig(probed)
+    const write = ask(`${url}/v2/keys/written`, { method: 'PUT' })
+    await eventually('the write to arrive', () => held.length === 1)
+    const watch = expect((await fetch(`${url}/v2/keys/a?wait=true`)).text()).rejects.toThrow()
+    const read = ask(`${url}/v2/keys/a`)
+    await hang(3)
+    await watch
+    expect((await read).text).toBe('second')
+    held[0]?.end('late')
+    expect((await write).text).toBe('late')
+    expect(second.asked.filter((line) => line !== 'GET /health')).toEqual(['GET /v2/keys/a'])
   })
 })
