@@ -2,7 +2,7 @@
  * `muster snapshot save`: once, or on a schedule for as long as it runs.
  *
  * Owns: its words, when the next one is due, how many are kept, telling the cluster that there is one, what is printed meanwhile. Leaves to
- * others: the file (`src/backup/save.ts`).
+ * others: the file (`src/backup/save.ts`), pipes (`src/backup/deliver.ts`).
  */
 import { existsSync, statSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
@@ -11,9 +11,11 @@ import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type Contents, summarize } from '../../src/backup/contents.ts'
-import { newestMs, prune, snapshotName } from '../../src/backup/folder.ts'
+import { deliver, type Outlet, openOutlet } from '../../src/backup/deliver.ts'
+import { newestMs, prune, setFormersAside, snapshotName } from '../../src/backup/folder.ts'
 import { NOTE_KEY, type SnapshotNote } from '../../src/backup/note.ts'
 import { saveTo } from '../../src/backup/save.ts'
+import { isStandardOutput, isStream } from '../../src/backup/streams.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { ApiError } from '../../src/client/errors.ts'
 import { TIMER_MS_MAX } from '../../src/client/options.ts'
@@ -45,12 +47,19 @@ const HELP = `
 Any member gives it, and serves on meanwhile. Where users are on, it takes root. The file appears under its name once it is whole and
 was read back. In a folder it is named after the time: muster-2026-11-21T17-25-00Z.snap.
 
+With - it goes to standard output, and the outcome to standard error. Named pipes and devices are written as they are. Their reader
+gets the last bytes only after the snapshot was checked.
+
+--keep never removes the last snapshot of a former cluster: when the cluster was founded again or its index went back, that file is
+renamed to *.former.snap.
+
 With --every it runs until it is stopped, tries again a minute after a failure, and begins where an earlier run left off. The
 metric muster_last_snapshot_timestamp_seconds of every member tells when the last one was taken.
 
 Examples:
   muster snapshot save backup.snap
   muster snapshot save /backups --every 1h --keep 24
+  muster snapshot save - | gpg --encrypt --recipient ops >backup.snap.gpg
   muster snapshot save --username root:secret --endpoints https://10.0.0.1:2379 backup.snap`
 
 /** Adds the command. */
@@ -58,7 +67,7 @@ export function addSave(snapshot: Command): void {
   const command = snapshot
     .command('save')
     .description('write everything that a cluster holds to a file')
-    .argument('<FILE>', 'a file, or a folder')
+    .argument('<FILE>', 'a file, a folder or a pipe; - for standard output')
     .option('--every <DURATION>', 'save to a folder again and again, e.g. 1h', everyMs)
     .option('--keep <N>', 'how many the folder keeps; older ones are removed', wholeNumber(1, 100_000))
     .option('--local', 'take what the member has, though no leader answers: when a majority is lost')
@@ -79,9 +88,20 @@ function everyMs(text: string): number {
 async function run(place: string, words: SaveWords): Promise<number> {
   const over = new AbortController()
   const stop = (): void => over.abort(new Error('interrupted'))
-  process.on('SIGINT', stop).on('SIGTERM', stop)
   let client: MusterClient | undefined
   try {
+    if (isStream(place)) {
+      const wrong = wrongForStream(place, words)
+      if (wrong !== undefined) {
+        say(wrong)
+        return EXIT.wrongWords
+      }
+      // Signals end it at once: there is nothing to clean up, and a write to a pipe that nobody reads cannot be called back.
+      client = new MusterClient(await connectionOf(words))
+      await saveToStream(client, place, words, over.signal)
+      return EXIT.done
+    }
+    process.on('SIGINT', stop).on('SIGTERM', stop)
     client = new MusterClient(await connectionOf(words))
     const isFolder =
       words.every !== undefined || words.keep !== undefined || isThereFolder(place) || place.endsWith('/')
@@ -101,6 +121,12 @@ async function run(place: string, words: SaveWords): Promise<number> {
     process.off('SIGINT', stop).off('SIGTERM', stop)
     await client?.close()
   }
+}
+
+function wrongForStream(place: string, { every, keep }: SaveWords): string | undefined {
+  if (every !== undefined || keep !== undefined) return `--every and --keep need a folder, and ${place} is not one`
+  if (!isStandardOutput(place) || process.stdout.isTTY !== true) return undefined
+  return 'a snapshot is binary, and standard output is a terminal: pipe it into a program, or name a file'
 }
 
 function isThereFolder(place: string): boolean {
@@ -139,26 +165,52 @@ async function rested(ms: number, signal: AbortSignal): Promise<boolean> {
 
 async function tidy(folder: string, { keep, json }: SaveWords): Promise<void> {
   if (keep === undefined) return
+  for (const { name, why } of await setFormersAside(folder)) {
+    say(
+      `${why}: kept ${join(folder, name)}, the last snapshot before that. If the cluster has lost its data, restore this file ` +
+        'and not the newest. --keep never removes it: delete it when you no longer need it',
+    )
+  }
   const gone = await prune(folder, keep, Date.now())
   if (gone.length > 0 && json !== true) say(`removed ${gone.join(', ')}`)
 }
 
-async function saveOnce(client: MusterClient, file: string, words: SaveWords, signal: AbortSignal): Promise<void> {
+async function saveToStream(client: MusterClient, place: string, words: SaveWords, signal: AbortSignal): Promise<void> {
+  // Before the member is asked: it would not wait long for a pipe to find its reader.
+  const outlet = await openOutlet(place)
+  try {
+    await saveOnce(client, place, words, signal, outlet)
+  } finally {
+    await outlet.close()
+  }
+}
+
+/** @param outlet where the bytes go, if `file` is not to be made. */
+async function saveOnce(
+  client: MusterClient,
+  file: string,
+  words: SaveWords,
+  signal: AbortSignal,
+  outlet?: Outlet,
+): Promise<void> {
   const { clusterId, bytes } = await client.openBackup({ signal, isLocal: words.local === true })
   const progress = new Progress(words.json === true)
   let contents: Contents
   try {
-    contents = await saveTo({ file, bytes, signal, onBytes: (more) => progress.add(more) })
+    const onBytes = (more: number): void => progress.add(more)
+    contents = await (outlet === undefined
+      ? saveTo({ file, bytes, signal, onBytes })
+      : deliver({ outlet, bytes, onBytes }))
   } finally {
     progress.end()
   }
   const { head } = contents
   const summary = summarize(contents.store)
-  if (words.json === true)
-    process.stdout.write(`${JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })}\n`)
+  const out = isStandardOutput(file) ? process.stderr : process.stdout
+  if (words.json === true) out.write(`${JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })}\n`)
   else {
     const text = `${group(summary.keys)} keys at index ${head.index}, ${bytesText(contents.bytes)}, digest ${summary.digest}`
-    process.stdout.write(`${file}: ${text}\n`)
+    out.write(`${file}: ${text}\n`)
   }
   if (words.local === true) return
   const note: SnapshotNote = { clusterId, takenAt: head.takenAt, index: head.index }

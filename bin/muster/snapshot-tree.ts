@@ -15,7 +15,7 @@ const BATCH_NODES = 500
 /** More than a snapshot needs to be known. */
 const BEGINNING_BYTES = 64
 
-/** Whether `path` names a snapshot. False where it cannot be read: whoever reads it next says why. */
+/** Whether the regular file `path` is a snapshot. False where it cannot be read: whoever reads it next says why. */
 export async function isSnapshotFile(path: string): Promise<boolean> {
   const file = await open(path, 'r').catch(() => undefined)
   try {

@@ -10,7 +10,9 @@ import { childrenOf, nodesOf, readContents, type SavedNode, summarize } from '..
 import type { SnapshotHead } from '../../src/backup/format.ts'
 import { INDEX_AHEAD, restore } from '../../src/backup/restore.ts'
 import { checkBootstrap } from '../../src/config/bootstrap.ts'
+import type { Config } from '../../src/config/config.ts'
 import { loadConfig } from '../../src/config/load.ts'
+import { OPTIONS } from '../../src/config/options.ts'
 import { printable } from '../../src/printable.ts'
 import { keyPath, wholeNumber } from './connection.ts'
 import { group } from './display.ts'
@@ -29,6 +31,8 @@ Examples:
   muster snapshot show backup.snap /services
   muster import backup.snap --prefix /services
   muster snapshot restore backup.snap --data-dir /var/lib/muster`
+
+const FILE_HELP = 'a file or a pipe; - reads standard input'
 
 /** The options of a member that say what it is called and who the others are: those of etcdctl's command, too. */
 const MEMBER_OPTIONS = [
@@ -49,13 +53,13 @@ export function addSnapshot(program: Command): void {
   snapshot
     .command('status')
     .description('read a snapshot to its end: whether it is whole, and what is in it')
-    .argument('<FILE>')
+    .argument('<FILE>', FILE_HELP)
     .option('--json', 'as JSON')
     .action((file: string, { json = false }: { readonly json?: boolean }) => ending(() => status(file, json)))
   snapshot
     .command('show')
     .description('print a key of a snapshot, or what is in a directory')
-    .argument('<FILE>')
+    .argument('<FILE>', FILE_HELP)
     .argument('[PATH]', 'a key or a directory', keyPath, '/')
     .option('-r, --recursive', 'also what is in its directories')
     .option('--json', 'each node as a line of JSON, with values, indexes and times to live')
@@ -63,7 +67,7 @@ export function addSnapshot(program: Command): void {
   const restoring = snapshot
     .command('restore')
     .description('make the data directory of a member of a new cluster')
-    .argument('<FILE>')
+    .argument('<FILE>', FILE_HELP)
     .option(
       '--index-ahead <N>',
       'how far the index goes on, so that none that a client has seen comes again; 0: not at all',
@@ -145,6 +149,7 @@ interface RestoreWords {
 const RESTORE_HELP = `
 Without these options it takes what musterd would: MUSTER_NAME, MUSTER_DATA_DIR, MUSTER_INITIAL_CLUSTER and so on, or their ETCD_
 twins. For several members run it once for each, with the same file and the same --initial-cluster; then start them all.
+Without --initial-advertise-peer-urls the member is listed at http://localhost:2380, which other machines cannot reach.
 
 Examples:
   muster snapshot restore backup.snap --data-dir /var/lib/muster
@@ -165,6 +170,7 @@ async function restoreMember(file: string, words: RestoreWords): Promise<void> {
   const { clusterId, memberId, contents } = restored
   const { keys, digest } = summarize(contents.store)
   const { storeIndex } = contents.store
+  sayIfListedAtDefault(config.initialAdvertisePeerUrls, restored.memberId)
   if (words.json === true) {
     print(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex }))
     return
@@ -175,6 +181,17 @@ async function restoreMember(file: string, words: RestoreWords): Promise<void> {
   print(`The index goes on at ${storeIndex}; digest ${digest}`)
   const others = members.filter((member) => member.name !== name).map((member) => member.name)
   if (others.length > 0) print(`Restore the same file for ${others.join(' and ')} too, then start them all.`)
+}
+
+/** Options of a later start do not change what the data say, and nothing fails until another machine needs this member. */
+function sayIfListedAtDefault(peerUrls: Config['initialAdvertisePeerUrls'], memberId: string): void {
+  const { fallback } = OPTIONS.initialAdvertisePeerUrls
+  if (!peerUrls.every(({ href }) => href === fallback)) return
+  say(
+    `this member is listed at the default peer URL ${fallback}, where members and proxies on other machines cannot reach it. ` +
+      'If they need to, restore into an empty directory again with --initial-advertise-peer-urls http://HOST:2380, ' +
+      `or start the member and run: muster member update ${memberId} http://HOST:2380`,
+  )
 }
 
 /** The options that were given, as words for a member. */

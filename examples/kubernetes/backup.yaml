@@ -1,4 +1,5 @@
 # A snapshot of everything each hour, of which two days are kept: kubectl apply --filename backup.yaml
+# If the cluster loses its data, the last snapshot before that stays for good, as *.former.snap.
 
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -42,7 +43,8 @@ spec:
                 - { name: MUSTER_ENDPOINTS, value: "http://muster:2379" }
               resources:
                 requests: { cpu: 50m, memory: 64Mi }
-                limits: { memory: 512Mi }
+                # As the members have it: a save rebuilds their state in memory to check it.
+                limits: { memory: 1Gi }
               securityContext:
                 allowPrivilegeEscalation: false
                 readOnlyRootFilesystem: true

@@ -1,5 +1,7 @@
 # A patch for the StatefulSet: before a member starts, its empty volume is filled from the newest snapshot. README.md has the steps.
 # Take it out again when the members run: a volume that is lost later has to be filled by the other members.
+#
+# If the cluster has come back empty and was saved since, the newest snapshot is empty too. Write *.former.snap for *.snap below then.
 
 spec:
   template:

@@ -1,23 +1,26 @@
 /**
  * What is in a snapshot: its state, rebuilt as a member would rebuild it.
  *
- * Owns: reading a file to its end, so that whatever is wrong with it is found; counts, and the digest by which two trees are compared.
+ * Owns: reading a file or a pipe to its end, so that whatever is wrong with it is found; counts, and the digest by which two trees are compared.
  * Needs the memory that a member needs for the same keys. Leaves to others: the file's format (`format.ts`), rows (`store/`).
  */
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
+import process from 'node:process'
+import type { Readable } from 'node:stream'
 import type { Disk } from '../store/disk.ts'
 import { compareUtf8 } from '../store/listing.ts'
 import type { Node } from '../store/node.ts'
 import { RESERVED_ROOT, ROOT } from '../store/path.ts'
 import { FIRST_GENERATION } from '../store/rows.ts'
-import { type StagedSnapshot, stageSnapshot } from '../store/snapshot.ts'
+import { stageSnapshot } from '../store/snapshot.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import { StoreError } from '../store/store-error.ts'
 import { BackupError } from './backup-error.ts'
 import { readSnapshot, type SnapshotHead } from './format.ts'
 import { NOTE_KEY } from './note.ts'
+import { STANDARD_STREAM } from './streams.ts'
 
 /** A snapshot that is whole. */
 export interface Contents {
@@ -45,30 +48,69 @@ export interface Summary {
   readonly digest: string
 }
 
+type RowSink = Pick<Disk, 'write' | 'clearRange'>
+
 /** Takes rows and keeps none: the state that is built from them is all that is wanted. */
-const NOWHERE: Pick<Disk, 'write' | 'clearRange'> = { write: async () => {}, clearRange: async () => {} }
+const NOWHERE: RowSink = { write: async () => {}, clearRange: async () => {} }
 
 /**
  * Reads a snapshot to its end.
  *
+ * @param file A file, a pipe, or `-` for standard input.
  * @param disk Where its rows go, unsynced and in the first generation; nowhere when missing.
  * @throws BackupError when it is damaged, cut short, or none; what the file system throws; StoreError when `disk` fails.
  */
-export async function readContents(
-  file: string,
-  disk: Pick<Disk, 'write' | 'clearRange'> = NOWHERE,
-): Promise<Contents> {
-  const { size } = await stat(file)
-  const reading = await readSnapshot(file, createReadStream(file) as AsyncIterable<Buffer>)
-  let staged: StagedSnapshot
+export async function readContents(file: string, disk: RowSink = NOWHERE): Promise<Contents> {
+  if (file === STANDARD_STREAM || file === '/dev/stdin') {
+    if (process.stdin.isTTY)
+      throw new RangeError('standard input is a terminal: pipe a snapshot into it, or name a file')
+    return reading(process.stdin, (bytes) => rebuildContents('standard input', bytes, disk))
+  }
+  // A few kilobytes can unpack to gigabytes, so a file that can be read twice has to prove its digest first.
+  if ((await stat(file)).isFile()) {
+    await reading(createReadStream(file), async (bytes) => (await readSnapshot(file, bytes)).verify())
+  }
+  return reading(createReadStream(file), (bytes) => rebuildContents(file, bytes, disk))
+}
+
+/** The head of a file. Says nothing about the rest. @throws as `readContents`. */
+export function readHead(file: string): Promise<SnapshotHead> {
+  return reading(createReadStream(file), async (bytes) => (await readSnapshot(file, bytes)).head)
+}
+
+/** Closes the stream, however far `use` has read it. */
+async function reading<T>(stream: Readable, use: (bytes: AsyncIterable<Buffer>) => Promise<T>): Promise<T> {
   try {
-    staged = await stageSnapshot(disk as Disk, FIRST_GENERATION, reading.chunks())
+    return await use(stream)
+  } finally {
+    stream.destroy()
+  }
+}
+
+/** As `readContents`, of bytes that come once. @param name for errors. @throws also what `bytes` throws. */
+export async function rebuildContents(
+  name: string,
+  bytes: AsyncIterable<Buffer>,
+  disk: RowSink = NOWHERE,
+): Promise<Contents> {
+  const snapshot = await readSnapshot(name, bytes)
+  let unread: unknown
+  async function* chunks(): AsyncGenerator<Buffer, void, void> {
+    try {
+      yield* snapshot.chunks()
+    } catch (error) {
+      unread = error
+      throw error
+    }
+  }
+  try {
+    const { stateMachine: store } = await stageSnapshot(disk as Disk, FIRST_GENERATION, chunks())
+    return { head: snapshot.head, store, fileDigest: snapshot.digest, bytes: snapshot.bytes }
   } catch (error) {
     if (!(error instanceof StoreError) || error.code !== 'MUSTER_SNAPSHOT_BROKEN') throw error
-    if (error.cause instanceof BackupError) throw error.cause
-    throw new BackupError('MUSTER_BACKUP_DAMAGED', `${file} is no whole snapshot: ${error.message}`, error)
+    if (unread !== undefined) throw unread
+    throw new BackupError('MUSTER_BACKUP_DAMAGED', `${name} is no whole snapshot: ${error.message}`, error)
   }
-  return { head: reading.head, store: staged.stateMachine, fileDigest: reading.digest, bytes: size }
 }
 
 /** Counts and digests a state. */

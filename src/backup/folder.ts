@@ -1,13 +1,16 @@
 /**
  * A folder of snapshots, named after the time at which each was begun.
  *
- * Owns: their names, which is the newest, and which have to go. What has another name is nobody's business here.
+ * Owns: their names, which is the newest, which have to go, and which never may. What has another name is nobody's business here.
  */
-import { readdir, rm, stat } from 'node:fs/promises'
+import { readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { UNFINISHED } from './save.ts'
+import { readHead } from './contents.ts'
+import { type Former, formersAmong, type NamedHead } from './former.ts'
+import { syncFolder, UNFINISHED } from './save.ts'
 
 const NAME = /^muster-(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z\.snap$/
+const FORMER = '.former.snap'
 /** What a save that was killed left is taken away when nobody has written to it for so long. Milliseconds. */
 const LEFT_MS = 3_600_000
 
@@ -29,6 +32,31 @@ async function snapshotsIn(folder: string): Promise<readonly string[]> {
 export async function newestMs(folder: string): Promise<number> {
   const [, day, hours, minutes, seconds] = NAME.exec((await snapshotsIn(folder))[0] ?? '') ?? []
   return day === undefined ? 0 : Date.parse(`${day}T${hours}:${minutes}:${seconds}Z`)
+}
+
+/**
+ * Gives the last snapshot of each former cluster a name that `prune` leaves alone; call it before that. Returns them by their new names.
+ *
+ * The name has to remember it: once the first snapshots of the new cluster are removed, its index may have passed the old one.
+ */
+export async function setFormersAside(folder: string): Promise<readonly Former[]> {
+  const names = (await readdir(folder)).sort()
+  // What is older than a former one was judged with it, and would now seem to be the last of its cluster.
+  const judged = names.findLastIndex((name) => name.endsWith(FORMER) && NAME.test(name.replace(FORMER, '.snap')))
+  const snapshots: NamedHead[] = []
+  for (const name of names.slice(judged + 1).filter((name) => NAME.test(name))) {
+    // One that cannot be read is passed over, so its neighbours are compared with each other.
+    const head = await readHead(join(folder, name)).catch(() => undefined)
+    if (head !== undefined) snapshots.push({ name, head })
+  }
+  const kept: Former[] = []
+  for (const { name, why } of formersAmong(snapshots)) {
+    const aside = name.replace(/\.snap$/, FORMER)
+    await rename(join(folder, name), join(folder, aside))
+    kept.push({ name: aside, why })
+  }
+  if (kept.length > 0) await syncFolder(folder)
+  return kept
 }
 
 /** Removes all but the `keep` newest, and what killed saves left. Returns the names that went. */

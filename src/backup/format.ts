@@ -21,6 +21,11 @@ export interface SnapshotHead {
   /** Of the program that made it. */
   readonly version: string
   readonly clusterId: string
+  /**
+   * Random, and another one each time a cluster is founded, also under the same id. Missing in snapshots of 1.0.0, and of clusters that
+   * have no founding yet.
+   */
+  readonly founding?: string
   /** The member that gave it. */
   readonly member: string
   /** The index at which everything in it stands, as clients see it. */
@@ -38,6 +43,8 @@ const BLOCK_BYTES_MAX = 64 * 1024
 
 /** Fast: a member does it beside its work, and the threads that compress also write to its disk. */
 const COMPRESSION = { chunkSize: BLOCK_BYTES_MAX, params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } }
+/** A stream names the window that its reader must allocate. Ours take 512 KiB; more than 8 MiB is refused. */
+const DECOMPRESSION = { chunkSize: CHUNK_BYTES_MAX, params: { [zlib.constants.ZSTD_d_windowLogMax]: 23 } }
 
 /** Whether a file that begins so is a snapshot, of whatever version. */
 export function isSnapshot(beginning: Buffer): boolean {
@@ -73,8 +80,12 @@ export interface SnapshotReading {
    * last chunk: nothing may be believed before.
    */
   chunks(): AsyncGenerator<Buffer, void, void>
+  /** Instead of `chunks`: reads to the end and compares the digest, but unpacks nothing. @throws BackupError */
+  verify(): Promise<void>
   /** Of the whole file, in hex: its name among all others. Empty until all chunks were read. */
   readonly digest: string
+  /** How many were read so far. */
+  readonly bytes: number
 }
 
 /** Reads the head. @param name of the file, for errors. @throws BackupError */
@@ -91,19 +102,31 @@ export async function readSnapshot(name: string, bytes: AsyncIterable<Buffer>): 
   return {
     head,
     async *chunks() {
-      const unpacked = zlib.createZstdDecompress({ chunkSize: CHUNK_BYTES_MAX })
+      const unpacked = zlib.createZstdDecompress(DECOMPRESSION)
       pipeline(blocksOf(source), unpacked).catch(() => {})
       try {
         yield* unpacked as AsyncIterable<Buffer>
       } catch (error) {
-        throw error instanceof BackupError ? error : source.damaged('its content does not decompress', error)
+        throw isOfZstd(error) ? source.damaged('its content does not decompress', error) : error
       }
       digest = await source.end()
+    },
+    async verify() {
+      for await (const _ of blocksOf(source));
+      digest = await source.end()
+    },
+    get bytes() {
+      return source.at
     },
     get digest() {
       return digest
     },
   }
+}
+
+/** Other errors are those of whatever gives the bytes, and say nothing about the snapshot. */
+function isOfZstd(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && /^(ZSTD|Z)_/.test(String(error.code))
 }
 
 async function* blocksOf(source: Source): AsyncGenerator<Buffer, void, void> {
@@ -141,6 +164,10 @@ class Source {
   constructor(name: string, bytes: AsyncIterable<Buffer>) {
     this.#name = name
     this.#pieces = bytes[Symbol.asyncIterator]()
+  }
+
+  get at(): number {
+    return this.#at
   }
 
   damaged(how: string, cause?: unknown): BackupError {

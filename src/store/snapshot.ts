@@ -12,6 +12,7 @@
 import { crc32 } from 'node:zlib'
 import { ByteWriter } from './bytes.ts'
 import type { Disk, DiskEntry, DiskView } from './disk.ts'
+import { eventHeadBytes } from './event-rows.ts'
 import type { StoreOptions } from './options.ts'
 import { Rebuilder } from './rebuild.ts'
 import {
@@ -37,9 +38,20 @@ const END_BYTES = 13
 
 /** Most bytes in a chunk that is sent. */
 export const CHUNK_BYTES_MAX = 256 * 1024
-/** Longest key and value that a receiver believes; longer ones mean that the stream is damaged. */
-const KEY_BYTES_MAX = 16 * 1024 * 1024
-const VALUE_BYTES_MAX = 512 * 1024 * 1024
+const MIB = 1024 * 1024
+/** The longest value of a key: a request has at most 16 MiB, and each byte of it that is not UTF-8 is stored as three. */
+const TEXT_BYTES_MAX = 3 * 16 * MIB
+/** The longest path. muster takes 4,096 bytes, but etcd took whatever fit into the 1 MiB of a request's head. */
+const PATH_BYTES_MAX = 4 * MIB
+/** Longest key and value that a receiver believes, by section. Longer ones mean that the stream is damaged. */
+const ROW_BYTES_MAX: ReadonlyMap<number, { readonly key: number; readonly value: number }> = new Map([
+  [Section.marks, { key: 0, value: 64 * 1024 }],
+  [Section.nodes, { key: PATH_BYTES_MAX, value: TEXT_BYTES_MAX + 1024 }],
+  // A million characters of small events, and then one with its value and the previous one (`event-rows.ts`).
+  [Section.events, { key: 8, value: 4 * MIB + PATH_BYTES_MAX + 2 * TEXT_BYTES_MAX }],
+])
+/** Each event costs far more memory than its 8 bytes in a row's head. Members write at most 16,384 into one row. */
+const EVENT_HEAD_BYTES_MAX = MIB
 /** Rows and bytes of one batch while staging, and of one read while sending. */
 const BATCH_ROWS_MAX = 1000
 const BATCH_BYTES_MAX = 1024 * 1024
@@ -224,12 +236,14 @@ class Receiver {
       }
       const keyBytes = bytes.readUInt32BE(at + 1)
       const valueBytes = bytes.readUInt32BE(at + 5)
-      if (keyBytes > KEY_BYTES_MAX || valueBytes > VALUE_BYTES_MAX) throw broken('it holds a row of impossible size')
+      const most = ROW_BYTES_MAX.get(bytes[at] as number)
+      if (most === undefined) throw broken('it holds a row of an unknown kind')
+      if (keyBytes > most.key || valueBytes > most.value) throw broken('it holds a row of impossible size')
       this.#wanted = head + keyBytes + valueBytes
       if (left < this.#wanted) break
       const valueAt = at + head + keyBytes
       this.#record(
-        bytes[at] as number,
+        bytes[at] as Section,
         bytes.subarray(at + head, valueAt),
         bytes.subarray(valueAt, valueAt + valueBytes),
       )
@@ -243,9 +257,9 @@ class Receiver {
     return at
   }
 
-  #record(section: number, suffix: Buffer, value: Buffer): void {
-    if (section !== Section.marks && section !== Section.events && section !== Section.nodes) {
-      throw broken('it holds a row of an unknown kind')
+  #record(section: Section, suffix: Buffer, value: Buffer): void {
+    if (section === Section.events && eventHeadBytes(value) > EVENT_HEAD_BYTES_MAX) {
+      throw broken('it holds a row with an impossible number of events')
     }
     const key = Buffer.concat([sectionKey(section, this.#generation), suffix])
     const row: Row = { type: 'put', key, value }

@@ -1,11 +1,13 @@
 /** The commands around a snapshot: what they say when something is in the way, and etcdctl's `backup`. */
-import { readdir } from 'node:fs/promises'
+import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { snapshotName } from '../../src/backup/folder.ts'
 import { NODE } from '../support/child.ts'
 import { MUSTER, MUSTERD } from '../support/commands.ts'
 import { curl } from '../support/curl.ts'
 import { freePort } from '../support/free-port.ts'
+import { savedSnapshot } from '../support/saved-snapshot.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 import { ended, muster, put, startMember } from '../support/transfer-command.ts'
 
@@ -54,6 +56,35 @@ test('a schedule outlives a cluster that is away, and a folder keeps as many as 
   const kept = await readdir(folder)
   expect(kept.filter((name) => name.endsWith('.snap')).length).toBeGreaterThanOrEqual(2)
   expect(kept.length).toBeLessThanOrEqual(3)
+})
+
+test('--keep leaves the last snapshot of a former cluster, and says so also with --json', async () => {
+  const folder = await scratchDir()
+  const { bytes } = await savedSnapshot(() => {})
+  for (const wallMs of [0, 1000]) await writeFile(join(folder, snapshotName(wallMs)), bytes)
+  const { url } = await startMember()
+  const saved = await ended(muster('snapshot', 'save', folder, '--keep', '1', '--json', '--endpoints', url))
+  const former = 'muster-1970-01-01T00-00-01Z.former.snap'
+  expect(saved.code).toBe(0)
+  expect(saved.stderr).toMatch(new RegExp(`the cluster id changed from c1 to \\w+: kept ${join(folder, former)}`))
+  expect((await readdir(folder)).sort()).toEqual([former, expect.stringMatching(/^muster-2.*Z\.snap$/)])
+})
+
+test('a restore without a peer URL says where the member is listed, and its advice works', async () => {
+  const folder = await scratchDir()
+  const [file, dataDir] = [join(folder, 'x.snap'), join(folder, 'data')]
+  const source = await startMember()
+  await ended(muster('snapshot', 'save', file, '--endpoints', source.url))
+  const { code, stderr } = await ended(muster('snapshot', 'restore', file, '--data-dir', dataDir))
+  expect(code).toBe(0)
+  expect(stderr).toMatch(/default peer URL http:\/\/localhost:2380.*--initial-advertise-peer-urls/)
+  const id = /muster member update (\w+) /.exec(stderr)?.[1] ?? ''
+
+  const [url, peer] = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`]
+  const urls = ['--listen-peer-urls', peer, '--listen-client-urls', url, '--advertise-client-urls', url]
+  await startChild(NODE, [MUSTERD, '--data-dir', dataDir, ...urls]).untilOutput(/^musterd is ready: /m)
+  expect((await ended(muster('member', 'update', id, peer, '--endpoints', url))).code).toBe(0)
+  expect(await curl(`${url}/v2/members`)).toContain(`"peerURLs":["${peer}"]`)
 })
 
 test('words and files that make no sense end with a sentence', async () => {

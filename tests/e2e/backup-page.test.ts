@@ -10,7 +10,7 @@ import { scratchDir, startChild } from '../support/scratch.ts'
 
 test('save, every hour, a directory that was deleted, and a cluster that is lost with all its data', async () => {
   const blocks = commandBlocks('docs/backup.md')
-  const [save, hourly = '', deleted = '', restore = '', begin = '', prove = '', ...more] = blocks.map(
+  const [save, hourly = '', piped = '', deleted = '', restore = '', begin = '', prove = '', ...more] = blocks.map(
     ({ commands }) => commands,
   )
   expect(more, 'run the new block here').toEqual([])
@@ -57,6 +57,8 @@ test('save, every hour, a directory that was deleted, and a cluster that is lost
   saving.kill('SIGTERM')
   expect((await saving.exited).code).toBe(0)
   expect(await readdir(join(folder, 'backups'))).toEqual([expect.stringMatching(/^muster-.*Z\.snap$/)])
+
+  expect(await run(piped)).toMatch(/^keys +5;/m)
 
   await client.delete(url, '/services', { recursive: true })
   await client.put(url, '/config/colour', { value: 'newer' })
