@@ -7,6 +7,7 @@ import { open, rename, rm } from 'node:fs/promises'
 import process from 'node:process'
 import { finished } from 'node:stream/promises'
 import type { Command } from 'commander'
+import { isStandardOutput, isStream } from '../../src/backup/streams.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { exportTree } from '../../src/transfer/export.ts'
 import { HiddenPlaces, WELL_KNOWN } from '../../src/transfer/hidden.ts'
@@ -52,7 +53,7 @@ export function addExport(program: Command): void {
     .option('--prefix <PATH>', 'only this directory or key', keyPath, '/')
     .option('--hidden <PATH>', 'a hidden place of an etcd; may be repeated', collect)
     .option('--from-data-dir <DIR>', 'the data directory of an etcd that was stopped; asks no server')
-    .option('--from-snapshot <FILE>', 'what muster snapshot save wrote; asks no server')
+    .option('--from-snapshot <FILE>', 'what muster snapshot save wrote, - for standard input; asks no server')
     .option('-o, --output <FILE>', 'where to write; standard output otherwise')
     .option('--patience <SECONDS>', 'how long a server that does not answer is waited for', wholeNumber(0, 86_400), 30)
     .option('--json', 'progress and outcome as JSON lines; only with --output')
@@ -61,7 +62,7 @@ export function addExport(program: Command): void {
       if (words.fromDataDir !== undefined && words.fromSnapshot !== undefined) {
         command.error('error: give either --from-data-dir or --from-snapshot')
       }
-      if (words.json === true && words.output === undefined) command.error('error: --json needs --output')
+      if (words.json === true && isStandardOutput(words.output ?? '-')) command.error('error: --json needs --output')
       process.exitCode = await run(words, command.optsWithGlobals())
     })
 }
@@ -71,11 +72,12 @@ function collect(path: string, before: readonly string[] = []): readonly string[
 }
 
 async function run(words: ExportWords, connection: ConnectionWords): Promise<number> {
-  const { prefix, output } = words
+  const { prefix } = words
+  const output = words.output === undefined || isStandardOutput(words.output) ? undefined : words.output
   const counts = newCounts()
   const display = new Display(counts, words.json === true)
   const { signal, end } = interruptible(display, undefined, false)
-  const unfinished = output === undefined ? undefined : `${output}.part`
+  let unfinished: string | undefined
   let client: MusterClient | undefined
   // The disk may say no at any time; nobody would listen between two waits.
   const disk = new AbortController()
@@ -83,17 +85,19 @@ async function run(words: ExportWords, connection: ConnectionWords): Promise<num
     // It may ask for a password, and end there: nothing is made before.
     const isLive = words.fromDataDir === undefined && words.fromSnapshot === undefined
     if (isLive) client = new MusterClient(await connectionOf(connection))
-    const file = unfinished === undefined ? undefined : await open(unfinished, 'w', 0o600)
+    // A rename would put a file in the place of a pipe or a device.
+    if (output !== undefined && !isStream(output)) unfinished = `${output}.part`
+    const file = output === undefined ? undefined : await open(unfinished ?? output, 'w', 0o600)
     const out = file === undefined ? process.stdout : file.createWriteStream()
     if (file !== undefined) out.on('error', (error) => disk.abort(error))
     const both = AbortSignal.any([signal, disk.signal])
     const { source, hidden, auth } =
       client === undefined ? await fileOf(words, display) : await clusterOf(client, words, display, signal, both)
     const written = await exportTree({ source, prefix, hidden, auth, out, report: display, counts, signal: both })
-    if (unfinished !== undefined && output !== undefined) {
+    if (output !== undefined) {
       out.end()
       await finished(out)
-      await rename(unfinished, output)
+      if (unfinished !== undefined) await rename(unfinished, output)
       display.result(written, [`${output}: ${group(written.nodes)} nodes at index ${written.index}`])
     }
     if (auth) {

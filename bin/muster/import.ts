@@ -3,8 +3,8 @@
  *
  * Owns: its words, signals, exit status and the wording of the outcome. Leaves to others: the work (`src/transfer/`).
  */
-import { createWriteStream } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { createReadStream, createWriteStream } from 'node:fs'
+import { mkdtemp, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
@@ -145,9 +145,11 @@ async function run(file: string | undefined, words: ImportWords): Promise<number
         hadUsersOn = auth
       }
       const { prefix, toPrefix } = words
-      const status = await withFile(await sourceOf(file, words, display, signal), async (path) =>
-        conclude(display, await importFile({ ...common, file: path, prefix, toPrefix, onChecked })),
-      )
+      const importFrom = async (whole: string | undefined): Promise<number> =>
+        withFile(await sourceOf(whole, words, display, signal), async (path) =>
+          conclude(display, await importFile({ ...common, file: path, prefix, toPrefix, onChecked })),
+        )
+      const status = await (file === undefined ? importFrom(file) : withFile(await spooled(file), importFrom))
       if (hadUsersOn) await sayIfOpen(display, target, signal)
       return status
     }
@@ -195,13 +197,19 @@ export function leftBehind({ written, removed, events, advanced }: Counts): stri
 /** A file, or what writes one. */
 type FileSource = string | ((out: Writable) => Promise<void>)
 
+/** A pipe can be read only once, and what it holds has to be read more often. */
+async function spooled(file: string): Promise<FileSource> {
+  if (file === '-' || file === '/dev/stdin') return (out) => pipeline(process.stdin, out)
+  const found = await stat(file).catch(() => undefined)
+  return found?.isFIFO() === true ? (out) => pipeline(createReadStream(file), out) : file
+}
+
 async function sourceOf(
   file: string | undefined,
   words: ImportWords,
   display: Display,
   signal: AbortSignal,
 ): Promise<FileSource> {
-  if (file === '-') return (out) => pipeline(process.stdin, out)
   if (file !== undefined && !(await isSnapshotFile(file))) return file
   return async (out) => {
     const { fromDataDir = '', prefix = '/' } = words
@@ -221,7 +229,7 @@ async function withFile(source: FileSource, use: (path: string) => Promise<numbe
   if (typeof source === 'string') return use(source)
   const folder = await mkdtemp(join(tmpdir(), 'muster-import-'))
   try {
-    const path = join(folder, 'export.jsonl')
+    const path = join(folder, 'input')
     await source(createWriteStream(path, { mode: 0o600 }))
     return await use(path)
   } finally {

@@ -11,6 +11,7 @@ import type { HttpLog } from '../http/ports.ts'
 import { machineTrust } from '../machine-trust.ts'
 import { Endpoints } from '../proxy/endpoints.ts'
 import { Exchange, type ExchangePort } from '../proxy/exchange.ts'
+import { Failover } from '../proxy/failover.ts'
 import { Upstreams } from '../proxy/upstreams.ts'
 
 /** PEM texts: who vouches for the members, and what this side shows of itself. */
@@ -24,6 +25,8 @@ export interface UpstreamTlsTexts {
 const DIAL_MS_MAX = 3_000
 const ANSWER_MS_MAX = 15_000
 const FAILURE_WAIT_MS = 5_000
+/** For the answer to a health check, and between two. The members may be far away. */
+const PROBE_MS = 3_000
 /** No cookies, which a browser sends to every port of a host, and nothing of where the user is. */
 const SENT = new Set(['accept', 'authorization', 'content-type', 'content-length'])
 const WAIT = /[?&]wait=true(&|$)/
@@ -32,6 +35,7 @@ export class UpstreamCluster {
   readonly #endpoints: Endpoints
   readonly #upstreams: Upstreams
   readonly #port: ExchangePort
+  readonly #failover: Failover
 
   constructor(urls: readonly string[], tls: UpstreamTlsTexts, log: HttpLog) {
     // In the order given: this draws no lots.
@@ -61,6 +65,7 @@ export class UpstreamCluster {
       cors: () => [],
       ended: () => {},
     }
+    this.#failover = new Failover({ endpoints: this.#endpoints, port: this.#port, probeMs: PROBE_MS, log })
   }
 
   /** Hands a request on as it is, and its answer back as it comes. */
@@ -68,10 +73,11 @@ export class UpstreamCluster {
     const available = this.#endpoints.available()
     // Somebody looks at the page: better to try once more than to say that nobody is there.
     const urls = available.length === 0 ? this.#endpoints.all : available
-    new Exchange(this.#port, request, response, body, urls, WAIT.test(request.url ?? '')).start()
+    this.#failover.run(new Exchange(this.#port, request, response, body, urls, WAIT.test(request.url ?? '')), response)
   }
 
   close(): Promise<void> {
+    this.#failover.stop()
     return this.#upstreams.close()
   }
 }

@@ -148,7 +148,7 @@ function lossOf(error: unknown): StoreError | MemberError | undefined {
 function stopped(loss: StoreError | MemberError, directory: string, isOfSeveral: boolean): Error {
   const way = isOfSeveral
     ? 'If most of the other members have their data, start it with --damaged-data=rejoin, and they send it everything again'
-    : 'Restore a snapshot into another data directory (muster snapshot restore; a copy of the directory of a running member is no backup), ' +
+    : 'Restore a backup into an empty directory with muster snapshot restore (a copy of the directory of a running member is no backup), ' +
       'or start it with --damaged-data=use to go on with what can be read'
   const sentence = `${whatIsWrong(loss, directory)}. Nothing was changed. ${way}`
   return loss instanceof StoreError

@@ -72,7 +72,9 @@ test('one changed bit: it names the file and the way on, and then loses one writ
   const { dataDir, clusterId } = await killed()
   const path = await damageLastWrites(dataDir)
   const before = await readdir(join(dataDir, 'db'))
-  const sentence = new RegExp(`may be missing: ${path}: .*Restore a backup.* or start it with --damaged-data=use`)
+  const sentence = new RegExp(
+    `may be missing: ${path}: .*Restore a backup.*is no backup.* or start it with --damaged-data=use`,
+  )
   await expect(startOn(dataDir, 'stop')).rejects.toMatchObject({
     code: 'MUSTER_DATA_DAMAGED',
     message: expect.stringMatching(sentence),
