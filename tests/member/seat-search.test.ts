@@ -1,86 +1,21 @@
-/** Whom a member with damaged data asks for a new place, and what it makes of the answers. Real sockets on loopback. */
-import { createServer } from 'node:http'
+/** The search for a seat on real sockets: members of older releases, members that hang, and what a founder shows while it waits. */
+import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import type { Config } from '../../src/config/config.ts'
-import { type ClusterNote, readNote } from '../../src/member/cluster-note.ts'
-import { newPlace } from '../../src/member/rejoin.ts'
-import type { PeerServerOptions } from '../../src/peer/options.ts'
-import type { RejoinWish } from '../../src/peer/rejoin.ts'
+import { enroll, readApplication } from '../../src/admission/enroll.ts'
+import { serverConfig } from '../../src/entry/server-settings.ts'
+import { SeatSearch, startFlags } from '../../src/member/seat-search.ts'
+import { lookAt } from '../../src/peer/listing.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { eventually } from '../support/eventually.ts'
+import { FakeDisk } from '../support/fake-disk.ts'
 import { freePort } from '../support/free-port.ts'
 import { RecordedLog, TestMember } from '../support/peer-members.ts'
-import { scratchDir } from '../support/scratch.ts'
 
 const OLD = memberId('c3')
-const PLACE = memberId('d4')
 
-async function other(rejoin: PeerServerOptions['rejoin']): Promise<TestMember> {
-  const member = await new TestMember({ id: 'a1', rejoin }).listen()
-  onTestFinished(() => member.close())
-  return member
-}
-
-/** A member that was `OLD`, and the others as it noted them. */
-async function damaged(...otherUrls: readonly string[]) {
-  const directory = await scratchDir()
-  const ownUrl = `http://127.0.0.1:${await freePort()}`
-  const log = new RecordedLog()
-  const config = { name: 'c', initialCluster: [], initialAdvertisePeerUrls: [{ href: ownUrl }] } as unknown as Config
-  const members = [ownUrl, ...otherUrls].map((url, at) => ({
-    ...{ id: at === 0 ? OLD : `${at}`, name: `m${at}`, peerURLs: [url], clientURLs: [`${url}1`] },
-  }))
-  const note: ClusterNote = { clusterId: 'c1', memberId: OLD, members, isLeaving: false }
-  const ask = (known: ClusterNote | undefined = note) => newPlace(known, { directory, config, tls: undefined, log })
-  return { directory, ownUrl, log, config, note, ask }
-}
-
-test('whoever refuses is passed over for the next, which is told that this member may have asked before', async () => {
-  const wishes: RejoinWish[] = []
-  const refusing = await other(async (wish) => {
-    wishes.push(wish)
-    return { status: 503, code: 'MUSTER_PEER_REJOIN_REFUSED', message: 'not now' }
-  })
-  const giving = await other(async (wish) => {
-    wishes.push(wish)
-    return { place: PLACE }
-  })
-  const { ask, directory, note } = await damaged(`http://127.0.0.1:${await freePort()}`, refusing.url, giving.url)
-  expect(await ask()).toMatchObject({ memberId: PLACE, listing: { clusterId: 'c1' } })
-  expect(wishes.map(({ isAgain }) => isAgain)).toEqual([false, true])
-  // A crash now, and the next life asks again: it was not an operator who removed the old id.
-  expect(await readNote(directory)).toEqual({ ...note, isLeaving: true })
-})
-
-test('one that an operator removed ends', async () => {
-  const member = await other(async () => ({ status: 410, code: 'MUSTER_PEER_REMOVED', message: 'removed' }))
-  await expect((await damaged(member.url)).ask()).rejects.toMatchObject({ code: 'MUSTER_MEMBER_REMOVED' })
-})
-
-test('a member that answers at the URLs of this one is left alone until it is gone', async () => {
-  const wishes: RejoinWish[] = []
-  const giving = await other(async (wish) => {
-    wishes.push(wish)
-    return { place: PLACE }
-  })
-  const { ask, ownUrl, log } = await damaged(giving.url)
-  const twin = await new TestMember({ id: OLD }).listen(Number(new URL(ownUrl).port))
-  const asking = ask()
-  await eventually('the reason', () => log.matching('warn', 'another process runs as this member').length > 0)
-  expect(wishes).toEqual([])
-  await twin.close()
-  expect(await asking).toMatchObject({ memberId: PLACE })
-})
-
-/** A server that lists `listed`, and gives `place` if there is one. */
-async function listing(listed: readonly object[], place?: string): Promise<string> {
-  const server = createServer((request, response) => {
-    const isKnown = request.url === '/members' || place !== undefined
-    response.setHeader('x-etcd-cluster-id', 'c1')
-    response.setHeader('muster-place', place ?? '')
-    response.writeHead(isKnown ? 200 : 404).end(JSON.stringify(listed))
-  })
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener)
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
   onTestFinished(() => {
     server.close()
@@ -89,21 +24,90 @@ async function listing(listed: readonly object[], place?: string): Promise<strin
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-test('without a note it was the one that the others list at its URLs', async () => {
-  const { config, directory, log, ownUrl } = await damaged()
-  const url = await listing([{ id: 0xc3, name: 'c', peerURLs: [ownUrl], clientURLs: ['http://c1'] }], PLACE)
-  const known = { ...config, initialCluster: [{ name: 'a', peerUrls: [{ href: url }] }] } as unknown as Config
-  const place = await newPlace(undefined, { directory, config: known, tls: undefined, log })
-  expect(place).toMatchObject({ memberId: PLACE })
-  expect(await readNote(directory)).toMatchObject({ memberId: OLD, isLeaving: true })
+/** The member `c`, whose cluster has the member `a` at `otherUrl`. */
+function seeker(peer: number, otherUrl: string) {
+  const initialCluster = { a: otherUrl, c: `http://127.0.0.1:${peer}` }
+  const config = serverConfig({ name: 'c', initialCluster, damagedData: 'rejoin' }, '', { peer, client: 1 })
+  const [log, disk, over] = [new RecordedLog(), new FakeDisk(), new AbortController()]
+  const search = new SeatSearch({ config, log, tls: undefined, signal: over.signal })
+  onTestFinished(() => {
+    over.abort()
+    return search.close()
+  })
+  const past = { clusterId: 'c1', memberId: OLD, members: [], isLeaving: false }
+  const rejoin = () => enroll(disk, startFlags(config), { holds: 'lost', past }, {}, search)
+  const found = () => enroll(disk, startFlags(config), { holds: 'nothing' }, {}, search)
+  return { log, disk, over, search, rejoin, found }
+}
+
+/** A member of an older release that lists `c`, and answers wishes for a new place with `status`. */
+async function olderCluster(status: number) {
+  const peer = await freePort()
+  const own = { id: 0xc3, name: 'c', peerURLs: [`http://127.0.0.1:${peer}`], clientURLs: ['http://c'] }
+  const agains: unknown[] = []
+  const url = await serve(({ url: path, headers }, response) => {
+    response.setHeader('x-etcd-cluster-id', 'c1')
+    if (path === '/members') return response.end(JSON.stringify([own]))
+    agains.push(headers['muster-again'])
+    const code = status === 410 ? 'MUSTER_PEER_REMOVED' : 'MUSTER_PEER_REJOIN_REFUSED'
+    return response.writeHead(status).end(JSON.stringify({ code, message: 'no' }))
+  })
+  const replace = () => Object.assign(own, { id: 0xd4, clientURLs: [] })
+  return { peer, agains, replace, ...seeker(peer, url) }
+}
+
+test('an older member is told that this one may have asked before, also by its next start', async () => {
+  const { rejoin, agains, disk, replace } = await olderCluster(503)
+  const asking = rejoin()
+  await eventually('two wishes', () => agains.length >= 2)
+  expect(agains.slice(0, 2)).toEqual(['false', 'true'])
+  expect(await readApplication(disk)).toMatchObject({ replaces: OLD })
+  replace()
+  expect(await asking).toMatchObject({ raft: { identity: { memberId: 'd4' } } })
+  expect(await readApplication(disk)).toBeUndefined()
 })
 
-test('members of an older release give no place: the commands are named, and the place made by them is taken', async () => {
-  const listed = [{ id: 0xa1, name: 'a', peerURLs: ['http://a'], clientURLs: ['http://a1'] }]
-  const { ask, ownUrl, log } = await damaged(await listing(listed))
-  const asking = ask()
-  const commands = `muster member remove ${OLD}, then: muster member add c ${ownUrl}`
+test('one that an older member calls removed ends', async () => {
+  expect(await (await olderCluster(410)).rejoin()).toMatchObject({ code: 'MUSTER_MEMBER_REMOVED' })
+})
+
+test('members of 0.1.0 give no place: the commands are named, and the place made by them is taken', async () => {
+  const { rejoin, log, peer, replace } = await olderCluster(404)
+  const asking = rejoin()
+  const commands = `muster member remove ${OLD}, then: muster member add c http://127.0.0.1:${peer}`
   await eventually('the commands', () => log.matching('warn', commands).length > 0)
-  listed.push({ id: 0xd4, name: '', peerURLs: [ownUrl], clientURLs: [] })
-  expect(await asking).toMatchObject({ memberId: PLACE })
+  replace()
+  expect(await asking).toMatchObject({ raft: { identity: { memberId: 'd4' } } })
+})
+
+test('a member that answers at the URLs of this one is left alone until it is gone', async () => {
+  const { rejoin, log, peer, agains } = await olderCluster(410)
+  const twin = await new TestMember({ id: OLD }).listen(peer)
+  const asking = rejoin()
+  await eventually('the reason', () => log.matching('warn', 'another process runs as this member').length > 0)
+  expect(agains).toEqual([])
+  await twin.close()
+  await asking
+  expect(agains).toHaveLength(1)
+})
+
+test('one that hangs counts as silent where another has answered, and so does one that talks nonsense', async () => {
+  const member = await new TestMember({ id: 'a1' }).listen()
+  onTestFinished(() => member.close())
+  const nonsense = await serve((_, response) => response.writeHead(503, { 'muster-applicant': '{"disk":1}' }).end())
+  const answers = await seeker(await freePort(), member.url).search.look([await serve(() => {}), nonsense, member.url])
+  expect(answers.map((answer) => 'silence' in answer)).toEqual([true, true, false])
+})
+
+test('a founder that waits shows the disk that it has kept, until its signal ends the wait', async () => {
+  const peer = await freePort()
+  const { found, disk, over } = seeker(peer, `http://127.0.0.1:${await freePort()}`)
+  const waiting = found()
+  const shown = await eventually('its answer', async () => {
+    const answer = await lookAt(`http://127.0.0.1:${peer}`, undefined, 5000)
+    return 'applicant' in answer && answer.applicant
+  })
+  expect(await readApplication(disk)).toEqual({ disk: shown.disk })
+  over.abort(new Error('enough'))
+  await expect(waiting).rejects.toThrow('enough')
 })

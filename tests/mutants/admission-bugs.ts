@@ -50,13 +50,15 @@ const BUGS: readonly Bug[] = [
     find: 'acceptedOf(promisers)[0]?.charter ?? fresh',
     put: 'fresh',
     risks: 'progress',
+    test: 'tests/admission/charter.test.ts',
   },
   {
     name: 'the roster is not written to the disk',
     file: 'src/replica/members.ts',
     find: 'if (roster !== undefined) rows.push(',
     put: 'if (roster?.hadOlder === true) rows.push(',
-    risks: 'progress',
+    risks: 'data',
+    test: 'tests/replica/roster.test.ts',
   },
   {
     name: 'a member is looked for only where the list says',

@@ -20,6 +20,8 @@ export interface MemberSpec {
   readonly args?: readonly string[]
   /** Words for Node.js itself. */
   readonly nodeArgs?: readonly string[]
+  /** Another `musterd` than ours. */
+  readonly program?: string
 }
 
 /** Names, ports and folders for members that form one cluster. */
@@ -82,7 +84,7 @@ export class MemberProcess {
   /** Starts a process on its data and ports. Returns before it serves; see `untilReady`. */
   spawn(): void {
     if (this.running) throw new Error(`member ${this.name} runs already`)
-    this.#lives.push(new Child(NODE, [...(this.spec.nodeArgs ?? []), MUSTERD, ...memberArgs(this.spec)]))
+    this.#lives.push(new Child(NODE, [...(this.spec.nodeArgs ?? []), this.spec.program ?? MUSTERD, ...memberArgs(this.spec)]))
   }
 
   /** Waits for the line that says that it serves. */

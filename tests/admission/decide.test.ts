@@ -1,0 +1,131 @@
+/** What a member without a seat decides, for each thing that it may hear. */
+import { describe, expect, test } from 'vitest'
+import { decide } from '../../src/admission/decide.ts'
+import { type Past, seekerOf, type StartFlags, type Unseated } from '../../src/admission/enroll.ts'
+import type { Answer, Application, ClusterListing } from '../../src/admission/seeker.ts'
+import { memberId } from '../../src/raft/types.ts'
+import { bootstrap, initialIdentity } from '../../src/replica/bootstrap.ts'
+
+const CLUSTER = ['a', 'b', 'c'].map((name) => ({ name, peerUrls: [`http://${name}`] }))
+const idOf = (name: string) => initialIdentity(CLUSTER, name, 't').memberId
+const { clusterId, memberId: A } = initialIdentity(CLUSTER, 'a', 't')
+const OURS = 'd1'
+const PAST: Past = { clusterId, memberId: A, founding: 'f1', members: [], isLeaving: false }
+
+const entry = (name: string, hasServed = true, id = idOf(name)) => {
+  return { id, name, peerURLs: [`http://${name}`], clientURLs: hasServed ? [`http://${name}:1`] : [] }
+}
+const OTHERS = [entry('b'), entry('c')]
+const FREE = [entry('a', false), ...OTHERS]
+const SERVED = [entry('a'), ...OTHERS]
+
+const running = (members: ClusterListing['members'], disks = {}, more = {}, url = 'http://b'): Answer => ({
+  url,
+  listing: { clusterId, members, roster: { founding: 'f1', disks, hadOlder: false }, ...more },
+})
+const older = (members: ClusterListing['members']): Answer => ({ url: 'http://c', listing: { clusterId, members } })
+const SILENT: Answer = { url: 'http://c', silence: 'nobody listens at http://c' }
+
+function decided(answers: readonly Answer[], more: Partial<StartFlags> = {}, directory: Unseated = { holds: 'nothing' }, application: Application = { disk: OURS }) {
+  const flags = { name: 'a', peerUrls: ['http://a'], initialCluster: CLUSTER, token: 't', mayRejoin: false }
+  return decide(seekerOf({ ...flags, initialClusterState: 'new', ...more }, directory), application, answers, 'f9')
+}
+const asks = (kind: string, id: string = A, more = {}) => ({ kind: 'ask', requests: [{ wish: { kind, memberId: id }, ...more }] })
+const refuses = (code: string) => ({ kind: 'refuse', code })
+const REJOIN = { mayRejoin: true }
+
+describe('an empty founder', () => {
+  test('waits while nobody answers', () => {
+    expect(decided([SILENT])).toEqual({ kind: 'wait', reasons: ['nobody listens at http://c'] })
+  })
+
+  test('founds a cluster of one at once', () => {
+    const roster = { founding: 'f9', disks: { [A]: OURS } }
+    expect(decided([], { initialCluster: CLUSTER.slice(0, 1) })).toMatchObject({ kind: 'begin', roster })
+  })
+
+  test('founds nothing with a majority of empty ones while a member of the cluster answers', () => {
+    const empty: Answer = { url: 'http://c', applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} } }
+    expect(decided([empty])).toMatchObject({ kind: 'pledge' })
+    expect(decided([empty, running(SERVED)], REJOIN)).toMatchObject(asks('replace'))
+  })
+
+  test('does not count founders with other flags', () => {
+    const other: Answer = { url: 'http://c', applicant: { clusterId: 'c2', memberId: idOf('c'), disk: 'd3', pledge: {} } }
+    expect(decided([other])).toEqual({ kind: 'wait', reasons: [expect.stringMatching(/compare the flags/)] })
+  })
+
+  test('claims a seat that nobody has had, and begins once a roster names its disk', () => {
+    expect(decided([running(FREE)])).toMatchObject(asks('claim'))
+    expect(decided([running(FREE, { [A]: OURS })])).toMatchObject({ kind: 'begin', memberId: A })
+  })
+
+  test.each([
+    ['names another disk', running(FREE, { [A]: 'd0' })],
+    ['has seen it serve', running(SERVED)],
+    ['runs an older release and has seen it serve', older(SERVED)],
+    ['belongs to a restored cluster', running([entry('a', true, memberId('7')), ...OTHERS], {}, { clusterId: 'c2' })],
+  ])('is refused if one member %s, though another lags', (_, knowing) => {
+    const lagging = 'listing' in knowing && knowing.listing.clusterId === clusterId ? [running(FREE)] : []
+    expect(decided([...lagging, knowing])).toMatchObject(refuses('MUSTER_ALREADY_BOOTSTRAPPED'))
+  })
+
+  test('is told that it was removed', () => {
+    expect(decided([running(OTHERS)])).toMatchObject(refuses('MUSTER_MEMBER_REMOVED'))
+  })
+
+  test('begins beside older members without a claim, since they could grant none', () => {
+    expect(decided([older(FREE)])).toMatchObject({ kind: 'begin', roster: { founding: '' } })
+    expect(decided([older(FREE), running(FREE)])).toMatchObject(asks('claim', A, { isOlder: false }))
+  })
+})
+
+describe('a member that joins', () => {
+  const EXISTING = { initialClusterState: 'existing' } as const
+
+  test('passes over one that lags, and has not heard of it', () => {
+    expect(decided([running(OTHERS), running(FREE, {}, {}, 'http://c')], EXISTING)).toMatchObject(asks('claim', A, { url: 'http://c' }))
+  })
+
+  test.each([
+    [[SILENT], /cannot fetch cluster info/],
+    [[running(OTHERS)], /member count is unequal/],
+    [[running([entry('a', false), entry('b'), entry('x', true, memberId('9'))])], /no match found for existing member \(9/],
+  ])('is refused where the flags do not fit: %#', (answers, said) => {
+    expect(decided(answers, EXISTING)).toMatchObject({ code: 'MUSTER_JOIN_FAILED', sentence: expect.stringMatching(said) })
+  })
+
+  test('finds its URLs in any order, and where only localhost is spelt out', () => {
+    const peerUrls = ['http://10.0.0.1:7', 'http://127.0.0.1:7']
+    const listed = { ...entry('a', false), peerURLs: ['http://LOCALHOST:7', 'http://10.0.0.1:7'] }
+    const flags = { ...EXISTING, peerUrls, initialCluster: [{ name: 'a', peerUrls }, ...CLUSTER.slice(1)] }
+    expect(decided([running([listed, ...OTHERS])], flags)).toMatchObject(asks('claim'))
+  })
+})
+
+describe('a member that has had data', () => {
+  const lost: Unseated = { holds: 'lost', past: PAST }
+
+  test('never takes its old id again, and founds nothing', () => {
+    expect(decided([running(FREE)], REJOIN, lost)).toMatchObject(asks('replace'))
+    expect(decided([older(FREE)], REJOIN, lost)).toMatchObject(asks('replace', A, { isOlder: true }))
+    expect(decided([], { ...REJOIN, initialCluster: CLUSTER.slice(0, 1) }, lost)).toMatchObject({ kind: 'wait' })
+  })
+
+  test('finishes a replacement that was cut short between its two changes', () => {
+    expect(decided([running(OTHERS, { 5: OURS })], REJOIN, lost)).toMatchObject(asks('replace', '5'))
+  })
+
+  test('keeps damaged files until a majority of its own founding has answered', () => {
+    const damaged: Unseated = { holds: 'damaged', past: PAST }
+    expect(decided([running(SERVED)], REJOIN, damaged)).toMatchObject(asks('confirm'))
+    const foreign = running(SERVED, {}, { roster: { founding: 'f2', disks: {}, hadOlder: false } })
+    expect(decided([foreign], REJOIN, damaged)).toEqual({ kind: 'wait', reasons: [expect.stringMatching(/another founding/)] })
+  })
+})
+
+test('a backup is never given up for a seat, whatever the flags say', () => {
+  const backup: Unseated = { holds: 'backup', restored: bootstrap(CLUSTER, 'a', 't', {}) }
+  expect(decided([running(SERVED)], REJOIN, backup)).toMatchObject(refuses('MUSTER_RESTORED_ALONE'))
+  expect(decided([running(SERVED, {}, { clusterId: 'c2' })], REJOIN, backup)).toMatchObject({ kind: 'wait' })
+})

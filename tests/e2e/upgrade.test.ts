@@ -1,0 +1,81 @@
+/** Members of release 1.0.0 and of this one work in one cluster, which is protected once all are new. */
+import { expect, test } from 'vitest'
+import { planThree, REJOIN, type Three, wipe } from '../support/comebacks.ts'
+import { MUSTERD } from '../support/commands.ts'
+import { releasedServer } from '../support/release.ts'
+
+const NEW = { program: MUSTERD }
+
+test('a cluster of 1.0.0 is upgraded one member at a time, and then survives lost disks', async () => {
+  const { cluster, members, again, start, put, has, listed } = await planThree({
+    program: await releasedServer('1.0.0'),
+    args: [REJOIN],
+  })
+  await start()
+  const ids = (await listed(members[0])).map(({ id }) => id)
+  for (const member of members) {
+    await member.terminate()
+    const upgraded = again(member, NEW)
+    await upgraded.start()
+    await put(upgraded, `/by-${member.name}`)
+    await cluster.untilEqual()
+  }
+  const [a, b, c] = cluster.members as Three
+  expect((await listed(a)).map(({ id }) => id)).toEqual(ids)
+
+  await c.terminate()
+  await put(a, '/precious')
+  await Promise.all([wipe(a), b.kill()])
+  a.spawn()
+  await a.child.untilOutput(/waits until it can reach a majority/)
+  c.spawn()
+  await a.child.untilOutput(/waits for a new place .*no majority/)
+  b.spawn()
+  await Promise.all([a, b, c].map((member) => member.untilReady()))
+  for (const member of [a, b, c]) expect(await has(member, '/precious'), member.name).toBe(true)
+
+  await Promise.all([wipe(a), wipe(b), c.kill()])
+  await Promise.all([a.start(), b.start()])
+  c.spawn()
+  await c.child.untilOutput(/holds the data of another cluster/)
+})
+
+test('where one member is new, it and an old one each get a new place from the others', async () => {
+  const { cluster, members, again, start, put, has } = await planThree({
+    program: await releasedServer('1.0.0'),
+    args: [REJOIN],
+  })
+  const [a, b] = members
+  const c = again(members[2], NEW)
+  await start()
+  await put(a, '/k')
+  for (const member of [c, b]) {
+    await wipe(member)
+    await member.start()
+    expect(await has(member, '/k'), member.name).toBe(true)
+  }
+  await cluster.untilEqual()
+})
+
+test('a member of 1.0.0 joins a new cluster, applies what gives disks their seats, and is upgraded there', async () => {
+  const { cluster, members, again, start, put, has } = await planThree({ args: [REJOIN] })
+  const [a, b] = members
+  await Promise.all([a.start(), b.start()])
+  const old = again(members[2], { program: await releasedServer('1.0.0') })
+  await start()
+  await put(old, '/k')
+  await wipe(b)
+  await b.start()
+  await cluster.untilEqual()
+  await old.terminate()
+  const upgraded = again(old, NEW)
+  await upgraded.start()
+  expect(await has(upgraded, '/k')).toBe(true)
+
+  // The way back is open too.
+  await upgraded.terminate()
+  const back = again(upgraded, old.spec)
+  await back.start()
+  await put(back, '/back')
+  await cluster.untilEqual()
+})
