@@ -3,7 +3,6 @@
  *
  * Owns: finding out that there is one, and what is left of times to live. Leaves to others: etcd's files (`src/takeover/`).
  */
-import { join } from 'node:path'
 import { ETCD_FOLDER, holdsEtcd } from '../../src/takeover/etcd-folder.ts'
 import { type EtcdData, readEtcd } from '../../src/takeover/read-etcd.ts'
 import { keysOf } from '../../src/takeover/rows.ts'
@@ -17,14 +16,15 @@ const BATCH_NODES = 500
 /**
  * What an etcd left in `dataDir`, at and below `prefix`.
  *
+ * @param walDir etcd's `--wal-dir`, if it had one.
  * @throws TransferError where there is nothing; TakeoverError.
  */
-export async function openEtcdData(dataDir: string, prefix: string, display: Display): Promise<Tree> {
+export async function openEtcdData(dataDir: string, prefix: string, display: Display, walDir?: string): Promise<Tree> {
   if (!holdsEtcd(dataDir)) {
-    const sentence = `${dataDir} is no data directory of an etcd: it has no folder ${join(ETCD_FOLDER, 'wal')}`
+    const sentence = `${dataDir} is no data directory of an etcd: it has no folder ${ETCD_FOLDER} with a log or snapshots`
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', sentence)
   }
-  const data = await readEtcd(join(dataDir, ETCD_FOLDER))
+  const data = await readEtcd(dataDir, walDir)
   if (data.store.keys.find(prefix) === undefined)
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${dataDir} has nothing at ${prefix}`)
   if (data.usesApi3) display.say("there are keys of etcd's API 3 too: they stay where they are")

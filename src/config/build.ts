@@ -19,6 +19,7 @@ export function buildConfig(settings: Settings): Config {
   return {
     name,
     dataDir: readSetting(settings, OPTIONS.dataDir) || `${name}.etcd`,
+    walDir: readSetting(settings, OPTIONS.walDir),
     damagedData: readSetting(settings, OPTIONS.damagedData) as 'stop' | 'rejoin' | 'use',
     listenClientUrls: listeners(settings, OPTIONS.listenClientUrls, OPTIONAL_CLIENT_URL),
     advertiseClientUrls: readSetting(settings, OPTIONS.advertiseClientUrls),

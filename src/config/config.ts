@@ -48,6 +48,8 @@ export interface Config {
   readonly name: string
   /** As given: a relative path is relative to the working directory. */
   readonly dataDir: string
+  /** Where an etcd kept its log. Empty: in the data directory. */
+  readonly walDir: string
   readonly damagedData: 'stop' | 'rejoin' | 'use'
   readonly listenClientUrls: readonly ListenEndpoint[]
   readonly advertiseClientUrls: readonly Endpoint[]

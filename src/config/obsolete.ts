@@ -71,7 +71,6 @@ const ignoredValues: readonly (readonly [string, string])[] = [
   ['snapshot-catchup-entries', 'use --snapshot-count'],
   ['trace', 'use --log-level debug'],
   ['v2-deprecation', 'muster always serves v2'],
-  ['wal-dir', 'all data is in --data-dir'],
 ]
 
 const ignoredSwitches: readonly (readonly [string, string])[] = [

@@ -12,15 +12,22 @@ import { compareAndDelete, compareAndSwap } from '../store/comparisons.ts'
 import { countOutcome } from '../store/counters.ts'
 import { type Event, makeEvent } from '../store/event.ts'
 import { Keyspace } from '../store/keyspace.ts'
-import { makeDirectory, makeFile, type NodeView, ttlSeconds } from '../store/node.ts'
+import { makeDirectory, makeFile, type Node, type NodeView, ttlSeconds } from '../store/node.ts'
 import type { Outcome } from '../store/outcome.ts'
+import { childPath, ROOT } from '../store/path.ts'
 import { expire, remove } from '../store/removals.ts'
 import { type Counters, zeroCounters } from '../store/rows.ts'
 import { create, set, update } from '../store/writes.ts'
-import type { EtcdMemberChange, EtcdRequest } from './requests.ts'
+import type { EtcdRequest } from './requests.ts'
+import { unsuitable } from './takeover-error.ts'
 
 /** Where clients' keys are. */
 const KEYS = '/1'
+/** Where a member publishes its name and client URLs. */
+const ATTRIBUTES = /^(\/0\/members\/[0-9a-f]+)\/attributes$/
+
+/** The versions of etcd that carry out requests differently. Before 2.2, in-order keys have no leading zeros. */
+export type Dialect = '2.0' | '2.1' | 'later'
 
 /** A node in a snapshot. */
 interface NodeJson {
@@ -90,6 +97,8 @@ export class EtcdStore {
   readonly events: Event[] = []
   /** Events up to this index are gone. */
   clearedTo = 0
+  /** Whose rules `carryOut` follows. */
+  dialect: Dialect = 'later'
   readonly #epochNs: bigint
   #clock: number
   #isTimeKnown = false
@@ -130,27 +139,21 @@ export class EtcdStore {
     }
   }
 
-  /** @param nextSyncNs When the next SYNC was, if there was one. */
-  carryOut(request: EtcdRequest, nextSyncNs: bigint | undefined): void {
+  /**
+   * @param nextSyncNs When the next SYNC was, if there was one.
+   * @throws TakeoverError where it cannot be known what etcd did.
+   */
+  carryOut(request: EtcdRequest, nextSyncNs?: bigint): void {
+    // A member may be removed while its attributes are on their way.
+    const member = ATTRIBUTES.exec(request.path)?.[1]
+    if (member !== undefined && this.books.find(member) === undefined) return
     if (request.method === 'SYNC') this.#expire(this.#timeOf(request.timeNs))
     else if (request.method !== 'GET' && request.method !== 'QGET') {
       this.#write(request, nextSyncNs === undefined ? this.#clock : this.#timeOf(nextSyncNs))
     }
   }
 
-  /** What etcd notes in its store of a change that it made. */
-  changeMembers({ kind, id, peerUrls }: EtcdMemberChange): void {
-    const path = `/0/members/${id}`
-    const attributes = { path: `${path}/raftAttributes`, value: JSON.stringify({ peerURLs: peerUrls }) }
-    if (kind === 'add') this.#write({ ...BARE, ...attributes, prevExist: false })
-    else if (kind === 'update') this.#write({ ...BARE, ...attributes, prevExist: true })
-    else if (kind === 'remove') {
-      this.#write({ ...BARE, method: 'DELETE', path, dir: true, recursive: true })
-      this.#write({ ...BARE, path: `/0/removed_members/${id}`, prevExist: false })
-    }
-  }
-
-  #write(request: EtcdRequest, now = this.#clock): void {
+  #write(request: EtcdRequest, now: number): void {
     const isOfKeys = isKey(request.path)
     const tree = isOfKeys ? this.keys : this.books
     tree.advanceTo(this.#index)
@@ -162,7 +165,12 @@ export class EtcdStore {
         : { ms: this.#timeOf(expirationNs) - now, expirationMs: wholeMs(expirationNs) }
     // etcd asks for no SYNC while nothing falls due, which may be for days.
     if (ttl !== undefined && this.keys.nextDue() === undefined) this.#isTimeKnown = false
-    const { kind, outcome } = carryOut(tree, path, request, ttl, now)
+    const { kind, outcome } = carryOut(tree, path, request, ttl, now, this.dialect)
+    if (this.dialect === '2.0' && isOfKeys && !outcome.ok && dependsOnRelease(request, tree.find(path))) {
+      throw unsuitable(
+        `etcd 2.0 wrote them, and its releases disagree about a ${request.method} of ${path} in the log; start that etcd again, and copy its keys with muster import --from`,
+      )
+    }
     this.#index = tree.storeIndex
     countOutcome(this.counters, kind, outcome)
     if (isOfKeys && outcome.ok && !outcome.event.refresh) this.#happened(outcome.event, now)
@@ -211,24 +219,17 @@ export class EtcdStore {
   }
 }
 
-const BARE: EtcdRequest = {
-  method: 'PUT',
-  path: '',
-  value: '',
-  dir: false,
-  prevValue: '',
-  prevIndex: 0n,
-  prevExist: undefined,
-  expirationNs: undefined,
-  recursive: false,
-  refresh: false,
-  timeNs: 0n,
-}
-
 type Answered = { readonly kind: Parameters<typeof countOutcome>[1]; readonly outcome: Outcome }
 
 /** As etcd chooses the operation of its store. */
-function carryOut(tree: Keyspace, path: string, request: EtcdRequest, ttl: Ttl | undefined, clock: number): Answered {
+function carryOut(
+  tree: Keyspace,
+  path: string,
+  request: EtcdRequest,
+  ttl: Ttl | undefined,
+  clock: number,
+  dialect: Dialect,
+): Answered {
   const { method, value, dir, prevValue, prevExist, recursive, refresh } = request
   const prevIndex = request.prevIndex > BigInt(Number.MAX_SAFE_INTEGER) ? request.prevIndex : Number(request.prevIndex)
   const isCompared = request.prevIndex !== 0n || prevValue !== ''
@@ -240,7 +241,9 @@ function carryOut(tree: Keyspace, path: string, request: EtcdRequest, ttl: Ttl |
     return { kind: 'delete', outcome: remove(tree, { kind: 'delete', path, dir, recursive }, clock) }
   }
   if (method === 'POST' || prevExist === false) {
-    const command = { kind: 'create', path, value, dir, ttl, inOrder: method === 'POST' } as const
+    const isUnpadded = method === 'POST' && dialect !== 'later'
+    const name = isUnpadded ? childPath(path, String(tree.storeIndex + 1)) : path
+    const command = { kind: 'create', path: name, value, dir, ttl, inOrder: method === 'POST' && !isUnpadded } as const
     return { kind: 'create', outcome: create(tree, command, clock) }
   }
   if (isCompared) {
@@ -251,6 +254,16 @@ function carryOut(tree: Keyspace, path: string, request: EtcdRequest, ttl: Ttl |
     return { kind: 'update', outcome: update(tree, { kind: 'update', path, value, ttl, refresh }, clock) }
   }
   return { kind: 'set', outcome: set(tree, { kind: 'set', path, value, dir, ttl, refresh }, clock) }
+}
+
+/**
+ * Whether a request that failed here succeeded on early releases of etcd 2.0. They ignored a comparison beside `prevExist=true`, and let
+ * clients delete the root. The log does not name the release.
+ */
+function dependsOnRelease(request: EtcdRequest, node: Node | undefined): boolean {
+  const { method, prevExist, prevIndex, prevValue, recursive } = request
+  if (method === 'DELETE') return recursive && node?.key === ROOT
+  return method === 'PUT' && prevExist === true && (prevIndex !== 0n || prevValue !== '') && node !== undefined
 }
 
 function isKey(path: string): boolean {

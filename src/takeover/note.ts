@@ -5,12 +5,12 @@
  * promised the others (`member/founding.ts`), which is kept here as it is, since it is worth as much as the log that it rests on.
  */
 import { readFile, rename } from 'node:fs/promises'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { syncFolder, writeSynced } from '../store/leveldb/mending.ts'
-import { ETCD_FOLDER, holdsEtcd } from './etcd-folder.ts'
-import { type EtcdData, readEtcd } from './read-etcd.ts'
+import { ETCD_FOLDER, holdsEtcd, usualWalDir } from './etcd-folder.ts'
+import { type EtcdData, readLogEnd } from './read-etcd.ts'
 import { TakeoverError } from './takeover-error.ts'
-import { newestFile } from './wal.ts'
+import { holdsWal, newestFile } from './wal.ts'
 
 const FILE = 'taken-over.json'
 
@@ -19,14 +19,16 @@ interface Note {
   readonly index: number
   /** Missing in notes of earlier releases. */
   readonly term?: number
+  /** Missing where the log is in the data directory, which may be moved. */
+  readonly walDir?: string
   readonly file: string
   readonly changedMs: number
   /** JSON. Undefined: nothing was promised yet. */
   readonly pledge?: unknown
 }
 
-/** The last entry of etcd's log. */
-type LogEnd = Pick<EtcdData, 'index' | 'term'>
+/** The last entry of etcd's log, and where that is. */
+type LogEnd = Pick<EtcdData, 'index' | 'term' | 'walDir'>
 
 /** What was promised, as it was given to `writeNote`. */
 export async function readPledge(dataDir: string): Promise<unknown> {
@@ -34,9 +36,10 @@ export async function readPledge(dataDir: string): Promise<unknown> {
 }
 
 /** Notes how far etcd's log goes, and on the disk before this returns. @param pledge Undefined: what was promised before stays. */
-export async function writeNote(dataDir: string, { index, term }: LogEnd, pledge?: unknown): Promise<void> {
-  const newest = await newestFile(join(dataDir, ETCD_FOLDER, 'wal'))
-  const note: Note = { index, term, ...newest, pledge: pledge ?? (await readPledge(dataDir)) }
+export async function writeNote(dataDir: string, { index, term, walDir }: LogEnd, pledge?: unknown): Promise<void> {
+  const newest = await newestFile(walDir)
+  const place = walDir === resolve(usualWalDir(dataDir)) ? {} : { walDir }
+  const note: Note = { index, term, ...place, ...newest, pledge: pledge ?? (await readPledge(dataDir)) }
   const path = join(dataDir, FILE)
   await writeSynced(`${path}.new`, Buffer.from(`${JSON.stringify(note)}\n`))
   await rename(`${path}.new`, path)
@@ -52,10 +55,12 @@ export async function writeNote(dataDir: string, { index, term }: LogEnd, pledge
 export async function checkNotResumed(dataDir: string): Promise<void> {
   const note = await readNote(dataDir)
   if (note === undefined || !holdsEtcd(dataDir)) return
-  const now = await newestFile(join(dataDir, ETCD_FOLDER, 'wal'))
+  const walDir = note.walDir ?? usualWalDir(dataDir)
+  if (!(await holdsWal(walDir))) return
+  const now = await newestFile(walDir)
   if (now.file === note.file && now.changedMs === note.changedMs) return
   // A copy of the directory may have other times.
-  const { index, term } = await readEtcd(join(dataDir, ETCD_FOLDER))
+  const { index, term } = await readLogEnd(dataDir, walDir)
   if (index <= note.index && term === (note.term ?? term)) return
   throw new TakeoverError(
     'MUSTER_ETCD_DATA_UNSUITABLE',

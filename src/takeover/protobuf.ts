@@ -58,6 +58,11 @@ export class Message {
     return (this.#fields.get(field) ?? []).filter((value) => typeof value === 'bigint')
   }
 
+  /** Texts or messages of a field that may come more than once. */
+  allBytes(field: number): readonly Uint8Array[] {
+    return (this.#fields.get(field) ?? []).filter((value) => typeof value !== 'bigint')
+  }
+
   #add(field: number, value: bigint | Uint8Array): void {
     const values = this.#fields.get(field)
     if (values === undefined) this.#fields.set(field, [value])

@@ -3,13 +3,16 @@
  *
  * Owns: which parts there are. Changes nothing.
  */
-import { join } from 'node:path'
-import { hasApi3Keys } from './backend.ts'
-import { EtcdStore } from './etcd-store.ts'
-import { type EtcdMemberChange, type EtcdRequest, readMemberChange, readRequest } from './requests.ts'
+import { existsSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+import { readBackend } from './backend.ts'
+import { ETCD_FOLDER, usualWalDir } from './etcd-folder.ts'
+import { EtcdMembers } from './etcd-members.ts'
+import { type Dialect, EtcdStore } from './etcd-store.ts'
+import { type EtcdMemberChange, type EtcdRequest, readMemberChange, readRequest, VERSION_PATH } from './requests.ts'
 import { type EtcdSnapshot, listSnapshots, readSnapshot, snapshotIndex } from './snapshot-file.ts'
-import { damaged } from './takeover-error.ts'
-import { type EtcdEntry, type EtcdLog, newestFile, readWal } from './wal.ts'
+import { damaged, unsuitable } from './takeover-error.ts'
+import { type EtcdEntry, type EtcdLog, holdsWal, newestFile, readWal } from './wal.ts'
 
 /** What an etcd left. */
 export interface EtcdData {
@@ -18,6 +21,9 @@ export interface EtcdData {
   readonly clusterId: string
   /** Members that vote. */
   readonly voters: readonly string[]
+  readonly learners: readonly string[]
+  /** The folder that the log was read from, as an absolute path. */
+  readonly walDir: string
   readonly store: EtcdStore
   /** Whether there are keys of etcd's API 3 too, which are not in the store. */
   readonly usesApi3: boolean
@@ -35,13 +41,15 @@ export interface EtcdData {
 }
 
 /**
- * Reads the folder `member` of a data directory, up to the end of its log: what may not have been committed counts as well, since what
+ * Reads what etcd left in a data directory, up to the end of its log: what may not have been committed counts as well, since what
  * was acknowledged may look so on one member.
  *
- * @throws TakeoverError MUSTER_ETCD_DATA_DAMAGED
+ * @param walDir etcd's `--wal-dir`; empty where it had none.
+ * @throws TakeoverError
  */
-export async function readEtcd(folder: string): Promise<EtcdData> {
-  const wal = join(folder, 'wal')
+export async function readEtcd(dataDir: string, walDir = ''): Promise<EtcdData> {
+  const folder = join(dataDir, ETCD_FOLDER)
+  const wal = await findWal(dataDir, walDir)
   const { snapshot, log, damagedSnapshot } = await readSnapshotAndLog(join(folder, 'snap'), wal)
   const { changedMs } = await newestFile(wal)
   const requests = log.entries.map((entry) => readEntry(wal, entry))
@@ -54,32 +62,68 @@ export async function readEtcd(folder: string): Promise<EtcdData> {
       throw damaged(snapshot.file, `cannot be read (${error instanceof Error ? error.message : String(error)})`, error)
     }
   }
-  const voters = new Set(snapshot?.voters)
-  let usesApi3 = await hasApi3Keys(join(folder, 'snap', 'db')).catch((error: unknown) => {
+  const backend = await readBackend(join(folder, 'snap', 'db')).catch((error: unknown) => {
     throw damaged(join(folder, 'snap', 'db'), 'cannot be read', error)
   })
+  // Only etcd 3 has that database.
+  if (backend === undefined) store.dialect = dialectOf(store, requests)
+  const members = new EtcdMembers(store, snapshot?.voters, snapshot?.learners)
+  let usesApi3 = backend?.hasKeys ?? false
   for (const [at, request] of requests.entries()) {
-    if (request === 'api3') usesApi3 = true
-    else if (request !== undefined && 'kind' in request) {
-      store.changeMembers(request)
-      if (request.kind === 'add') voters.add(request.id)
-      if (request.kind === 'remove') voters.delete(request.id)
-    } else if (request !== undefined) store.carryOut(request, syncsNs[at])
+    if (request === undefined) continue
+    if (request === 'api3Put') usesApi3 ||= (snapshot?.index ?? 0) + at + 1 > (backend?.appliedIndex ?? 0)
+    else if ('kind' in request) members.change(request)
+    else store.carryOut(request, syncsNs[at])
   }
-  const last = log.entries.at(-1)
+  const { index, term } = endOf(snapshot, log)
   return {
     memberId: log.memberId,
     clusterId: log.clusterId,
-    voters: [...voters],
+    voters: [...members.voters],
+    learners: [...members.learners],
+    walDir: wal,
     store,
     usesApi3,
-    index: last?.index ?? snapshot?.index ?? 0,
-    term: last?.term ?? snapshot?.term ?? 0,
+    index,
+    term,
     commitIndex: Math.max(log.commitIndex, snapshot?.index ?? 0),
-    currentTerm: Math.max(log.term, last?.term ?? 0, snapshot?.term ?? 0),
+    currentTerm: Math.max(log.term, term),
     aliveMs: store.isTimeKnown ? store.clockMs : Math.floor(changedMs),
     damagedSnapshot,
   }
+}
+
+/** The last entry alone, without carrying out any. @throws TakeoverError */
+export async function readLogEnd(dataDir: string, walDir: string): Promise<Pick<EtcdData, 'index' | 'term'>> {
+  const { snapshot, log } = await readSnapshotAndLog(join(dataDir, ETCD_FOLDER, 'snap'), walDir)
+  return endOf(snapshot, log)
+}
+
+function endOf(snapshot: EtcdSnapshot | undefined, log: EtcdLog): Pick<EtcdData, 'index' | 'term'> {
+  const { index = 0, term = 0 } = log.entries.at(-1) ?? snapshot ?? {}
+  return { index, term }
+}
+
+/** The usual place comes second, for a log that was moved there while the flag stayed. */
+async function findWal(dataDir: string, walDir: string): Promise<string> {
+  const usual = usualWalDir(dataDir)
+  for (const folder of [walDir, usual]) if (folder !== '' && (await holdsWal(folder))) return resolve(folder)
+  if (existsSync(usual)) throw damaged(usual, 'holds no log that goes on behind the snapshot')
+  throw unsuitable(`there is no log in ${walDir || usual}; set --wal-dir to the directory where etcd kept its log`)
+}
+
+/**
+ * By the last version that the cluster noted; 2.0 noted none. It holds for all entries, since an etcd that was upgraded carries out
+ * everything after its snapshot anew, by its own rules.
+ */
+function dialectOf(store: EtcdStore, requests: readonly Asked[]): Dialect {
+  const noted = requests.findLast(
+    (request): request is EtcdRequest =>
+      typeof request === 'object' && 'path' in request && request.path === VERSION_PATH,
+  )
+  const version = noted?.value ?? store.books.find(VERSION_PATH)?.value
+  if (version === undefined) return '2.0'
+  return /^2\.[01]\./.test(version) ? '2.1' : 'later'
 }
 
 interface SnapshotAndLog {
@@ -110,19 +154,26 @@ async function readSnapshotAndLog(folder: string, wal: string): Promise<Snapshot
     }
     throw damage
   }
-  return { snapshot, log: await readWal(wal, snapshot.index), damagedSnapshot: undefined }
+  return { snapshot, log: await logAfter(snapshot, wal), damagedSnapshot: undefined }
 }
 
 async function followedFrom(file: string | undefined, wal: string): Promise<Omit<SnapshotAndLog, 'damagedSnapshot'>> {
   const snapshot = file === undefined ? undefined : await readSnapshot(file)
-  return { snapshot, log: await readWal(wal, snapshot?.index ?? 0) }
+  return { snapshot, log: await logAfter(snapshot, wal) }
+}
+
+/** A snapshot that came from the leader may end before entries of an earlier term, which were never committed. */
+async function logAfter(snapshot: EtcdSnapshot | undefined, wal: string): Promise<EtcdLog> {
+  const log = await readWal(wal, snapshot?.index ?? 0)
+  const isOutdated = (log.entries[0]?.term ?? 0) < (snapshot?.term ?? 0)
+  return isOutdated ? { ...log, entries: [] } : log
 }
 
 function lastIndex({ entries }: EtcdLog): number {
   return entries.at(-1)?.index ?? 0
 }
 
-type Asked = EtcdRequest | EtcdMemberChange | 'api3' | undefined
+type Asked = EtcdRequest | EtcdMemberChange | 'api3Put' | undefined
 
 function readEntry(wal: string, { index, kind, data }: EtcdEntry): Asked {
   try {

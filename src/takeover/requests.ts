@@ -26,32 +26,76 @@ export interface EtcdRequest {
   readonly timeNs: bigint
 }
 
-/** A change of the members. */
+/** What etcd stores of a member, apart from its name and client URLs. */
+export interface RaftAttributes {
+  readonly peerURLs?: readonly string[] | null
+  readonly isLearner?: boolean
+}
+
+/** A change of the members that was asked for. etcd may have refused it. */
 export interface EtcdMemberChange {
-  readonly kind: 'add' | 'remove' | 'update' | 'other'
+  readonly kind: 'add' | 'remove' | 'update' | 'promote'
   /** In hex without leading zeros. */
   readonly id: string
-  readonly peerUrls: readonly string[]
+  readonly attributes: RaftAttributes
 }
 
-/** Undefined for an entry that asks nothing of API 2. @throws Error for one that is no request. */
-export function readRequest(data: Uint8Array): EtcdRequest | 'api3' | undefined {
-  if (data.length === 0) return undefined
+/** Where etcd notes the oldest version among its members. */
+export const VERSION_PATH = '/0/version'
+
+/** Fields of the message that wraps every request since 3.0. */
+const Wrapped = { api2: 2, put: 4, transaction: 6, clusterVersion: 1300, memberAttributes: 1301 } as const
+/** By raft's numbers. The last one adds a learner. */
+const CHANGES = ['add', 'remove', 'update', 'add'] as const
+
+/**
+ * `api3Put` for an entry that may store a key of API 3. Undefined for one that stores no key at all: a read, an alarm, a lease.
+ *
+ * @throws Error for one that is no request.
+ */
+export function readRequest(data: Uint8Array): EtcdRequest | 'api3Put' | undefined {
   const message = new Message(data)
   if (isMethod(message.text(2))) return requestOf(message)
-  // Since 3.0 a request may be one of several kinds within another message.
-  return message.has(2) ? requestOf(new Message(message.bytes(2))) : 'api3'
+  const inner = (field: number): Message => new Message(message.bytes(field))
+  if (message.has(Wrapped.api2)) return requestOf(inner(Wrapped.api2))
+  // These two belong to API 3, and write to the store of API 2 all the same.
+  if (message.has(Wrapped.clusterVersion)) return plainPut(VERSION_PATH, inner(Wrapped.clusterVersion).text(1))
+  if (message.has(Wrapped.memberAttributes)) return attributesPut(inner(Wrapped.memberAttributes))
+  return message.has(Wrapped.put) || mayPut(inner(Wrapped.transaction)) ? 'api3Put' : undefined
 }
 
+/** @throws Error for an entry that is no change of members. */
 export function readMemberChange(data: Uint8Array): EtcdMemberChange {
   const message = new Message(data)
-  const context = message.text(4)
-  const peerUrls = context === '' ? undefined : (JSON.parse(context) as { readonly peerURLs?: unknown }).peerURLs
+  const kind = CHANGES[message.number(2)]
+  if (kind === undefined) throw new Error(`a change of members has the type ${message.big(2)}`)
+  const context = JSON.parse(message.text(4) || '{}') as RaftAttributes & { readonly isPromote?: boolean }
   return {
-    kind: (['add', 'remove', 'update'] as const)[message.number(2)] ?? 'other',
+    kind: kind === 'add' && context.isPromote === true ? 'promote' : kind,
     id: message.big(3).toString(16),
-    peerUrls: Array.isArray(peerUrls) ? peerUrls.map(String) : [],
+    attributes: { peerURLs: context.peerURLs ?? [], isLearner: context.isLearner ?? false },
   }
+}
+
+/** A PUT without conditions or time to live. */
+export function plainPut(path: string, value: string): EtcdRequest {
+  const conditions = { prevValue: '', prevIndex: 0n, prevExist: undefined }
+  const rest = { dir: false, expirationNs: undefined, recursive: false, refresh: false, timeNs: 0n }
+  return { method: 'PUT', path, value, ...conditions, ...rest }
+}
+
+function attributesPut(request: Message): EtcdRequest {
+  const attributes = new Message(request.bytes(2))
+  const clientURLs = attributes.allBytes(2).map((url) => Buffer.from(url).toString('utf8'))
+  const value = JSON.stringify({ name: attributes.text(1), clientURLs })
+  return plainPut(`/0/members/${request.big(1).toString(16)}/attributes`, value)
+}
+
+/** Whether either branch of a transaction has a put (field 2), perhaps within another transaction (field 4). */
+function mayPut(transaction: Message): boolean {
+  return [...transaction.allBytes(2), ...transaction.allBytes(3)]
+    .map((bytes) => new Message(bytes))
+    .some((operation) => operation.has(2) || mayPut(new Message(operation.bytes(4))))
 }
 
 function requestOf(message: Message): EtcdRequest {

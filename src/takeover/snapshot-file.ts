@@ -16,6 +16,7 @@ export interface EtcdSnapshot {
   readonly term: number
   /** Members that vote, in hex without leading zeros. */
   readonly voters: readonly string[]
+  readonly learners: readonly string[]
   /** The store as JSON. */
   readonly store: Uint8Array
 }
@@ -46,8 +47,10 @@ export async function readSnapshot(file: string): Promise<EtcdSnapshot> {
     if (crc32c(data) !== sum) throw new Error('its sum does not match')
     const snapshot = new Message(data)
     const metadata = new Message(snapshot.bytes(2))
-    const voters = new Message(metadata.bytes(1)).all(1).map((id) => id.toString(16))
-    return { file, index: metadata.number(2), term: metadata.number(3), voters, store: snapshot.bytes(1) }
+    const ids = (field: number): readonly string[] =>
+      new Message(metadata.bytes(1)).all(field).map((id) => id.toString(16))
+    const members = { voters: ids(1), learners: ids(2) }
+    return { file, index: metadata.number(2), term: metadata.number(3), ...members, store: snapshot.bytes(1) }
   } catch (error) {
     throw damaged(file, `is damaged (${error instanceof Error ? error.message : String(error)})`, error)
   }

@@ -5,7 +5,6 @@
  * begins anew. Nothing of etcd's is changed, so etcd may go on with its own data. Leaves to others: reading it (`read-etcd.ts`), its
  * form here (`rows.ts`), what is noted of it (`note.ts`).
  */
-import { join } from 'node:path'
 import { memberId, type SnapshotMeta } from '../raft/types.ts'
 import { initialRows, type RaftState } from '../replica/raft-rows.ts'
 import type { Disk } from '../store/disk.ts'
@@ -14,7 +13,7 @@ import { ETCD_FOLDER } from './etcd-folder.ts'
 import { writeNote } from './note.ts'
 import { type EtcdData, readEtcd } from './read-etcd.ts'
 import { rowsOf } from './rows.ts'
-import { TakeoverError } from './takeover-error.ts'
+import { unsuitable } from './takeover-error.ts'
 
 const BATCH_ROWS = 1000
 
@@ -22,21 +21,23 @@ const BATCH_ROWS = 1000
  * Reads what etcd left in `dataDir`.
  *
  * @param leaveApi3Keys Leave keys of etcd's API 3 behind instead of refusing.
+ * @param walDir etcd's `--wal-dir`; empty where it had none.
  * @throws TakeoverError
  */
-export async function readToTakeOver(dataDir: string, leaveApi3Keys: boolean): Promise<EtcdData> {
-  const data = await readEtcd(join(dataDir, ETCD_FOLDER))
+export async function readToTakeOver(dataDir: string, leaveApi3Keys: boolean, walDir = ''): Promise<EtcdData> {
+  const data = await readEtcd(dataDir, walDir)
   if (data.usesApi3 && !leaveApi3Keys) {
     throw unsuitable(
       `${dataDir} also holds keys of etcd's API 3, which muster does not serve; to leave them behind, start with --leave-api3-keys`,
     )
   }
   if (data.voters.includes(data.memberId)) return data
+  if (data.learners.includes(data.memberId)) {
+    throw unsuitable(
+      `member ${data.memberId} is a learner; move the voting members to muster first, then move the folder ${ETCD_FOLDER} away and start this one with --initial-cluster-state=existing`,
+    )
+  }
   throw unsuitable(`member ${data.memberId} was removed from its cluster; take over the data of another member`)
-}
-
-function unsuitable(why: string): TakeoverError {
-  return new TakeoverError('MUSTER_ETCD_DATA_UNSUITABLE', `cannot take over etcd's data: ${why}`)
 }
 
 /** Fills an empty database with it. */
@@ -53,8 +54,17 @@ export async function takeOver(disk: Disk, dataDir: string, data: EtcdData): Pro
   await disk.write([...batch, currentGenerationRow(FIRST_GENERATION), ...initialRows(raftStateOf(data))], true)
 }
 
-function raftStateOf({ clusterId, memberId: id, voters, index, term, currentTerm, aliveMs }: EtcdData): RaftState {
-  const membership = { voters: voters.map(memberId), learners: [] }
+function raftStateOf({
+  clusterId,
+  memberId: id,
+  voters,
+  learners,
+  index,
+  term,
+  currentTerm,
+  aliveMs,
+}: EtcdData): RaftState {
+  const membership = { voters: voters.map(memberId), learners: learners.map(memberId) }
   const logStart: SnapshotMeta = { index, term, stampMs: aliveMs, membership }
   return {
     identity: { clusterId, memberId: memberId(id) },

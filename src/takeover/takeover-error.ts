@@ -25,3 +25,7 @@ export function damaged(file: string, how: string, cause?: unknown): TakeoverErr
     { cause },
   )
 }
+
+export function unsuitable(why: string): TakeoverError {
+  return new TakeoverError('MUSTER_ETCD_DATA_UNSUITABLE', `cannot take over etcd's data: ${why}`)
+}

@@ -1,7 +1,7 @@
 /**
  * The write-ahead log of etcd 2 and 3: `member/wal/SEQUENCE-INDEX.wal`.
  *
- * Owns: records, their running sum, which files belong together, what a crash may leave at the end. Leaves to others: what
+ * Owns: records, their running sum, which files belong together. Leaves to others: what a crash may leave at the end (`wal-end.ts`), what
  * entries ask for (`requests.ts`).
  *
  * A record is its length (8 bytes, little-endian; the highest byte tells of padding) and a message of type, sum and data. Files are made
@@ -12,6 +12,7 @@ import { join } from 'node:path'
 import { crc32c } from '../store/leveldb/crc32c.ts'
 import { Message } from './protobuf.ts'
 import { damaged } from './takeover-error.ts'
+import { hasRecordAfter, isTorn, LENGTH_BYTES, LENGTH_MASK, recordAt } from './wal-end.ts'
 
 /** An entry of etcd's raft. */
 export interface EtcdEntry {
@@ -34,9 +35,6 @@ export interface EtcdLog {
 
 const Kind = { metadata: 1, entry: 2, state: 3, sum: 4, snapshot: 5 } as const
 const NAME = /^([0-9a-f]{16})-([0-9a-f]{16})\.wal$/
-const LENGTH_BYTES = 8
-/** What a disk writes in one piece. */
-const SECTOR_BYTES = 512
 
 interface LogFile {
   readonly name: string
@@ -58,6 +56,16 @@ export async function readWal(folder: string, afterIndex: number): Promise<EtcdL
     reading.take(file, await readFile(file), at === files.length - 1)
   }
   return reading.log(folder)
+}
+
+/** Whether `folder` exists and has files of a log. */
+export async function holdsWal(folder: string): Promise<boolean> {
+  try {
+    return (await readdir(folder)).some((name) => NAME.test(name))
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return false
+    throw error
+  }
 }
 
 /** The file that is written to, and when that was last done. Milliseconds since 1970. */
@@ -102,18 +110,25 @@ class Reading {
   /** @param isLast Only the last file may end in a record that a crash cut short. */
   take(file: string, bytes: Buffer, isLast: boolean): void {
     let at = 0
+    // Without the padding, whose size no sum guards.
+    let readTo = 0
     while (at + LENGTH_BYTES <= bytes.length) {
       const field = bytes.readBigUInt64LE(at)
-      if (field === 0n) return
-      const length = Number(field & 0xff_ffff_ffff_ffffn)
+      const length = Number(field & LENGTH_MASK)
       const padding = field >> 63n === 1n ? Number((field >> 56n) & 7n) : 0
       const from = at + LENGTH_BYTES
-      const isSound = from + length <= bytes.length && this.#record(file, bytes.subarray(from, from + length))
-      if (!isSound) {
-        if (isLast && isTorn(bytes, from, length)) return
-        throw damaged(file, `is damaged at byte ${at}: a record does not match its sum`)
+      if (from + length > bytes.length || !this.#record(file, bytes.subarray(from, from + length))) {
+        const fail = (why: string): Error => damaged(file, `is damaged at byte ${at}: ${why}`)
+        if (this.#record(file, recordAt(bytes, from))) throw fail('the length of a record is wrong')
+        if (field !== 0n && !(isLast && isTorn(bytes, from, length))) throw fail('a record does not match its sum')
+        if (at === 0) throw fail('its first record is missing')
+        // A record that is torn may look whole from outside.
+        const isFramed = recordAt(bytes, from)?.length === length
+        if (hasRecordAfter(bytes, isFramed ? from : readTo)) throw fail('a record cannot be read, and more follow it')
+        return
       }
-      at = from + length + padding
+      readTo = from + length
+      at = readTo + padding
     }
   }
 
@@ -129,7 +144,8 @@ class Reading {
   }
 
   /** False for a record that is not what was written. */
-  #record(file: string, bytes: Uint8Array): boolean {
+  #record(file: string, bytes: Uint8Array | undefined): boolean {
+    if (bytes === undefined) return false
     let record: Message
     try {
       record = new Message(bytes)
@@ -138,7 +154,9 @@ class Reading {
     }
     const data = record.bytes(3)
     const sum = Number(record.big(2))
-    const kind = record.number(1)
+    const kind = Number(record.big(1))
+    // The sum does not cover it.
+    if (kind < Kind.metadata || kind > Kind.snapshot) return false
     if (kind === Kind.sum) {
       // The first one of all comes before anything was summed up.
       if (this.#sum !== 0 && this.#sum !== sum) return false
@@ -157,7 +175,10 @@ class Reading {
   /** An entry takes the place of the one with its index, and of all behind that: a new leader had others. */
   #entry(file: string, entry: Message): void {
     const index = entry.number(3)
-    if (index <= this.#afterIndex) return
+    if (index <= this.#afterIndex) {
+      this.#entries.length = 0
+      return
+    }
     const place = index - this.#afterIndex - 1
     if (place > this.#entries.length) throw damaged(file, `lacks the entries before index ${index}`)
     this.#entries.length = place
@@ -168,16 +189,4 @@ class Reading {
       data: entry.bytes(4),
     })
   }
-}
-
-/** Whether a crash may have left this: the file ends within the record, or a sector of it was never written. */
-function isTorn(bytes: Buffer, from: number, length: number): boolean {
-  const to = from + length
-  if (to > bytes.length) return true
-  for (let at = from; at < to; ) {
-    const end = Math.min(to, at - (at % SECTOR_BYTES) + SECTOR_BYTES)
-    if (bytes.subarray(at, end).every((byte) => byte === 0)) return true
-    at = end
-  }
-  return false
 }

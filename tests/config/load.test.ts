@@ -303,7 +303,7 @@ describe('flags of etcd that are not ours', () => {
 
   test('an old command line goes on, with one warning for each of them', () => {
     const { warnings } = load(
-      ['-enable-v2', '--logger=zap', '--pre-vote=false', '-wal-dir', '/x', '--max-txn-ops', '1'],
+      ['-enable-v2', '--logger=zap', '--pre-vote=false', '-max-wals', '5', '--max-txn-ops', '1'],
       { ETCD_AUTO_COMPACTION_RETENTION: '1' },
     )
     expect(warnings.toSorted()).toEqual([
@@ -311,8 +311,8 @@ describe('flags of etcd that are not ours', () => {
       'flag --enable-v2 is ignored: v2 is always served',
       'flag --logger is ignored: use --log-format',
       'flag --max-txn-ops is ignored: it concerns the v3 API, which muster does not have',
+      'flag --max-wals is ignored: muster keeps no log files of its own',
       'flag --pre-vote is ignored: members always ask before they stand for election',
-      'flag --wal-dir is ignored: all data is in --data-dir',
     ])
   })
 

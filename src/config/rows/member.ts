@@ -33,6 +33,16 @@ export const MEMBER_ROWS = {
     scope: 'member',
     help: 'What to do when a start finds data damaged or lost. stop: end, and say what is wrong. rejoin: get everything again from the other members; you may leave this on. use: go on with what can still be read, for a member that is alone. Sound data are never touched.',
   },
+  walDir: {
+    flag: 'wal-dir',
+    kind: 'text',
+    group: 'Member',
+    placeholder: 'DIR',
+    fallback: '',
+    fallbackNote: 'member/wal in the data directory',
+    scope: 'member',
+    help: "Where etcd kept its log. musterd reads the log when it takes over etcd's data, and never writes there: all its own data are in --data-dir.",
+  },
   leaveApi3Keys: {
     flag: 'leave-api3-keys',
     kind: 'switch',
