@@ -1,9 +1,10 @@
 /** `muster export` and `muster import` on the data directory of a real etcd 3.4, with no etcd to ask (`tests/takeover/recorded.test.ts`). */
-import { readFile } from 'node:fs/promises'
+import { cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ROOT } from '../support/child.ts'
 import { curl } from '../support/curl.ts'
+import { scratchDir } from '../support/scratch.ts'
 import { ended, muster, resultOf, startMember } from '../support/transfer-command.ts'
 
 const RECORDED = join(ROOT, 'tests', 'takeover', 'etcd-3.4')
@@ -28,6 +29,16 @@ async function recordedKeys(): Promise<ReadonlyMap<string, string>> {
   for (const name of ['keys', 'hidden']) walk(answers[name]?.node ?? {})
   return found
 }
+
+test('a log outside the data directory is found with --wal-dir', async () => {
+  const dataDir = await scratchDir()
+  await cp(join(RECORDED, 'member/snap'), join(dataDir, 'member/snap'), { recursive: true })
+  const { code, stdout } = await ended(
+    muster('export', '--from-data-dir', dataDir, '--wal-dir', join(RECORDED, 'member/wal')),
+  )
+  expect(code).toBe(0)
+  expect(stdout).toContain('"index":104')
+})
 
 test('the keys of an etcd that was stopped are written to a file', async () => {
   const { code, stdout } = await ended(muster('export', '--from-data-dir', RECORDED))

@@ -1,10 +1,11 @@
 /**
- * Three machines with etcd as a service, as Debian sets it up: each has its own `/etc` and `/var/lib/etcd`, and a `systemctl`.
+ * Machines with etcd as a service, as Debian sets it up: each has its own `/etc` and `/var/lib/etcd`, and a `systemctl`.
  *
- * Owns: the folders that stand for machines, and what `systemctl` does with the service `etcd`, by Debian's unit and the files that
- * add to it. Asserts nothing.
+ * Owns: the folders that stand for machines, and what `systemctl` does with the services `etcd` and `musterd`, by their units and the
+ * files that add to them. Asserts nothing.
  */
-import { chmod, mkdir, writeFile } from 'node:fs/promises'
+import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
+import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { onTestFailed, onTestFinished } from 'vitest'
 import { type Child, NODE, ROOT } from './child.ts'
@@ -14,25 +15,27 @@ import { scratchDir, startChild } from './scratch.ts'
 /** The service as Debian's package has it. */
 export const ETCD_UNIT = '/lib/systemd/system/etcd.service'
 
-/** Of systemd: `stop`, `start` and `restart` of one service, whose settings are read at each start. Knows what Debian's unit uses. */
+const UNITS = { etcd: ETCD_UNIT, musterd: join(ROOT, 'examples/systemd/musterd.service') }
+
+/** Of systemd: `stop`, `start` and `restart` of a service, whose settings are read at each start. Knows what the two units use. */
 const SYSTEMCTL = `#!/bin/bash
 cd "$(dirname "$0")/.." || exit 1
+service=\${*: -1}
 stop() {
-  [ -e pid ] || return 0
-  kill "$(cat pid)" && timeout 30 tail --pid="$(cat pid)" -f /dev/null && rm pid
+  [ -e $service.pid ] || return 0
+  kill "$(cat $service.pid)" && timeout 30 tail --pid="$(cat $service.pid)" -f /dev/null && rm $service.pid
 }
 start() {
-  settings=$(cat ${ETCD_UNIT} etc/systemd/system/etcd.service.d/*.conf 2>/dev/null)
+  settings=$(cat $service.service etc/systemd/system/$service.service.d/*.conf 2>/dev/null)
   while read -r line; do export "$line"; done < <(sed -n 's/^Environment=//p' <<<"$settings")
-  set -a && . etc/default/etcd && set +a
+  set -a && . etc/default/$service && set +a
   eval "exec $(sed -n 's/^ExecStart=//p' <<<"$settings" | tail -1)" >>log 2>&1 </dev/null &
-  echo $! >pid
+  echo $! >$service.pid
 }
-verb=$1
-[ "$verb" = daemon-reload ] && exit
-[ "\${*: -1}" = etcd ] || { echo "no service \${*: -1}" >&2; exit 1; }
-case $verb in
-  stop) stop ;;
+[ "$1" = daemon-reload ] && exit
+[ -e $service.service ] || { echo "no service $service" >&2; exit 1; }
+case $1 in
+  stop | disable) stop ;;
   start) start ;;
   restart) stop && start ;;
   *) exit 1 ;;
@@ -52,27 +55,36 @@ export interface Machine {
 }
 
 /** Three machines at 10.0.0.1 to 10.0.0.3 of a page, on which etcd runs with the API 2. */
-export async function startEtcdMachines(): Promise<readonly Machine[]> {
+export function startEtcdMachines(): Promise<readonly Machine[]> {
+  const all = [1, 2, 3].map((at) => `infra${at}=http://10.0.0.${at}:2380`).join()
+  return startMachines([1, 2, 3].map((at) => `ETCD_NAME=infra${at}\nETCD_INITIAL_CLUSTER=${all}`))
+}
+
+/** One machine at 10.0.0.1, whose etcd has the name that the unit gives it. */
+export async function startEtcdMachine(): Promise<Machine> {
+  return (await startMachines(['']))[0] as Machine
+}
+
+/** @param ownSettings Of each machine. The data directory is left to the unit. */
+async function startMachines(ownSettings: readonly string[]): Promise<readonly Machine[]> {
   const folder = await scratchDir()
   const places = new Places()
-  const all = [1, 2, 3].map((at) => `infra${at}=http://10.0.0.${at}:2380`).join()
   const machines: Machine[] = []
-  for (const at of [1, 2, 3]) {
-    const settings = `ETCD_NAME=infra${at}
+  for (const own of ownSettings) {
+    const at = machines.length + 1
+    const settings = `${own}
 ETCD_ENABLE_V2=true
-ETCD_DATA_DIR=/var/lib/etcd/default
 ETCD_LISTEN_CLIENT_URLS=http://10.0.0.${at}:2379
 ETCD_ADVERTISE_CLIENT_URLS=http://10.0.0.${at}:2379
 ETCD_LISTEN_PEER_URLS=http://10.0.0.${at}:2380
 ETCD_INITIAL_ADVERTISE_PEER_URLS=http://10.0.0.${at}:2380
-ETCD_INITIAL_CLUSTER=${all}
 `
     machines.push(
       await makeMachine(join(folder, `infra${at}`), `infra${at}`, settings, places, `http://10.0.0.${at}:2379`),
     )
   }
   onTestFinished(async () => {
-    await Promise.all(machines.map((machine) => machine.run('systemctl stop etcd')))
+    await Promise.all(machines.map((machine) => machine.run('systemctl stop etcd; systemctl stop musterd')))
   })
   onTestFailed(async () => {
     for (const machine of machines) console.error(`--- ${machine.name}:\n${(await machine.log()).slice(-3000)}`)
@@ -93,9 +105,17 @@ async function makeMachine(
     await mkdir(join(folder, each), { recursive: true })
   }
   const map = async (text: string): Promise<string> => {
-    return (await places.map(text)).replace(/(?<![\w.])\/(etc\/systemd|var\/lib)\//g, `${folder}/$1/`)
+    return (await places.map(text)).replace(
+      /(?<![\w.])\/(etc\/systemd|etc\/default|var\/lib|var\/cache)\//g,
+      `${folder}/$1/`,
+    )
   }
   await writeFile(join(folder, 'etc/default/etcd'), await map(settings))
+  await writeFile(join(folder, 'etc/default/musterd'), await readFile(join(ROOT, 'examples/systemd/musterd.env')))
+  for (const [service, file] of Object.entries(UNITS)) {
+    const unit = (await readFile(file, 'utf8')).replaceAll('%H', hostname()).replaceAll('/usr/bin/musterd', 'musterd')
+    await writeFile(join(folder, `${service}.service`), await map(unit))
+  }
   for (const program of ['musterd', 'muster']) {
     await writeFile(join(programs, program), `#!/bin/sh\nexec ${NODE} ${join(ROOT, 'bin', `${program}.ts`)} "$@"\n`)
     await chmod(join(programs, program), 0o755)
