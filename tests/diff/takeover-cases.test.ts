@@ -8,11 +8,12 @@ import { isEtcdInstalled } from '../support/etcd.ts'
 import { eventually } from '../support/eventually.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { choosePlaces, EtcdLife } from './takeover-life.ts'
+import type { TakeoverPlan } from './takeover-plan.ts'
 
 const withEtcd = test.skipIf(!isEtcdInstalled())
 
 async function startLife(): Promise<EtcdLife> {
-  const plan = { snapshotCount: 100_000, hasWalDir: false, steps: [], end: 'stop' as const }
+  const plan: TakeoverPlan = { snapshotCount: 100_000, hasWalDir: false, steps: [], end: 'stop' }
   const life = new EtcdLife(plan, await choosePlaces(), await scratchDir(), () => {})
   onTestFinished(() => life.stop('kill'))
   await life.start()

@@ -101,7 +101,9 @@ describe.skipIf(!isEtcdInstalled())('muster shows what etcd showed (skipped wher
     const plan = planOf(seed)
     const life = new EtcdLife(plan, places, await scratchDir(), count)
     onTestFinished(() => life.stop('kill'))
-    onTestFailed(() => {
+    onTestFailed(async () => {
+      // A muster that still waits for others keeps its ports.
+      places = await choosePlaces()
       const replay = `TAKEOVER_SEED=${seed} TAKEOVERS=1 npm run test:diff -- takeover-random`
       console.error(`${replay}\n${JSON.stringify(plan).replaceAll('long ', '')}`)
     })
