@@ -23,6 +23,7 @@ import { hasUsersOn } from './users-on.ts'
 
 interface ExportWords {
   readonly fromDataDir?: string
+  readonly walDir?: string
   readonly fromSnapshot?: string
   readonly prefix: string
   readonly hidden?: readonly string[]
@@ -53,6 +54,7 @@ export function addExport(program: Command): void {
     .option('--prefix <PATH>', 'only this directory or key', keyPath, '/')
     .option('--hidden <PATH>', 'a hidden place of an etcd; may be repeated', collect)
     .option('--from-data-dir <DIR>', 'the data directory of an etcd that was stopped; asks no server')
+    .option('--wal-dir <DIR>', 'with --from-data-dir: where that etcd kept its log, if it ran with --wal-dir')
     .option('--from-snapshot <FILE>', 'what muster snapshot save wrote, - for standard input; asks no server')
     .option('-o, --output <FILE>', 'where to write; standard output otherwise')
     .option('--patience <SECONDS>', 'how long a server that does not answer is waited for', wholeNumber(0, 86_400), 30)
@@ -154,11 +156,14 @@ async function clusterOf(
 }
 
 /** Few ever read one, so what reads it is loaded then. */
-async function fileOf({ fromDataDir = '', fromSnapshot, prefix }: ExportWords, display: Display): Promise<Source> {
+async function fileOf(
+  { fromDataDir = '', fromSnapshot, prefix, walDir }: ExportWords,
+  display: Display,
+): Promise<Source> {
   if (fromSnapshot !== undefined) {
     const { openSnapshotTree } = await import('./snapshot-tree.ts')
     return { ...(await openSnapshotTree(fromSnapshot, prefix)), hidden: true }
   }
   const { openEtcdData } = await import('./etcd-data.ts')
-  return { source: await openEtcdData(fromDataDir, prefix, display), hidden: true, auth: false }
+  return { source: await openEtcdData(fromDataDir, prefix, display, walDir), hidden: true, auth: false }
 }

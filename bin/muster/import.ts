@@ -41,6 +41,7 @@ const NAME_CHARS_SHOWN = 160
 interface ImportWords extends ConnectionWords, OtherWords {
   readonly from?: string
   readonly fromDataDir?: string
+  readonly walDir?: string
   readonly to?: string
   readonly prefix?: string
   readonly toPrefix?: string
@@ -90,6 +91,7 @@ export function addImport(program: Command): void {
     .argument('[FILE]', 'what `muster export` or `muster snapshot save` wrote; - reads standard input')
     .option('--from <URLS>', 'client URLs of the cluster to copy, separated by commas')
     .option('--from-data-dir <DIR>', 'the data directory of an etcd that was stopped')
+    .option('--wal-dir <DIR>', 'with --from-data-dir: where that etcd kept its log, if it ran with --wal-dir')
     .option('--to <URLS>', 'client URLs of the cluster that receives, the same as --endpoints')
     .option('--prefix <PATH>', 'copy only this directory or key', keyPath)
     .option('--to-prefix <PATH>', 'where it goes; else the same place', keyPath)
@@ -212,10 +214,13 @@ async function sourceOf(
 ): Promise<FileSource> {
   if (file !== undefined && !(await isSnapshotFile(file))) return file
   return async (out) => {
-    const { fromDataDir = '', prefix = '/' } = words
+    const { fromDataDir = '', prefix = '/', walDir } = words
     const { source, auth } =
       file === undefined
-        ? { source: await (await import('./etcd-data.ts')).openEtcdData(fromDataDir, prefix, display), auth: false }
+        ? {
+            source: await (await import('./etcd-data.ts')).openEtcdData(fromDataDir, prefix, display, walDir),
+            auth: false,
+          }
         : await openSnapshotTree(file, prefix)
     const report = { phase: () => {}, note: () => {} }
     await exportTree({ source, prefix, hidden: true, auth, out, report, counts: newCounts(), signal })

@@ -148,7 +148,7 @@ async function takenOver(
   if (!holdsEtcd(dataDir)) return undefined
   // Read on this one start only: most members never saw an etcd.
   const { readToTakeOver, takeOver } = await import('../takeover/take-over.ts')
-  const data = await readToTakeOver(dataDir, config.leaveApi3Keys)
+  const data = await readToTakeOver(dataDir, config.leaveApi3Keys, config.walDir)
   if (data.damagedSnapshot !== undefined) {
     const file = data.damagedSnapshot
     log.warn(
