@@ -8,7 +8,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import type { InstanceList } from '../sidecar/discover.ts'
 import type { RegisterLog } from '../sidecar/ports.ts'
 import { type Backend, Pool } from './pool.ts'
-import { connectTo, Relay } from './relay.ts'
+import { breakOff, connectTo, Relay } from './relay.ts'
 import { AmbassadorError, type DoorSettings, type ServingSettings } from './settings.ts'
 
 /** What a door has done. Numbers since it was opened. */
@@ -129,7 +129,7 @@ export class Door {
   /** Breaks all connections. */
   reset(): void {
     for (const relay of this.#relays.keys()) relay.reset()
-    for (const consumer of this.#consumers) consumer.resetAndDestroy()
+    for (const consumer of this.#consumers) breakOff(consumer)
   }
 
   #accept(consumer: Socket): void {
@@ -202,7 +202,7 @@ export class Door {
   #abandon(consumer: Socket, gone: AbortSignal): void {
     if (gone.aborted) return
     this.counts.abandoned += 1
-    consumer.resetAndDestroy()
+    breakOff(consumer)
   }
 
   /** Until the list changes or a rest ends. False: time is up. */

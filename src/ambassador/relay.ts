@@ -38,6 +38,14 @@ export function connectTo({ host, port }: ServiceInstance, msMax: number, signal
   })
 }
 
+/** Resets a connection, so that the other side does not take what it got for everything. */
+export function breakOff(socket: Socket): void {
+  // While a shutdown is under way the system refuses a reset, and Node.js then never closes the socket. All was written by then.
+  const isShuttingDown = socket.writableEnded && socket.writableLength === 0 && !socket.writableFinished
+  if (isShuttingDown) socket.destroy()
+  else socket.resetAndDestroy()
+}
+
 /** How a relay ended. */
 export type RelayEnd =
   /** The instance broke it before a byte went either way: the consumer's connection is as it was. */
@@ -70,7 +78,7 @@ export class Relay {
     const closed = (): void => this.#closed()
     this.#listeners = [
       [instance, 'error', (error) => this.#instanceFailed(error)],
-      [consumer, 'error', () => instance.resetAndDestroy()],
+      [consumer, 'error', () => breakOff(instance)],
       [instance, 'close', closed],
       [consumer, 'close', closed],
     ]
@@ -90,8 +98,8 @@ export class Relay {
 
   /** Breaks both sides. */
   reset(): void {
-    this.#instance.resetAndDestroy()
-    this.#consumer.resetAndDestroy()
+    breakOff(this.#instance)
+    breakOff(this.#consumer)
   }
 
   #instanceFailed(error: Error): void {
@@ -99,7 +107,7 @@ export class Relay {
     const untouched = up === 0 && down === 0 && !this.#consumer.destroyed
     if (!untouched) {
       // Ended in order, a cut answer would look like a whole one.
-      this.#consumer.resetAndDestroy()
+      breakOff(this.#consumer)
       return
     }
     for (const [socket, name, listener] of this.#listeners) socket.off(name, listener)
@@ -115,7 +123,7 @@ export class Relay {
     this.#open -= 1
     if (this.#open === 0) this.#end({ kind: 'closed' })
     // Whoever is left alone without having been told an end is told one.
-    else if (this.#instance.destroyed && !this.#consumer.writableEnded) this.#consumer.resetAndDestroy()
-    else if (this.#consumer.destroyed && !this.#instance.writableEnded) this.#instance.resetAndDestroy()
+    else if (this.#instance.destroyed && !this.#consumer.writableEnded) breakOff(this.#consumer)
+    else if (this.#consumer.destroyed && !this.#instance.writableEnded) breakOff(this.#instance)
   }
 }

@@ -31,7 +31,8 @@ export class Report {
   static async open({ host, port }: ListenAddress, ambassador: Ambassador): Promise<Report> {
     const report = new Report(ambassador)
     try {
-      await new Promise<void>((done, failed) => report.#server.once('error', failed).listen({ host, port }, done))
+      // The listener stays: a later error is a connection that could not be accepted, and must not end the process.
+      await new Promise<void>((done, failed) => report.#server.on('error', failed).listen({ host, port }, done))
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error)
       throw new AmbassadorError('MUSTER_AMBASSADOR_LISTEN', `cannot serve the status: ${why}`, error)

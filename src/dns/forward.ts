@@ -83,7 +83,8 @@ const overUdp: Ask = ({ host, port }, packet, isAnswer, signal) => {
     if (isAnswer(reply)) resolve(reply)
   })
   // Connected, so that the system lets nobody else's packets in.
-  socket.connect(port, host, () => socket.send(packet, () => {}))
+  // Given a callback, `connect` would hand its failure to that, such as a missing route, and not emit 'error'.
+  socket.once('connect', () => socket.send(packet, (error) => error !== null && end())).connect(port, host)
   return promise.finally(() => {
     signal.removeEventListener('abort', end)
     socket.close()

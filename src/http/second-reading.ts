@@ -38,6 +38,8 @@ export function attendUnreadable(server: Server): void {
     else readAgain(server, socket, again)
   })
   server.on('connect', (request: IncomingMessage, socket: Duplex, rest: Buffer) => {
+    // node:http has taken its own listener off, and an error that nobody hears ends the process.
+    socket.on('error', ignore)
     if (answerOf(socket) !== undefined) {
       // What follows is thrown away, but the end of the client must be seen.
       socket.on('end', () => socket.end())

@@ -52,7 +52,8 @@ export async function serveStatus(at: StatusAddress, agent: Agent, store: StoreH
 
 function listening(server: Server, at: StatusAddress): Promise<void> {
   return new Promise((done, failed) => {
-    server.once('error', failed)
+    // The listener stays: a later error is a connection that could not be accepted, and must not end the process.
+    server.on('error', failed)
     server.listen({ host: at.host, port: at.port }, () => done())
   })
 }

@@ -58,7 +58,8 @@ export class Control {
       // Of a process that had our number before us.
       await unlink(path).catch(() => {})
       const control = new Control(agent, path, waitMs)
-      await new Promise<void>((done, failed) => control.#server.once('error', failed).listen(path, done))
+      // The listener stays: a later error is a connection that could not be accepted, and must not end the process.
+      await new Promise<void>((done, failed) => control.#server.on('error', failed).listen(path, done))
       return control
     } catch (error) {
       log.warn({ err: error, path }, 'muster agent cannot reach this agent: it has no socket')

@@ -48,7 +48,8 @@ export class ReportServer {
   }
 
   #listen(at: HostPort): Promise<void> {
-    return new Promise((done, failed) => this.#server.once('error', failed).listen(at, done))
+    // The listener stays: a later error is a connection that could not be accepted, and must not end the process.
+    return new Promise((done, failed) => this.#server.on('error', failed).listen(at, done))
   }
 }
 

@@ -183,3 +183,13 @@ test('a coding in a request of HTTP/1.0 is refused: readers differ in where it e
   expect(parseAnswer(await connection.untilClosed()).status).toBe(400)
   expect(http.member.store.tree.find('/k')).toBeUndefined()
 })
+
+test('a client that resets its connection behind CONNECT costs nothing but that connection', async () => {
+  const connection = await http.connect()
+  connection.send(requestText('GET', '/v2/keys/s?wait=true&stream=true') + CONNECT)
+  await connection.until('the head', (text) => text.includes('\r\n\r\n'))
+  // An error that nobody hears would end a member. Here it fails the run.
+  connection.socket.resetAndDestroy()
+  await eventually('the watcher to be gone', () => http.member.store.watchers.count === 0)
+  expect((await http.ask('GET', '/version')).status).toBe(200)
+})
