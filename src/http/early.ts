@@ -31,6 +31,7 @@ export interface EarlyServerOptions {
   readonly log: HttpLog
   readonly limits: Partial<HttpLimits>
   readonly hostWhitelist: readonly string[]
+  readonly ownNames?: readonly string[]
   readonly makeSecureServer: MakeSecureServer | undefined
   readonly name: string
   /** muster's own version. */
@@ -54,7 +55,11 @@ export class EarlyServer {
       sendEarly(response, status, [], pairs, request.method === 'HEAD' ? '' : body)
     }
     const { log, makeSecureServer } = options
-    const parts = { log, makeSecureServer, listener: onlyHosts(options.hostWhitelist, answer) }
+    const parts = {
+      log,
+      makeSecureServer,
+      listener: onlyHosts(options.hostWhitelist, answer, { ownNames: options.ownNames }),
+    }
     this.clients = new Listeners({ ...parts, limits })
     this.metrics = new Listeners({ ...parts, limits: { ...limits, connectionsMax: limits.metricsConnectionsMax } })
   }

@@ -12,7 +12,7 @@ import { Cors, type CorsOption } from './cors.ts'
 import type { EarlyServer } from './early.ts'
 import { frontListener, type Listener } from './front.ts'
 import { Guard } from './guard.ts'
-import { onlyHosts } from './hosts.ts'
+import { bindsEveryClient, onlyHosts } from './hosts.ts'
 import { KeysRoutes } from './keys/routes.ts'
 import { Slices } from './keys/slices.ts'
 import { LateApp } from './late-app.ts'
@@ -45,8 +45,10 @@ export interface HttpServerOptions {
   readonly version?: string
   /** Makes the server behind an https URL, told what `node:http` is told. Missing: https URLs cannot be listened at. */
   readonly makeSecureServer?: MakeSecureServer
-  /** Names under which clients may ask without TLS. Missing, empty or with `*`: any. */
+  /** Names under which clients may ask without TLS. With `*`: any. Missing or empty: any, except for browsers on loopback. */
   readonly hostWhitelist?: readonly string[]
+  /** Names under which those browsers may ask, beside the machine's. */
+  readonly ownNames?: readonly string[]
   /** Whether clients at https URLs show certificates that were checked, so that the common name in one may name a user. */
   readonly clientCertAuth?: boolean
 }
@@ -88,11 +90,12 @@ export class HttpServer {
       digestsMax: this.#limits.listingsMax,
     })
     const front = frontListener(this.#keys, cors, this.#app.serve, () => this.#closing !== undefined)
-    const listener = onlyHosts(options.hostWhitelist ?? [], front)
+    const hosts = options.hostWhitelist ?? []
+    const listener = onlyHosts(hosts, front, { ownNames: options.ownNames, cors })
     const limits = this.#limits
     const parts = { limits, log, makeSecureServer: options.makeSecureServer }
     // Others are told apart by headers that a plain request has no use for.
-    const isPlain = listener === front && (options.cors === undefined || options.cors.length === 0)
+    const isPlain = !bindsEveryClient(hosts) && (options.cors === undefined || options.cors.length === 0)
     const plain = new PlainKeys({ member, limits, meter, guard, inFlight: this.#keys.inFlight })
     const servePlain = isPlain ? plain.serve.bind(plain) : undefined
     this.#listeners = new Listeners({ ...parts, listener, servePlain })

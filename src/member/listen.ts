@@ -45,13 +45,18 @@ export async function listenForClients(
   await listenAll(listenClientUrls.filter(isLeft), (urls) => http.listen(urls), log)
 }
 
+/** The hosts in the URLs that a member or a proxy tells others. */
+export function advertisedHosts({ advertiseClientUrls, initialAdvertisePeerUrls }: Config): readonly string[] {
+  return [...advertiseClientUrls, ...initialAdvertisePeerUrls].map(({ host }) => host)
+}
+
 function listenError(url: ListenEndpoint, error: unknown): Error {
   const code = error instanceof Error && 'code' in error ? error.code : undefined
   const why =
     code === 'EADDRINUSE'
       ? 'the port is in use by another process'
       : code === 'EACCES'
-        ? 'this user may not use the port'
+        ? 'this user may not use the port. Ports below 1024 need the capability CAP_NET_BIND_SERVICE'
         : code === 'EADDRNOTAVAIL'
           ? 'this machine does not have that address'
           : code === 'ENOTFOUND' || code === 'EAI_AGAIN'

@@ -5,7 +5,7 @@ import { startHttp } from '../support/http-member.ts'
 import { exchange, parseAnswer } from '../support/raw-http.ts'
 
 async function statusOf(headers: readonly string[], method = 'POST', cors?: CorsOption): Promise<number> {
-  const http = await startHttp(cors === undefined ? {} : { cors })
+  const http = await startHttp({ ownNames: ['db1.test'], ...(cors === undefined ? {} : { cors }) })
   onTestFinished(() => http.close())
   const lines = [
     `${method} /v2/keys/a HTTP/1.1`,

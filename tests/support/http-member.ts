@@ -33,7 +33,7 @@ export async function startHttp(
   member: FakeMember = new FakeMember(),
 ): Promise<HttpMember> {
   const log = { debug() {}, info() {}, warn() {}, error() {} }
-  const server = new HttpServer({ member, log, ...options })
+  const server = new HttpServer({ member, log, ownNames: ['a'], ...options })
   await server.listen([new URL('http://127.0.0.1:0')])
   const port = Number(server.addresses()[0]?.port)
   const connections: RawConnection[] = []

@@ -5,6 +5,7 @@
  * behind it. Leaves to `node:http` everything else. What is not recognised beyond doubt was not touched.
  */
 import { ownString } from '../../store/path.ts'
+import { isBrowserAgent } from '../browsers.ts'
 import { HOST } from '../ground-rules.ts'
 import { SMALL_BYTES_MAX } from '../keys/body.ts'
 import { FORM } from '../media-type.ts'
@@ -27,14 +28,7 @@ const REQUEST_LINE = /^(GET|PUT|POST|DELETE) (\/v2\/keys[!-~]*) HTTP\/1\.1\r\n/
 const HEADER = /^([A-Za-z0-9-]+): ([ -~]*)$/
 const LENGTH = /^(?:0|[1-9][0-9]{0,8})$/
 /** Nobody here looks at these: `authorization` counts while there are users, and then no request comes this way. */
-const WITHOUT_EFFECT = new Set([
-  'accept',
-  'accept-encoding',
-  'accept-language',
-  'authorization',
-  'cache-control',
-  'user-agent',
-])
+const WITHOUT_EFFECT = new Set(['accept', 'accept-encoding', 'authorization', 'cache-control'])
 
 /** What a head says that matters here. */
 interface Head {
@@ -98,6 +92,10 @@ function parseHead(text: string): Head | undefined {
         break
       case 'connection':
         if (value.toLowerCase() !== 'keep-alive') return undefined
+        break
+      case 'user-agent':
+        // A browser's Host has to be checked. Its other signs are headers that are not known here.
+        if (isBrowserAgent(value)) return undefined
         break
       default:
         if (!WITHOUT_EFFECT.has(name.toLowerCase())) return undefined
