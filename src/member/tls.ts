@@ -5,7 +5,15 @@
  */
 import { join, resolve } from 'node:path'
 import type { Config, ListenEndpoint, TlsConfig } from '../config/config.ts'
-import { canServe, doubtfulSettings, isConfigured, TlsError, type TlsLog, type TlsRole } from '../tls/settings.ts'
+import {
+  canServe,
+  doubtfulSettings,
+  isConfigured,
+  openPeerPort,
+  TlsError,
+  type TlsLog,
+  type TlsRole,
+} from '../tls/settings.ts'
 import type { TlsSide } from '../tls/tls-side.ts'
 
 /** Undefined where a side is not configured. */
@@ -22,6 +30,8 @@ export interface MemberTls {
  * @throws TlsError with one sentence for the user.
  */
 export async function openTls(config: Config, log: TlsLog): Promise<MemberTls> {
+  const exposure = openPeerPort(config.peerTls, config.listenPeerUrls)
+  if (exposure !== undefined) log.warn({}, exposure)
   // Metrics are served to clients of another kind, with the same certificates.
   const clientUrls = [...config.listenClientUrls, ...config.listenMetricsUrls]
   const client = await openSide('client', config.clientTls, clientUrls, config.dataDir, log)

@@ -4,7 +4,10 @@
  * Owns: the names of the flags behind settings, and which of them exclude each other. Leaves to others: the shape of the settings
  * (`config/`), reading the files (`material.ts`).
  */
-import type { TlsConfig } from '../config/config.ts'
+import type { Endpoint, TlsConfig } from '../config/config.ts'
+
+/** Addresses that only this machine reaches, as URLs write them. */
+const LOOPBACK = /^(?:127\.|::ffff:7f[0-9a-f]{2}:|::1$)/
 
 /** Which connections: those of clients, or those between members. */
 export type TlsRole = 'client' | 'peer'
@@ -131,4 +134,19 @@ export function doubtfulSettings(role: TlsRole, settings: TlsConfig, urls: reado
         : []),
     ])
   return isOpen ? [...unused, openness] : unused
+}
+
+/**
+ * A sentence for the log where a network can reach the peer port without a certificate. Users do not protect that port, and whether
+ * they are enabled may change while a member runs, so it is said in either case.
+ */
+export function openPeerPort(settings: TlsConfig, urls: readonly Endpoint[]): string | undefined {
+  const isChecked = ({ protocol }: Endpoint): boolean => protocol === 'https' && demandsCertificate(settings)
+  const open = urls.filter((url) => !isChecked(url) && !LOOPBACK.test(url.host)).map(({ href }) => href)
+  if (open.length === 0) return undefined
+  return (
+    `the peer port is open to the network without certificates (${open.join(', ')}): whoever reaches it can act as a member and remove ` +
+    'a stopped one, even if authentication is enabled. Use https peer URLs with --peer-trusted-ca-file and --peer-client-cert-auth, ' +
+    'or let a firewall admit only members'
+  )
 }
