@@ -6,6 +6,7 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from 'node:net'
+import process from 'node:process'
 import { formatAddress } from '../sidecar/names.ts'
 import type { Answering } from './answering.ts'
 import { DnsError } from './dns-error.ts'
@@ -157,7 +158,7 @@ function whyNot(address: DnsAddress, error: unknown): string {
   const code = codeOf(error)
   const at = `cannot serve names at ${formatAddress(address)}`
   if (code === 'EACCES')
-    return `${at}: this user may not use ports below 1024. Allow it by "setcap cap_net_bind_service=+ep", or take another port`
+    return `${at}: this user may not use ports below 1024. Take another port, or grant the capability: under systemd with AmbientCapabilities=CAP_NET_BIND_SERVICE in the unit, elsewhere with "setcap cap_net_bind_service=+ep ${process.execPath}"`
   if (code === 'EADDRINUSE') return `${at}: another program listens there. End it, or take another address`
   if (code === 'EADDRNOTAVAIL') return `${at}: this machine does not have that address`
   return `${at}: ${error instanceof Error ? error.message : String(error)}`

@@ -60,7 +60,11 @@ function tellBySocket(libc: Libc, name: string): (state: string) => void {
  * process is root's.
  */
 function tellByProgram(state: string): void {
-  const child = spawn('systemd-notify', [`--pid=${process.pid}`, ...state.split('\n')], { stdio: 'ignore' })
-  child.on('error', () => {})
-  child.unref()
+  try {
+    const child = spawn('systemd-notify', [`--pid=${process.pid}`, ...state.split('\n')], { stdio: 'ignore' })
+    child.on('error', () => {})
+    child.unref()
+  } catch {
+    // Some failures are thrown and not emitted, such as a lack of memory.
+  }
 }

@@ -48,3 +48,11 @@ test('compose: three members, two instances and an ambassador that know each oth
   const [, , service] = services['web']?.entrypoint ?? []
   expect(services['ambassador']?.entrypoint).toContain(`${service}=0.0.0.0:8080`)
 })
+
+test('systemd: the unit believes systemd-notify, and grants the capability for port 53', () => {
+  const lines = readFileSync(join(EXAMPLES, 'systemd/musterd.service'), 'utf8').split('\n')
+  expect(lines).toContain('NotifyAccess=all')
+  // The first only permits it. A user other than root gets it by the second.
+  expect(lines).toContain('CapabilityBoundingSet=CAP_NET_BIND_SERVICE')
+  expect(lines).toContain('AmbientCapabilities=CAP_NET_BIND_SERVICE')
+})
