@@ -115,8 +115,11 @@ export class ConsoleServer {
   #pass(cluster: UpstreamCluster, request: IncomingMessage, response: ServerResponse): void {
     collectBody(request, LIMITS.bodyBytesMax, this.#held, (answer) => {
       if ('fault' in answer) {
-        const [status, why] = answer.fault === 'too large' ? [413, 'too large'] : [503, 'one of too many']
-        send(response, status as number, [], TEXT, `the body of this request is ${why}\n`)
+        const [status, why] =
+          answer.fault === 'too large'
+            ? [413, `the body of this request is too large: at most ${LIMITS.bodyBytesMax} bytes are allowed`]
+            : [503, 'too many request bodies at a time (bodiesBytesMax reached): try again shortly']
+        send(response, status, [], TEXT, `${why}\n`)
         return
       }
       const { body } = answer

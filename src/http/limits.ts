@@ -17,7 +17,7 @@ export interface HttpLimits {
   /** Bytes of a request's line and headers. More: 431, and the connection closes. `node:http`. */
   readonly headBytesMax: number
   /**
-   * Bytes of a key in UTF-8, and names in it; for a POST with the name that it will make. More: error 300. Each directory on
+   * Bytes of a key in UTF-8, and names in it; for a POST with the name that it will make. More: error 209. Each directory on
    * the way to a key has a record and a row of its own with its whole path, so what a key costs grows with its depth times
    * its length. `keys/key-limits.ts`.
    */

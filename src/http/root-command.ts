@@ -40,7 +40,8 @@ export function routeForRoot<T extends object>(app: FastifyInstance, path: strin
       readBody(response, BODY_BYTES_MAX, budget, (body) => {
         if (typeof body !== 'string') {
           const type = ['Content-Type', 'application/json']
-          sendEarly(response, 413, pairs, type, '{"message":"the request body is too large"}')
+          const message = `the request body is too large: at most ${BODY_BYTES_MAX} bytes are allowed`
+          sendEarly(response, 413, pairs, type, JSON.stringify({ message }))
           return
         }
         const wish = command.read(parsed(body))

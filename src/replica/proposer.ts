@@ -8,7 +8,7 @@ import type { Message } from '../raft/message.ts'
 import type { Raft } from '../raft/raft.ts'
 import type { Index } from '../raft/types.ts'
 import { type LargeBounds, LargeProposals } from './large-proposals.ts'
-import type { Waiters, WriteWaiter } from './waiters.ts'
+import { overloaded, type Waiters, type WriteWaiter } from './waiters.ts'
 
 export class Proposer {
   readonly #raft: Raft
@@ -62,6 +62,6 @@ export class Proposer {
   #hand(waiters: readonly WriteWaiter[]): void {
     const answer = this.#raft.propose(waiters.map((waiter) => waiter.proposal))
     if (answer === 'accepted') this.#waiters.markProposed(this.#raft.term, waiters)
-    else if (answer === 'overloaded') this.#waiters.refuseUnproposed('MUSTER_OVERLOADED', waiters)
+    else if (answer === 'overloaded') this.#waiters.refuseUnproposed(overloaded('uncommittedBytesMax'), waiters)
   }
 }

@@ -13,7 +13,7 @@ import { growsStore } from './growth.ts'
 import type { ChangeProposer, MemberAnswer, MemberChanges } from './member-changes.ts'
 import { encodeMemberChange, type MemberRequest } from './member-entry.ts'
 import type { Clock, Condition } from './ports.ts'
-import { condition, type Waiters, type WriteAnswer } from './waiters.ts'
+import { condition, overloaded, type Waiters, type WriteAnswer } from './waiters.ts'
 
 export interface RequestsParts {
   readonly id: MemberId
@@ -107,7 +107,8 @@ export class Requests {
 
   #refusal(bytes: number): Condition | undefined {
     if (this.#stopped) return condition('MUSTER_STOPPED')
-    return this.#parts.waiters.hasRoom(bytes) ? undefined : condition('MUSTER_OVERLOADED')
+    const limit = this.#parts.waiters.limitReached(bytes)
+    return limit === undefined ? undefined : overloaded(limit)
   }
 
   #number(kind: EntryKind, data: Uint8Array): Proposal {

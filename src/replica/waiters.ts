@@ -42,6 +42,11 @@ export function condition(code: ConditionCode): Condition {
   return { ok: false, condition: code }
 }
 
+/** A queue is full. @param limit its name for the client. */
+export function overloaded(limit: string): Condition {
+  return { ok: false, condition: 'MUSTER_OVERLOADED', limit }
+}
+
 export class Waiters {
   /** In order of arrival, and so of deadline: all wait equally long. */
   readonly #writes = new WriteLine<WriteWaiter>()
@@ -71,10 +76,10 @@ export class Waiters {
     this.#bytesMax = bytesMax
   }
 
-  /** Whether one more request, with a command of so many bytes, may wait. A single one always may. */
-  hasRoom(bytes: number): boolean {
-    const isWithin = this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax
-    return this.#writes.size + this.#readCount < this.#requestsMax && isWithin
+  /** The limit that keeps one more request, with a command of so many bytes, from waiting. A single one always may. */
+  limitReached(bytes: number): 'inFlightMax' | 'waitingBytesMax' | undefined {
+    if (this.size >= this.#requestsMax) return 'inFlightMax'
+    return this.#bytes === 0 || this.#bytes + bytes <= this.#bytesMax ? undefined : 'waitingBytesMax'
   }
 
   get size(): number {
@@ -103,9 +108,9 @@ export class Waiters {
     this.#leaveUnproposed(waiters)
   }
 
-  /** None of them was taken: each is answered with `code`. */
-  refuseUnproposed(code: ConditionCode, waiters = this.#unproposed as readonly WriteWaiter[]): void {
-    for (const waiter of waiters) this.#fail(waiter, code)
+  /** None of them was taken: each is answered with `refusal`. */
+  refuseUnproposed(refusal: Condition, waiters = this.#unproposed as readonly WriteWaiter[]): void {
+    for (const waiter of waiters) this.settle(waiter, refusal)
     this.#leaveUnproposed(waiters)
   }
 
@@ -144,10 +149,10 @@ export class Waiters {
     return this.#writes.get(seq)
   }
 
-  /** The entry of this write was applied. */
-  settle(waiter: WriteWaiter, outcome: Outcome): void {
+  /** The entry of this write was applied, or the write ends without that. */
+  settle(waiter: WriteWaiter, answer: WriteAnswer): void {
     this.#forget(waiter)
-    this.#answers.push(() => waiter.done(outcome))
+    this.#answers.push(() => waiter.done(answer))
   }
 
   /** Everything up to `appliedIndex` is in the tree: reads that waited for it are answered. */
@@ -252,8 +257,7 @@ export class Waiters {
   }
 
   #fail(waiter: WriteWaiter, code: ConditionCode): void {
-    this.#forget(waiter)
-    this.#answers.push(() => waiter.done(condition(code)))
+    this.settle(waiter, condition(code))
   }
 
   #forget(waiter: WriteWaiter): void {

@@ -157,6 +157,7 @@ describe.each([
     expect(await errorOf(client.set('/a', '1'))).toMatchObject({ code: 300, definite: true, retriable: true })
     expect(await errorOf(client.set('/k'.repeat(300), '1'))).toMatchObject({
       keyLimit: 'keySegmentsMax',
+      retriable: false,
       definite: true,
     })
   })

@@ -169,6 +169,12 @@ describe('when the cluster does not answer', () => {
 })
 
 describe('bounds', () => {
+  test('a change that finds a queue full is told which', async () => {
+    http.member.refusal = 'MUSTER_OVERLOADED'
+    const { status, body } = await ask('PUT', '/v2/auth/roles/r', [basic('root')], '{"role":"r"}')
+    expect([status, body]).toEqual([500, expect.stringContaining('(waitingBytesMax reached)')])
+  })
+
   test('a body that is too long is refused, and nothing of it is looked at', async () => {
     const long = `{"role":"r","permissions":{"kv":{"read":["${'x'.repeat(1024 * 1024)}"]}}}`
     const { status, body } = await ask('PUT', '/v2/auth/roles/r', [basic('root')], long)

@@ -201,15 +201,15 @@ describe('a limit', () => {
       [deep, 'keySegmentsMax'],
     ]) {
       for (const slash of ['', '/'])
-        expect((await http.ask(method, `/v2/keys${key}${slash}`, form)).status).not.toBe(500)
+        expect((await http.ask(method, `/v2/keys${key}${slash}`, form)).status).not.toBe(400)
       const connection = await http.connect()
       connection.send(requestText(method, `/v2/keys${key}${limit === 'keyBytesMax' ? 'k' : '/d'}`, form))
       const refused = parseAnswer(await connection.answer(method === 'HEAD'))
-      expect(refused.status).toBe(500)
+      expect(refused.status).toBe(400)
       if (method !== 'HEAD') {
         expect(JSON.parse(refused.body)).toMatchObject({
-          errorCode: 300,
-          cause: expect.stringContaining(String(limit)),
+          errorCode: 209,
+          cause: expect.stringMatching(`^the key is too .*: at most (100 bytes|20 levels) .*\\(${limit} reached\\)$`),
         })
       }
       expect(parseAnswer(await connection.send(requestText('GET', '/version')).answer()).status).toBe(200)
@@ -303,8 +303,8 @@ test('answers are counted, refused ones as failures', async () => {
   const lines = (await metrics.text()).split('\n').filter((line) => /^etcd_http_(received|failed)_total/.test(line))
   expect(lines.sort()).toEqual([
     'etcd_http_failed_total{method="DELETE",code="404"} 1',
-    'etcd_http_failed_total{method="GET",code="400"} 1',
-    'etcd_http_failed_total{method="GET",code="500"} 2',
+    'etcd_http_failed_total{method="GET",code="400"} 2',
+    'etcd_http_failed_total{method="GET",code="500"} 1',
     'etcd_http_failed_total{method="POST",code="400"} 1',
     'etcd_http_failed_total{method="PUT",code="500"} 1',
     'etcd_http_failed_total{method="QGET",code="500"} 1',

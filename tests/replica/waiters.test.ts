@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import type { Propose } from '../../src/raft/message.ts'
 import { memberId } from '../../src/raft/types.ts'
 import type { ConditionCode } from '../../src/replica/ports.ts'
-import { condition, Waiters, type WriteWaiter } from '../../src/replica/waiters.ts'
+import { condition, overloaded, Waiters, type WriteWaiter } from '../../src/replica/waiters.ts'
 import type { Outcome } from '../../src/store/outcome.ts'
 import { ME, makeWaiter } from './builders.ts'
 
@@ -96,16 +96,16 @@ describe('writes', () => {
   test('wait up to a bound in bytes, and one alone always may', () => {
     const bytes = makeWaiter(1).proposal.data.length
     const waiters = new Waiters(10, bytes + 1)
-    expect(waiters.hasRoom(1_000_000)).toBe(true)
+    expect(waiters.limitReached(1_000_000)).toBeUndefined()
     const first = makeWaiter(1, 1000)
     waiters.addWrite(first)
-    expect([waiters.hasRoom(1), waiters.hasRoom(2)]).toEqual([true, false])
+    expect([waiters.limitReached(1), waiters.limitReached(2)]).toEqual([undefined, 'waitingBytesMax'])
     waiters.markProposed(1)
     waiters.settle(first, OUTCOME)
-    expect(waiters.hasRoom(bytes + 1)).toBe(true)
+    expect(waiters.limitReached(bytes + 1)).toBeUndefined()
     waiters.addWrite(makeWaiter(2, 1000))
     waiters.expire(1000, explain)
-    expect(waiters.hasRoom(1_000_000)).toBe(true)
+    expect(waiters.limitReached(1_000_000)).toBeUndefined()
   })
 
   test('that the core has no room for were certainly not applied', () => {
@@ -114,9 +114,12 @@ describe('writes', () => {
     waiters.addWrite(first)
     waiters.markProposed(1)
     waiters.addWrite(second)
-    waiters.refuseUnproposed('MUSTER_OVERLOADED')
+    waiters.refuseUnproposed(overloaded('uncommittedBytesMax'))
     waiters.flush()
-    expect([first.heard, second.heard]).toEqual([[], refused('MUSTER_OVERLOADED')])
+    expect([first.heard, second.heard]).toEqual([
+      [],
+      [{ ok: false, condition: 'MUSTER_OVERLOADED', limit: 'uncommittedBytesMax' }],
+    ])
     expect(waiters.find(1)).toBe(first)
   })
 
@@ -169,9 +172,9 @@ describe('writes', () => {
   test('have no room past the limit, reads counted', () => {
     const waiters = new Waiters(2, 1000)
     waiters.addWrite(makeWaiter(1))
-    expect(waiters.hasRoom(0)).toBe(true)
+    expect(waiters.limitReached(0)).toBeUndefined()
     waiters.addRead(() => {}, 1000)
-    expect(waiters.hasRoom(0)).toBe(false)
+    expect(waiters.limitReached(0)).toBe('inFlightMax')
   })
 
   test('may ask again from inside an answer', () => {

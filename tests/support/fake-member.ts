@@ -86,13 +86,13 @@ export class FakeMember implements MemberPort {
 
   write(command: Command, done: (answer: WriteAnswer) => void): void {
     this.#soon(() => {
-      if (this.refusal !== undefined) done({ ok: false, condition: this.refusal })
+      if (this.refusal !== undefined) done(refusalOf(this.refusal))
       else done(this.apply(command) as WriteAnswer)
     })
   }
 
   quorumRead(done: (refusal: Refusal | undefined) => void): void {
-    this.#soon(() => done(this.refusal === undefined ? undefined : { ok: false, condition: this.refusal }))
+    this.#soon(() => done(this.refusal === undefined ? undefined : refusalOf(this.refusal)))
   }
 
   /** Applies a command as the next entry. */
@@ -192,4 +192,9 @@ export class FakeMember implements MemberPort {
     if (this.holds) this.held.push(act)
     else act()
   }
+}
+
+/** As a replica refuses: an overload names its limit. */
+function refusalOf(condition: Refusal['condition']): Refusal {
+  return { ok: false, condition, ...(condition === 'MUSTER_OVERLOADED' ? { limit: 'waitingBytesMax' } : {}) }
 }

@@ -74,7 +74,7 @@ function errorAnswer(member: MemberPort, code: ErrorCode, cause: string, index: 
 
 /** What the store said no with, or a condition of the world. */
 export function refusedAnswer(member: MemberPort, refused: Failure | Refusal): Answer {
-  if ('condition' in refused) return errorAnswer(member, ErrorCode.raftInternal, CONDITION_CAUSES[refused.condition], 0)
+  if ('condition' in refused) return errorAnswer(member, ErrorCode.raftInternal, causeOf(refused), 0)
   return errorAnswer(member, refused.code, refused.cause, refused.storeIndex)
 }
 
@@ -117,7 +117,7 @@ export function sendFailure(response: ServerResponse, member: MemberPort, cors: 
 
 /** Answers with a condition of the world. */
 export function sendRefusal(response: ServerResponse, member: MemberPort, cors: HeaderPairs, refusal: Refusal): void {
-  sendError(response, member, cors, ErrorCode.raftInternal, CONDITION_CAUSES[refusal.condition], 0)
+  sendError(response, member, cors, ErrorCode.raftInternal, causeOf(refusal), 0)
 }
 
 /** Answers that a limit of this member is reached; nothing was done. @param limit Its name, for the operator. */
@@ -125,7 +125,11 @@ export function sendOverloaded(response: ServerResponse, member: MemberPort, cor
   sendError(response, member, cors, ErrorCode.raftInternal, overloadCause(limit), 0)
 }
 
-/** The cause of error 300 when a limit is reached. */
+function causeOf({ condition, limit }: Refusal): string {
+  return limit === undefined ? CONDITION_CAUSES[condition] : overloadCause(limit)
+}
+
+/** The cause of error 300 when a queue is full. Released clients know by its first words that nothing was applied. */
 export function overloadCause(limit: string): string {
   return `etcdserver: too many requests (${limit} reached)`
 }

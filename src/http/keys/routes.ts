@@ -105,16 +105,16 @@ export class KeysRoutes {
       case 'GET':
       case 'HEAD':
       case 'DELETE': {
-        const limit = exceededKeyLimit(method, target.path, this.#limits)
-        if (limit === undefined) this.#serve(response, method, target, '', cors)
-        else this.#refuseOverloaded(response, method, cors, limit)
+        const refusal = exceededKeyLimit(method, target.path, this.#limits)
+        if (refusal === undefined) this.#serve(response, method, target, '', cors)
+        else this.#refuse(response, method, cors, refusal)
         return
       }
       case 'PUT':
       case 'POST': {
-        const limit = exceededKeyLimit(method, target.path, this.#limits)
-        if (limit !== undefined) {
-          discardBody(response, () => this.#refuseOverloaded(response, method, cors, limit))
+        const refusal = exceededKeyLimit(method, target.path, this.#limits)
+        if (refusal !== undefined) {
+          discardBody(response, () => this.#refuse(response, method, cors, refusal))
           return
         }
         const type = bodyType(request.headers['content-type'] ?? '')

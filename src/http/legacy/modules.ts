@@ -120,9 +120,9 @@ function module(
       return
     }
     const directory = LOCKS + key
-    const limit = exceededKeyLimit('POST', directory, limits)
-    if (limit !== undefined) {
-      sendOverloaded(response, member, pairs, limit)
+    const refusal = exceededKeyLimit('POST', directory, limits)
+    if (refusal !== undefined) {
+      sendError(response, member, pairs, refusal.code, refusal.cause, 0)
       return
     }
     const go = (form: URLSearchParams): void => {
