@@ -133,10 +133,10 @@ describe('a request that cannot be served', () => {
   })
 
   test('gets a clear error when a key or a head is too long', async () => {
-    await expectError(raw(`GET /v2/keys/${'k'.repeat(30_000)} HTTP/1.1\r\nHost: x\r\n\r\n`), 500, { errorCode: 300 })
+    await expectError(raw(`GET /v2/keys/${'k'.repeat(30_000)} HTTP/1.1\r\nHost: x\r\n\r\n`), 400, { errorCode: 209 })
     const head = await raw(`GET /v2/keys/k HTTP/1.1\r\nHost: x\r\nX-Long: ${'h'.repeat(100_000)}\r\n\r\n`)
     expect(head.status).toBe(431)
-    await expectError(raw(put('/d'.repeat(1_000), FORM, 'value=deep')), 500, { errorCode: 300 })
+    await expectError(raw(put('/d'.repeat(1_000), FORM, 'value=deep')), 400, { errorCode: 209 })
     expect((await cluster.client.get(member.url, '/d')).status).toBe(404)
   })
 
