@@ -25,7 +25,7 @@ import { FolderSize, type Room, roomOf } from './member/folder-size.ts'
 import { Greetings } from './member/greetings.ts'
 import { untilLedByAnother } from './member/hand-over.ts'
 import { Leaving } from './member/leave.ts'
-import { listenAll, listenForClients } from './member/listen.ts'
+import { advertisedHosts, listenAll, listenForClients } from './member/listen.ts'
 import type { Loading } from './member/loading.ts'
 import { LostPassword } from './member/lost-password.ts'
 import { measureMember } from './member/measures.ts'
@@ -236,6 +236,7 @@ export async function startOn(
     console: { mode: config.console, folder: join(packageFolder(), 'dist', 'console') },
     legacyEndpoints: config.legacyEndpoints,
     hostWhitelist: config.hostWhitelist,
+    ownNames: advertisedHosts(config),
     limits: {
       bodyBytesMax: config.maxRequestBytes,
       valueBytesMax: config.maxValueBytes,

@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path'
 import type { Logger } from 'pino'
 import type { Config, InitialMember } from './config/config.ts'
 import { resolvePeers } from './discovery/resolve.ts'
-import { listenAll } from './member/listen.ts'
+import { advertisedHosts, listenAll } from './member/listen.ts'
 import { openFilesMax } from './member/open-files.ts'
 import { fetchListing } from './peer/listing.ts'
 import { readClusterFile, writeClusterFile } from './proxy/cluster-file.ts'
@@ -72,6 +72,7 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
     },
     ...(config.cors.length === 0 ? {} : { cors: config.cors }),
     hostWhitelist: config.hostWhitelist,
+    ownNames: advertisedHosts(config),
     makeSecureServer: client?.createServer,
     // As in etcd: with no certificates of its own towards clients, it shows members what members show each other.
     tls: client ?? peer,

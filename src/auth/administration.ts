@@ -5,18 +5,24 @@
  * else was faster. Leaves to others: deciding (users, roles, flag), replication (the member behind the port).
  */
 import type { AuthCommand } from '../store/command.ts'
-import type { Change, Decision, Refused } from './decision.ts'
+import { type Change, type Decision, type Refused, refuse } from './decision.ts'
 import type { AuthRecords } from './records.ts'
 
 /** How often a change is computed anew because another one came first; then it is given up. */
 const TRIES_MAX = 16
 
+/** `limit`: the name of a queue's limit, where that refused the request. */
+interface Obstacle {
+  readonly condition?: string
+  readonly limit?: string
+}
+
 /** What a change needs from the member. */
 export interface AuthWriter {
   /** `done` gets the store's answer; `condition` is there when the world got in the way. */
-  write(command: AuthCommand, done: (answer: { readonly ok: boolean; readonly condition?: string }) => void): void
+  write(command: AuthCommand, done: (answer: { readonly ok: boolean } & Obstacle) => void): void
   /** `done` gets undefined once what this member knows is as new as anybody's. */
-  quorumRead(done: (refusal: object | undefined) => void): void
+  quorumRead(done: (refusal: Obstacle | undefined) => void): void
 }
 
 export interface ChangeRequest {
@@ -54,8 +60,12 @@ export function makeChange(
     member.write({ kind: 'auth', prevAuthIndex, puts }, (answer) => {
       if (answer.ok) done(decision)
       else if (answer.condition === undefined && tries < TRIES_MAX) attempt(made)
-      else done('failed')
+      else done(failure(answer))
     })
   }
-  member.quorumRead((refusal) => (refusal === undefined ? attempt('') : done('failed')))
+  member.quorumRead((refusal) => (refusal === undefined ? attempt('') : done(failure(refusal))))
+}
+
+function failure({ limit }: Obstacle): Ended {
+  return limit === undefined ? 'failed' : refuse(500, `too many requests wait (${limit} reached): try again shortly`)
 }

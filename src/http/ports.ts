@@ -23,6 +23,8 @@ export interface Refusal {
     | 'MUSTER_OVERLOADED'
     | 'MUSTER_NO_SPACE'
     | 'MUSTER_STOPPED'
+  /** With `MUSTER_OVERLOADED`: the name of the limit that was reached. */
+  readonly limit?: string
 }
 
 /** What a write ends in: the store's answer, or a condition of the world. Tell them apart by `'condition' in answer`. */

@@ -8,6 +8,7 @@
  * refused, and some only then. The port for other members stays closed while data are read. They see at once that this one is away, and it
  * cannot vote before its data were checked.
  */
+
 import { resolve } from 'node:path'
 import type { Config } from '../config/config.ts'
 import { packageVersion } from '../config/version.ts'
@@ -15,6 +16,7 @@ import { EarlyServer, type Loading as Progress } from '../http/early.ts'
 import type { HttpServer } from '../http/server.ts'
 import type { Log } from '../replica/ports.ts'
 import type { Database } from '../store/database.ts'
+import { advertisedHosts } from './listen.ts'
 import type { Share } from './open-files.ts'
 import type { MemberTls } from './tls.ts'
 
@@ -108,6 +110,7 @@ export class Loading {
         metricsConnectionsMax: share.metricsConnections,
       },
       hostWhitelist: config.hostWhitelist,
+      ownNames: advertisedHosts(config),
       makeSecureServer: (await tls()).client?.createServer,
       name: config.name,
       version: packageVersion(),

@@ -151,10 +151,21 @@ export class PeerServer {
     app.server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
       this.#onUpgrade(request, socket as Socket, head)
     })
+    // Before it listens, whoever waits for that hears of it. Later, with nobody to hear of it, the process would end.
+    app.server.on('error', (error) => {
+      if (app.server.listening)
+        this.#log.warn('', 'accept', { err: error }, 'cannot accept a connection at the peer port')
+    })
     app.server.on('drop', (data?: { remoteAddress?: string }) => {
       const address = data?.remoteAddress ?? 'unknown'
       const fields = { address, connectionsMax: limits.connectionsMax }
       this.#log.warn('', 'too many connections', fields, 'refused a connection at the peer port: there are too many')
+    })
+
+    // A web page can reach this port by DNS rebinding. Browsers send Origin with every request that could change something, members never.
+    app.addHook('onRequest', (request, reply, next) => {
+      if (request.headers.origin === undefined) next()
+      else this.#notFound(request.raw, reply)
     })
 
     // Bodies are sent as bytes, because fastify adds a charset to the type of text, which etcd does not.

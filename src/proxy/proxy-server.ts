@@ -45,6 +45,8 @@ export interface ProxyServerOptions {
   readonly cors?: CorsOption
   /** Names under which clients may ask without TLS. Missing, empty or with `*`: any. */
   readonly hostWhitelist?: readonly string[]
+  /** Without such a list: names under which browsers on loopback may ask, beside the machine's. */
+  readonly ownNames?: readonly string[]
   readonly makeSecureServer?: MakeSecureServer | undefined
   /** TLS towards the members. */
   readonly tls?: UpstreamTls | undefined
@@ -126,7 +128,8 @@ export class ProxyServer {
       ended: (_method, fate) => this.#ended(fate),
     }
     this.#failover = new Failover({ endpoints: this.#endpoints, port: this.#port, probeMs: options.probeMs, log })
-    const listener = onlyHosts(options.hostWhitelist ?? [], (request, response) => this.#serve(request, response))
+    const forBrowsers = { ownNames: options.ownNames, cors: this.#cors }
+    const listener = onlyHosts(options.hostWhitelist ?? [], this.#serve.bind(this), forBrowsers)
     this.#listeners = new Listeners({ listener, limits: this.#limits, log, makeSecureServer: options.makeSecureServer })
     this.#register()
     this.#membership.start()

@@ -84,4 +84,6 @@ export type ConditionCode =
 export interface Condition {
   readonly ok: false
   readonly condition: ConditionCode
+  /** With `MUSTER_OVERLOADED`: the name of the limit that was reached, as docs/limits.md lists it. */
+  readonly limit?: string
 }

@@ -146,6 +146,8 @@ export class Pair {
     const folder = await mkdtemp(join(base, 'muster-diff-'))
     const [spec] = await planMembers(['default'], folder, [
       ...['--event-history', `${HISTORY_EVENTS}`, '--cors', ORIGIN],
+      // etcd's default. Requests here name the host `a`, and some come from a page.
+      ...['--host-whitelist', '*'],
       ...musterArgs,
     ])
     if (spec === undefined) throw new Error('no member was planned')

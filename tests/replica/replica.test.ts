@@ -39,7 +39,7 @@ describe('a lone member', () => {
     const { replica } = lone()
     const heard: WriteAnswer[] = []
     for (let i = 0; i < 11; i++) replica.write(setCommand('/a'), (answer) => heard.push(answer))
-    expect(heard).toEqual([{ ok: false, condition: 'MUSTER_OVERLOADED' }])
+    expect(heard).toEqual([{ ok: false, condition: 'MUSTER_OVERLOADED', limit: 'inFlightMax' }])
     expect(replica.waiting).toBe(10)
     replica.stop()
     expect(heard).toHaveLength(11)

@@ -85,9 +85,10 @@ export const MEMBER_ROWS = {
     kind: 'list',
     group: 'Member',
     placeholder: 'HOSTS',
-    fallback: '*',
+    fallback: '',
+    fallbackNote: 'any, except for browsers on loopback',
     scope: 'member',
-    help: 'The host names that clients may use in requests without TLS: a comma-separated list, or * for all. This keeps out web pages that point a DNS name of their own at this member.',
+    help: 'The host names that clients may use in requests without TLS: a comma-separated list, or * for all. This keeps out web pages that point a DNS name of their own at this member. Without it, a browser that connects on loopback must use an IP address, localhost, the name of the machine or an advertised name.',
   },
   listenMetricsUrls: {
     flag: 'listen-metrics-urls',
