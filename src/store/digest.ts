@@ -13,6 +13,8 @@ import { RESERVED_ROOT, ROOT } from './path.ts'
 
 /** Nodes hashed in one step. */
 const NODES_PER_STEP = 256
+/** A step also ends after so much text. With long values, that of 256 nodes would take twice the memory of the values. */
+const CHARS_PER_STEP = 256 * 1024
 /** Nodes of one directory that are sorted at once. */
 const RUN = 2048
 
@@ -52,6 +54,7 @@ function* digestTaken(
   const hash = createHash('sha256').update(head)
   let text = ''
   let nodes = 0
+  let chars = 0
   for (const { root, listing } of taken) {
     text += describe(root)
     const levels = [{ listing, next: yield* inOrder(listing.nodes) }]
@@ -65,11 +68,15 @@ function* digestTaken(
       const below = level.listing.below?.get(node)
       if (below !== undefined) levels.push({ listing: below, next: yield* inOrder(below.nodes) })
       nodes += 1
-      if (nodes % Math.min(landmarks?.spacing ?? NODES_PER_STEP, NODES_PER_STEP) !== 0) continue
+      const isLong = chars + text.length >= CHARS_PER_STEP
+      if (!isLong && nodes % Math.min(landmarks?.spacing ?? NODES_PER_STEP, NODES_PER_STEP) !== 0) continue
       hash.update(text)
       landmarks?.add(text, nodes, node.key)
+      chars += text.length
       text = ''
-      if (nodes % NODES_PER_STEP === 0) yield
+      if (!isLong && nodes % NODES_PER_STEP !== 0) continue
+      chars = 0
+      yield
     }
   }
   return hash.update(text).digest('hex')

@@ -1,8 +1,8 @@
 /**
  * The tree of keys and directories.
  *
- * Owns: the two roots, walking, putting and taking nodes, the store index, which nodes changed since rows were last
- * drawn. Leaves to others: what each command does (writes.ts, comparisons.ts, removals.ts), rows (state-machine.ts).
+ * Owns: the two roots, walking, putting and taking nodes, the store index, the memory that they take, which nodes changed since rows
+ * were last drawn. Leaves to others: what each command does (writes.ts, comparisons.ts, removals.ts), rows (state-machine.ts).
  *
  * Taking a directory away is one step however much is in it: the directory is unhooked, and what was below it is swept
  * from heap and disk later, in pieces (`sweep`). Until then such an orphan is told apart by not being found in the tree.
@@ -12,6 +12,7 @@ import { ErrorCode } from '../api.ts'
 import { type Change, Changed } from './changed.ts'
 import { Children } from './children.ts'
 import { ExpiryHeap } from './expiry.ts'
+import { nodeBytes, type Tally } from './footprint.ts'
 import { makeDirectory, type Node } from './node.ts'
 import { type Failure, failure } from './outcome.ts'
 import { ownString, RESERVED_ROOT, ROOT } from './path.ts'
@@ -49,13 +50,15 @@ export class Keyspace {
   readonly #orphaned: Iterator<Node>[] = []
   /** Directories in which a start left files packed (`packer.ts`). */
   readonly #packed: Children[]
+  readonly #tally: Tally
   #storeIndex: number
 
   /** When which node falls due. May hold orphans. */
   readonly due = new ExpiryHeap()
 
-  /** An empty tree at a store index. */
-  constructor(storeIndex = 0, packed: Children[] = []) {
+  /** An empty tree at a store index. @param tally Packed files count themselves in it. */
+  constructor(storeIndex = 0, packed: Children[] = [], tally: Tally = { bytes: 0 }) {
+    this.#tally = tally
     this.#packed = packed
     this.#storeIndex = storeIndex
   }
@@ -63,6 +66,11 @@ export class Keyspace {
   /** Steps so far: what clients see as `X-Etcd-Index`. */
   get storeIndex(): number {
     return this.#storeIndex
+  }
+
+  /** The memory that the nodes take (`footprint.ts`). Orphans count until they are swept. */
+  get bytes(): number {
+    return this.#tally.bytes
   }
 
   /** The node at a canonical path, or the exact error: 100 with the first missing component, 104 with the file met. */
@@ -143,9 +151,11 @@ export class Keyspace {
       const directory = this.#makeDirectories(cursor, path, index)
       directory.children?.hang(cursor.name, node)
       if (node.deadlineMs !== 0) this.due.add(node)
+      this.#tally.bytes += nodeBytes(node)
     } else {
       cursor.directory.children?.hang(cursor.name, node)
       this.due.replace(old, node)
+      this.#tally.bytes += nodeBytes(node) - nodeBytes(old)
     }
     cursor.node = node
     this.#changed.set(node.key, node)
@@ -158,6 +168,7 @@ export class Keyspace {
     cursor.directory.children?.unhang(cursor.name)
     cursor.node = undefined
     this.due.remove(node)
+    this.#tally.bytes -= nodeBytes(node)
     this.#changed.set(node.key, undefined)
     if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
     return node
@@ -207,6 +218,7 @@ export class Keyspace {
     const name = key.slice(slash + 1)
     if (children.has(name)) return undefined
     children.hang(name, node)
+    this.#tally.bytes += nodeBytes(node)
     if (node.deadlineMs !== 0) this.due.add(node)
     return found
   }
@@ -248,6 +260,7 @@ export class Keyspace {
       }
       const node = next.value
       count += 1
+      this.#tally.bytes -= nodeBytes(node)
       this.due.remove(node)
       if (this.find(node.key) === undefined) gone(node.key)
       if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
@@ -262,6 +275,7 @@ export class Keyspace {
       if (slash === -1) break
       const made = makeDirectory(ownString(path.slice(0, slash)), index, 0, 0, new Children())
       directory.children?.hang(path.slice(start, slash), made)
+      this.#tally.bytes += nodeBytes(made)
       this.#changed.set(made.key, made)
       directory = made
       start = slash + 1

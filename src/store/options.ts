@@ -41,6 +41,8 @@ export interface StoreOptions {
   readonly nextPass?: (act: () => void) => void
   /** Hears while a state is restored how many rows were read, and the key of the last. */
   readonly restoring?: (rows: number, last: Buffer) => void
+  /** Asked while a snapshot arrives, with the memory that its nodes take so far. False gives the snapshot up. Default: all fit. */
+  readonly admitSnapshot?: (bytes: number) => boolean
   /** Which generation of rows this state is kept in (rows.ts). Default `FIRST_GENERATION`. */
   readonly generation?: number
 }

@@ -4,6 +4,7 @@
  * Owns: those bytes, finding a file by its name, and handing each out once. Making nodes is the largest part of a start, and most are not
  * asked for in its first second. Leaves to others: which rows wait (`rebuild.ts`), where their nodes hang (`children.ts`).
  */
+import { FILE_BYTES, nodeBytes, type Tally } from './footprint.ts'
 import type { Node } from './node.ts'
 import type { RowBlock } from './row-block.ts'
 import { decodeNode } from './rows.ts'
@@ -11,10 +12,13 @@ import { decodeNode } from './rows.ts'
 /** The bytes of all such files of one tree. They are freed when the last of its directories lets go. */
 export class Packing {
   readonly bytes: Buffer
+  /** Of the tree. A file counts by the length of its row until it is a node. */
+  readonly tally: Tally
   end = 0
 
   /** The system provides only the pages that get used. */
-  constructor(bytesMax: number) {
+  constructor(bytesMax: number, tally: Tally) {
+    this.tally = tally
     this.bytes = Buffer.allocUnsafeSlow(bytesMax)
   }
 }
@@ -67,6 +71,7 @@ export class PackedFiles {
       values.copy(bytes, valueAt, valueFrom[at], valueTo[at])
       this.#places.push(nameAt, valueAt, end)
       packing.end = end
+      packing.tally.bytes += this.#packedBytes(nameAt, end)
       this.#size += 1
     }
     return to
@@ -100,10 +105,16 @@ export class PackedFiles {
     if (end === TAKEN) return undefined
     this.#places[at + 2] = TAKEN
     this.#size -= 1
-    const { bytes } = this.#packing
+    const { bytes, tally } = this.#packing
     // Unlike `+`, `join` makes one flat string, and the key is kept for long.
     const key = [this.#prefix, bytes.toString('latin1', this.#places[at], valueAt)].join('')
-    return decodeNode(key, bytes, valueAt, end)
+    const node = decodeNode(key, bytes, valueAt, end)
+    tally.bytes += nodeBytes(node) - this.#packedBytes(this.#places[at] as number, end)
+    return node
+  }
+
+  #packedBytes(nameAt: number, end: number): number {
+    return FILE_BYTES + this.#prefix.length + end - nameAt
   }
 
   #compare(position: number, name: string): number {

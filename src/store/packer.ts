@@ -5,6 +5,7 @@
  * orphan. Leaves to others: the bytes (`packed-files.ts`), all other rows (`rebuild.ts`).
  */
 import type { Children } from './children.ts'
+import type { Tally } from './footprint.ts'
 import type { Siblings } from './keyspace.ts'
 import { PackedFiles, Packing } from './packed-files.ts'
 import type { RowBlock } from './row-block.ts'
@@ -27,6 +28,8 @@ const UNDERSCORE = 95
 export class Packer {
   /** The directories that have packed files. */
   readonly directories: Children[] = []
+  /** For the tree that these files belong to. */
+  readonly tally: Tally = { bytes: 0 }
   readonly #bytesMax: number
   /** What the keys of all nodes begin with. */
   readonly #section: Buffer
@@ -67,7 +70,7 @@ export class Packer {
     if (plainTo === from) return from
     const children = directory.children as Children
     if (children.packed === undefined) {
-      this.#packing ??= new Packing(this.#bytesMax)
+      this.#packing ??= new Packing(this.#bytesMax, this.tally)
       children.packed = new PackedFiles(this.#packing, `${path}/`)
       this.directories.push(children)
     }

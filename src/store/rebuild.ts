@@ -54,6 +54,11 @@ export class Rebuilder {
     return this.#rows
   }
 
+  /** The memory that the nodes so far take. */
+  get bytes(): number {
+    return this.#tree?.bytes ?? 0
+  }
+
   /**
    * Keys of node rows that belong to no node: a removed directory held them, and they were still to be swept when the
    * process ended. They may be deleted.
@@ -110,7 +115,7 @@ export class Rebuilder {
 
   #addNode(row: RowSpan): void {
     const node = decodeNode(pathOfKey(row.keyBytes, row.keyFrom, row.keyTo), row.bytes, row.from, row.to)
-    this.#tree ??= new Keyspace(this.#marks?.storeIndex ?? 0, this.#packer?.directories)
+    this.#tree ??= new Keyspace(this.#marks?.storeIndex ?? 0, this.#packer?.directories, this.#packer?.tally)
     this.#siblings = this.#tree.restore(node, this.#siblings)
     if (this.#siblings === undefined) this.#orphans.push(Buffer.from(row.key()))
   }

@@ -134,7 +134,7 @@ function* cut(bytes: Buffer): Generator<Buffer, void, void> {
  * Receives a snapshot: writes its rows under `generation`, where nothing may be yet, and rebuilds its state beside the live
  * one. Rows are not synced; the synced batch that switches generations comes after them.
  *
- * @throws StoreError MUSTER_SNAPSHOT_BROKEN when the stream is cut short, damaged, or ends with an error (its `cause`);
+ * @throws StoreError MUSTER_SNAPSHOT_BROKEN when the stream is cut short, damaged, too large, or ends with an error (its `cause`);
  *   MUSTER_DISK_FAILED. The rows of the generation are gone then.
  */
 export async function stageSnapshot(
@@ -163,6 +163,7 @@ class Receiver {
   readonly #disk: Disk
   readonly #generation: number
   readonly #rebuilder: Rebuilder
+  readonly #admit: StoreOptions['admitSnapshot']
   #stage: Stage = 'magic'
   /** Bytes received and not yet used. */
   #pending: Buffer[] = []
@@ -179,6 +180,7 @@ class Receiver {
     this.#disk = disk
     this.#generation = generation
     this.#rebuilder = new Rebuilder(options, generation)
+    this.#admit = options.admitSnapshot
   }
 
   async take(chunk: Buffer): Promise<void> {
@@ -289,6 +291,7 @@ class Receiver {
   }
 
   async #flush(): Promise<void> {
+    if (this.#admit?.(this.#rebuilder.bytes) === false) throw broken('it does not fit into the memory of this member')
     if (this.#rows.length === 0) return
     const rows = this.#rows
     this.#rows = []

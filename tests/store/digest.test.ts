@@ -121,3 +121,21 @@ describe('where trees part', () => {
     )
   })
 })
+
+test('long values are hashed a few at a time, and give the digest and landmarks of release 1.0.0', () => {
+  const { store } = treeOf(keysOf(1500), (key) => (key.endsWith('0') ? 'x'.repeat(100_000) : key))
+  const landmarks = new Landmarks()
+  const steps = store.digestSteps(landmarks)
+  let count = 0
+  let next = steps.next()
+  for (; next.done !== true; next = steps.next()) count += 1
+  expect([next.value, landmarks.spacing, landmarks.sums.length, landmarks.sums.at(-1)]).toMatchInlineSnapshot(`
+    [
+      "ead3d61510bd2e47a68ab111ebb86bdf851809fca6adc880eb569011543ba622",
+      2,
+      750,
+      1032326297,
+    ]
+  `)
+  expect(count).toBeGreaterThanOrEqual(150 / 3)
+})

@@ -1,0 +1,84 @@
+/** The count of a tree's memory: close to the real heap, and the same however the tree came to be. */
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { addedBytes } from '../../src/replica/growth.ts'
+import { nodeBytes } from '../../src/store/footprint.ts'
+import type { Node } from '../../src/store/node.ts'
+import { PACKING_BOUNDS, Packer } from '../../src/store/packer.ts'
+import { RESERVED_ROOT, ROOT as TREE_ROOT } from '../../src/store/path.ts'
+import { Rebuilder } from '../../src/store/rebuild.ts'
+import { RowBlock } from '../../src/store/row-block.ts'
+import { openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
+import type { StateMachine } from '../../src/store/state-machine.ts'
+import { NODE, ROOT } from '../support/child.ts'
+import { FakeDisk } from '../support/fake-disk.ts'
+import { startChild } from '../support/scratch.ts'
+import { anyCommand } from '../support/store-arbitraries.ts'
+import { command, StoreRig } from '../support/store-rig.ts'
+
+function recounted({ tree }: StateMachine): number {
+  const below = (node: Node): number =>
+    [...(node.children?.values() ?? [])].reduce((sum, child) => sum + nodeBytes(child) + below(child), 0)
+  return below(tree.find(TREE_ROOT) as Node) + below(tree.find(RESERVED_ROOT) as Node)
+}
+
+function filled(): StoreRig {
+  const rig = new StoreRig()
+  for (let at = 0; at < 3000; at += 1) rig.do(command.set(`/k/${at % 7}/${at}`, at % 2 === 0 ? 'plain' : 'wide €'))
+  return rig
+}
+
+test('keys of every shape take about the memory that they are counted as', { timeout: 120_000 }, async () => {
+  const child = startChild(NODE, ['--expose-gc', join(ROOT, 'tests/store/footprint-probe.ts')])
+  expect({ code: (await child.exited).code, stderr: child.stderr }).toEqual({ code: 0, stderr: '' })
+  const ratios = Object.entries(JSON.parse(child.stdout) as Record<string, number>)
+  expect(ratios.length).toBeGreaterThan(5)
+  expect(ratios.filter(([, ratio]) => ratio < 0.5 || ratio > 1.2)).toEqual([])
+})
+
+test('the count follows every command, and no write adds more than was foreseen', () => {
+  fc.assert(
+    fc.property(fc.array(anyCommand, { maxLength: 60 }), (commands) => {
+      const rig = new StoreRig()
+      for (const each of commands) {
+        const most = rig.store.tree.bytes + addedBytes(each, rig.store.tree)
+        rig.apply(each)
+        rig.store.drainRows()
+        expect(rig.store.tree.bytes).toBe(recounted(rig.store))
+        if ('path' in each) expect(rig.store.tree.bytes).toBeLessThanOrEqual(most)
+      }
+    }),
+  )
+})
+
+test('a start counts the files that it leaves packed, and exactly once they are unpacked', () => {
+  const { store } = filled()
+  const rebuilder = new Rebuilder({}, 1, new Packer(PACKING_BOUNDS, 1))
+  const block = RowBlock.of(store.drainRows())
+  for (let at = 0; at < block.count; at += 1) {
+    at = rebuilder.pack(block, at, block.count)
+    if (at < block.count) rebuilder.addSpan(block.span(at))
+  }
+  const { tree } = rebuilder.finish()
+  expect(tree.bytes / store.tree.bytes).toBeCloseTo(1, 1)
+  expect(tree.unpack(1)).toBe(true)
+  tree.unpack(Number.POSITIVE_INFINITY)
+  expect(tree.bytes).toBe(store.tree.bytes)
+})
+
+test('a snapshot is counted while it arrives, and given up as soon as it does not fit', async () => {
+  const { store } = filled()
+  const disk = new FakeDisk()
+  disk.writeSync(store.drainRows(), true)
+  const stage = async (admitSnapshot: (bytes: number) => boolean) =>
+    stageSnapshot(new FakeDisk(), 2, (await openSnapshot(disk.view())).chunks(), { admitSnapshot })
+  expect((await stage(() => true)).stateMachine.tree.bytes).toBe(store.tree.bytes)
+  let most = 0
+  const refused = stage((bytes) => {
+    most = bytes
+    return bytes < 1000
+  })
+  await expect(refused).rejects.toThrow('does not fit into the memory')
+  expect(most).toBeLessThan(store.tree.bytes / 2)
+})
