@@ -20,4 +20,8 @@ const program = basename(process.argv[2] ?? '')
 const isTool = program === 'etcdctl' || program === 'muster'
 if (isTool || program === 'etcd' || program === 'musterd') process.argv.splice(2, 1)
 if (isTool) await import('./muster.ts')
-else await (await import('./loading/from-sources.ts')).runServer(serverCacheFolder())
+else {
+  const { raiseHeapLimit } = await import('./musterd/heap-limit.ts')
+  raiseHeapLimit()
+  await (await import('./loading/from-sources.ts')).runServer(serverCacheFolder())
+}

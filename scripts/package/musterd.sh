@@ -1,4 +1,9 @@
 #!/bin/sh
 # musterd on the Node.js that came with it, wherever this folder is.
 here=$(dirname "$(readlink -f "$0")")/..
-exec "$here/lib/node" "$here/app/dist/bin/musterd.js" "$@"
+# Saves musterd from starting Node.js a second time to raise the limit of its heap. A limit that the user chose comes first.
+case $NODE_OPTIONS in
+  *max[-_]old[-_]space[-_]size* | *max[-_]heap[-_]size*) heap= ;;
+  *) heap=--max-old-space-size-percentage=80 ;;
+esac
+exec "$here/lib/node" $heap "$here/app/dist/bin/musterd.js" "$@"

@@ -1,0 +1,37 @@
+/** The server gives V8's heap most of the memory that it may use, unless that would undo something of the user's. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { allowedBytes, HEAP_PERCENT } from '../../src/supervisor/memory.ts'
+import { NODE, ROOT } from '../support/child.ts'
+import { MUSTERD } from '../support/commands.ts'
+import { startChild } from '../support/scratch.ts'
+
+const REPORT = `data:text/javascript,process.on('exit', () => console.error(JSON.stringify([process.pid, ...process.execArgv])))`
+
+/** The limits of the heap on the command line of the process that ends. */
+async function limitsOf(words: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<unknown[]> {
+  const child = startChild(NODE, ['--import', REPORT, MUSTERD, ...words, '--version'], { env })
+  expect((await child.exited).code).toBe(0)
+  const [pid, ...options] = JSON.parse(child.stderr) as unknown[]
+  expect(pid).toBe(child.pid)
+  return options.filter((option) => String(option).startsWith('--max'))
+}
+
+test('the limit is raised, and the process stays the same', async () => {
+  const mebibytes = Math.floor((allowedBytes() * HEAP_PERCENT) / 100 / 2 ** 20)
+  expect(await limitsOf([])).toEqual([`--max-old-space-size=${mebibytes}`])
+})
+
+test('a limit that the user chose stays', async () => {
+  expect(await limitsOf([], { NODE_OPTIONS: '--max_old_space_size=300' })).toEqual([])
+})
+
+test('a descriptor that the settings name stays open', async () => {
+  expect(await limitsOf(['--log-output', '/dev/fd/2'])).toEqual([])
+})
+
+test('the launcher of the packages gives the heap the same share', () => {
+  const launcher = readFileSync(join(ROOT, 'scripts/package/musterd.sh'), 'utf8')
+  expect(launcher).toContain(`--max-old-space-size-percentage=${HEAP_PERCENT} `)
+})
