@@ -471,6 +471,23 @@ tests:
       - eval_time: 10m
         alertname: MusterNoSpace
         exp_alerts: []
+      - eval_time: 10m
+        alertname: MusterMemoryLow
+        exp_alerts: []
+
+  - name: a member warns of its memory
+    interval: 1m
+    input_series:
+      - series: 'muster_alarm{job="muster", instance="m1", code="MUSTER_LOW_MEMORY"}'
+        values: "1x20"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: MusterMemoryLow
+        exp_alerts:
+          - exp_labels: { job: muster, instance: m1, code: MUSTER_LOW_MEMORY, severity: warning }
+            exp_annotations:
+              summary: m1 is running out of memory for its keys
+              runbook: docs/monitoring.md#mustermemorylow
 
   - name: too few members have room, and one has a wrong clock
     interval: 1m

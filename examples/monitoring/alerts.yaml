@@ -89,6 +89,13 @@ groups:
           summary: The disk of {{ $labels.instance }} is full within a day if it goes on like this
           runbook: docs/monitoring.md#musterdiskfilling
 
+      - alert: MusterMemoryLow
+        expr: muster_alarm{job="muster", code="MUSTER_LOW_MEMORY"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is running out of memory for its keys"
+          runbook: docs/monitoring.md#mustermemorylow
+
       - alert: MusterNoSpace
         expr: muster_alarm{job="muster", code="MUSTER_NO_SPACE"} > 0
         labels: { severity: critical }

@@ -11,6 +11,7 @@ import { ROOM_STAGES } from '../peer/vitals.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { ClusterTime } from './cluster-time.ts'
 import { FolderSize } from './folder-size.ts'
+import type { MemoryWatch } from './memory.ts'
 import { ServiceCensus } from './service-census.ts'
 import type { SpaceWatch } from './space.ts'
 import type { MemberTls } from './tls.ts'
@@ -25,14 +26,16 @@ export interface MeasuredMember {
   readonly data: FolderSize
   readonly tls: MemberTls
   readonly space: Pick<SpaceWatch, 'boundBytes' | 'stage'>
+  readonly memory: Pick<MemoryWatch, 'memoryBytes' | 'limitBytes' | 'stage'>
   readonly time: Pick<ClusterTime, 'aheadMs'>
 }
 
 /** Registers these metrics. */
 export function measureMember(metrics: Metrics, measured: MeasuredMember): void {
-  const { version, clusterId, store, directory, data, tls, space, time } = measured
+  const { version, clusterId, store, directory, data, tls, space, memory, time } = measured
   metrics.labelledGauge('muster_build_info', 'The version of muster that runs.', ['version'], () => [[{ version }, 1]])
   measureDisk(metrics, data, new FolderSize(join(directory, 'db')), space)
+  measureMemory(metrics, store, memory)
   metrics.gauge(
     'muster_clock_difference_seconds',
     'How far the clock of this member is behind those of most members; negative where it is ahead. 0: less than a second.',
@@ -91,6 +94,21 @@ function measureDisk(
     () => data.room?.freeBytes ?? Number.NaN,
   )
   metrics.gauge('muster_disk_size_bytes', 'Size of that disk.', () => data.room?.allBytes ?? Number.NaN)
+}
+
+function measureMemory(metrics: Metrics, store: StateMachine, memory: MeasuredMember['memory']): void {
+  metrics.gauge('muster_memory_limit_bytes', 'The memory that this member may use.', () => memory.memoryBytes)
+  metrics.gauge('muster_store_memory_bytes', 'The memory that keys and values take.', () => store.tree.bytes)
+  metrics.gauge(
+    'muster_store_memory_limit_bytes',
+    'What keys and values may take before writes that need more are refused. The member with the least memory decides.',
+    () => memory.limitBytes,
+  )
+  metrics.gauge(
+    'muster_memory_stage',
+    'How short this member is of memory: 0 not at all, 1 somebody should look, 2 it is full, 3 it takes no more changes.',
+    () => ROOM_STAGES.indexOf(memory.stage),
+  )
 }
 
 function measureServices(metrics: Metrics, census: ServiceCensus): void {

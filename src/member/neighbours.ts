@@ -1,19 +1,20 @@
 /**
- * What all members keep telling each other: their room, and their clocks.
+ * What all members keep telling each other: their room on the disk and in memory, and their clocks.
  *
  * Owns: when the others are asked, what each said last, and whether together they have room for a larger store. Leaves to others: this
- * member's own room (`space.ts`), which clock counts (`cluster-time.ts`), refusing (the replica).
+ * member's own room (`space.ts`, `memory.ts`), which clock counts (`cluster-time.ts`), refusing (the replica).
  *
  * Each member decides for its own clients. Whoever runs short tells the others at once, so that all refuse within a moment.
  */
 import type { PeerIdentity, PeerTls } from '../peer/options.ts'
 import { AskedMember } from '../peer/report-ask.ts'
-import type { RoomStage, Vitals, VitalsPort } from '../peer/vitals.ts'
+import { ROOM_STAGES, type RoomStage, type Vitals, type VitalsPort } from '../peer/vitals.ts'
 import type { Message } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ClusterTime } from './cluster-time.ts'
+import type { MemoryWatch } from './memory.ts'
 import type { SpaceWatch } from './space.ts'
 import { isFull } from './space-rules.ts'
 
@@ -26,11 +27,17 @@ const SILENT_MS = 12_000
 /** An answer that took longer tells nothing of a clock, milliseconds. */
 const CLOCK_ROUND_TRIP_MS_MAX = 500
 
+const NO_ROOM =
+  'too few members have room: writes that need more of it are refused until keys are deleted, or the members that warn get more disk, quota or memory. Everything else goes on'
+const NO_MEMORY =
+  'a member has no memory for more keys: writes that need more of it are refused until keys are deleted, or all members have more memory. Everything else goes on'
+
 export interface NeighbourParts {
   readonly replica: Pick<Replica, 'id' | 'alarms' | 'roleView' | 'handOver'> & {
     readonly members: Pick<Replica['members'], 'membership' | 'remotes'>
   }
   readonly space: Pick<SpaceWatch, 'stage'>
+  readonly memory: Pick<MemoryWatch, 'stage' | 'isFull' | 'ownLimitBytes' | 'share'>
   readonly time: ClusterTime
   readonly clock: Pick<Clock, 'wallMs'>
   readonly identity: PeerIdentity
@@ -42,11 +49,15 @@ interface Neighbour {
   readonly urls: string
 }
 
+interface Heard extends Omit<Vitals, 'wallMs'> {
+  readonly atMs: number
+}
+
 export class Neighbours implements VitalsPort {
   readonly #parts: NeighbourParts
   readonly #lines = new Map<MemberId, Neighbour>()
   /** `older`: its release does not tell, and is taken for one with room. */
-  readonly #heard = new Map<MemberId, { readonly room: RoomStage; readonly atMs: number }>()
+  readonly #heard = new Map<MemberId, Heard>()
   readonly #beganMs = performance.now()
   #timer: NodeJS.Timeout | undefined
   #isAsking = false
@@ -63,7 +74,7 @@ export class Neighbours implements VitalsPort {
 
   /** Whether this member takes no changes for now: it has no room for them, and the others go on without it. */
   get isAside(): boolean {
-    return this.#parts.space.stage === 'out' && this.#hasSpace
+    return this.#room === 'out' && this.#hasSpace
   }
 
   /**
@@ -86,7 +97,7 @@ export class Neighbours implements VitalsPort {
   }
 
   exchange(from: MemberId, vitals: Vitals): Vitals {
-    this.#hear(from, vitals.room)
+    this.#hear(from, vitals)
     this.#judge()
     return this.#own()
   }
@@ -106,9 +117,7 @@ export class Neighbours implements VitalsPort {
     this.#isAsking = false
     if (this.#hasEnded) return
     this.#judge()
-    const isShort = [this.#parts.space.stage, ...[...this.#heard.values()].map(({ room }) => room)].some(
-      (room) => room !== 'ample',
-    )
+    const isShort = [this.#room, ...[...this.#heard.values()].map(({ room }) => room)].some((room) => room !== 'ample')
     const restMs = this.#isWanted ? 0 : isShort ? SHORT_ROUND_MS : ROUND_MS
     this.#timer = setTimeout(() => void this.ask(), restMs).unref()
   }
@@ -116,41 +125,47 @@ export class Neighbours implements VitalsPort {
   async #askOne(id: MemberId, line: AskedMember): Promise<void> {
     const askedMs = performance.now()
     const answer = await line.exchange(this.#own(), ANSWER_MS_MAX)
-    if (answer === 'older') this.#hear(id, 'ample')
+    if (answer === 'older') this.#hear(id, { room: 'ample' })
     if (typeof answer === 'string') return
-    this.#hear(id, answer.room)
+    this.#hear(id, answer)
     const tookMs = performance.now() - askedMs
     if (tookMs <= CLOCK_ROUND_TRIP_MS_MAX) this.#parts.time.note(id, answer.wallMs + tookMs / 2)
   }
 
-  #own(): Vitals {
-    return { room: this.#parts.space.stage, wallMs: this.#parts.clock.wallMs() }
+  /** Of disk and memory, whichever is shorter. */
+  get #room(): RoomStage {
+    const { space, memory } = this.#parts
+    return ROOM_STAGES.indexOf(memory.stage) > ROOM_STAGES.indexOf(space.stage) ? memory.stage : space.stage
   }
 
-  #hear(id: MemberId, room: RoomStage): void {
-    this.#heard.set(id, { room, atMs: performance.now() })
+  #own(): Vitals {
+    const { clock, memory } = this.#parts
+    return { room: this.#room, wallMs: clock.wallMs(), storeLimit: memory.ownLimitBytes }
+  }
+
+  #hear(id: MemberId, told: Omit<Heard, 'atMs'>): void {
+    this.#heard.set(id, { ...told, atMs: performance.now() })
   }
 
   #judge(): void {
-    const { replica, space } = this.#parts
+    const { replica, memory } = this.#parts
+    const { voters } = replica.members.membership
     const nowMs = performance.now()
     const stageOf = (id: MemberId): RoomStage | undefined => {
-      if (id === replica.id) return space.stage
+      if (id === replica.id) return this.#room
       const heard = this.#heard.get(id)
       // Who has just started has heard nobody yet.
       if (nowMs - (heard?.atMs ?? this.#beganMs) > SILENT_MS) return undefined
       return heard?.room ?? 'ample'
     }
-    this.#hasSpace = !isFull(replica.members.membership.voters, stageOf)
+    this.#hasSpace = !isFull(voters, stageOf)
+    // A member that is down counts too: it has to hold the store when it comes back.
+    const limitsBytes = voters.flatMap((id) => this.#heard.get(id)?.storeLimit ?? [])
+    memory.share(voters.length, limitsBytes)
     // A leader cannot but write.
     if (this.isAside && replica.roleView.role === 'leader') replica.handOver()
-    if (this.#hasSpace) replica.alarms.clear('MUSTER_NO_SPACE')
-    else {
-      replica.alarms.warn(
-        'MUSTER_NO_SPACE',
-        'too few members have room: writes that need more of it are refused until keys are deleted, or disks or quotas are larger. Everything else goes on',
-      )
-    }
+    if (this.#hasSpace && !memory.isFull) replica.alarms.clear('MUSTER_NO_SPACE')
+    else replica.alarms.warn('MUSTER_NO_SPACE', memory.isFull ? NO_MEMORY : NO_ROOM)
   }
 
   /** Has a line to everybody else who gets the log. */

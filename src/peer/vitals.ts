@@ -4,7 +4,8 @@
  * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`report-ask.ts`), when, and
  * what follows from it (`member/neighbours.ts`).
  *
- * `POST …/vitals?room=STAGE&wallMs=MS` tells a member's own and is answered with the other's, so that one question informs both.
+ * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES` tells a member's own and is answered with the other's, so that one question informs both.
+ * Release 1.0.0 neither tells `storeLimit` nor reads it. It refuses a stage that it does not know, so `room` stands for disk and memory alike.
  */
 import type { FastifyInstance } from 'fastify'
 import type { MemberId } from '../raft/types.ts'
@@ -24,6 +25,8 @@ export interface Vitals {
   readonly room: RoomStage
   /** Wall time, milliseconds since 1970. */
   readonly wallMs: number
+  /** Bytes of store that its memory is enough for. Missing: its release does not tell. */
+  readonly storeLimit?: number
 }
 
 /** The member behind the port. */
@@ -53,7 +56,7 @@ export function serveVitals(
   app.post(VITALS_PATH, (request, reply) => {
     const greeting = checkGreeting(request.headers, identity, membership)
     const told = request.query as Readonly<Record<string, unknown>>
-    const vitals = vitalsOf(told['room'], Number(told['wallMs']))
+    const vitals = vitalsOf(told['room'], Number(told['wallMs']), Number(told['storeLimit']))
     reply.header('content-type', 'application/json')
     const refusal = !('from' in greeting) ? greeting : greeting.guestUrls ? STRANGER : undefined
     if (refusal !== undefined) return reply.code(refusal.status).send(refusalBody(refusal))
@@ -63,21 +66,21 @@ export function serveVitals(
 }
 
 /** Where a member tells `vitals`. */
-export function vitalsPath({ room, wallMs }: Vitals): string {
-  return `${VITALS_PATH}?room=${room}&wallMs=${wallMs}`
+export function vitalsPath({ room, wallMs, storeLimit }: Vitals): string {
+  return `${VITALS_PATH}?room=${room}&wallMs=${wallMs}${storeLimit === undefined ? '' : `&storeLimit=${storeLimit}`}`
 }
 
 /** @throws TypeError when this is no answer. */
 export function parseVitals(text: string): Vitals {
-  const { room, wallMs } = JSON.parse(text) as Readonly<Record<string, unknown>>
-  const vitals = vitalsOf(room, wallMs)
+  const { room, wallMs, storeLimit } = JSON.parse(text) as Readonly<Record<string, unknown>>
+  const vitals = vitalsOf(room, wallMs, storeLimit)
   if (vitals === undefined) throw new TypeError('these are no vitals')
   return vitals
 }
 
-function vitalsOf(room: unknown, wallMs: unknown): Vitals | undefined {
+function vitalsOf(room: unknown, wallMs: unknown, storeLimit: unknown): Vitals | undefined {
   const stage = ROOM_STAGES.find((name) => name === room)
-  return stage === undefined || typeof wallMs !== 'number' || !Number.isFinite(wallMs)
-    ? undefined
-    : { room: stage, wallMs }
+  if (stage === undefined || typeof wallMs !== 'number' || !Number.isFinite(wallMs)) return undefined
+  const isLimit = typeof storeLimit === 'number' && Number.isSafeInteger(storeLimit) && storeLimit > 0
+  return { room: stage, wallMs, ...(isLimit && { storeLimit }) }
 }

@@ -19,7 +19,9 @@ export type AlarmCode =
 export type WarningCode =
   /** There is little room left for this member's data. */
   | 'MUSTER_LOW_SPACE'
-  /** Too few members have room: what would grow the store is refused. */
+  /** The store comes close to what this member's memory can hold. */
+  | 'MUSTER_LOW_MEMORY'
+  /** Too few members have room, or one has no memory left: what would grow the store is refused. */
   | 'MUSTER_NO_SPACE'
   /** The wall clock of this member is not that of the others. */
   | 'MUSTER_CLOCK_DIFFERS'

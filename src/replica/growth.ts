@@ -1,12 +1,25 @@
 /**
- * Which writes make the store larger, for when there is no room for that.
+ * Which writes make the store larger, and by how much memory, for when there is no room for that.
  *
  * Owns: telling them from those that must go on: deletes, refreshes, and above all services that say that they live by writing the
  * same value again. Decides before a command is proposed and never while one is applied, so members cannot differ over it; a key that
  * others change in between may be judged by what it was. What fails anyway is let through, to fail with the answer that clients know.
  */
 import type { Command } from '../store/command.ts'
+import { directoryBytes, FILE_BYTES, nodeBytes, textBytes } from '../store/footprint.ts'
 import type { Keyspace } from '../store/keyspace.ts'
+import { childPath } from '../store/path.ts'
+
+/** Stands for the name that a POST will make. */
+const IN_ORDER_NAME = '0'.repeat(20)
+
+/** Keeps account of the writes that were let in and are not applied yet, so that a burst cannot pass the limit. */
+export interface MemoryGate {
+  /** Whether a write that adds so much may be proposed. If so, `release` is due when it is answered. */
+  reserve(bytes: number): boolean
+  /** @param isDecided False: it may still be applied. */
+  release(bytes: number, isDecided: boolean): void
+}
 
 export function growsStore(command: Command, tree: Pick<Keyspace, 'find'>): boolean {
   switch (command.kind) {
@@ -24,4 +37,26 @@ export function growsStore(command: Command, tree: Pick<Keyspace, 'find'>): bool
       // Users and members have to be looked after, now more than ever, and are small.
       return false
   }
+}
+
+/** The memory that the store will take more (`store/footprint.ts`). Never 0 for a write that `growsStore` and succeeds. */
+export function addedBytes(command: Command, tree: Pick<Keyspace, 'walk'>): number {
+  const { kind } = command
+  if (kind !== 'create' && kind !== 'set' && kind !== 'update' && kind !== 'compareAndSwap') return 0
+  if (kind !== 'create' && command.refresh) return 0
+  const path = kind === 'create' && command.inOrder ? childPath(command.path, IN_ORDER_NAME) : command.path
+  const { node, blocked, rest } = tree.walk(path)
+  const mayCreate = kind === 'create' || kind === 'set'
+  const isDirectory = mayCreate && command.dir
+  if (node === undefined || path !== command.path) {
+    if (!mayCreate || blocked !== undefined) return 0
+    let bytes = isDirectory ? directoryBytes(path) : FILE_BYTES + textBytes(path) + textBytes(command.value)
+    for (let slash = path.indexOf('/', rest); slash !== -1; slash = path.indexOf('/', slash + 1)) {
+      bytes += directoryBytes(path.slice(0, slash))
+    }
+    return bytes
+  }
+  if (kind === 'create' || node.value === undefined) return 0
+  if (isDirectory) return Math.max(0, directoryBytes(path) - nodeBytes(node))
+  return Math.max(0, textBytes(command.value) - textBytes(node.value), command.value.length - node.value.length)
 }

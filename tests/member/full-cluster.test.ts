@@ -14,7 +14,7 @@ interface Home {
   freeBytes: number
 }
 
-async function startHomes(names: readonly string[]): Promise<readonly Home[]> {
+async function startHomes(names: readonly string[], memories: readonly number[] = []): Promise<readonly Home[]> {
   const folder = await scratchDir()
   const ports = await Promise.all(names.map(async () => ({ client: await freePort(), peer: await freePort() })))
   const initialCluster = Object.fromEntries(names.map((name, at) => [name, `http://127.0.0.1:${ports[at]?.peer}`]))
@@ -25,7 +25,11 @@ async function startHomes(names: readonly string[]): Promise<readonly Home[]> {
       const member = await startMember(
         serverConfig({ name, initialCluster }, `${folder}/${name}`, mine),
         pino({ level: 'silent' }),
-        { isEmbedded: true, room: async () => ({ freeBytes: home.freeBytes, allBytes: 10 * GIB }) },
+        {
+          isEmbedded: true,
+          room: async () => ({ freeBytes: home.freeBytes, allBytes: 10 * GIB }),
+          memoryBytes: memories[at] ?? GIB,
+        },
       )
       onTestFinished(() => member.stop({ handOver: false }))
       await member.ready
@@ -94,4 +98,28 @@ test('a member without any room lets the others go on, and catches up when it ha
   short.freeBytes = 8 * GIB
   const now = (await statusOf(other)).storeIndex
   await eventually('it to catch up', async () => (await statusOf(short)).storeIndex >= now)
+})
+
+test('the store stops growing at the limit of the member with the least memory, until keys are deleted', async () => {
+  const homes = await startHomes(['m1', 'm2', 'm3'], [GIB, GIB, 8 * 2 ** 20])
+  const [a, , small] = homes as readonly [Home, Home, Home]
+  await eventually('the limit to be known', async () =>
+    (await ask(a, 'GET', '/metrics')).includes(`muster_store_memory_limit_bytes ${2 ** 20}`),
+  )
+  const value = 'x'.repeat(4000)
+  const put = (home: Home, at: number) => ask(home, 'PUT', `/v2/keys/k/${at}?noValueOnSuccess=true`, { value })
+  let count = 0
+  while (count < 1000 && (await put(a, count)).startsWith('201 ')) count += 1
+  expect(count).toBeGreaterThan(230)
+  expect(count).toBeLessThan(260)
+  await eventually('a warning', async () => (await ask(small, 'GET', '/muster/v1/status')).includes('LOW_MEMORY'))
+  await eventually('an alarm', async () => (await ask(a, 'GET', '/muster/v1/status')).includes('no memory for more'))
+  expect(await put(a, count)).toContain('etcdserver: no space (delete keys, or give the members more memory)')
+  for (const home of homes) expect(await put(home, 0)).toMatch(/^200 /)
+
+  expect(await ask(small, 'DELETE', '/v2/keys/k?recursive=true')).toMatch(/^200 /)
+  for (const home of homes) {
+    await eventually('writes again', async () => (await put(home, count++)).startsWith('201 '))
+    await eventually('no alarm', async () => (await ask(home, 'GET', '/health')).trim() === '200 {"health":"true"}')
+  }
 })

@@ -85,6 +85,7 @@ test('a member tells of its version, disk, history, watches and services, whatev
   measureMember(metrics, {
     ...{ clusterId: 'c', version: '1.2.3', store: member.store, directory, data, tls },
     ...{ space: { boundBytes: 1e9, stage: 'low' }, time: { aheadMs: -3_600_000 } },
+    memory: { memoryBytes: 2e9, limitBytes: 5e8, stage: 'full' },
   })
   const text = await eventually('the size of the disk', async () => {
     const now = await metrics.text()
@@ -96,6 +97,10 @@ test('a member tells of its version, disk, history, watches and services, whatev
     'muster_certificate_expiry_timestamp_seconds{side="client"} 5',
     'etcd_server_quota_backend_bytes 1000000000',
     'muster_space_stage 1',
+    'muster_memory_limit_bytes 2000000000',
+    `muster_store_memory_bytes ${member.store.tree.bytes}`,
+    'muster_store_memory_limit_bytes 500000000',
+    'muster_memory_stage 2',
     'muster_clock_difference_seconds -3600',
     'muster_history_events 4',
     'muster_history_first_index 1',

@@ -31,6 +31,12 @@ test('one question informs both', async () => {
   expect(heard).toEqual([['a', OWN]])
 })
 
+test('the limit of the store is told where there is one, and one that makes no sense is left out', async () => {
+  const { heard, url } = await telling(true)
+  for (const storeLimit of [4096, 0, -1, 0.5]) await askerOf(url).exchange({ ...OWN, storeLimit }, 2_000)
+  expect(heard).toEqual([{ ...OWN, storeLimit: 4096 }, OWN, OWN, OWN].map((vitals) => ['a', vitals]))
+})
+
 test('strangers and nonsense change nothing', async () => {
   const { heard, url } = await telling(false)
   expect(await askerOf(url).exchange(OWN, 2_000)).toBe('silent')

@@ -1,7 +1,7 @@
 /** What is refused when there is no room, and what must go on: above all whatever keeps a service alive. */
 import { expect, test } from 'vitest'
 import { parseKeysRequest } from '../../src/http/keys/parse.ts'
-import { growsStore } from '../../src/replica/growth.ts'
+import { addedBytes, growsStore } from '../../src/replica/growth.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { FakeMember } from '../support/fake-member.ts'
 
@@ -40,6 +40,13 @@ test.for([
   ['PUT /web/none?value=x&prevValue=y', false],
 ] as const)('%s: %s', ([line, grows]) => {
   expect(growsStore(commandOf(line), member.store.tree)).toBe(grows)
+  expect(addedBytes(commandOf(line), member.store.tree) > 0).toBe(grows)
+})
+
+test('a value of the same length takes more memory if it has a wide character, and a deep key takes its directories', () => {
+  const { tree } = member.store
+  expect(addedBytes(commandOf('PUT /web/a?value=1.2.3.%E2%82%AC'), tree)).toBe(7)
+  expect(addedBytes(commandOf(`PUT ${'/a'.repeat(250)}?value=x`), tree)).toBeGreaterThan(230 * 1024)
 })
 
 test('users and members are looked after all the same', () => {
