@@ -23,6 +23,8 @@ const RELIEF = 1 / 64
 const OUT_FROM = 2
 /** The store in use and a snapshot together. Each may have passed the limit by the last writes that were let in. */
 const WITH_SNAPSHOT_MAX = 2.25
+/** What all members together may have let in and not applied yet. None knows of the others', so the store may pass its limit by that. */
+const PENDING_MAX = 1 / 16
 /** Of all memory: neither of those two is less. Release 1.0.0 could hold so much, and a member must keep up after an upgrade. */
 const HELD_PART_MIN = 1 / 2
 
@@ -44,6 +46,11 @@ export function judgeMemory(storeBytes: number, limitBytes: number, before: Room
   const used = storeBytes / limitBytes
   if (used >= (before === 'full' || before === 'out' ? 1 - RELIEF : 1)) return 'full'
   return used >= (before === 'ample' ? WARNING_FROM : WARNING_FROM - RELIEF) ? 'low' : 'ample'
+}
+
+/** What the writes that one member waits for may add. @param leftBytes Up to the limit. */
+export function pendingBytesMax(leftBytes: number, limitBytes: number, voters: number): number {
+  return Math.min(leftBytes, limitBytes * PENDING_MAX) / voters
 }
 
 /** Whether a member has to stop taking changes, to stay alive. */

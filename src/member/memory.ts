@@ -2,12 +2,11 @@
  * The memory that this member has for the store, watched while it is used up.
  *
  * Owns: the stage and its warning, the writes that were let in and are not applied yet, and whether a snapshot fits. Leaves to others: the
- * numbers (`memory-rules.ts`), the limits of the other members (`neighbours.ts`), refusing (the replica).
+ * numbers (`memory-rules.ts`), the limits of the other members (`neighbours.ts`), refusing (`write-gate.ts`).
  */
 import type { RoomStage } from '../peer/vitals.ts'
 import type { Alarms } from '../replica/alarms.ts'
-import type { MemoryGate } from '../replica/growth.ts'
-import { fitsWithSnapshot, isOut, judgeMemory, storeLimitOf } from './memory-rules.ts'
+import { fitsWithSnapshot, isOut, judgeMemory, pendingBytesMax, storeLimitOf } from './memory-rules.ts'
 
 /** The store also changes by the writes of other members' clients, and by expiry. Milliseconds. */
 const LOOK_MS = 100
@@ -15,8 +14,7 @@ const LOOK_MS = 100
 export interface MemoryParts {
   /** What this process may use. */
   readonly memoryBytes: number
-  /** A function, since the replica is built with this gate. */
-  replica(): {
+  readonly replica: {
     readonly alarms: Pick<Alarms, 'warn' | 'clear'>
     readonly store: { readonly tree: { readonly bytes: number }; readonly appliedIndex: number }
     readonly commitIndex: number
@@ -33,7 +31,7 @@ const WHY = {
 const NO_SNAPSHOT =
   'this member cannot catch up, because the snapshot of the leader does not fit into its memory: give it as much memory as the others'
 
-export class MemoryWatch implements MemoryGate {
+export class MemoryWatch {
   /** The size of the store up to which this member's own memory is enough. */
   readonly ownLimitBytes: number
   readonly #parts: MemoryParts
@@ -90,18 +88,24 @@ export class MemoryWatch implements MemoryGate {
     this.#limitBytes = Math.min(this.ownLimitBytes, ...limitsBytes)
   }
 
-  reserve(bytes: number): boolean {
-    // Each member may have let in as much, unknown to the others.
-    const expectedBytes = this.#storeBytes + (this.#pendingBytes + this.#doubtfulBytes) * this.#voters
-    if (this.isFull || expectedBytes >= this.#limitBytes) {
+  /**
+   * Whether a write that adds so much may be proposed. If so, `release` is due when it is answered. `later`: not before another one is
+   * released.
+   */
+  reserve(bytes: number): 'reserved' | 'later' | 'refused' {
+    const leftBytes = this.#limitBytes - this.#storeBytes - this.#doubtfulBytes
+    if (this.#pendingBytes > 0 && this.#pendingBytes >= pendingBytesMax(leftBytes, this.#limitBytes, this.#voters))
+      return 'later'
+    if (this.isFull || leftBytes <= 0) {
       // The warning never comes after the refusal, and a delete counts at once.
       this.look()
-      if (this.isFull || expectedBytes >= this.#limitBytes) return false
+      if (this.isFull || this.#storeBytes + this.#doubtfulBytes >= this.#limitBytes) return 'refused'
     }
     this.#pendingBytes += bytes
-    return true
+    return 'reserved'
   }
 
+  /** @param isDecided False: it may still be applied. */
   release(bytes: number, isDecided: boolean): void {
     this.#pendingBytes -= bytes
     if (!isDecided) this.#doubtfulBytes += bytes
@@ -110,13 +114,13 @@ export class MemoryWatch implements MemoryGate {
   /** Whether a snapshot of which so much has arrived fits beside the store. */
   admitSnapshot(bytes: number): boolean {
     if (fitsWithSnapshot(this.#storeBytes, bytes, this.memoryBytes)) return true
-    this.#stuckAtIndex = this.#parts.replica().store.appliedIndex
+    this.#stuckAtIndex = this.#parts.replica.store.appliedIndex
     this.#tell()
     return false
   }
 
   look(): void {
-    const { store, commitIndex } = this.#parts.replica()
+    const { store, commitIndex } = this.#parts.replica
     if (store.appliedIndex >= commitIndex) this.#doubtfulBytes = 0
     const hasMovedOn = this.#stuckAtIndex !== undefined && store.appliedIndex > this.#stuckAtIndex
     if (hasMovedOn) this.#stuckAtIndex = undefined
@@ -130,11 +134,11 @@ export class MemoryWatch implements MemoryGate {
   }
 
   get #storeBytes(): number {
-    return this.#parts.replica().store.tree.bytes
+    return this.#parts.replica.store.tree.bytes
   }
 
   #tell(): void {
-    const { alarms } = this.#parts.replica()
+    const { alarms } = this.#parts.replica
     const limit = `it has ${mebibytes(this.memoryBytes)}, enough for a store of ${mebibytes(this.ownLimitBytes)}`
     if (this.#stuckAtIndex !== undefined) alarms.warn('MUSTER_LOW_MEMORY', `${NO_SNAPSHOT} (${limit})`)
     else if (this.#stage === 'ample') alarms.clear('MUSTER_LOW_MEMORY')

@@ -13,14 +13,6 @@ import { childPath } from '../store/path.ts'
 /** Stands for the name that a POST will make. */
 const IN_ORDER_NAME = '0'.repeat(20)
 
-/** Keeps account of the writes that were let in and are not applied yet, so that a burst cannot pass the limit. */
-export interface MemoryGate {
-  /** Whether a write that adds so much may be proposed. If so, `release` is due when it is answered. */
-  reserve(bytes: number): boolean
-  /** @param isDecided False: it may still be applied. */
-  release(bytes: number, isDecided: boolean): void
-}
-
 export function growsStore(command: Command, tree: Pick<Keyspace, 'find'>): boolean {
   switch (command.kind) {
     case 'create':

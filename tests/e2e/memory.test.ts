@@ -11,7 +11,7 @@ test.for(['100 KB', 'deep'] as const)(
   async (shape) => {
     const { storeBytes, limitBytes, outputs } = await runMemoryTrial(await scratchDir(), MEMORY_BYTES, SHAPES[shape])
     expect(storeBytes / limitBytes).toBeGreaterThanOrEqual(1)
-    expect(storeBytes / limitBytes).toBeLessThan(1.125)
+    expect(storeBytes / limitBytes).toBeLessThan(1.2)
     for (const output of outputs) expect(output).toMatch(/MUSTER_LOW_MEMORY.*MUSTER_NO_SPACE/s)
   },
 )

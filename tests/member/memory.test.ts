@@ -10,13 +10,14 @@ function watching() {
   const quiet = (): void => {}
   const alarms = new Alarms({ debug: quiet, info: quiet, warn: quiet, error: quiet })
   const replica = { alarms, store: { tree: { bytes: 0 }, appliedIndex: 1 }, commitIndex: 1 }
-  const memory = new MemoryWatch({ memoryBytes: 1024 * MIB, replica: () => replica, changed: quiet })
+  const memory = new MemoryWatch({ memoryBytes: 1024 * MIB, replica, changed: quiet })
   const stageAt = (mebibytes: number): string => {
     replica.store.tree.bytes = mebibytes * MIB
     memory.look()
     return memory.stage
   }
-  const burst = (): number => Array.from({ length: 1000 }, () => memory.reserve(MIB)).filter(Boolean).length
+  const burst = (): number =>
+    Array.from({ length: 1000 }, () => memory.reserve(MIB)).filter((verdict) => verdict === 'reserved').length
   return { alarms, replica, memory, stageAt, burst }
 }
 
@@ -37,43 +38,41 @@ test('a small member keeps up with any store that its heap could hold in release
 test('the warning comes first, then the refusal, and deletes end both', () => {
   const { alarms, memory, stageAt } = watching()
   expect([stageAt(191), alarms.list()]).toEqual(['ample', []])
-  expect([stageAt(192), memory.reserve(1)]).toEqual(['low', true])
+  expect([stageAt(192), memory.reserve(1)]).toEqual(['low', 'reserved'])
   expect(alarms.list()).toMatchObject([{ code: 'MUSTER_LOW_MEMORY', isWarning: true }])
-  expect([stageAt(256), memory.reserve(1)]).toEqual(['full', false])
-  expect([stageAt(255), memory.reserve(1)]).toEqual(['full', false])
-  expect([stageAt(251), memory.reserve(1)]).toEqual(['low', true])
+  memory.release(1, true)
+  expect([stageAt(256), memory.reserve(1)]).toEqual(['full', 'refused'])
+  expect([stageAt(255), memory.reserve(1)]).toEqual(['full', 'refused'])
+  expect([stageAt(251), memory.reserve(1)]).toEqual(['low', 'reserved'])
   expect([stageAt(100), alarms.list()]).toEqual(['ample', []])
   expect(stageAt(512)).toBe('out')
 })
 
-test('a burst gets only what is left, and of that only the share of one voter', () => {
-  const alone = watching()
-  alone.stageAt(196)
-  expect(alone.burst()).toBe(60)
-  const ofThree = watching()
-  ofThree.memory.share(3, [])
-  ofThree.stageAt(196)
-  expect(ofThree.burst()).toBe(20)
-  ofThree.memory.release(20 * MIB, true)
-  expect(ofThree.burst()).toBe(20)
+test('the voters share a sixteenth of the limit for writes on their way, or what is left', () => {
+  const { memory, stageAt, burst } = watching()
+  memory.share(4, [])
+  expect([burst(), memory.reserve(1)]).toEqual([4, 'later'])
+  memory.release(4 * MIB, true)
+  stageAt(248)
+  expect(burst()).toBe(2)
 })
 
 test('writes that timed out count until the member has applied what is committed', () => {
-  const { replica, memory, burst } = watching()
+  const { replica, memory, stageAt, burst } = watching()
+  stageAt(246)
   replica.commitIndex = 9
   memory.release(burst() * MIB, false)
-  expect(burst()).toBe(0)
+  expect(memory.reserve(1)).toBe('refused')
   replica.store.appliedIndex = 9
-  memory.look()
-  expect(burst()).toBe(256)
+  expect(burst()).toBe(10)
 })
 
 test('the voter with the least memory sets the limit, and is the one that warns', () => {
   const { alarms, memory, stageAt } = watching()
   memory.share(3, [500 * MIB, 50 * MIB])
-  expect([stageAt(50), memory.isFull, memory.reserve(1), alarms.list()]).toEqual(['ample', true, false, []])
+  expect([stageAt(50), memory.isFull, memory.reserve(1), alarms.list()]).toEqual(['ample', true, 'refused', []])
   memory.share(3, [500 * MIB, 500 * MIB])
-  expect(memory.reserve(1)).toBe(true)
+  expect(memory.reserve(1)).toBe('reserved')
 })
 
 test('a full store fits beside a full store; more raises an alarm until the member gets on', () => {
