@@ -12,6 +12,7 @@ x-bounds: &bounds
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
+  # 256 MiB, plus three times the size of the store (docs/capacity.md).
   mem_limit: 1g
   cpus: 1.0
   cpu_shares: 1024

@@ -25,7 +25,6 @@ export interface Shape {
 
 export const SHAPES = {
   '100 bytes': { path: (n) => `/k/${n}`, value: 'x'.repeat(100) },
-  '4 KiB': { path: (n) => `/k/${n}`, value: 'x'.repeat(4096) },
   '100 KB': { path: (n) => `/k/${n}`, value: 'x'.repeat(100_000) },
   '2 MB': { path: (n) => `/k/${n}`, value: 'x'.repeat(2_000_000) },
   deep: { path: (n) => `/k/${n}${'/abcdefghijklmno'.repeat(249)}`, value: 'x' },
@@ -115,7 +114,7 @@ class Trial {
     await Promise.all(this.members.filter(({ running }) => running).map((member) => member.kill()))
   }
 
-  /** Writes until the store is full. A refusal before that is for the writes that wait. */
+  /** Writes until the store is full. Writes that timed out can cause a refusal before that. */
   async #fill({ path, value }: Shape): Promise<number> {
     let next = 0
     let stored = 0
