@@ -5,23 +5,23 @@
  */
 import { randomInt } from 'node:crypto'
 import { join, resolve } from 'node:path'
-import type { Duplex } from 'node:stream'
 import type { Logger } from 'pino'
 import { giveSeat } from './admission/seats.ts'
 import type { Config } from './config/config.ts'
 import { packageFolder, packageVersion } from './config/version.ts'
 import { correctDate } from './http/date.ts'
+import { HTTP_LIMITS } from './http/limits.ts'
 import { HttpServer } from './http/server.ts'
 import { onceCaughtUp, onceVoting, votes } from './member/catch-up.ts'
 import { systemClock } from './member/clock.ts'
 import { NoteKeeper } from './member/cluster-note.ts'
 import { ClusterTime } from './member/cluster-time.ts'
 import { ClusterView } from './member/cluster-view.ts'
-import { COMPARISON_PACE, type ComparisonPace, Comparisons } from './member/comparisons.ts'
+import { COMPARISON_PACE, Comparisons } from './member/comparisons.ts'
 import type { MemberData } from './member/data.ts'
 import { MemberNames } from './member/dns.ts'
 import { MemberFigures } from './member/figures.ts'
-import { FolderSize, type Room, roomOf } from './member/folder-size.ts'
+import { FolderSize, roomOf } from './member/folder-size.ts'
 import { Greetings } from './member/greetings.ts'
 import { untilLedByAnother } from './member/hand-over.ts'
 import { Leaving } from './member/leave.ts'
@@ -31,6 +31,8 @@ import { LostPassword } from './member/lost-password.ts'
 import { measureMember } from './member/measures.ts'
 import { MemberChanges } from './member/member-changes.ts'
 import { memberPort } from './member/member-port.ts'
+import { MemoryWatch } from './member/memory.ts'
+import { memorySharesOf } from './member/memory-rules.ts'
 import { Neighbours } from './member/neighbours.ts'
 import { type Share, tellShare } from './member/open-files.ts'
 import { OwnReport } from './member/own-report.ts'
@@ -39,11 +41,12 @@ import { replace } from './member/replacement.ts'
 import { openSavedState } from './member/saved-state.ts'
 import { Scrub } from './member/scrub.ts'
 import { replicaSettings, tickMsOf } from './member/settings.ts'
-import type { SkippedTime } from './member/skipped-time.ts'
+import type { Member, MemberHome, StopOptions } from './member/member.ts'
 import { SpaceWatch } from './member/space.ts'
 import { timedDisk } from './member/timed-disk.ts'
 import type { MemberTls } from './member/tls.ts'
 import { unpackInSlices } from './member/unpacking.ts'
+import { WriteGate } from './member/write-gate.ts'
 import { Metrics } from './metrics.ts'
 import { PeerServer } from './peer/accept.ts'
 import { PEER_LIMITS, type PeerOptions } from './peer/options.ts'
@@ -52,49 +55,7 @@ import { type MemberId, memberId } from './raft/types.ts'
 import { Driver } from './replica/driver.ts'
 import type { Clock } from './replica/ports.ts'
 import { Replica } from './replica/replica.ts'
-
-/** A running member. */
-export interface Member {
-  /**
-   * Resolves once clients are served and this member votes: it has caught up with a majority. Rejects when it cannot listen for
-   * them; never settles for one that was removed.
-   */
-  readonly ready: Promise<void>
-  /** Where clients are served, with true ports. Empty before this member has caught up. */
-  readonly clientUrls: readonly string[]
-  readonly peerUrls: readonly string[]
-  readonly memberId: string
-  readonly clusterId: string
-  /** One more connection for clients, from within this process. @returns the client's end. @throws Error when nobody is served. */
-  connect(): Duplex
-  /** Hands leadership over, answers or ends what waits, flushes and closes. Safe to call twice; the first call decides how. */
-  stop(options?: StopOptions): Promise<void>
-  /** Resolves when the member has stopped: with the error that ended it, or undefined after `stop`. */
-  readonly finished: Promise<Error | undefined>
-}
-
-export interface StopOptions {
-  /** Whether leadership is given away first. True by default. */
-  readonly handOver?: boolean
-}
-
-/** Where a member lives. */
-export interface MemberHome {
-  /** In a program of somebody else's, which has metrics of its process itself. */
-  readonly isEmbedded?: boolean
-  /** By which its keys live; true time when missing. */
-  readonly time?: SkippedTime
-  /** When its data are compared with those of others. For tests. */
-  readonly comparisonPace?: ComparisonPace
-  /** Hears how far the start is, while it takes long. */
-  readonly tell?: ((sentence: string) => void) | undefined
-  /** After how many milliseconds it does. For tests. */
-  readonly longStartMs?: number
-  /** Ends a start that waits for the other members. */
-  readonly signal?: AbortSignal | undefined
-  /** Tells how much room its disk has. For tests. */
-  readonly room?: () => Promise<Room | undefined>
-}
+import { usableBytes } from './supervisor/memory.ts'
 
 /** What a stopping member allows for the hand-over, and then for answers that are still awaited. Milliseconds. */
 const HAND_OVER_MS_MAX = 1500
@@ -107,9 +68,11 @@ export async function startOn(
   log: Logger,
   tls: MemberTls,
   share: Share,
-  { isEmbedded = false, time, comparisonPace = COMPARISON_PACE, room = () => roomOf(config.dataDir) }: MemberHome,
+  home: MemberHome,
   loading: Loading,
 ): Promise<Member> {
+  const { isEmbedded = false, time, comparisonPace = COMPARISON_PACE, room = () => roomOf(config.dataDir) } = home
+  const { memoryBytes = usableBytes() } = home
   const { clusterId, memberId: id } = restored.raft.identity
   const memberTime = time?.join()
   const clock: Clock = memberTime ?? systemClock
@@ -132,7 +95,7 @@ export async function startOn(
       figures.synced(ms)
       space.written()
     }),
-    storeOptions,
+    storeOptions: { ...storeOptions, admitSnapshot: (bytes) => memory.admitSnapshot(bytes) },
     log,
     tickMs: tickMsOf(config),
     onFatal: (error) => {
@@ -162,8 +125,9 @@ export async function startOn(
     removed: (by) => leaving.turnedAway(by),
     reached: (other, url) => replica.members.reachedAt(other, url),
   })
+  const settings = replicaSettings(config, id, diskBytes, memoryBytes)
   const replica: Replica = new Replica({
-    settings: replicaSettings(config, id, diskBytes),
+    settings,
     restored: restored.raft,
     roster: restored.roster,
     store: restored.store,
@@ -182,10 +146,14 @@ export async function startOn(
     ...{ disk, room, replica, log, quotaBytes: config.quotaBackendBytes },
     changed: () => void neighbours.ask(),
   })
+  const memory = new MemoryWatch({ memoryBytes, replica, changed: () => void neighbours.ask() })
   const clusterTime = new ClusterTime(systemClock, replica.alarms, correctDate)
   const data = new FolderSize(resolve(config.dataDir))
   const port = memberPort({
     ...{ replica, transport, clock, clusterId, name: config.name, metricsText: () => metrics.text() },
+    writes: new WriteGate({
+      ...{ replica, memory, clock, heldBytesMax: settings.requestBytesMax, waitMsMax: settings.requestMsMax },
+    }),
     data,
     openSavedState: () => openSavedState({ driver, replica, clock, clusterId, name: config.name, version }),
     time: clusterTime,
@@ -202,7 +170,9 @@ export async function startOn(
   })
   const own = new OwnReport({ member: port, replica, figures, version, data })
   const cluster = new ClusterView({ replica, own, transport, identity, tls: tls.peer })
-  const neighbours = new Neighbours({ replica, space, time: clusterTime, clock: systemClock, identity, tls: tls.peer })
+  const neighbours = new Neighbours({
+    ...{ replica, space, memory, time: clusterTime, clock: systemClock, identity, tls: tls.peer },
+  })
   const peerServer = new PeerServer({
     ...peerOptions,
     transport,
@@ -239,6 +209,7 @@ export async function startOn(
     ownNames: advertisedHosts(config),
     limits: {
       bodyBytesMax: config.maxRequestBytes,
+      bodiesBytesMax: Math.min(HTTP_LIMITS.bodiesBytesMax, memorySharesOf(memoryBytes).queue),
       valueBytesMax: config.maxValueBytes,
       openFilesMax: share.filesMax,
       connectionsMax: share.clientConnections,
@@ -280,6 +251,7 @@ export async function startOn(
   driver.start(replica)
   comparisons.begin()
   space.begin()
+  memory.begin()
   neighbours.begin()
   figures.begin()
   memberTime?.attend({ clusterId, replica, wake: driver.wake })
@@ -299,6 +271,7 @@ export async function startOn(
       directory: resolve(config.dataDir),
       tls,
       space,
+      memory,
       time: clusterTime,
     },
   })
@@ -341,6 +314,7 @@ export async function startOn(
     memberTime?.leave()
     comparisons.end()
     space.end()
+    memory.end()
     neighbours.end()
     figures.end()
     lostPassword.end()

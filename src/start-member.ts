@@ -10,7 +10,7 @@ import { type MemberData, openData } from './member/data.ts'
 import { Loading } from './member/loading.ts'
 import { shareOf } from './member/open-files.ts'
 import { type MemberTls, openTls } from './member/tls.ts'
-import type { Member, MemberHome } from './musterd.ts'
+import type { Member, MemberHome } from './member/member.ts'
 
 /**
  * Starts one member. Clients are served once it is `ready`.

@@ -22,6 +22,8 @@ export interface Refusal {
     | 'MUSTER_TIMEOUT_CONNECTION_LOST'
     | 'MUSTER_OVERLOADED'
     | 'MUSTER_NO_SPACE'
+    /** Not applied: the store would outgrow the memory of a member. */
+    | 'MUSTER_NO_MEMORY'
     | 'MUSTER_STOPPED'
   /** With `MUSTER_OVERLOADED`: the name of the limit that was reached. */
   readonly limit?: string

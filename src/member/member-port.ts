@@ -38,6 +38,8 @@ const HEALTH_MS_MAX = 1000
 
 export interface MemberPortOptions {
   readonly replica: Replica
+  /** Where the writes of clients go. */
+  readonly writes: Pick<Replica, 'write'>
   readonly clusterId: string
   readonly name: string
   /** The member's metrics in Prometheus text form. */
@@ -70,6 +72,7 @@ class ReplicaPort implements EndingMemberPort {
   exportedWallMs = 0
   readonly #name: string
   readonly #replica: Replica
+  readonly #writes: MemberPortOptions['writes']
   readonly #metricsText: () => Promise<string>
   readonly #clock: Clock
   readonly #time: MemberPortOptions['time']
@@ -84,6 +87,7 @@ class ReplicaPort implements EndingMemberPort {
     this.memberId = options.replica.id
     this.memberChanges = options.memberChanges
     this.#name = options.name
+    this.#writes = options.writes
     this.#replica = options.replica
     this.#metricsText = options.metricsText
     this.#clock = options.clock
@@ -128,7 +132,7 @@ class ReplicaPort implements EndingMemberPort {
   }
 
   write(command: Command, done: (answer: WriteAnswer) => void): void {
-    this.#replica.write(command, done)
+    this.#writes.write(command, done)
   }
 
   quorumRead(done: (refusal: Refusal | undefined) => void): void {

@@ -11,6 +11,7 @@ import type { ReplicaSettings } from '../replica/parts.ts'
 import type { Disk } from '../store/disk.ts'
 import { diskHistoryReader } from '../store/history-reader.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../store/options.ts'
+import { memorySharesOf } from './memory-rules.ts'
 import { shareOf } from './space-rules.ts'
 
 /** Ticks in a heartbeat interval, at most: how finely an election wait is drawn, and how late an expiry may be noticed. */
@@ -44,8 +45,9 @@ export function tickMsOf({ heartbeatIntervalMs }: Config): number {
   return Math.max(1, Math.floor(heartbeatIntervalMs / TICKS_PER_HEARTBEAT_MAX))
 }
 
-/** Settings of the replica and the core of member `id`, whose disk is so large. */
-export function replicaSettings(config: Config, id: MemberId, diskBytes: number): ReplicaSettings {
+/** Settings of the replica and the core of member `id`, whose disk and memory are so large. */
+export function replicaSettings(config: Config, id: MemberId, diskBytes: number, memoryBytes: number): ReplicaSettings {
+  const shares = memorySharesOf(memoryBytes)
   const tickMs = tickMsOf(config)
   return {
     raft: {
@@ -53,21 +55,23 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number)
       id,
       heartbeatTicks: Math.round(config.heartbeatIntervalMs / tickMs),
       electionTicks: Math.round(config.electionTimeoutMs / tickMs),
+      appliedBytesMax: Math.min(RAFT_DEFAULTS.appliedBytesMax, shares.turn),
+      uncommittedBytesMax: Math.min(RAFT_DEFAULTS.uncommittedBytesMax, shares.queue),
       random: Math.random,
     },
     log: {
       entriesMax: config.snapshotCount,
-      bytesMax: Math.min(LOG_BYTES_MAX, shareOf(diskBytes, config.quotaBackendBytes)),
+      bytesMax: Math.min(LOG_BYTES_MAX, shares.log, shareOf(diskBytes, config.quotaBackendBytes)),
     },
     requestsMax: config.maxRequestsInFlight,
-    requestBytesMax: REQUEST_BYTES_MAX,
+    requestBytesMax: Math.min(REQUEST_BYTES_MAX, shares.queue),
     large: LARGE,
     requestMsMax: REQUEST_MS_BASE + 2 * config.electionTimeoutMs,
     awayMsMax: config.electionTimeoutMs,
     farewellMs: FAREWELL_MS,
     inboxMax: INBOX_MESSAGES_MAX,
     unflushedEntriesMax: UNFLUSHED_ENTRIES_MAX,
-    unflushedBytesMax: UNFLUSHED_BYTES_MAX,
+    unflushedBytesMax: Math.min(UNFLUSHED_BYTES_MAX, shares.turn),
   }
 }
 

@@ -77,6 +77,8 @@ export type ConditionCode =
   | 'MUSTER_OVERLOADED'
   /** It would make the store larger, and too few members have room for that. Nothing was applied. */
   | 'MUSTER_NO_SPACE'
+  /** The store would outgrow the memory of a member. Nothing was applied. */
+  | 'MUSTER_NO_MEMORY'
   /** This member is shutting down. A write handed over before may still be applied. */
   | 'MUSTER_STOPPED'
 

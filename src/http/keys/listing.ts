@@ -17,6 +17,8 @@ import type { Slices } from './slices.ts'
 const SMALL_NODES_MAX = 1000
 /** Nodes rendered between two looks at the clock. */
 const NODES_PER_LOOK = 64
+/** A piece also ends after so much text, or a few long values would be copied all at once. */
+const PIECE_CHARS_MAX = 256 * 1024
 
 export interface ListingRequest {
   readonly directory: Node
@@ -83,7 +85,7 @@ function* renderListing(request: ListingRequest, listing: Listing): Pieces {
       level = deeper
     }
     looks += 1
-    if (looks % NODES_PER_LOOK === 0) {
+    if (looks % NODES_PER_LOOK === 0 || text.length >= PIECE_CHARS_MAX) {
       yield text
       text = ''
     }

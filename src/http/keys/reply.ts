@@ -22,6 +22,7 @@ const CONDITION_CAUSES: Readonly<Record<Refusal['condition'], string>> = {
   MUSTER_TIMEOUT_CONNECTION_LOST: 'etcdserver: request timed out, possibly due to connection lost',
   MUSTER_OVERLOADED: 'etcdserver: too many requests',
   MUSTER_NO_SPACE: 'etcdserver: no space (delete keys, or give the members larger disks or a larger quota)',
+  MUSTER_NO_MEMORY: 'etcdserver: no space (delete keys, or give the members more memory)',
   MUSTER_STOPPED: 'etcdserver: server stopped',
 }
 
