@@ -29,6 +29,7 @@ import { advertisedHosts, listenAll, listenForClients } from './member/listen.ts
 import type { Loading } from './member/loading.ts'
 import { LostPassword } from './member/lost-password.ts'
 import { measureMember } from './member/measures.ts'
+import type { Member, MemberHome, StopOptions } from './member/member.ts'
 import { MemberChanges } from './member/member-changes.ts'
 import { memberPort } from './member/member-port.ts'
 import { MemoryWatch } from './member/memory.ts'
@@ -41,7 +42,6 @@ import { replace } from './member/replacement.ts'
 import { openSavedState } from './member/saved-state.ts'
 import { Scrub } from './member/scrub.ts'
 import { replicaSettings, tickMsOf } from './member/settings.ts'
-import type { Member, MemberHome, StopOptions } from './member/member.ts'
 import { SpaceWatch } from './member/space.ts'
 import { timedDisk } from './member/timed-disk.ts'
 import type { MemberTls } from './member/tls.ts'
@@ -297,11 +297,12 @@ export async function startOn(
       leaving.removed()
       return
     }
-    catchingUp = onceCaughtUp(replica, log, () => {
+    const caughtUp = (): Promise<void> => {
       const serving = serve()
       done(serving)
       return serving
-    })
+    }
+    catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http))
   })
   const ready = served.then(() => new Promise<void>((voting) => onceVoting(replica, voting)))
 

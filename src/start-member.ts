@@ -8,9 +8,9 @@ import type { Logger } from 'pino'
 import type { Config } from './config/config.ts'
 import { type MemberData, openData } from './member/data.ts'
 import { Loading } from './member/loading.ts'
+import type { Member, MemberHome } from './member/member.ts'
 import { shareOf } from './member/open-files.ts'
 import { type MemberTls, openTls } from './member/tls.ts'
-import type { Member, MemberHome } from './member/member.ts'
 
 /**
  * Starts one member. Clients are served once it is `ready`.

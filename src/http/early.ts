@@ -27,6 +27,14 @@ export interface Loading {
   readonly sentence: string
 }
 
+/** A member that has read its data and finds no majority. It may be the only one that is left, so an operator can look at it. */
+export interface Stranded {
+  /** The fields of `/muster/v1/status` that say who it is and how far its data go. */
+  status(): object
+  /** Its own server, for `/muster/v1/snapshot`. */
+  answer(request: IncomingMessage, response: ServerResponse): void
+}
+
 export interface EarlyServerOptions {
   readonly log: HttpLog
   readonly limits: Partial<HttpLimits>
@@ -37,6 +45,7 @@ export interface EarlyServerOptions {
   /** muster's own version. */
   readonly version: string
   readonly loading: () => Loading
+  readonly stranded?: () => Stranded | undefined
 }
 
 const JSON_TYPE = ['Content-Type', 'application/json']
@@ -51,6 +60,12 @@ export class EarlyServer {
   constructor(options: EarlyServerOptions) {
     const limits = { ...HTTP_LIMITS, ...options.limits }
     const answer = (request: IncomingMessage, response: ServerResponse): void => {
+      const stranded = options.stranded?.()
+      if (stranded !== undefined && request.url?.split('?', 1)[0] === '/muster/v1/snapshot') {
+        response.shouldKeepAlive = false
+        stranded.answer(request, response)
+        return
+      }
       const { status, pairs, body } = answerTo(request.url ?? '/', options)
       sendEarly(response, status, [], pairs, request.method === 'HEAD' ? '' : body)
     }
@@ -72,7 +87,7 @@ export class EarlyServer {
 
 function answerTo(
   url: string,
-  { name, version, loading }: EarlyServerOptions,
+  { name, version, loading, stranded }: EarlyServerOptions,
 ): { readonly status: number; readonly pairs: readonly string[]; readonly body: string } {
   const { phase, rows, share, sentence } = loading()
   switch (url.split('?', 1)[0]) {
@@ -81,7 +96,13 @@ function answerTo(
     case '/health':
       return { status: 503, pairs: JSON_TYPE, body: `${JSON.stringify({ health: 'false', reason: 'LOADING' })}\n` }
     case '/muster/v1/status': {
-      const status = { version, member: { name }, role: 'loading', loading: { phase, rows, share } }
+      const status = {
+        version,
+        member: { name },
+        ...stranded?.()?.status(),
+        role: 'loading',
+        loading: { phase, rows, share },
+      }
       return { status: 503, pairs: [...JSON_TYPE, 'X-Muster-Version', version], body: `${JSON.stringify(status)}\n` }
     }
     case '/metrics': {

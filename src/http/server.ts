@@ -55,6 +55,8 @@ export interface HttpServerOptions {
 
 /** Serves the v2 API of one member. One object, any number of listeners. */
 export class HttpServer {
+  /** Answers a request that came in at another server's port. */
+  readonly answer: Listener
   readonly #limits: HttpLimits
   readonly #keys: KeysRoutes
   readonly #app: LateApp
@@ -90,6 +92,7 @@ export class HttpServer {
       digestsMax: this.#limits.listingsMax,
     })
     const front = frontListener(this.#keys, cors, this.#app.serve, () => this.#closing !== undefined)
+    this.answer = front
     const hosts = options.hostWhitelist ?? []
     const listener = onlyHosts(hosts, front, { ownNames: options.ownNames, cors })
     const limits = this.#limits

@@ -27,12 +27,20 @@ export function votes({ id, members }: Pick<Replica, 'id' | 'members'>): boolean
 /**
  * Calls `done` once the tree may be read. `cancel` ends the waiting, and `done` is not called then; if it was, what it does is waited for:
  * whoever stops closes the ports that are open by now, and no others.
+ *
+ * @param stranded is called once if no majority has come after some seconds.
  */
-export function onceCaughtUp(replica: Replica, log: Log, done: () => unknown): { cancel(): Promise<void> } {
+export function onceCaughtUp(
+  replica: Replica,
+  log: Log,
+  done: () => unknown,
+  stranded: () => void = () => {},
+): { cancel(): Promise<void> } {
   let isOver = false
   let doing: unknown
   const hint = setTimeout(() => {
     log.warn({}, 'clients are not served yet: this member waits until it can reach a majority of the cluster')
+    stranded()
   }, PATIENCE_MS)
   let retry: NodeJS.Timeout | undefined
   const end = (): void => {

@@ -41,6 +41,8 @@ export interface FoundingParts {
   readonly config: Config
   readonly tls: PeerTls | undefined
   readonly log: Log
+  /** Ends the wait with its reason. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /**
@@ -60,6 +62,7 @@ export async function placeOf(parts: FoundingParts): Promise<Listing | undefined
     await listenAll(config.listenPeerUrls, listen, log)
     let told = ''
     for (let round = 0; ; round += 1) {
+      parts.signal?.throwIfAborted()
       const came = await founding.round()
       if (came === 'founder') return undefined
       if ('listing' in came) return came.listing

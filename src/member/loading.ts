@@ -4,7 +4,7 @@
  * Owns: when clients' ports are opened early, how far reading is, whom it is told. Leaves to others: the answers (`http/early.ts`), reading
  * (`store/restore.ts`), when clients are served.
  *
- * A start of less than a second opens its ports when it serves, and not before: most clients of etcd go on with the next member when a connection is
+ * A start that is over soon opens its ports when it serves, and not before: most clients of etcd go on with the next member when a connection is
  * refused, and some only then. The port for other members stays closed while data are read. They see at once that this one is away, and it
  * cannot vote before its data were checked.
  */
@@ -12,7 +12,8 @@
 import { resolve } from 'node:path'
 import type { Config } from '../config/config.ts'
 import { packageVersion } from '../config/version.ts'
-import { EarlyServer, type Loading as Progress } from '../http/early.ts'
+import { EarlyServer, type Loading as Progress, type Stranded } from '../http/early.ts'
+import type { MemberPort } from '../http/ports.ts'
 import type { HttpServer } from '../http/server.ts'
 import type { Log } from '../replica/ports.ts'
 import type { Database } from '../store/database.ts'
@@ -47,6 +48,7 @@ export class Loading {
   #tells = 0
   #telling: NodeJS.Timeout | undefined
   #opening: Promise<EarlyServer | undefined> | undefined
+  #stranded: Stranded | undefined
   #isOver = false
 
   constructor(options: LoadingOptions) {
@@ -59,11 +61,7 @@ export class Loading {
     this.#latest = { disk, key }
     const { longMs = LONG_MS } = this.#options
     if (this.#opening !== undefined || performance.now() - this.#beganMs < longMs) return
-    this.#opening = this.#open().catch((error: unknown) => {
-      // The start itself says so if it still cannot be had then.
-      this.#options.log.debug({ err: error }, 'not listening yet')
-      return undefined
-    })
+    this.#openOnce()
     this.#telling = setInterval(() => void this.#tell(), TELL_MS).unref()
     void this.#tell()
   }
@@ -77,6 +75,24 @@ export class Loading {
     const { log, tell } = this.#options
     log.info({ rows: this.#rows }, 'the data are read: catching up with the other members')
     tell?.(this.#sentence())
+  }
+
+  /** No majority has come. Clients' ports open for status and snapshots, and go on refusing keys. */
+  strand(
+    member: Pick<MemberPort, 'memberId' | 'clusterId' | 'raftTerm' | 'raftIndex' | 'store' | 'alarms'>,
+    http: HttpServer,
+  ): void {
+    if (this.#isOver) return
+    const status = (): object => ({
+      member: { id: member.memberId, name: this.#options.config.name },
+      clusterId: member.clusterId,
+      term: member.raftTerm,
+      raftIndex: member.raftIndex,
+      storeIndex: member.store.storeIndex,
+      alarms: member.alarms(),
+    })
+    this.#stranded = { status, answer: http.answer }
+    this.#openOnce()
   }
 
   /** Clients are served from now on, by `http`. @returns whether it listens already at the URLs that were asked for by name. */
@@ -100,6 +116,14 @@ export class Loading {
     clearInterval(this.#telling)
   }
 
+  #openOnce(): void {
+    this.#opening ??= this.#open().catch((error: unknown) => {
+      // The start itself says so if it still cannot be had then.
+      this.#options.log.debug({ err: error }, 'not listening yet')
+      return undefined
+    })
+  }
+
   async #open(): Promise<EarlyServer> {
     const { config, log, share, tls } = this.#options
     const early = new EarlyServer({
@@ -114,6 +138,7 @@ export class Loading {
       makeSecureServer: (await tls()).client?.createServer,
       name: config.name,
       version: packageVersion(),
+      stranded: () => this.#stranded,
       loading: () => ({ phase: this.#phase, rows: this.#rows, share: this.#share, sentence: this.#sentence() }),
     })
     try {

@@ -142,7 +142,7 @@ async function soundly<T>(read: () => Promise<T>): Promise<T> {
 async function takenOver(
   disk: Disk,
   options: StoreOptions,
-  { config, log, tls }: SearchParts,
+  { config, log, tls, signal }: SearchParts,
 ): Promise<RaftState | undefined> {
   const { dataDir } = config
   if (!holdsEtcd(dataDir)) return undefined
@@ -157,7 +157,9 @@ async function takenOver(
     )
   }
   const isOfSeveral = data.voters.length > 1 && !config.forceNewCluster
-  const place = isOfSeveral ? await (await import('./founding.ts')).placeOf({ data, config, tls, log }) : undefined
+  const place = isOfSeveral
+    ? await (await import('./founding.ts')).placeOf({ data, config, tls, log, signal })
+    : undefined
   if (place === undefined) {
     await takeOver(disk, dataDir, data)
     const fields = { raftIndex: data.index, storeIndex: data.store.index }

@@ -1,7 +1,7 @@
 /** What a member without a seat decides, for each thing that it may hear. */
 import { describe, expect, test } from 'vitest'
 import { decide } from '../../src/admission/decide.ts'
-import { type Past, seekerOf, type StartFlags, type Unseated } from '../../src/admission/enroll.ts'
+import { type Past, type StartFlags, seekerOf, type Unseated } from '../../src/admission/enroll.ts'
 import type { Answer, Application, ClusterListing } from '../../src/admission/seeker.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { bootstrap, initialIdentity } from '../../src/replica/bootstrap.ts'
@@ -26,11 +26,19 @@ const running = (members: ClusterListing['members'], disks = {}, more = {}, url 
 const older = (members: ClusterListing['members']): Answer => ({ url: 'http://c', listing: { clusterId, members } })
 const SILENT: Answer = { url: 'http://c', silence: 'nobody listens at http://c' }
 
-function decided(answers: readonly Answer[], more: Partial<StartFlags> = {}, directory: Unseated = { holds: 'nothing' }, application: Application = { disk: OURS }) {
+function decided(
+  answers: readonly Answer[],
+  more: Partial<StartFlags> = {},
+  directory: Unseated = { holds: 'nothing' },
+  application: Application = { disk: OURS },
+) {
   const flags = { name: 'a', peerUrls: ['http://a'], initialCluster: CLUSTER, token: 't', mayRejoin: false }
   return decide(seekerOf({ ...flags, initialClusterState: 'new', ...more }, directory), application, answers, 'f9')
 }
-const asks = (kind: string, id: string = A, more = {}) => ({ kind: 'ask', requests: [{ wish: { kind, memberId: id }, ...more }] })
+const asks = (kind: string, id: string = A, more = {}) => ({
+  kind: 'ask',
+  requests: [{ wish: { kind, memberId: id }, ...more }],
+})
 const refuses = (code: string) => ({ kind: 'refuse', code })
 const REJOIN = { mayRejoin: true }
 
@@ -51,7 +59,10 @@ describe('an empty founder', () => {
   })
 
   test('does not count founders with other flags', () => {
-    const other: Answer = { url: 'http://c', applicant: { clusterId: 'c2', memberId: idOf('c'), disk: 'd3', pledge: {} } }
+    const other: Answer = {
+      url: 'http://c',
+      applicant: { clusterId: 'c2', memberId: idOf('c'), disk: 'd3', pledge: {} },
+    }
     expect(decided([other])).toEqual({ kind: 'wait', reasons: [expect.stringMatching(/compare the flags/)] })
   })
 
@@ -84,15 +95,23 @@ describe('a member that joins', () => {
   const EXISTING = { initialClusterState: 'existing' } as const
 
   test('passes over one that lags, and has not heard of it', () => {
-    expect(decided([running(OTHERS), running(FREE, {}, {}, 'http://c')], EXISTING)).toMatchObject(asks('claim', A, { url: 'http://c' }))
+    expect(decided([running(OTHERS), running(FREE, {}, {}, 'http://c')], EXISTING)).toMatchObject(
+      asks('claim', A, { url: 'http://c' }),
+    )
   })
 
   test.each([
     [[SILENT], /cannot fetch cluster info/],
     [[running(OTHERS)], /member count is unequal/],
-    [[running([entry('a', false), entry('b'), entry('x', true, memberId('9'))])], /no match found for existing member \(9/],
+    [
+      [running([entry('a', false), entry('b'), entry('x', true, memberId('9'))])],
+      /no match found for existing member \(9/,
+    ],
   ])('is refused where the flags do not fit: %#', (answers, said) => {
-    expect(decided(answers, EXISTING)).toMatchObject({ code: 'MUSTER_JOIN_FAILED', sentence: expect.stringMatching(said) })
+    expect(decided(answers, EXISTING)).toMatchObject({
+      code: 'MUSTER_JOIN_FAILED',
+      sentence: expect.stringMatching(said),
+    })
   })
 
   test('finds its URLs in any order, and where only localhost is spelt out', () => {
@@ -120,7 +139,10 @@ describe('a member that has had data', () => {
     const damaged: Unseated = { holds: 'damaged', past: PAST }
     expect(decided([running(SERVED)], REJOIN, damaged)).toMatchObject(asks('confirm'))
     const foreign = running(SERVED, {}, { roster: { founding: 'f2', disks: {}, hadOlder: false } })
-    expect(decided([foreign], REJOIN, damaged)).toEqual({ kind: 'wait', reasons: [expect.stringMatching(/another founding/)] })
+    expect(decided([foreign], REJOIN, damaged)).toEqual({
+      kind: 'wait',
+      reasons: [expect.stringMatching(/another founding/)],
+    })
   })
 })
 

@@ -84,7 +84,10 @@ test('one that is turned away goes at once: whoever does that needs it no more',
 test('one that was started after its removal ends with an error, and says who told it', async () => {
   for (const [tell, sentence] of [
     [(leaving: Leaving) => leaving.removed(), /^this member was removed from the cluster: to use it again, add it/],
-    [(leaving: Leaving) => leaving.turnedAway(OTHER), /^this member was removed from the cluster, says b2: to use it again/],
+    [
+      (leaving: Leaving) => leaving.turnedAway(OTHER),
+      /^this member was removed from the cluster, says b2: to use it again/,
+    ],
   ] as const) {
     const { leaving, state, ends, letClientsGo } = makeLeaving(false)
     tell(leaving)

@@ -9,8 +9,13 @@ import type { Row } from '../../src/store/rows.ts'
 import { makeReplica } from './builders.ts'
 
 const [A, B] = [memberId('a'), memberId('b')]
-const data = (founding: string, disks: Record<string, string>, hadOlder = false): RosterData => ({ founding, disks, hadOlder })
-const rosterOf = (founding: string, isRemoved = (_: string) => false) => new Roster(A, data(founding, { a: '1', b: '2' }), isRemoved)
+const data = (founding: string, disks: Record<string, string>, hadOlder = false): RosterData => ({
+  founding,
+  disks,
+  hadOlder,
+})
+const rosterOf = (founding: string, isRemoved = (_: string) => false) =>
+  new Roster(A, data(founding, { a: '1', b: '2' }), isRemoved)
 
 test.each([
   [data('f1', { b: '2' }), undefined],
@@ -61,7 +66,8 @@ test('a claim is written as an addition, and a replacement as a removal, for rel
 
 test('rows that an older release has left behind count for nothing', () => {
   const { raft } = bootstrap([{ name: 'a', peerUrls: ['http://a'] }], 'a', 't', {})
-  const read = (...rows: Row[]) => readRaftRows(rows.flatMap((row) => (row.type === 'put' ? [[row.key, row.value] as const] : [])))
+  const read = (...rows: Row[]) =>
+    readRaftRows(rows.flatMap((row) => (row.type === 'put' ? [[row.key, row.value] as const] : [])))
   const roster = loneRoster('f1', A, '1')
   expect(read(...initialRows(raft), rosterRow(raft.identity.clusterId, roster))?.roster).toEqual(roster)
   expect(read(...initialRows(raft), rosterRow('c0', roster))?.roster).toBeUndefined()

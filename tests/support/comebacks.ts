@@ -35,7 +35,10 @@ export async function planThree(more: Partial<MemberSpec> = {}) {
     }
   }
   const put = (member: MemberProcess, key: string) =>
-    eventually(`a write of ${key}`, async () => (await cluster.client.put(member.url, key, { value: 'v' })).status < 300)
+    eventually(
+      `a write of ${key}`,
+      async () => (await cluster.client.put(member.url, key, { value: 'v' })).status < 300,
+    )
   const has = async (member: MemberProcess, key: string): Promise<boolean> => {
     const status = await eventually(`a read of ${key}`, async () => {
       const { status } = await cluster.client.get(member.url, key, { quorum: true })

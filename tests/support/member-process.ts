@@ -84,7 +84,9 @@ export class MemberProcess {
   /** Starts a process on its data and ports. Returns before it serves; see `untilReady`. */
   spawn(): void {
     if (this.running) throw new Error(`member ${this.name} runs already`)
-    this.#lives.push(new Child(NODE, [...(this.spec.nodeArgs ?? []), this.spec.program ?? MUSTERD, ...memberArgs(this.spec)]))
+    this.#lives.push(
+      new Child(NODE, [...(this.spec.nodeArgs ?? []), this.spec.program ?? MUSTERD, ...memberArgs(this.spec)]),
+    )
   }
 
   /** Waits for the line that says that it serves. */
