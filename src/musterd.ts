@@ -278,8 +278,9 @@ export async function startOn(
   const clientUrls = config.advertiseClientUrls.map((url) => url.href)
   const wasRemoved = restored.store.members.isRemoved(id)
   let publishing: { cancel(): void } | undefined
+  const published = Promise.withResolvers<void>()
   const publish = (): void => {
-    publishing ??= publishUntilKnown(replica, { name: config.name, clientUrls })
+    publishing ??= publishUntilKnown(replica, { name: config.name, clientUrls }, published.resolve)
   }
   const serve = async (): Promise<void> => {
     // Not before: a proof of leadership came and went, so the stream to the leader stands and the write cannot be lost on it.
@@ -304,7 +305,9 @@ export async function startOn(
     }
     catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http))
   })
-  const ready = served.then(() => new Promise<void>((voting) => onceVoting(replica, voting)))
+  const ready = served
+    .then(() => published.promise)
+    .then(() => new Promise<void>((voting) => onceVoting(replica, voting)))
 
   let stopping: Promise<void> | undefined
   const stopOnce = ({ handOver = true }: StopOptions = {}): Promise<void> => {

@@ -11,7 +11,7 @@ import type { SkippedTime } from './skipped-time.ts'
 /** A running member. */
 export interface Member {
   /**
-   * Resolves once clients are served and this member votes: it has caught up with a majority. Rejects when it cannot listen for
+   * Resolves once clients are served, the list names this member, and it votes: it has caught up with a majority. Rejects when it cannot listen for
    * them; never settles for one that was removed.
    */
   readonly ready: Promise<void>

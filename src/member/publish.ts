@@ -13,17 +13,26 @@ export interface Attributes {
 /** Wait between tries, milliseconds. A try itself waits for a leader as long as any request. */
 const RETRY_MS = 200
 
-/** Starts publishing in the background. `cancel` ends it at the next step. */
-export function publishUntilKnown(replica: Replica, attributes: Attributes): { cancel(): void } {
+/** Starts publishing in the background. `cancel` ends it at the next step. `done` is called once the list has them. */
+export function publishUntilKnown(
+  replica: Replica,
+  attributes: Attributes,
+  done: () => void = () => {},
+): { cancel(): void } {
   let timer: NodeJS.Timeout | undefined
   let cancelled = false
   const { name, clientUrls } = attributes
   const attempt = (): void => {
     const known = replica.store.members.get(replica.id)
     const same = known !== undefined && known.name === name && known.clientURLs.join() === clientUrls.join()
-    if (cancelled || same) return
+    if (cancelled) return
+    if (same) {
+      done()
+      return
+    }
     replica.write({ kind: 'putMember', id: replica.id, peerUrls: undefined, name, clientUrls }, (answer) => {
-      if (!answer.ok && !cancelled) timer = setTimeout(attempt, RETRY_MS)
+      if (answer.ok) done()
+      else if (!cancelled) timer = setTimeout(attempt, RETRY_MS)
     })
   }
   attempt()
