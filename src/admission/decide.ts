@@ -72,7 +72,8 @@ function seatIn({ members, roster }: ClusterListing, seeker: Seeker, { disk }: A
   return (
     members.find(({ id }) => roster?.disks[id] === disk) ??
     members.find(({ id }) => id === seeker.identity?.memberId) ??
-    members.find(({ peerURLs }) => sameUrls(seeker.peerUrls, peerURLs))
+    members.find(({ peerURLs }) => sameUrls(seeker.peerUrls, peerURLs)) ??
+    members.find(({ peerURLs }) => sameUrls(seeker.flaggedUrls, peerURLs))
   )
 }
 

@@ -54,7 +54,7 @@ export type Unseated =
 export function seekerOf(flags: StartFlags, directory: Unseated): Seeker {
   const { name, peerUrls, initialCluster, token, mayRejoin } = flags
   const flagged = initialCluster.filter((member) => member.name !== name).flatMap((member) => member.peerUrls)
-  const seeker = { name, peerUrls, initialCluster, mayRejoin, founding: undefined }
+  const seeker = { name, peerUrls, flaggedUrls: peerUrls, initialCluster, mayRejoin, founding: undefined }
   if (directory.holds === 'nothing') {
     const state = flags.initialClusterState
     const identity = state === 'new' ? initialIdentity(initialCluster, name, token) : undefined

@@ -20,7 +20,10 @@ export interface Seeker {
    */
   readonly state: 'new' | 'existing' | 'restored' | 'lost' | 'damaged'
   readonly name: string
+  /** Where it was last listed; if that is not known, `flaggedUrls`. */
   readonly peerUrls: readonly string[]
+  /** `--initial-advertise-peer-urls`. */
+  readonly flaggedUrls: readonly string[]
   /** Who it would be as a founder (`new`, `restored`), or who it was, if that is known. */
   readonly identity: Identity | undefined
   /** The founding that its lost data belonged to, if that is known. */

@@ -92,12 +92,13 @@ export class Greetings {
     return { status: 409, code: 'MUSTER_PEER_DISK', message: `member ${id} is known with another data directory` }
   }
 
-  readonly greeted = (from: MemberId, roster: RosterData | undefined, movedTo: readonly string[]): void => {
+  readonly greeted = (from: MemberId, roster: RosterData | undefined, peerUrls: readonly string[]): void => {
     const replica = this.#replica()
     const { members } = replica
     members.roster.learn(roster)
     if (members.roster.isUnsaved) replica.requestFlush(() => {})
-    members.mayBeAt(from, movedTo)
+    // Also when it has told the cluster: we may have been away then, and it may be the leader that could tell us.
+    members.mayBeAt(from, peerUrls)
   }
 }
 

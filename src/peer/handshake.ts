@@ -38,8 +38,6 @@ const HEADER = {
 
 /** Where the sender is to be reached: URLs with commas between. Not everybody sends it. */
 const URLS_HEADER = 'muster-peer-urls'
-/** The same, sent only by a member that is not where the list of members says. */
-const MOVED_HEADER = 'muster-moved-to'
 const URLS_LENGTH_MAX = 2000
 
 /** Why a handshake failed; the JSON body of the answer. */
@@ -69,15 +67,15 @@ export interface Membership {
   /** Why nothing of `from` may count. @param roster undefined: its release has none. */
   objectionTo?(from: MemberId, roster: RosterData | undefined): Refusal | undefined
   /** A handshake of `from` was accepted. Called before anything that came with it is read. */
-  greeted?(from: MemberId, roster: RosterData | undefined, movedTo: readonly string[]): void
+  greeted?(from: MemberId, roster: RosterData | undefined, peerUrls: readonly string[]): void
 }
 
 /** The headers with which `identity` asks to reach `to`. */
 export function greetingHeaders(identity: PeerIdentity, to: MemberId): Record<string, string> {
   const { peerUrls = [], movedTo = [], roster } = identity
+  const urls = [...peerUrls, ...movedTo].join(',')
   return {
-    ...urlsHeader(URLS_HEADER, [...peerUrls, ...movedTo]),
-    ...urlsHeader(MOVED_HEADER, movedTo),
+    ...(urls === '' || urls.length > URLS_LENGTH_MAX ? {} : { [URLS_HEADER]: urls }),
     ...rosterHeaders(roster),
     [HEADER.protocol]: `${PROTOCOL_OLDEST}-${PROTOCOL_NEWEST}`,
     [HEADER.cluster]: identity.clusterId,
@@ -166,7 +164,7 @@ export function checkGreeting(
       `${text(HEADER.election)} ms`,
     )
   }
-  membership.greeted?.(from, roster, parseUrls(text(MOVED_HEADER)) ?? [])
+  membership.greeted?.(from, roster, parseUrls(text(URLS_HEADER)) ?? [])
   return { from, protocol, guestUrls }
 }
 
@@ -237,11 +235,6 @@ function parseId(text: string): MemberId | undefined {
   } catch {
     return undefined
   }
-}
-
-function urlsHeader(name: string, urls: readonly string[]): Record<string, string> {
-  const text = urls.join(',')
-  return text === '' || text.length > URLS_LENGTH_MAX ? {} : { [name]: text }
 }
 
 /** Reads URLs with commas between; undefined when they make no sense. */

@@ -87,7 +87,9 @@ export class Members {
 
   /** `id` may be at these URLs, besides those in the list. None: it is where the list says. */
   mayBeAt(id: MemberId, urls: readonly string[]): void {
-    if (this.isServed(id) && this.#addresses.suggest(id, urls)) this.#parts.transport.setRemotes(this.remotes())
+    const { store, transport } = this.#parts
+    const further = urls.filter((url) => store.members.get(id)?.peerURLs.includes(url) !== true)
+    if (this.isServed(id) && this.#addresses.suggest(id, further)) transport.setRemotes(this.remotes())
   }
 
   /** `id` has answered at `url`, which is tried first from now on. */

@@ -131,6 +131,13 @@ describe('a member that has had data', () => {
     expect(decided([], { ...REJOIN, initialCluster: CLUSTER.slice(0, 1) }, lost)).toMatchObject({ kind: 'wait' })
   })
 
+  test('takes the seat that an operator has added at its new address', () => {
+    const moved: Unseated = { holds: 'lost', past: { ...PAST, members: [{ ...entry('a'), peerURLs: ['http://old'] }] } }
+    expect(decided([running([entry('a', false, memberId('7')), ...OTHERS])], REJOIN, moved)).toMatchObject(
+      asks('claim', '7'),
+    )
+  })
+
   test('finishes a replacement that was cut short between its two changes', () => {
     expect(decided([running(OTHERS, { 5: OURS })], REJOIN, lost)).toMatchObject(asks('replace', '5'))
   })

@@ -112,9 +112,14 @@ export class LifeOperator {
     for (const machine of this.#site.machines) this.#start(machine, true)
     const through = this.#through()
     for (const machine of through === undefined || !this.#isCareful ? [] : this.wanted) {
-      const listed = through?.replica.store.members.list().find(({ peerURLs }) => machine.owns(peerURLs))
+      const all = through?.replica.store.members.list().filter(({ peerURLs }) => machine.owns(peerURLs)) ?? []
+      const [listed] = all
+      // The operator may have added it while it was getting a place by itself, at its old address.
+      const isListedTwice = all.length > 1 && all.some(({ id }) => id === machine.running?.replica.id)
+      const surplus = isListedTwice ? all.find(({ id }) => id !== machine.running?.replica.id) : undefined
       const peerUrls = [machine.url]
-      if (listed === undefined && this.#toAdd.has(machine)) {
+      if (surplus !== undefined) await this.#ask({ kind: 'remove', id: memberId(surplus.id) })
+      else if (listed === undefined && this.#toAdd.has(machine)) {
         await this.#ask({ kind: 'add', id: addedMemberId(peerUrls, this.#site.timeline.nowMs * 1000), peerUrls })
       } else if (listed !== undefined && listed.peerURLs[0] !== machine.url) {
         await this.#ask({ kind: 'update', id: memberId(listed.id), peerUrls })
