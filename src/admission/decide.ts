@@ -133,16 +133,18 @@ function amongRunning(seeker: Seeker, application: Application, sightings: reado
   }
 
   const asked = older.length === sightings.length ? older : sightings.filter((one) => !older.includes(one))
+  const isRetry = !seeker.mayRejoin && mayRetry(seeker, application, sightings)
+  const renewal = isRetry ? 'retry' : 'replace'
   const requests = asked.flatMap((sighting) => {
-    const kind = free.includes(sighting) ? 'claim' : open.includes(sighting) ? undefined : 'replace'
+    const kind = free.includes(sighting) ? 'claim' : open.includes(sighting) ? undefined : renewal
     return kind === undefined ? [] : requestOf(kind, sighting, seeker, application)
   })
   const claims = requests.filter(({ wish }) => wish.kind === 'claim')
-  if (claims.length === 0) {
+  if (claims.length === 0 && !isRetry) {
     const refusal = misfits.findLast((one) => one !== undefined) ?? withoutSeat(seeker, sightings, isTaken)
     if (refusal !== undefined) return refusal
   }
-  if (!seeker.mayRejoin) return claims.length > 0 ? { kind: 'ask', requests: claims } : LAGGING
+  if (!seeker.mayRejoin && !isRetry) return claims.length > 0 ? { kind: 'ask', requests: claims } : LAGGING
   return { kind: 'ask', requests: [...claims, ...requests.filter((request) => !claims.includes(request))] }
 }
 
@@ -156,6 +158,16 @@ function wasTaken(id: MemberId, seeker: Seeker, { replaces }: Application, sight
   return sightings.some(
     ({ listing: { members, roster } }) =>
       roster?.disks[id] !== undefined || members.some((member) => member.id === id && member.clientURLs.length > 0),
+  )
+}
+
+/** A first start that failed after it got its seat may be made again with an empty directory. Nobody has to allow that. */
+function mayRetry({ state }: Seeker, { disk }: Application, sightings: readonly Sighting[]): boolean {
+  if (state !== 'new' && state !== 'existing') return false
+  if (sightings.some(({ seat }) => seat !== undefined && seat.clientURLs.length > 0)) return false
+  return sightings.some(
+    ({ listing: { roster }, seat }) =>
+      (seat === undefined ? idOfDisk(roster, disk) : roster?.disks[seat.id]) !== undefined,
   )
 }
 
@@ -212,6 +224,6 @@ function reasonsOf(answers: readonly Answer[], { identity, peerUrls }: Seeker): 
     const { clusterId } = answer.listing
     if (identity === undefined) return `no member of cluster ${clusterId} has the peer URLs ${peerUrls.join(', ')}`
     if (clusterId === identity.clusterId) return `${url} belongs to another founding of cluster ${clusterId}`
-    return `${url} belongs to another cluster (cluster id differs: it is ${identity.clusterId} here and ${clusterId} there)`
+    return `${url} belongs to another cluster (MUSTER_PEER_CLUSTER: cluster id differs: it is ${identity.clusterId} here and ${clusterId} there)`
   })
 }

@@ -56,6 +56,7 @@ async function grant(parts: SeatParts, wish: SeatWish): Promise<'done' | 'remove
     await change(parts, { kind: 'claim', id, disk })
     return 'done'
   }
+  if (kind === 'retry' && members.get(id)?.clientURLs.length !== 0) return 'done'
   checkAbsent(parts, id, peerUrls)
   if (kind === 'confirm') return 'done'
   parts.log.warn({ member: id, peerUrls }, 'a member lost its data and asks for a new place: its old id is removed')

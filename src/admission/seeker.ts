@@ -65,8 +65,13 @@ export type Answer = { readonly url: string } & (
 
 /** What a running member is asked for. */
 export interface SeatWish {
-  /** `claim`: a seat that no disk has had. `replace`: a new one for the one that is lost. `confirm`: only whether it could be had. */
-  readonly kind: 'claim' | 'replace' | 'confirm'
+  /**
+   * - `claim`: a seat that no disk has had.
+   * - `replace`: a new seat for one whose disk is lost.
+   * - `retry`: the same, but only if that disk has never served.
+   * - `confirm`: only whether a new seat could be had.
+   */
+  readonly kind: 'claim' | 'replace' | 'retry' | 'confirm'
   readonly clusterId: string
   readonly founding: string
   readonly memberId: MemberId

@@ -14,7 +14,7 @@ import { checkId } from './roster-header.ts'
 
 const SEAT_PATH = '/muster/v1/peer/seat'
 const WISH_HEADER = 'muster-wish'
-const KINDS: readonly string[] = ['claim', 'replace', 'confirm'] satisfies SeatWish['kind'][]
+const KINDS: readonly string[] = ['claim', 'replace', 'retry', 'confirm'] satisfies SeatWish['kind'][]
 
 /** Registers the route. */
 export function serveSeats(

@@ -72,13 +72,19 @@ describe('an empty founder', () => {
   })
 
   test.each([
-    ['names another disk', running(FREE, { [A]: 'd0' })],
     ['has seen it serve', running(SERVED)],
     ['runs an older release and has seen it serve', older(SERVED)],
     ['belongs to a restored cluster', running([entry('a', true, memberId('7')), ...OTHERS], {}, { clusterId: 'c2' })],
   ])('is refused if one member %s, though another lags', (_, knowing) => {
     const lagging = 'listing' in knowing && knowing.listing.clusterId === clusterId ? [running(FREE)] : []
     expect(decided([...lagging, knowing])).toMatchObject(refuses('MUSTER_ALREADY_BOOTSTRAPPED'))
+  })
+
+  test('never takes the seat of another disk, but may ask for a new one if that has never served', () => {
+    expect(decided([running(FREE, { [A]: 'd0' })])).toMatchObject(asks('retry'))
+    expect(decided([running(FREE, { [A]: 'd0' }), running(SERVED)])).toMatchObject(
+      refuses('MUSTER_ALREADY_BOOTSTRAPPED'),
+    )
   })
 
   test('is told that it was removed', () => {

@@ -91,7 +91,7 @@ describe('members that change', () => {
       member.spawn()
       expect(await member.child.exited).toEqual({ code: 1, signal: null })
       expect(member.child.stderr).toMatch(
-        /^musterd: this member was removed from the cluster.*add it again \(MUSTER_MEMBER_REMOVED\)$/m,
+        /^musterd: this member was removed from the cluster.*add it as a new member with another data directory \(MUSTER_MEMBER_REMOVED\)$/m,
       )
     }
     expect((await cluster.listed(m1)).map(({ name }) => name).sort()).toEqual(['m1', 'm4'])

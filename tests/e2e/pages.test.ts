@@ -53,6 +53,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'dns.md': 'tests/e2e/dns.test.ts',
   'env.md': 'tests/e2e/render-pages.test.ts',
   'find-services.md': 'tests/e2e/service-pages.test.ts',
+  'install.md': 'tests/e2e/install-page.test.ts',
   'limits.md': 'tests/e2e/limits-page.test.ts',
   'locks.md': 'tests/e2e/service-pages.test.ts',
   'members.md': 'tests/e2e/members-page.test.ts',

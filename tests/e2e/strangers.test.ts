@@ -5,6 +5,10 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { greetingHeaders, STREAM_PATH, STREAM_PROTOCOL } from '../../src/peer/handshake.ts'
 import { memberId } from '../../src/raft/types.ts'
+import { bootstrap } from '../../src/replica/bootstrap.ts'
+import { initialRows } from '../../src/replica/raft-rows.ts'
+import { Database } from '../../src/store/database.ts'
+import { currentGenerationRow, FIRST_GENERATION } from '../../src/store/rows.ts'
 import { type Cluster, clusterOfFile, startCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { freePort } from '../support/free-port.ts'
@@ -33,10 +37,23 @@ async function expectNoHarm(cluster: Cluster, load: WriteLoad, leader: MemberPro
   await cluster.untilEqual()
 }
 
-/** A member that found no majority shows clients nothing. */
+/** A member that found no majority shows clients no keys, also once its port is open. */
 async function expectUnserved(cluster: Cluster, member: MemberProcess): Promise<void> {
   expect(member.running).toBe(true)
-  await expect(cluster.client.get(member.url, '/load')).rejects.toThrow(/ECONNREFUSED/)
+  const { status, body } = await eventually('its port', () => cluster.client.get(member.url, '/load'))
+  expect({ status, body }).toMatchObject({ status: 500, body: { errorCode: 301 } })
+}
+
+/** With an empty directory it would not get as far as a handshake: nobody founds that cluster with it. */
+async function fillFromAnotherCluster({ spec }: MemberProcess): Promise<void> {
+  const members = String(spec.initialCluster)
+    .split(',')
+    .map((member) => member.split('='))
+  const initial = members.map(([name = '', url = '']) => ({ name, peerUrls: [url] }))
+  const { raft, store } = bootstrap(initial, spec.name, 'another', {})
+  const disk = await Database.open(spec.dataDir)
+  await disk.write([...initialRows(raft), ...store.drainRows(), currentGenerationRow(FIRST_GENERATION)], true)
+  await disk.close()
 }
 
 /** A process that is gone when the running test is over. */
@@ -76,6 +93,7 @@ describe('strangers', () => {
       initialCluster: `${cluster.members[0]?.spec.initialCluster},m4=http://127.0.0.1:${peerPort}`,
       args: ['--initial-cluster-token', 'another'],
     })
+    await fillFromAnotherCluster(fourth)
     fourth.spawn()
     // Four ids for three URLs are all other ids: each member's word must name the thing that differs.
     await fourth.child.untilOutput(/MUSTER_PEER_CLUSTER.*cluster id/)
@@ -97,6 +115,7 @@ describe('strangers', () => {
       dataDir: join(cluster.folder, 'foreign'),
       args: ['--initial-cluster-token', 'another'],
     })
+    await fillFromAnotherCluster(impostor)
     impostor.spawn()
     await impostor.child.untilOutput(/MUSTER_PEER_CLUSTER/)
     await impostor.kill()

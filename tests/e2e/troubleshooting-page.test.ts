@@ -94,8 +94,9 @@ test('each trouble of the page looks as it says', async () => {
   await a.run('systemctl stop musterd')
   const waiting = await a.start(`${RUN}musterd`)
   await waiting.untilOutput(/clients are not served yet/)
-  await hear(waiting.stderr, said(a, 'muster get /k'))
+  await hear(waiting.stderr)
   await waiting.end()
+  await hear(said(a, 'muster get /k'))
 
   // Lines of tables are folded.
   const text = heard.join('\n').replaceAll(/\s+/g, ' ')
