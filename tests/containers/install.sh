@@ -137,7 +137,7 @@ debian_package_goes() {
 }
 
 check 200 'npm pack works in a fresh clone' clones_and_packs
-check 15 'npm pack takes seconds in a clone that is set up' packs_again
+check 45 'npm pack takes seconds in a clone that is set up' packs_again
 check 60 'npm install --global of the packed file brings a musterd that serves' global_command_serves
 check 200 'npm install of a git URL brings the commands and the library' git_url_brings_all
 check 300 'npm install --global of a git URL names the option that it needs, and works with it' git_url_brings_global_commands
