@@ -50,7 +50,11 @@ packs() { cd "$clone" && rm -f ./*.tgz && npm pack && [ -e musterd-*.tgz ]; }
 
 clones_and_packs() { git clone --quiet . "$clone" && (packs) && [ -z "$(git -C "$clone" status --porcelain | grep -v '\.tgz$')" ]; }
 
-packs_again() { (packs); }
+# Installing the dependencies again is what would make it slow. npm writes this file at the end of each installation.
+packs_again() {
+  local installed=$clone/node_modules/.package-lock.json before
+  before=$(stat --format=%y "$installed") && (packs) && [ "$(stat --format=%y "$installed")" = "$before" ]
+}
 
 global_command_serves() {
   npm install --global --prefix "$work/global" "$clone"/musterd-*.tgz || return 1
