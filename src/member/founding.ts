@@ -78,6 +78,8 @@ export async function placeOf(parts: FoundingParts): Promise<Listing | undefined
     }
   } finally {
     await server.close()
+    // The caller writes the same file next, and has to find the last promise in it.
+    await founding.written()
   }
 }
 
@@ -111,6 +113,11 @@ class Founding {
     })
     this.#writing = heard.catch(() => {})
     return heard
+  }
+
+  /** Resolves when all that was heard so far is on the disk, or has failed. */
+  async written(): Promise<void> {
+    await this.#writing
   }
 
   /** Looks who is there, and tries to agree with them where that is up to this member. */
