@@ -93,7 +93,9 @@ test('each trouble of the page looks as it says', async () => {
   await hear(write(), health(), said(a, 'muster status'), said(a, 'muster --no-sync set /k 1'))
   await a.run('systemctl stop musterd')
   const waiting = await a.start(`${RUN}musterd`)
-  await waiting.untilOutput(/clients are not served yet/)
+  // In full: a slow start says "clients are not served yet" while it loads, before it has dialled anybody.
+  await waiting.untilOutput(/clients are not served yet: this member waits/)
+  await waiting.untilOutput(/MUSTER_PEER_REFUSED/)
   await hear(waiting.stderr)
   await waiting.end()
   await hear(said(a, 'muster get /k'))
