@@ -42,11 +42,10 @@ const SLOW = [
 ]
 /** Nothing that their code keeps in modules changes a result, so their files can share a process. Loading the sources anew would take longer than the tests. */
 const SHARING = ['tests/{auth,config,raft,replica,store,takeover}/**/*.test.ts']
-/** They judge stalls and lateness, or start servers as pages do, at the ports of every installation: nothing runs beside them. */
+/** They must get ahead of a timeout or a TTL, or start servers at the default ports, as pages do: nothing runs beside them. */
 const TIMED = [
   'tests/e2e/bad-input.test.ts',
   'tests/e2e/failover.test.ts',
-  'tests/e2e/render-delay.test.ts',
   'tests/e2e/start.test.ts',
   'tests/e2e/ttl.test.ts',
   'tests/examples/**/*.test.ts',

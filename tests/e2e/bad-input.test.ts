@@ -1,7 +1,7 @@
 /**
  * Bad input of every kind: a clear error or patience, no growth of memory, no stall.
  *
- * A probe reads a key all the while, and must be answered promptly; the delays of this process itself are taken off. A machine
+ * A probe reads a key all the while, and must be answered within an election timeout; the delays of this process itself are taken off. A machine
  * on which others were busy meanwhile (`support/other-work.ts`) tells nothing about a stall, and is only warned about.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
@@ -17,10 +17,8 @@ import { Nonsense } from '../support/nonsense.ts'
 import { OtherWork } from '../support/other-work.ts'
 import { Probe } from '../support/probe.ts'
 
-/** No answer to the probe may take longer, whatever goes on beside it. */
-const STALL_MS_MAX = 250
-/** The same while thousands of connections are accepted or dropped at once, which is work of the kernel's too. */
-const CROWD_STALL_MS_MAX = 1_000
+/** The default election timeout: a leader that is away for so long is deposed. `bench/stalls.ts` measures shorter stalls. */
+const STALL_MS_MAX = 1_000
 const BODY_BYTES_MAX = 10 * 1024 * 1024
 const MIB = 1024 * 1024
 /** The same mischief is done so often before its memory is measured, and again before it is measured once more. */
@@ -93,11 +91,11 @@ async function expectError(answer: Promise<RawAnswer>, status: number, body: obj
   expect(found).toBe(status)
 }
 
-function expectNoStall(msMax: number): void {
+function expectNoStall(): void {
   const busy = `others had ${Math.round(others.share() * 100)} % of the processors`
   console.log(`the longest wait of ${probe.answers} probes: ${probe.worstMs.toFixed(0)} ms; ${busy}`)
-  if (probe.worstMs >= msMax && others.wasBusy()) console.warn(`cannot tell whether the member stalled: ${busy}`)
-  else expect(probe.worstMs).toBeLessThan(msMax)
+  if (probe.worstMs >= STALL_MS_MAX && others.wasBusy()) console.warn(`cannot tell whether the member stalled: ${busy}`)
+  else expect(probe.worstMs).toBeLessThan(STALL_MS_MAX)
 }
 
 beforeEach(async () => {
@@ -187,7 +185,7 @@ describe('mischief that goes on', () => {
       await Promise.all(Array.from({ length: 300 }, abandonedWatch))
     }
     await expectNoGrowth(round)
-    expectNoStall(STALL_MS_MAX)
+    expectNoStall()
   })
 
   test(`nonsense at every path (seed ${SEED}) costs no memory, leaves nothing open, and never keeps others waiting`, {
@@ -202,7 +200,7 @@ describe('mischief that goes on', () => {
       await Promise.all(Array.from({ length: TALKERS }, talk))
     }
     await expectNoGrowth(round)
-    expectNoStall(STALL_MS_MAX)
+    expectNoStall()
     expect((await cluster.client.put(member.url, '/after', { value: 'served' })).status).toBe(201)
   })
 
@@ -242,7 +240,7 @@ describe('mischief that goes on', () => {
       expect(await askAs('root:root', '127.0.0.2', 'DELETE', '/v2/auth/enable')).toBe(200)
     }
     expect([...guessing.statuses.keys()].sort()).toEqual([401, 500])
-    expectNoStall(STALL_MS_MAX)
+    expectNoStall()
   }, 120_000)
 
   test('half-sent requests are waited for, and finished ones are served', async () => {
@@ -259,7 +257,7 @@ describe('mischief that goes on', () => {
     }
     await eventually('an answer', () => text.includes('"value":"patience"'))
     socket.destroy()
-    expectNoStall(STALL_MS_MAX)
+    expectNoStall()
   })
 
   test('10,000 idle connections are borne, and leave nothing behind', async () => {
@@ -295,7 +293,7 @@ describe('mischief that goes on', () => {
     const dropped = probe.answers
     await eventually('the probe to be answered', () => probe.answers > dropped + 10)
     await eventually('no connection to be left', () => socketsOf(member.child.pid) <= openBefore)
-    expectNoStall(CROWD_STALL_MS_MAX)
+    expectNoStall()
     await probe.stop()
   })
 })

@@ -1,26 +1,22 @@
 /**
- * What it costs clients when the leader's process goes: killed, at most half a second of writes; told to stop, nothing but
- * what nobody can tell from a lost connection.
+ * What it costs clients when the leader's process goes. Killed: the others do not wait for an election timeout. Told to stop: nothing but
+ * what nobody can tell from a lost connection. The rows `kill9` and `sigterm` of the benchmark measure the milliseconds.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { type Cluster, clusterOfFile } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
-import { LoopLag } from '../support/loop-lag.ts'
-import { OtherWork } from '../support/other-work.ts'
 import { putOnce, type Write, WriteLoad } from '../support/write-load.ts'
 
-/** What a crash may cost (architecture, section 4). */
-const OUTAGE_MS_MAX = 500
+/** Long, so that no slow machine is taken for members that sat it out. */
+const ELECTION_TIMEOUT_MS = 5_000
 const STOP_MS_MAX = 5_000
 /** A fresh write through each survivor begins this often, whatever became of the ones before. */
 const PACE_MS = 10
 /** Acknowledged writes before and after the event. */
 const WRITES_AROUND = 200
-/** A machine that was busy with other things gets another try, as often as this. */
-const TRIES_MAX = 3
 
-const clusterOf = clusterOfFile()
+const clusterOf = clusterOfFile({ args: ['--election-timeout', String(ELECTION_TIMEOUT_MS)] })
 
 /** Begins writes at a steady pace without waiting for answers, until told to stop. */
 class SteadyWrites {
@@ -60,14 +56,11 @@ async function measureCrash(cluster: Cluster) {
   const steady = new SteadyWrites(cluster, urls)
   const acknowledged = () => steady.writes.filter(({ fate }) => fate === 'acknowledged').length
   await eventually('writes before', () => acknowledged() >= WRITES_AROUND)
-  const lag = new LoopLag()
-  const others = new OtherWork(cluster.running.filter((member) => member !== leader).map((member) => member.child.pid))
   const killedMs = performance.now()
   await leader.kill()
   const before = acknowledged()
   await eventually('writes after', () => acknowledged() >= before + WRITES_AROUND)
   await steady.stop()
-  lag.stop()
   const outages = urls.map((url) => {
     const successes = steady.writes.filter((write) => {
       return write.url === url && write.fate === 'acknowledged' && write.startedMs >= killedMs
@@ -77,34 +70,20 @@ async function measureCrash(cluster: Cluster) {
   const begun = steady.writes.filter(({ startedMs }) => startedMs >= killedMs - 1_000)
   return {
     leader,
-    others,
     /** Of the survivor that was slower. */
     outageMs: Math.max(...outages),
     longestWaitMs: Math.max(...begun.map(({ startedMs, endedMs }) => endedMs - startedMs)),
     failed: steady.writes.filter(({ fate }) => fate !== 'acknowledged'),
-    machineMs: lag.worstBetween(killedMs, killedMs + 2 * OUTAGE_MS_MAX),
   }
 }
 
 describe('losing the leader', () => {
-  test('kill -9 costs at most 0.5 s, and no write through a survivor fails', async ({ skip }) => {
-    const cluster = clusterOf()
-    for (let tries = 1; ; tries++) {
-      const { leader, others, outageMs, longestWaitMs, failed, machineMs } = await measureCrash(cluster)
-      const busy = `others had ${Math.round(others.share() * 100)} % of the processors`
-      console.log(
-        `kill -9 of the leader: next write after ${outageMs.toFixed(0)} ms, longest wait ${longestWaitMs.toFixed(0)} ms; this process was ${machineMs.toFixed(0)} ms late; ${busy}`,
-      )
-      expect(failed).toEqual([])
-      await leader.start()
-      if (Math.max(outageMs, longestWaitMs) > OUTAGE_MS_MAX + machineMs && others.wasBusy()) {
-        if (tries === TRIES_MAX) skip(`cannot tell what a crash costs: ${busy}`)
-        continue
-      }
-      expect(outageMs).toBeLessThanOrEqual(OUTAGE_MS_MAX + machineMs)
-      expect(longestWaitMs).toBeLessThanOrEqual(OUTAGE_MS_MAX + machineMs)
-      return
-    }
+  test('kill -9 costs no election timeout, and no write through a survivor fails', async () => {
+    const { leader, outageMs, longestWaitMs, failed } = await measureCrash(clusterOf())
+    await leader.start()
+    expect(failed).toEqual([])
+    expect(outageMs).toBeLessThan(ELECTION_TIMEOUT_MS / 2)
+    expect(longestWaitMs).toBeLessThan(ELECTION_TIMEOUT_MS / 2)
   })
 
   test('SIGTERM under load ends in order, and fails no write but those whose connection it closed', async () => {

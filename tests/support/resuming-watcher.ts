@@ -14,7 +14,6 @@ export interface WatchedEvent {
   readonly index: number
   /** When it arrived, of `Date.now()`. */
   readonly arrivedWallMs: number
-  readonly expiration: string | undefined
 }
 
 export interface WatcherOptions {
@@ -105,7 +104,6 @@ export class ResumingWatcher {
       value: event.node.value,
       index,
       arrivedWallMs: Date.now(),
-      expiration: event.node.expiration ?? event.prevNode?.expiration,
     })
     this.#nextIndex = index + 1
   }
