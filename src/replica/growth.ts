@@ -35,11 +35,13 @@ export function growsStore(command: Command, tree: Pick<Keyspace, 'find'>): bool
 export function addedBytes(command: Command, tree: Pick<Keyspace, 'walk'>): number {
   const { kind } = command
   if (kind !== 'create' && kind !== 'set' && kind !== 'update' && kind !== 'compareAndSwap') return 0
-  if (kind !== 'create' && command.refresh) return 0
+  const isRefresh = kind !== 'create' && command.refresh
+  const isDirectory = (kind === 'create' || kind === 'set') && command.dir
+  // As in etcd, a refresh with `dir` turns a file into a directory.
+  if (isRefresh && !isDirectory) return 0
   const path = kind === 'create' && command.inOrder ? childPath(command.path, IN_ORDER_NAME) : command.path
   const { node, blocked, rest } = tree.walk(path)
-  const mayCreate = kind === 'create' || kind === 'set'
-  const isDirectory = mayCreate && command.dir
+  const mayCreate = kind === 'create' || (kind === 'set' && !isRefresh)
   if (node === undefined || path !== command.path) {
     if (!mayCreate || blocked !== undefined) return 0
     let bytes = isDirectory ? directoryBytes(path) : FILE_BYTES + textBytes(path) + textBytes(command.value)

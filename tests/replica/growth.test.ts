@@ -49,6 +49,12 @@ test('a value of the same length takes more memory if it has a wide character, a
   expect(addedBytes(commandOf(`PUT ${'/a'.repeat(250)}?value=x`), tree)).toBeGreaterThan(230 * 1024)
 })
 
+test('a refresh that turns a file into a directory takes the memory of one', () => {
+  const { tree } = member.store
+  expect(addedBytes(commandOf('PUT /web/a?refresh=true&ttl=60&dir=true'), tree)).toBe(507)
+  expect(addedBytes(commandOf('PUT /web/none?refresh=true&ttl=60&dir=true'), tree)).toBe(0)
+})
+
 test('users and members are looked after all the same', () => {
   const { tree } = new StateMachine()
   const putMember = { kind: 'putMember', id: '1', peerUrls: [], name: 'a', clientUrls: [] } as const
