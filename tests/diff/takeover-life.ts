@@ -17,6 +17,8 @@ export const AS_ROOT = { Authorization: `Basic ${Buffer.from('root:secret').toSt
 const WRITERS = 4
 const WRITES_BEFORE_KILL = 10
 const ANSWER_MS_MAX = 20_000
+/** etcd drops a change of members that closely follows another. Without a deadline its API 3 then never answers. */
+const WITH_DEADLINE = { 'Grpc-Timeout': '10S' }
 
 export interface Place {
   readonly name: string
@@ -265,7 +267,7 @@ export class EtcdLife {
   }
 
   #ask(method: string, path: string, json?: object, url = this.first.url): Promise<Answer> {
-    const headers = { 'Content-Type': 'application/json', ...(path.startsWith('/v2') ? AS_ROOT : {}) }
+    const headers = { 'Content-Type': 'application/json', ...(path.startsWith('/v2') ? AS_ROOT : WITH_DEADLINE) }
     return answerOf(`${url}${path}`, { method, headers, body: json === undefined ? null : JSON.stringify(json) })
   }
 
