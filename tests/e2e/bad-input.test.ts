@@ -1,8 +1,8 @@
 /**
  * Bad input of every kind: a clear error or patience, no growth of memory, no stall.
  *
- * A probe reads a key all the while, and must be answered within an election timeout; the delays of this process itself are taken off. A machine
- * on which others were busy meanwhile (`support/other-work.ts`) tells nothing about a stall, and is only warned about.
+ * A probe reads a key all the while, and must be answered within an election timeout. The delays of this process itself are taken off.
+ * If other processes kept the CPUs busy (`support/other-work.ts`), a late answer proves nothing, and the test only warns.
  */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { createConnection, type Socket } from 'node:net'

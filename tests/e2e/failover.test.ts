@@ -1,6 +1,8 @@
 /**
- * What it costs clients when the leader's process goes. Killed: the others do not wait for an election timeout. Told to stop: nothing but
- * what nobody can tell from a lost connection. The rows `kill9` and `sigterm` of the benchmark measure the milliseconds.
+ * What it costs clients when the leader's process ends.
+ *
+ * If it is killed, the others elect a leader without waiting for the election timeout. If it is told to stop, a write fails only when its
+ * connection is closed. The rows `kill9` and `sigterm` of the benchmark measure the milliseconds.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
@@ -8,7 +10,7 @@ import { type Cluster, clusterOfFile } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { putOnce, type Write, WriteLoad } from '../support/write-load.ts'
 
-/** Long, so that no slow machine is taken for members that sat it out. */
+/** Much longer than a failover takes on a slow machine, so the test can tell whether members waited for it. */
 const ELECTION_TIMEOUT_MS = 5_000
 const STOP_MS_MAX = 5_000
 /** A fresh write through each survivor begins this often, whatever became of the ones before. */

@@ -1,13 +1,13 @@
 /**
  * 1,000 keys with TTLs of 1 to 5 s expire once each and never early, also when the leader is lost.
  *
- * How late they expire depends on the machine. The simulator bounds it in its own time (`sim/checkers/expiry.ts`), and the row `ttl` of
- * the benchmark measures it.
+ * How late they expire depends on the machine, so the row `ttl` of the benchmark measures it. `replica/expiry-time.test.ts` shows, with
+ * a clock of its own, that a leader expires a key as soon as it is due.
  */
 import { describe, expect, test } from 'vitest'
 import { type Cluster, clusterOfFile } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
-import { ResumingWatcher } from '../support/resuming-watcher.ts'
+import { ResumingWatcher, type WatchedEvent } from '../support/resuming-watcher.ts'
 
 const KEYS = 1_000
 const TTL_SECONDS_MAX = 5
@@ -17,12 +17,6 @@ const WRITERS = 50
 const ROUNDING_MS = 1
 /** After this long everything has expired even if an election came between. */
 const ALL_EXPIRED_MS_MAX = 15_000
-
-interface Expiry {
-  readonly key: string
-  readonly index: number
-  readonly arrivedWallMs: number
-}
 
 interface Brief {
   readonly ttlSeconds: number
@@ -50,12 +44,12 @@ async function setKeys(cluster: Cluster, directory: string): Promise<ReadonlyMap
   return briefs
 }
 
-function expiriesOf(watcher: ResumingWatcher): readonly Expiry[] {
+function expiriesOf(watcher: ResumingWatcher): readonly WatchedEvent[] {
   return watcher.events.filter(({ action }) => action === 'expire')
 }
 
 /** Keys that went before their time: counted from before their request was sent, in wall time. */
-function early(expiries: readonly Expiry[], briefs: ReadonlyMap<string, Brief>): readonly string[] {
+function early(expiries: readonly WatchedEvent[], briefs: ReadonlyMap<string, Brief>): readonly string[] {
   return expiries.flatMap(({ key, arrivedWallMs }) => {
     const brief = briefs.get(key)
     const aheadMs = brief === undefined ? 0 : brief.sentWallMs + brief.ttlSeconds * 1000 - arrivedWallMs
