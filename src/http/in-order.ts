@@ -6,6 +6,7 @@
  * of the answers themselves (`node:http`).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Listener } from './front.ts'
 
@@ -70,5 +71,8 @@ export function endAfterLast(socket: Duplex): void {
   const line = lines.get(socket) ?? []
   if (line.at(-1)?.request.complete === false) line.pop()
   const last = line.at(-1)?.response ?? answerOf(socket)
-  if (last !== undefined) last.shouldKeepAlive = false
+  if (last?.shouldKeepAlive !== true) return
+  last.shouldKeepAlive = false
+  // node:http has decided to keep the connection when it wrote the head.
+  if (last.headersSent) last.once('close', () => (socket as Socket).destroySoon())
 }

@@ -221,6 +221,8 @@ function refuseConnection(error: ParseError, socket: Duplex): void {
   if (answer?.req.complete === true) {
     // An earlier request is being served; its answer must not be taken for that to these bytes, nor the other way round.
     endAfterLast(socket)
+    // The client has left in the middle of a request. node:http closes only after complete ones, and a watch would stay for ever.
+    if (socket.readableEnded) socket.end()
     return
   }
   const status =

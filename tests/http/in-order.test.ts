@@ -118,6 +118,32 @@ test.each([
   expect(await connection.untilClosed()).toBe('')
 })
 
+test.each([
+  ['head', 'GET /v2/keys/g HTTP/1.1\r\nHo'],
+  ['body', 'PUT /v2/keys/g HTTP/1.1\r\nHost: a\r\nContent-Length: 50\r\n\r\nvalue='],
+])('a client that leaves in the middle of a %s behind a watch leaves no watcher', async (_, half) => {
+  const http = await server()
+  const connection = await http.connect()
+  connection.send(requestText('GET', '/v2/keys/f?wait=true') + half)
+  await connection.until('the head of the answer', (text) => text.includes('\r\n\r\n'))
+  expect(http.member.store.watchers.count).toBe(1)
+  connection.socket.end()
+  await connection.untilClosed()
+  await eventually('no watcher to be left', () => http.member.store.watchers.count === 0)
+})
+
+test('an answer that has begun when nonsense comes is finished, and the connection ends', async () => {
+  const http = await server()
+  const connection = await http.connect()
+  connection.send(requestText('GET', '/v2/keys/f?wait=true'))
+  await connection.until('the head of the answer', (text) => text.includes('\r\n\r\n'))
+  connection.send('nonsense\r\n\r\n')
+  await http.ask('GET', '/version')
+  await http.ask('PUT', '/v2/keys/f', 'value=1')
+  expect(await answers(connection, 1)).toEqual(['200 1'])
+  expect(await connection.untilClosed()).toBe('')
+})
+
 test('of those who send without end only so much is read, and all of it is answered in the end', async () => {
   const count = 50_000
   const request = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'

@@ -60,6 +60,8 @@ const SCRAPS = [
 
 const SOUP_MAX = 14
 const PIPELINED_MAX = 4
+/** With 64 KiB of a body waiting behind a watch a member stops reading. Like etcd, it then cannot see the client leave. */
+const BEHIND_WATCH_BYTES_MAX = 63 * 1024
 const HEADERS_MAX = 4
 /** Parts in which slow bytes are sent. */
 const PARTS_MAX = 20
@@ -92,7 +94,9 @@ export class Nonsense {
 
   #requests(round: number): string {
     const path = this.#paths[round % this.#paths.length] as string
-    return Array.from({ length: 1 + this.prng.below(PIPELINED_MAX) }, () => this.#request(path)).join('')
+    const bytes = Array.from({ length: 1 + this.prng.below(PIPELINED_MAX) }, () => this.#request(path)).join('')
+    const watchAt = bytes.indexOf('?wait=true')
+    return watchAt === -1 ? bytes : bytes.slice(0, watchAt + BEHIND_WATCH_BYTES_MAX)
   }
 
   #request(path: string): string {
