@@ -34,6 +34,8 @@ const SEED = Number(process.env['FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 
 /** Connections of nonsense in each round: so many at once, so many one after the other. */
 const TALKERS = 20
 const NONSENSE_EACH = 50
+/** A connection that the member has not closed so long after its client's last byte is left open. */
+const CLOSE_MS_MAX = 30_000
 /** Wrong passwords on their way at once, from one address: more than may wait. */
 const GUESSES_AT_ONCE = 130
 /** Guesses that are refused while it is watched what they cost. */
@@ -46,7 +48,18 @@ const NEWCOMERS = 5
 const SPARE_FILES = 500
 const FORM = 'Content-Type: application/x-www-form-urlencoded\r\n'
 
-const clusterOf = clusterOfFile({ members: 1, args: ['--legacy-endpoints'], nodeArgs: [INSPECTED] })
+/**
+ * After a large buffer is freed, glibc takes the next ones from a heap that it seldom shrinks. Resident memory then grows in steps of 10 MiB
+ * without any leak. With this threshold fixed, each large buffer goes back to the system.
+ */
+const RETURNS_FREED_BUFFERS = { MALLOC_MMAP_THRESHOLD_: String(128 * 1024) }
+
+const clusterOf = clusterOfFile({
+  members: 1,
+  args: ['--legacy-endpoints'],
+  nodeArgs: [INSPECTED],
+  env: RETURNS_FREED_BUFFERS,
+})
 let cluster: Cluster
 let member: MemberProcess
 let probe: Probe
@@ -339,7 +352,13 @@ async function sendParts(parts: readonly string[], isLeft: boolean): Promise<voi
   }
   if (isLeft) socket.destroy()
   else socket.end()
+  const late = setTimeout(() => socket.destroy(new Error('late')), CLOSE_MS_MAX)
   await closed
+  clearTimeout(late)
+  if (socket.errored?.message === 'late') {
+    const sent = JSON.stringify(parts).replace(/(.{1,11}?)\1{20,}/g, '$1$1…')
+    throw new Error(`the member keeps a connection open whose client has ended it, after ${sent}`)
+  }
 }
 
 /** Sockets that a process has open. */

@@ -25,6 +25,8 @@ export interface ClusterOptions {
   readonly args?: readonly string[]
   /** Words for Node.js itself, of each member. */
   readonly nodeArgs?: readonly string[]
+  /** Variables of each member's environment. */
+  readonly env?: NodeJS.ProcessEnv
 }
 
 export class Cluster {
@@ -145,7 +147,7 @@ export function clusterOfFile(options: ClusterOptions = {}): () => Cluster {
 async function planCluster(folder: string, options: ClusterOptions): Promise<Cluster> {
   const specs = await planMembers(NAMES.slice(0, options.members ?? NAMES.length), folder, options.args)
   return new Cluster(
-    specs.map((spec) => new MemberProcess({ ...spec, nodeArgs: options.nodeArgs ?? [] })),
+    specs.map((spec) => new MemberProcess({ ...spec, nodeArgs: options.nodeArgs ?? [], env: options.env ?? {} })),
     folder,
   )
 }

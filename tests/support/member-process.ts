@@ -20,6 +20,8 @@ export interface MemberSpec {
   readonly args?: readonly string[]
   /** Words for Node.js itself. */
   readonly nodeArgs?: readonly string[]
+  /** Variables of its environment. */
+  readonly env?: NodeJS.ProcessEnv
   /** Another `musterd` than ours. */
   readonly program?: string
 }
@@ -85,7 +87,9 @@ export class MemberProcess {
   spawn(): void {
     if (this.running) throw new Error(`member ${this.name} runs already`)
     this.#lives.push(
-      new Child(NODE, [...(this.spec.nodeArgs ?? []), this.spec.program ?? MUSTERD, ...memberArgs(this.spec)]),
+      new Child(NODE, [...(this.spec.nodeArgs ?? []), this.spec.program ?? MUSTERD, ...memberArgs(this.spec)], {
+        env: this.spec.env ?? {},
+      }),
     )
   }
 
