@@ -34,7 +34,7 @@ const SEED = Number(process.env['FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 
 /** Connections of nonsense in each round: so many at once, so many one after the other. */
 const TALKERS = 20
 const NONSENSE_EACH = 50
-/** A connection that the member has not closed so long after its client's last byte is left open. */
+/** The member has this long to close a connection that its client has ended. */
 const CLOSE_MS_MAX = 30_000
 /** Wrong passwords on their way at once, from one address: more than may wait. */
 const GUESSES_AT_ONCE = 130
