@@ -213,5 +213,6 @@ test('a view that waits at a member which is cut off from the others goes on els
     )
   }
   expect(seen).toEqual(['before', 'after'])
-  expect(failovers).toEqual([m3])
+  // More may follow: if the third was the leader, the others have none for a moment either.
+  expect(failovers[0]).toBe(m3)
 })
