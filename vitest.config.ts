@@ -46,6 +46,7 @@ const SHARING = ['tests/{auth,config,raft,replica,store,takeover}/**/*.test.ts']
 const TIMED = [
   'tests/e2e/bad-input.test.ts',
   'tests/e2e/failover.test.ts',
+  'tests/e2e/registered-crowd.test.ts',
   'tests/e2e/start.test.ts',
   'tests/e2e/ttl.test.ts',
   'tests/examples/**/*.test.ts',
