@@ -152,8 +152,11 @@ describe('muster render', () => {
     await client.set(`${prefix}/m`, '2')
     for (let n = 0; n < 40; n += 1) await client.set('/elsewhere', String(n))
     await until(out, '/m=2 /n=1 ')
-    const { resyncs } = (await state()).store
-    expect(await ask('/metrics')).toContain(`\nmuster_render_resyncs_total ${resyncs}\n`)
+    // The file may be current before the watch has found its history gone, so the count may rise between the two requests.
+    await eventually('the same count of resyncs in status and metrics', async () => {
+      const { resyncs } = (await state()).store
+      return (await ask('/metrics')).includes(`\nmuster_render_resyncs_total ${resyncs}\n`)
+    })
     await eventually('health', async () => (await fetch(`http://127.0.0.1:${port}/health`)).status === 200)
   })
 
