@@ -6,7 +6,7 @@
  * a stack.
  */
 import process from 'node:process'
-import { refuseCommand } from '../src/runtime.ts'
+import { refuseCommand } from '../src/platform/node-version.ts'
 import { toolCacheFolder } from './loading/cache-folders.ts'
 
 const reason = refuseCommand('muster')

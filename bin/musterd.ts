@@ -7,7 +7,7 @@
  */
 import { basename } from 'node:path'
 import process from 'node:process'
-import { refuseCommand } from '../src/runtime.ts'
+import { refuseCommand } from '../src/platform/node-version.ts'
 import { serverCacheFolder } from './loading/cache-folders.ts'
 
 const reason = refuseCommand('musterd')

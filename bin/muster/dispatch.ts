@@ -64,7 +64,7 @@ export async function dispatch(
       reading.command.outputHelp()
       return
     case 'version': {
-      const { packageVersion } = await import('../../src/config/version.ts')
+      const { packageVersion } = await import('../../src/platform/package-version.ts')
       process.stdout.write(`muster ${packageVersion()}\nAPI version: 2\n`)
       return
     }

@@ -5,7 +5,7 @@
  * asked. Leaves to others: the options themselves (connection), what an address may look like (the client).
  */
 import process from 'node:process'
-import { printable } from '../../src/printable.ts'
+import { printable } from '../../src/platform/printable.ts'
 import { say } from './exit.ts'
 
 /** Where etcd listens, today and as it did at first. */

@@ -6,7 +6,7 @@
 import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { MusterClient } from '../../src/client/client.ts'
-import { createLog } from '../../src/log.ts'
+import { createLog } from '../../src/platform/log.ts'
 import type { Wait } from '../../src/render/duration.ts'
 import { EnvRunner } from '../../src/render/env-runner.ts'
 import { reasonOf } from '../../src/render/errors.ts'

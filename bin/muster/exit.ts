@@ -2,7 +2,7 @@
  * How commands of ours end: the sentence for a failure; of transfers also exit status and signals.
  */
 import process from 'node:process'
-import { printable } from '../../src/printable.ts'
+import { printable } from '../../src/platform/printable.ts'
 import type { Steering } from '../../src/transfer/steering.ts'
 import type { Display } from './display.ts'
 
@@ -60,7 +60,7 @@ export function failureText(error: Error): string {
 export async function sayWhyItEnds(error: Error, logFormat: string | undefined): Promise<void> {
   if (logFormat !== 'json') return say(failureText(error))
   // Read when it is needed: starting is most of what a short command costs.
-  const { fatalLine } = await import('../../src/log.ts')
+  const { fatalLine } = await import('../../src/platform/log.ts')
   process.stderr.write(fatalLine(error.message, 'code' in error ? { code: error.code } : {}))
 }
 

@@ -11,7 +11,7 @@ import type { Command } from 'commander'
 import { Endpoints, withoutLogin } from '../../src/client/endpoints.ts'
 import { TIMER_MS_MAX } from '../../src/client/options.ts'
 import { ownClientUrl } from '../../src/config/own-url.ts'
-import { machineRoots } from '../../src/machine-trust.ts'
+import { systemCas } from '../../src/platform/system-cas.ts'
 import { type ConnectionWords, tlsFilesOf } from './connection.ts'
 import { areServersGiven, areServersInVariables, ourVariable, serversOf, variable } from './endpoints.ts'
 
@@ -107,7 +107,7 @@ function tlsOptions(words: Words, { isOwn, servername }: Asked): RequestOptions 
 }
 
 function trusted(): RequestOptions {
-  const roots = machineRoots()
+  const roots = systemCas()
   return roots.length === 0 ? {} : { ca: [...roots] }
 }
 

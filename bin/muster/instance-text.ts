@@ -3,7 +3,7 @@
  *
  * Owns: the three forms. What stands in the store is never believed: nothing of it can end a quoted word or move a cursor.
  */
-import { printable } from '../../src/printable.ts'
+import { printable } from '../../src/platform/printable.ts'
 import type { InstanceList } from '../../src/sidecar/discover.ts'
 import { formatAddress } from '../../src/sidecar/names.ts'
 

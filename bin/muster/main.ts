@@ -65,7 +65,7 @@ const FILES: readonly CommandFile[] = [
 ]
 
 export async function main(): Promise<void> {
-  if (process.pid === 1) await (await import('../../src/supervisor/first-process.ts')).actAsFirstProcess()
+  if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit()
   await dispatch(makeProgram, FILES, process.argv.slice(2))
 }
 

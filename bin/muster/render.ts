@@ -7,7 +7,7 @@
 import process from 'node:process'
 import type { Command } from 'commander'
 import { MusterClient } from '../../src/client/client.ts'
-import { createLog } from '../../src/log.ts'
+import { createLog } from '../../src/platform/log.ts'
 import { Agent } from '../../src/render/agent.ts'
 import { KEYS_MAX, readDirectory } from '../../src/render/directory.ts'
 import { SYSTEM_NAMES } from '../../src/render/names.ts'

@@ -5,7 +5,7 @@
  */
 import process from 'node:process'
 import { styleText } from 'node:util'
-import { printable } from '../../src/printable.ts'
+import { printable } from '../../src/platform/printable.ts'
 import { group } from './display.ts'
 import type { ClusterReport, MemberReport } from './status.ts'
 

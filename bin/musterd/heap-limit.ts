@@ -2,10 +2,10 @@
  * Lets V8's heap grow to what the container or machine allows.
  *
  * Owns: starting Node.js again with a higher limit, in the same process. By itself V8 takes half of the memory and at most 4 GiB, and the limit
- * cannot be changed once it runs. Where the limit stays low, the member refuses writes sooner (`src/supervisor/memory.ts`).
+ * cannot be changed once it runs. Where the limit stays low, the member refuses writes sooner (`src/platform/supervisor/memory-limit.ts`).
  */
 import process from 'node:process'
-import { allowedBytes, HEAP_PERCENT, nodeOptions } from '../../src/supervisor/memory.ts'
+import { allowedBytes, HEAP_PERCENT, nodeOptions } from '../../src/platform/supervisor/memory-limit.ts'
 
 /** Does not return if it starts again. Call it before anything is read or opened. */
 export function raiseHeapLimit(): void {

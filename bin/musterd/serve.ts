@@ -7,10 +7,10 @@
 import { openSync } from 'node:fs'
 import process from 'node:process'
 import type { Config } from '../../src/config/config.ts'
-import type { ProcessLog } from '../../src/log.ts'
-import { printable, printableStack } from '../../src/printable.ts'
+import type { ProcessLog } from '../../src/platform/log.ts'
+import { printable, printableStack } from '../../src/platform/printable.ts'
+import type { ServiceManager } from '../../src/platform/supervisor/systemd-notify.ts'
 import type { Running } from '../../src/start.ts'
-import type { ServiceManager } from '../../src/supervisor/notify.ts'
 import { keepPausesShort } from './short-pauses.ts'
 
 /** How long a stop may take before the process ends anyway. Supervisors commonly kill after 10 s. */
@@ -38,14 +38,16 @@ export async function serve(keepCompiledCode: () => void): Promise<void> {
 
   // Node.js opens its debugger on this signal, for anybody on this machine.
   process.on('SIGUSR1', () => {})
-  if (process.pid === 1) await (await import('../../src/supervisor/first-process.ts')).actAsFirstProcess()
+  if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit()
 
   const loaded = await readOptions()
   config = loaded.config
   output = await openLog()
   for (const warning of loaded.warnings) output.log.warn(warning)
   if (process.env['NOTIFY_SOCKET']) {
-    serviceManager = await (await import('../../src/supervisor/notify.ts')).findServiceManager(process.env)
+    serviceManager = await (await import('../../src/platform/supervisor/systemd-notify.ts')).findServiceManager(
+      process.env,
+    )
   }
   process.on('SIGTERM', stop)
   process.on('SIGINT', stop)
@@ -78,7 +80,7 @@ async function readOptions(): Promise<{ readonly config: Config; readonly warnin
 }
 
 async function openLog(): Promise<ProcessLog> {
-  const { createLog } = await import('../../src/log.ts')
+  const { createLog } = await import('../../src/platform/log.ts')
   return createLog({
     level: config.logLevel,
     format: config.logFormat,
@@ -143,7 +145,7 @@ function messageOf(error: unknown): string {
 }
 
 async function fatalJson(sentence: string, fields: object = {}): Promise<string> {
-  return (await import('../../src/log.ts')).fatalLine(sentence, fields)
+  return (await import('../../src/platform/log.ts')).fatalLine(sentence, fields)
 }
 
 /** Whether JSON was asked for in words of which others could not be read. */

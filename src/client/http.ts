@@ -7,13 +7,14 @@
  * A request is sent again when it surely was not applied, or when `repeatable` says that a second time does no harm. Nothing
  * else is ever sent twice.
  */
+
+import { delayAfter, pause } from '../platform/backoff.ts'
 import { type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { Endpoints } from './endpoints.ts'
 import { ApiError, ClientError } from './errors.ts'
 import { asClientError, closedError, errorOf } from './failures.ts'
 import { LeaderLook } from './leader-look.ts'
 import { type ClientOptions, checkMs, type Settings, settingsOf } from './options.ts'
-import { delayAfter, pause } from './pause.ts'
 
 export interface Ask {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'

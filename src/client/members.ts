@@ -4,12 +4,12 @@
  * Owns: `/v2/members`, and `/v2/machines` of servers that have no other; waiting for a vote. Leaves to others: requests and fail-over (http).
  */
 import type { MemberJson } from '../api.ts'
+import { delayAfter, pause } from '../platform/backoff.ts'
 import { encodeJson, type JsonAnswer, parseJson } from './answer-json.ts'
 import { ApiError, ClientError } from './errors.ts'
 import { errorOf } from './failures.ts'
 import type { Http } from './http.ts'
 import type { CallOptions } from './keys.ts'
-import { delayAfter, pause } from './pause.ts'
 import { statusOf } from './status.ts'
 
 /** Time between two looks at whether a member votes, growing. Milliseconds. */

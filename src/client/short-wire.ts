@@ -107,8 +107,8 @@ export class ShortWire implements Carrier {
 async function secureAgent(tls: ClientTls): Promise<Agent> {
   const { Agent } = modules.https()
   if (tls.ca !== undefined) return new Agent({ ...KEPT, ...tls })
-  const { machineTrust } = await import('../machine-trust.ts')
-  return new Agent({ ...KEPT, ...tls, secureContext: machineTrust(tls) })
+  const { systemCaContext } = await import('../platform/system-cas.ts')
+  return new Agent({ ...KEPT, ...tls, secureContext: systemCaContext(tls) })
 }
 
 /** @param timeoutMs For its next piece; 0: no limit. */

@@ -6,7 +6,7 @@
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { Agent, buildConnector, type Dispatcher, errors } from 'undici'
-import { machineTrust } from '../machine-trust.ts'
+import { systemCaContext } from '../platform/system-cas.ts'
 import { type Carrier, type OpenAnswer, openAnswer } from './carrier.ts'
 import type { Endpoints } from './endpoints.ts'
 import type { Ask } from './http.ts'
@@ -95,7 +95,7 @@ function connectorOf(tls: ClientTls, connect: Connect): buildConnector.connector
     try {
       made = connect(`${target.protocol}//${target.host}`)
       if (made === undefined && target.protocol === 'https:' && !trustsMachine) {
-        usual = buildConnector({ ...options, secureContext: machineTrust(tls) })
+        usual = buildConnector({ ...options, secureContext: systemCaContext(tls) })
         trustsMachine = true
       }
     } catch (error) {

@@ -5,7 +5,7 @@
  * others: reading the file, and which of the two comes before flags and variables (`load.ts`).
  */
 import { parse as parseToml } from 'smol-toml'
-import { readYaml } from '../yaml-text.ts'
+import { readYaml } from '../platform/yaml-text.ts'
 import { obsoleteFlag } from './obsolete.ts'
 import { OPTION_ROWS } from './options.ts'
 import { LoadError, type Setting } from './settings.ts'

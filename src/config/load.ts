@@ -4,8 +4,10 @@
  * Owns: the order of precedence: flags, `MUSTER_` variables, `ETCD_` variables, files, defaults. Touches neither the process
  * nor the network, and of the disk only the file of options that was asked for.
  */
-import { printable } from '../printable.ts'
-import { readTextFile, TextError } from '../text-file.ts'
+
+import { packageVersion } from '../platform/package-version.ts'
+import { printable } from '../platform/printable.ts'
+import { readTextFile, TextError } from '../platform/text-file.ts'
 import { buildConfig } from './build.ts'
 import { brokenRule, brokenSettings } from './checks.ts'
 import { parseCommandLine } from './command-line.ts'
@@ -14,7 +16,6 @@ import { parseConfigFile, parseOldConfigFile } from './config-file.ts'
 import { type Environment, readEnvironment } from './environment.ts'
 import { LoadError, type Setting } from './settings.ts'
 import { settle } from './settle.ts'
-import { packageVersion } from './version.ts'
 
 /** What to print, and the status to end with. */
 export interface Exit {

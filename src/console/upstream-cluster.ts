@@ -8,7 +8,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import type { Dispatcher } from 'undici'
 import type { HttpLog } from '../http/ports.ts'
-import { machineTrust } from '../machine-trust.ts'
+import { systemCaContext } from '../platform/system-cas.ts'
 import { Endpoints } from '../proxy/endpoints.ts'
 import { Exchange, type ExchangePort } from '../proxy/exchange.ts'
 import { Failover } from '../proxy/failover.ts'
@@ -49,7 +49,7 @@ export class UpstreamCluster {
       readMsMax: 0,
       tls: {
         connectOptions: () => {
-          secureContext ??= tls.ca === undefined ? machineTrust(tls) : createSecureContext(tls)
+          secureContext ??= tls.ca === undefined ? systemCaContext(tls) : createSecureContext(tls)
           return { secureContext }
         },
       },

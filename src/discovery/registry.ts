@@ -5,7 +5,7 @@
  * when to try again (`join.ts`). Source: API page, 13.2.
  */
 import { Agent, type Dispatcher, ProxyAgent, request } from 'undici'
-import { machineTrust } from '../machine-trust.ts'
+import { systemCaContext } from '../platform/system-cas.ts'
 import { DiscoveryError } from './discovery-error.ts'
 
 /** What one member left in the registry. */
@@ -72,7 +72,7 @@ export class Registry {
   constructor({ url, proxy, readMsMax = READ_MS_MAX, watchMsMax = WATCH_MS_MAX }: RegistryOptions) {
     this.#url = url.replace(/\/+$/, '')
     const limits = { maxResponseSize: ANSWER_BYTES_MAX, connectTimeout: readMsMax }
-    const trust = /^https:/i.test(url) || /^https:/i.test(proxy) ? { secureContext: machineTrust() } : {}
+    const trust = /^https:/i.test(url) || /^https:/i.test(proxy) ? { secureContext: systemCaContext() } : {}
     this.#agent =
       proxy === ''
         ? new Agent({ ...limits, connect: trust })

@@ -3,7 +3,7 @@
  *
  * Owns: which of etcd's names it has under (all of these are read when somebody scrapes). Leaves to others: counting.
  */
-import type { Metrics } from '../metrics.ts'
+import type { Metrics } from '../platform/metrics.ts'
 import { ETCD_VERSION } from './health.ts'
 import type { MemberPort, PeerTraffic } from './ports.ts'
 

@@ -6,7 +6,7 @@
  */
 import type { MemberJson, StoreStatsJson } from '../api.ts'
 import type { AuthSource } from '../auth/ports.ts'
-import type { Durations } from '../metrics.ts'
+import type { Durations } from '../platform/metrics.ts'
 import type { Command } from '../store/command.ts'
 import type { Keyspace } from '../store/keyspace.ts'
 import type { Outcome } from '../store/outcome.ts'

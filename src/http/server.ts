@@ -5,7 +5,7 @@
  * keys/, app).
  */
 import type { Duplex } from 'node:stream'
-import { type Metrics, RequestMeter } from '../metrics.ts'
+import { type Metrics, RequestMeter } from '../platform/metrics.ts'
 import type { ClusterPort } from './cluster-report.ts'
 import type { ConsoleMode } from './console.ts'
 import { Cors, type CorsOption } from './cors.ts'

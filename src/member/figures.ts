@@ -5,8 +5,8 @@
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks'
 import { cpuUsage, memoryUsage } from 'node:process'
-import type { RequestCounts } from '../metrics.ts'
 import { eachFigure, FIGURE_NAMES, type FigureName, type Figures } from '../peer/report.ts'
+import type { RequestCounts } from '../platform/metrics.ts'
 
 /** Samples stand at whole multiples of it in wall time, so those of all members stand side by side. */
 const EVERY_MS = 5_000

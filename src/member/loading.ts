@@ -11,10 +11,10 @@
 
 import { resolve } from 'node:path'
 import type { Config } from '../config/config.ts'
-import { packageVersion } from '../config/version.ts'
 import { EarlyServer, type Loading as Progress, type Stranded } from '../http/early.ts'
 import type { MemberPort } from '../http/ports.ts'
 import type { HttpServer } from '../http/server.ts'
+import { packageVersion } from '../platform/package-version.ts'
 import type { Log } from '../replica/ports.ts'
 import type { Database } from '../store/database.ts'
 import { advertisedHosts } from './listen.ts'

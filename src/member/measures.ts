@@ -6,8 +6,8 @@
  */
 import { join } from 'node:path'
 import { lastSnapshotMs, NOTE_KEY } from '../backup/note.ts'
-import type { Metrics } from '../metrics.ts'
 import { ROOM_STAGES } from '../peer/vitals.ts'
+import type { Metrics } from '../platform/metrics.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { ClusterTime } from './cluster-time.ts'
 import { FolderSize } from './folder-size.ts'

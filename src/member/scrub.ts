@@ -5,7 +5,7 @@
  * same keys. Leaves to others: what is checked (`store/leveldb/`), showing an alarm (`replica/alarms.ts`).
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import type { Metrics } from '../metrics.ts'
+import type { Metrics } from '../platform/metrics.ts'
 import type { Alarms } from '../replica/alarms.ts'
 import type { Log } from '../replica/ports.ts'
 import { placeOf } from '../store/data-directory.ts'

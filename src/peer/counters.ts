@@ -1,7 +1,7 @@
 /**
  * What went over the wire, per remote and in total, as plain numbers.
  *
- * Owns: the records. Leaves to others: rendering them (`metrics.ts`, `/v2/stats`).
+ * Owns: the records. Leaves to others: rendering them (`platform/metrics.ts`, `/v2/stats`).
  */
 import type { MemberId } from '../raft/types.ts'
 

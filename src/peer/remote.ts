@@ -7,7 +7,7 @@
  * A *round* tries each URL once, beginning with the one that answered last. Rounds follow each other with back-off; only
  * the round after the end of a settled stream starts at once.
  */
-import { Durations, ROUND_TRIP_BOUNDS_S } from '../metrics.ts'
+import { Durations, ROUND_TRIP_BOUNDS_S } from '../platform/metrics.ts'
 import type { Message, Propose } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Frame, FrameEncoder } from './codec.ts'

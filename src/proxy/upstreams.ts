@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { buildConnector, type Dispatcher, Pool } from 'undici'
-import { machineTrust } from '../machine-trust.ts'
+import { systemCaContext } from '../platform/system-cas.ts'
 
 /** TLS towards the members: what is asked of `tls/`. Asked for each connection, since certificates change. */
 export interface UpstreamTls {
@@ -85,7 +85,7 @@ export class Upstreams {
   readonly #connect: buildConnector.connector = (target, done) => {
     const { dialMsMax, tls } = this.#options
     const secure =
-      target.protocol === 'https:' ? (tls?.connectOptions() ?? { secureContext: machineTrust() }) : undefined
+      target.protocol === 'https:' ? (tls?.connectOptions() ?? { secureContext: systemCaContext() }) : undefined
     const connect = buildConnector({ ...secure, timeout: dialMsMax, allowH2: false })
     connect(target, (...answer) => {
       const [error, socket] = answer

@@ -5,7 +5,7 @@
  */
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
-import { readTextFile, TextError } from '../text-file.ts'
+import { readTextFile, TextError } from '../platform/text-file.ts'
 import { lineOf, RenderError, reasonOf } from './errors.ts'
 import { parseResource, type ResourceDefaults, type TemplateResource } from './resource.ts'
 

@@ -4,7 +4,7 @@
  * Owns: their names and types. Leaves to others: which of words, file and variables counts (the command).
  */
 import { parse } from 'smol-toml'
-import { readTextFile } from '../text-file.ts'
+import { readTextFile } from '../platform/text-file.ts'
 import { problemOf } from './directory.ts'
 import { DURATION_MS_MAX } from './duration.ts'
 import { RenderError } from './errors.ts'

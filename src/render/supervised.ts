@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { constants } from 'node:os'
-import { printable } from '../printable.ts'
+import { printable } from '../platform/printable.ts'
 import { reasonOf } from './errors.ts'
 
 /** Status of a command that cannot be started, and of one that is not there: the shell's. */

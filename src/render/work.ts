@@ -9,7 +9,7 @@
  */
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
-import { readTextFile, TextError } from '../text-file.ts'
+import { readTextFile, TextError } from '../platform/text-file.ts'
 import { Backoff } from './backoff.ts'
 import { RenderError, reasonOf } from './errors.ts'
 import type { Snapshot } from './feed.ts'

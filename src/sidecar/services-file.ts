@@ -13,8 +13,8 @@
  */
 import { parse as parseToml, TomlError } from 'smol-toml'
 import { type Document, isScalar, type Node, type Pair, Scalar, visit } from 'yaml'
-import { readTextFile } from '../text-file.ts'
-import { readYaml } from '../yaml-text.ts'
+import { readTextFile } from '../platform/text-file.ts'
+import { readYaml } from '../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
 import { secondsOf } from './durations.ts'
 import { parseAddress } from './names.ts'

@@ -7,8 +7,8 @@ import { constants, createHash, createPrivateKey, type KeyObject, X509Certificat
 import { open, stat } from 'node:fs/promises'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 import type { TlsConfig } from '../config/config.ts'
-import { machineRoots } from '../machine-trust.ts'
-import { decodeText } from '../text-file.ts'
+import { systemCas } from '../platform/system-cas.ts'
+import { decodeText } from '../platform/text-file.ts'
 import { opensslCiphers } from './ciphers.ts'
 import { Revocations } from './revocation.ts'
 import { flagOf, TLS_LIMITS, TlsError, type TlsRole } from './settings.ts'
@@ -124,7 +124,7 @@ function pathsOf({ certFile, keyFile, trustedCaFile, crlFile }: TlsConfig): read
 /** Who vouches where no file says so: the library's list and, as for Go programs, the machine's. */
 function systemRoots(role: TlsRole, settings: TlsConfig): SecureContextOptions {
   if (role === 'client' && !settings.clientCertAuth) return {}
-  return { ca: [...machineRoots()] }
+  return { ca: [...systemCas()] }
 }
 
 async function readBytes(file: TlsFile): Promise<Buffer | undefined> {

@@ -8,7 +8,7 @@ import type { RequestListener } from 'node:http'
 import type { Server, ServerOptions } from 'node:https'
 import { type ConnectionOptions, checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls'
 import type { TlsConfig } from '../config/config.ts'
-import { machineRoots } from '../machine-trust.ts'
+import { systemCas } from '../platform/system-cas.ts'
 import { whyNotAllowed } from './allowed.ts'
 import { CertificateFiles } from './files.ts'
 import { reasonOf, verdictReason } from './reasons.ts'
@@ -131,8 +131,7 @@ export class TlsSide {
   #makeConnectOptions(): SecureConnectOptions {
     const { context, options, revocations } = this.#files.material
     // Towards clients nobody needs the long list, so it is not in there.
-    const secureContext =
-      options.ca === undefined ? createSecureContext({ ...options, ca: [...machineRoots()] }) : context
+    const secureContext = options.ca === undefined ? createSecureContext({ ...options, ca: [...systemCas()] }) : context
     if (usesOwnCertificate(this.#options.settings)) return { secureContext, rejectUnauthorized: false }
     const settings = this.#settings
     if (settings.allowedCn === '' && settings.allowedHostname === '' && revocations === undefined) {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { allowedBytes, HEAP_PERCENT } from '../../src/supervisor/memory.ts'
+import { allowedBytes, HEAP_PERCENT } from '../../src/platform/supervisor/memory-limit.ts'
 import { NODE, ROOT } from '../support/child.ts'
 import { MUSTERD } from '../support/commands.ts'
 import { startChild } from '../support/scratch.ts'

@@ -3,7 +3,7 @@
  * with a server of its own, of the same kind: etcd 3.4, and a member of muster. What they print and how they end is compared.
  */
 import { describe, expect, test } from 'vitest'
-import { printable } from '../../src/printable.ts'
+import { printable } from '../../src/platform/printable.ts'
 import { etcdctlVersion, startEtcdLike } from './etcd-servers.ts'
 import {
   AUTH_COMMANDS,

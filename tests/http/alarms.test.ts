@@ -1,7 +1,7 @@
 /** What is wrong with a member's data shows wherever somebody looks: health, status, metrics. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { registerMemberMetrics } from '../../src/http/member-metrics.ts'
-import { Metrics } from '../../src/metrics.ts'
+import { Metrics } from '../../src/platform/metrics.ts'
 import { type HttpMember, startHttp } from '../support/http-member.ts'
 
 let http: HttpMember

@@ -1,7 +1,7 @@
 /** Which changes of the members are refused before they are asked for (`--strict-reconfig-check`), and what is told of the others. */
 import { describe, expect, test } from 'vitest'
 import { MemberChanges } from '../../src/member/member-changes.ts'
-import { Durations } from '../../src/metrics.ts'
+import { Durations } from '../../src/platform/metrics.ts'
 import { memberId } from '../../src/raft/types.ts'
 import type { MemberAnswer } from '../../src/replica/member-changes.ts'
 import type { MemberRequest } from '../../src/replica/member-entry.ts'

@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs'
 import { finished } from 'node:stream/promises'
 import { Agent, request } from 'undici'
 import { memorySharesOf } from '../../src/member/memory-rules.ts'
-import { HEAP_PERCENT } from '../../src/supervisor/memory.ts'
+import { HEAP_PERCENT } from '../../src/platform/supervisor/memory-limit.ts'
 import { eventually } from './eventually.ts'
 import { MemberProcess, planMembers } from './member-process.ts'
 

@@ -29,7 +29,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'api.ts imports nothing: it is the public contract',
   },
   {
-    folder: 'src/metrics.ts',
+    folder: 'src/platform/metrics.ts',
     values: [],
     types: [],
     node: 'any',
@@ -37,7 +37,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'metrics.ts imports nothing of ours',
   },
   {
-    folder: 'src/log-writer.ts',
+    folder: 'src/platform/log-writer.ts',
     values: [],
     types: [],
     node: 'any',
@@ -45,15 +45,15 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'log-writer.ts imports nothing of ours',
   },
   {
-    folder: 'src/log.ts',
-    values: ['src/log-writer.ts', 'src/printable.ts'],
+    folder: 'src/platform/log.ts',
+    values: ['src/platform/log-writer.ts', 'src/platform/printable.ts'],
     types: [],
     node: 'any',
     packages: ['pino'],
     says: 'log.ts imports log-writer.ts and printable.ts',
   },
   {
-    folder: 'src/text-file.ts',
+    folder: 'src/platform/text-file.ts',
     values: [],
     types: [],
     node: 'any',
@@ -61,7 +61,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'text-file.ts imports nothing of ours',
   },
   {
-    folder: 'src/runtime.ts',
+    folder: 'src/platform/node-version.ts',
     values: [],
     types: [],
     node: ['node:process'],
@@ -69,7 +69,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'runtime.ts imports nothing that an old Node.js may lack',
   },
   {
-    folder: 'src/yaml-text.ts',
+    folder: 'src/platform/yaml-text.ts',
     values: [],
     types: [],
     node: [],
@@ -77,7 +77,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'yaml-text.ts imports nothing of ours',
   },
   {
-    folder: 'src/printable.ts',
+    folder: 'src/platform/printable.ts',
     values: [],
     types: [],
     node: [],
@@ -85,7 +85,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'printable.ts imports nothing',
   },
   {
-    folder: 'src/machine-trust.ts',
+    folder: 'src/platform/system-cas.ts',
     values: [],
     types: [],
     node: 'any',
@@ -94,7 +94,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/config/',
-    values: ['src/text-file.ts', 'src/yaml-text.ts', 'src/printable.ts'],
+    values: ['src/platform/text-file.ts', 'src/platform/yaml-text.ts', 'src/platform/printable.ts'],
     types: [],
     node: 'any',
     packages: ['commander', 'smol-toml'],
@@ -118,7 +118,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/replica/',
-    values: ['src/raft/', 'src/store/', 'src/metrics.ts'],
+    values: ['src/raft/', 'src/store/', 'src/platform/metrics.ts'],
     types: ['src/api.ts'],
     node: ['node:assert', 'node:buffer', 'node:crypto', 'node:zlib'],
     packages: ['msgpackr'],
@@ -134,7 +134,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/peer/',
-    values: ['src/raft/types.ts', 'src/metrics.ts'],
+    values: ['src/raft/types.ts', 'src/platform/metrics.ts'],
     types: ['src/raft/', 'src/replica/ports.ts', 'src/replica/roster.ts', 'src/admission/'],
     node: 'any',
     packages: ['fastify', 'msgpackr', 'undici'],
@@ -150,7 +150,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/http/',
-    values: ['src/api.ts', 'src/metrics.ts', 'src/auth/'],
+    values: ['src/api.ts', 'src/platform/metrics.ts', 'src/auth/'],
     types: ['src/store/'],
     node: 'any',
     packages: ['fastify', 'pino'],
@@ -158,7 +158,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/discovery/',
-    values: ['src/config/', 'src/machine-trust.ts'],
+    values: ['src/config/', 'src/platform/system-cas.ts'],
     types: [],
     node: 'any',
     packages: ['undici'],
@@ -166,7 +166,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/proxy/',
-    values: ['src/http/', 'src/metrics.ts', 'src/discovery/', 'src/machine-trust.ts'],
+    values: ['src/http/', 'src/platform/metrics.ts', 'src/discovery/', 'src/platform/system-cas.ts'],
     types: ['src/config/'],
     node: 'any',
     packages: ['undici'],
@@ -174,7 +174,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/console/',
-    values: ['src/http/', 'src/proxy/', 'src/machine-trust.ts'],
+    values: ['src/http/', 'src/proxy/', 'src/platform/system-cas.ts'],
     types: [],
     node: 'any',
     packages: ['fastify', 'undici'],
@@ -182,7 +182,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/tls/',
-    values: ['src/machine-trust.ts', 'src/text-file.ts'],
+    values: ['src/platform/system-cas.ts', 'src/platform/text-file.ts'],
     types: ['src/config/config.ts'],
     node: 'any',
     packages: ['@peculiar/asn1-schema', '@peculiar/asn1-x509'],
@@ -190,7 +190,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/client/',
-    values: ['src/api.ts', 'src/machine-trust.ts'],
+    values: ['src/api.ts', 'src/platform/system-cas.ts'],
     types: [],
     node: 'any',
     packages: ['undici'],
@@ -206,7 +206,13 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/sidecar/',
-    values: ['src/client/', 'src/api.ts', 'src/text-file.ts', 'src/yaml-text.ts', 'src/machine-trust.ts'],
+    values: [
+      'src/client/',
+      'src/api.ts',
+      'src/platform/text-file.ts',
+      'src/platform/yaml-text.ts',
+      'src/platform/system-cas.ts',
+    ],
     types: [],
     node: 'any',
     packages: ['undici', 'smol-toml', 'yaml'],
@@ -230,7 +236,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/render/',
-    values: ['src/client/', 'src/api.ts', 'src/text-file.ts', 'src/printable.ts'],
+    values: ['src/client/', 'src/api.ts', 'src/platform/text-file.ts', 'src/platform/printable.ts'],
     types: [],
     node: 'any',
     packages: ['smol-toml'],
@@ -261,7 +267,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'backup/ turns states into files and back: it imports api.ts, store/, and of replica/ and raft/ what makes a data directory',
   },
   {
-    folder: 'src/supervisor/',
+    folder: 'src/platform/supervisor/',
     values: [],
     types: [],
     node: 'any',
@@ -319,14 +325,14 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   {
     folder: 'bin/',
     values: [
-      'src/runtime.ts',
+      'src/platform/node-version.ts',
       'src/config/',
-      'src/text-file.ts',
-      'src/machine-trust.ts',
-      'src/printable.ts',
-      'src/log.ts',
+      'src/platform/text-file.ts',
+      'src/platform/system-cas.ts',
+      'src/platform/printable.ts',
+      'src/platform/log.ts',
       'src/start.ts',
-      'src/supervisor/',
+      'src/platform/supervisor/',
       'src/client/',
       'src/transfer/',
       'src/sidecar/',

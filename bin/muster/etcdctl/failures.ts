@@ -4,7 +4,7 @@
  * Owns: the statuses, the errors of a cluster as etcdctl words them. Leaves to others: noticing failures (cluster).
  */
 import process from 'node:process'
-import { printableLines } from '../../../src/printable.ts'
+import { printableLines } from '../../../src/platform/printable.ts'
 
 /** Exit statuses of etcdctl's v2 commands. */
 export const STATUS = { done: 0, wrong: 1, noConnection: 2, refused: 4, unhealthy: 5 } as const

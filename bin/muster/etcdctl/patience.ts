@@ -4,7 +4,7 @@
  * Owns: the option, how often, what is said meanwhile, giving up. Leaves to others: what "not yet" means (the servers, members).
  */
 import type { Command } from 'commander'
-import { pause } from '../../../src/client/pause.ts'
+import { pause } from '../../../src/platform/backoff.ts'
 import { say } from '../exit.ts'
 import { timeMs } from '../go-values.ts'
 import { AskFailed } from './failures.ts'

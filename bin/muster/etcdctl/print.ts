@@ -5,7 +5,7 @@
  */
 import process from 'node:process'
 import type { EventJson, NodeJson } from '../../../src/client/node.ts'
-import { printable } from '../../../src/printable.ts'
+import { printable } from '../../../src/platform/printable.ts'
 
 /** Go escapes these for the sake of HTML and JavaScript, and has no short form for two more. */
 const ESCAPED = /[<>&\u2028\u2029]|\\[bf]/g

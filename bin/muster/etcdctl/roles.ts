@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
-import { printable } from '../../../src/printable.ts'
+import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionWords } from '../connection.ts'
 import { AuthApi } from './auth-api.ts'
 import { acting, command, examples, group } from './command.ts'

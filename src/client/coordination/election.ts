@@ -4,10 +4,11 @@
  * Owns: campaigning again and again, doing work while leading, watching who leads. Leaves to others: the queue (queue), when a
  * leader is no longer one (session). What is said of locks and pauses of a process (lock) holds here too.
  */
+
+import { delayAfter, pause } from '../../platform/backoff.ts'
 import { ClientError } from '../errors.ts'
 import { closedError } from '../failures.ts'
 import type { Position } from '../history.ts'
-import { delayAfter, pause } from '../pause.ts'
 import { CoordinationError } from './errors.ts'
 import { Keeper } from './keeper.ts'
 import { type Place, type Placed, type QueueClient, queueDirectory, readPlaces, takePlace } from './queue.ts'

@@ -10,10 +10,10 @@
  */
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
+import { delayAfter, pause } from '../../platform/backoff.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import type { Position } from '../history.ts'
 import type { Keys } from '../keys.ts'
-import { delayAfter, pause } from '../pause.ts'
 import { CoordinationError } from './errors.ts'
 import type { Keeper, KeeperClient } from './keeper.ts'
 import type { KeptKey } from './kept-key.ts'

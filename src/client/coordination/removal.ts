@@ -5,9 +5,9 @@
  * left goes when its TTL ends.
  */
 
+import { delayAfter, pause } from '../../platform/backoff.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import type { Keys } from '../keys.ts'
-import { delayAfter, pause } from '../pause.ts'
 
 /** For how long a removal is tried: longer than a change of leaders takes. Milliseconds. */
 const REMOVAL_MS_MAX = 3_000

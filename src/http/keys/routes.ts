@@ -8,7 +8,7 @@
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ErrorCode } from '../../api.ts'
-import type { RequestMeter } from '../../metrics.ts'
+import type { RequestMeter } from '../../platform/metrics.ts'
 import type { Node } from '../../store/node.ts'
 import { cleanPath } from '../../store/path.ts'
 import type { HeaderPairs } from '../cors.ts'

@@ -4,7 +4,7 @@
  * Owns: which of them are served here. Leaves to others: recognising them (request), their connections (connections), parameters and answers
  * (`../keys/`), and everything that is declined: it goes on by way of `node:http` as if it had never been here.
  */
-import type { RequestMeter } from '../../metrics.ts'
+import type { RequestMeter } from '../../platform/metrics.ts'
 import { cleanPath } from '../../store/path.ts'
 import type { Guard } from '../guard.ts'
 import { isShort, renderEvent } from '../keys/json.ts'

@@ -4,7 +4,7 @@
  * Owns: one request. Each goes over a connection of its own, as a new client's would.
  */
 import { Agent, request } from 'undici'
-import { machineTrust } from '../../machine-trust.ts'
+import { systemCaContext } from '../../platform/system-cas.ts'
 import type { CheckResult } from './check.ts'
 
 /** Bytes of the body that are read, so that the service can finish its answer; the rest is cut off. */
@@ -12,7 +12,7 @@ const BODY_BYTES_MAX = 64 * 1024
 
 /** Asks once. Never rejects. Redirects are not followed: whoever sends one is alive. */
 export async function checkHttp(url: string, signal: AbortSignal): Promise<CheckResult> {
-  const connect = /^https:/i.test(url) ? { secureContext: machineTrust() } : {}
+  const connect = /^https:/i.test(url) ? { secureContext: systemCaContext() } : {}
   const agent = new Agent({ pipelining: 0, connections: 1, connect })
   try {
     const { statusCode, body } = await request(url, {

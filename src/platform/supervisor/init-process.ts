@@ -15,7 +15,7 @@ const ORPHAN_MS = 1000
 const ENDING: readonly NodeJS.Signals[] = ['SIGTERM', 'SIGINT', 'SIGHUP']
 
 /** Takes the duties on when this process is the first one. Call it before anything handles signals. */
-export async function actAsFirstProcess(): Promise<void> {
+export async function actAsInit(): Promise<void> {
   if (process.pid !== 1) return
   // Of the first process the kernel ignores each signal that has no handler.
   for (const signal of ENDING) {

@@ -1,8 +1,8 @@
 /** The metrics of a member in Prometheus text form. */
 import { describe, expect, test } from 'vitest'
-import { timedDisk } from '../src/member/timed-disk.ts'
-import { Durations, Metrics, RequestMeter, ROUND_TRIP_BOUNDS_S } from '../src/metrics.ts'
-import { startHttp } from './support/http-member.ts'
+import { timedDisk } from '../../src/member/timed-disk.ts'
+import { Durations, Metrics, RequestMeter, ROUND_TRIP_BOUNDS_S } from '../../src/platform/metrics.ts'
+import { startHttp } from '../support/http-member.ts'
 
 describe('requests', () => {
   test('are counted by method, code and duration', () => {

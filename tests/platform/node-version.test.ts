@@ -1,6 +1,6 @@
 /** A Node.js that is too old is refused in one sentence that says what to do. */
 import { expect, test } from 'vitest'
-import { refuseCommand, refuseImport } from '../src/runtime.ts'
+import { refuseCommand, refuseImport } from '../../src/platform/node-version.ts'
 
 test.each(['18.20.4', '20.20.2', '23.11.0'])('%s is too old', (version) => {
   expect(refuseCommand('muster', version)).toBe(

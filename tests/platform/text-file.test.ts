@@ -4,8 +4,8 @@ import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { decodeText, readTextFile, TEXT_BYTES_MAX } from '../src/text-file.ts'
-import { scratchDir } from './support/scratch.ts'
+import { decodeText, readTextFile, TEXT_BYTES_MAX } from '../../src/platform/text-file.ts'
+import { scratchDir } from '../support/scratch.ts'
 
 const TEXT = 'name: größe\ndir: /世界\n'
 

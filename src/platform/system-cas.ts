@@ -7,7 +7,7 @@
 import tls, { type SecureContext } from 'node:tls'
 
 /** PEM texts. Empty where Node.js is too old to tell: its own list counts then. */
-export function machineRoots(): readonly string[] {
+export function systemCas(): readonly string[] {
   const get = tls.getCACertificates as typeof tls.getCACertificates | undefined
   return get === undefined ? [] : [...new Set([...get('default'), ...get('system')])]
 }
@@ -19,13 +19,13 @@ let shared: SecureContext | undefined
  *
  * @param own what this side shows of itself, in PEM.
  */
-export function machineTrust(own: { readonly cert?: string; readonly key?: string } = {}): SecureContext {
+export function systemCaContext(own: { readonly cert?: string; readonly key?: string } = {}): SecureContext {
   if (own.cert !== undefined || own.key !== undefined) return contextOf(own)
   shared ??= contextOf({})
   return shared
 }
 
 function contextOf(own: { readonly cert?: string; readonly key?: string }): SecureContext {
-  const roots = machineRoots()
+  const roots = systemCas()
   return tls.createSecureContext({ ...own, ...(roots.length === 0 ? {} : { ca: [...roots] }) })
 }
