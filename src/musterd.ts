@@ -8,19 +8,19 @@ import { join, resolve } from 'node:path'
 import type { Logger } from 'pino'
 import { giveSeat } from './admission/seats.ts'
 import type { Config } from './config/config.ts'
+import { IdentityFile } from './disk/identity-file.ts'
+import { DiskUsage, roomOf } from './disk/usage.ts'
 import { correctDate } from './http/date.ts'
 import { HTTP_LIMITS } from './http/limits.ts'
 import { HttpServer } from './http/server.ts'
 import { onceCaughtUp, onceVoting, votes } from './member/catch-up.ts'
 import { systemClock } from './member/clock.ts'
-import { NoteKeeper } from './member/cluster-note.ts'
 import { ClusterTime } from './member/cluster-time.ts'
 import { ClusterView } from './member/cluster-view.ts'
 import { COMPARISON_PACE, Comparisons } from './member/comparisons.ts'
 import type { MemberData } from './member/data.ts'
 import { MemberNames } from './member/dns.ts'
 import { MemberFigures } from './member/figures.ts'
-import { FolderSize, roomOf } from './member/folder-size.ts'
 import { Greetings } from './member/greetings.ts'
 import { untilLedByAnother } from './member/hand-over.ts'
 import { Leaving } from './member/leave.ts'
@@ -148,7 +148,7 @@ export async function startOn(
   })
   const memory = new MemoryWatch({ memoryBytes, replica, changed: () => void neighbours.ask() })
   const clusterTime = new ClusterTime(systemClock, replica.alarms, correctDate)
-  const data = new FolderSize(resolve(config.dataDir))
+  const data = new DiskUsage(resolve(config.dataDir))
   const port = memberPort({
     ...{ replica, transport, clock, clusterId, name: config.name, metricsText: () => metrics.text() },
     writes: new WriteGate({
@@ -255,7 +255,7 @@ export async function startOn(
   neighbours.begin()
   figures.begin()
   memberTime?.attend({ clusterId, replica, wake: driver.wake })
-  const note = new NoteKeeper({
+  const note = new IdentityFile({
     ...{ directory: resolve(config.dataDir), clusterId, memberId: id, store: restored.store, log },
     roster: replica.members.roster,
   })

@@ -13,7 +13,7 @@ import { fetchListing } from './peer/listing.ts'
 import { readClusterFile, writeClusterFile } from './proxy/cluster-file.ts'
 import { ProxyServer } from './proxy/proxy-server.ts'
 import type { Running } from './start.ts'
-import { StoreError } from './store/store-error.ts'
+import { StoreError } from './store/errors.ts'
 import type { TlsRole } from './tls/settings.ts'
 import { TlsSide } from './tls/tls-side.ts'
 

@@ -9,12 +9,12 @@ import { join, resolve } from 'node:path'
 import type { Logger } from 'pino'
 import type { Config } from './config/config.ts'
 import { DiscoveryError } from './discovery/discovery-error.ts'
+import { Database } from './disk/database.ts'
 import type { MemberHome } from './member/member.ts'
 import { isProxyDirectory } from './proxy/cluster-file.ts'
 import { readRaftState } from './replica/driver.ts'
 import { startMember } from './start-member.ts'
-import { Database } from './store/database.ts'
-import { StoreError } from './store/store-error.ts'
+import { StoreError } from './store/errors.ts'
 
 /** What runs in this process. */
 export interface Running {

@@ -1,11 +1,11 @@
 /**
  * The keys in the data directory of an etcd that was stopped, as a tree that can be exported.
  *
- * Owns: finding out that there is one, and what is left of times to live. Leaves to others: etcd's files (`src/takeover/`).
+ * Owns: finding out that there is one, and what is left of times to live. Leaves to others: etcd's files (`src/disk/etcd/`).
  */
-import { ETCD_FOLDER, holdsEtcd } from '../../src/takeover/etcd-folder.ts'
-import { type EtcdData, readEtcd } from '../../src/takeover/read-etcd.ts'
-import { keysOf } from '../../src/takeover/rows.ts'
+import { ETCD_FOLDER, holdsEtcd } from '../../src/disk/etcd/etcd-folder.ts'
+import { type EtcdData, readEtcd } from '../../src/disk/etcd/read-etcd.ts'
+import { keysOf } from '../../src/disk/etcd/rows.ts'
 import { TransferError } from '../../src/transfer/errors.ts'
 import { PathMap, type Tree, type TreeListing, type TreeNode } from '../../src/transfer/tree.ts'
 import type { Display } from './display.ts'

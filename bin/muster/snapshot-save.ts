@@ -2,7 +2,7 @@
  * `muster snapshot save`: once, or on a schedule for as long as it runs.
  *
  * Owns: its words, when the next one is due, how many are kept, telling the cluster that there is one, what is printed meanwhile. Leaves to
- * others: the file (`src/backup/save.ts`), pipes (`src/backup/deliver.ts`).
+ * others: the file (`src/disk/backup/save.ts`), pipes (`src/disk/backup/pipe.ts`).
  */
 import { existsSync, statSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
@@ -10,15 +10,15 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type Contents, summarize } from '../../src/backup/contents.ts'
-import { deliver, type Outlet, openOutlet } from '../../src/backup/deliver.ts'
-import { newestMs, prune, setFormersAside, snapshotName } from '../../src/backup/folder.ts'
-import { NOTE_KEY, type SnapshotNote } from '../../src/backup/note.ts'
-import { saveTo } from '../../src/backup/save.ts'
-import { isStandardOutput, isStream } from '../../src/backup/streams.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { ApiError } from '../../src/client/errors.ts'
 import { TIMER_MS_MAX } from '../../src/client/options.ts'
+import { type Contents, summarize } from '../../src/disk/backup/contents.ts'
+import { newestMs, prune, setFormersAside, snapshotName } from '../../src/disk/backup/folder.ts'
+import { NOTE_KEY, type SnapshotNote } from '../../src/disk/backup/last-snapshot.ts'
+import { deliver, type Outlet, openOutlet } from '../../src/disk/backup/pipe.ts'
+import { saveTo } from '../../src/disk/backup/save.ts'
+import { isStandardOutput, isStream } from '../../src/disk/backup/streams.ts'
 import { type ConnectionWords, connectionOf, wholeNumber } from './connection.ts'
 import { group } from './display.ts'
 import { EXIT, failureText, say } from './exit.ts'

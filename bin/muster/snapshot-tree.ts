@@ -1,12 +1,12 @@
 /**
  * The keys of a snapshot, as a tree that can be exported or imported: how a part of it comes back into a cluster that runs.
  *
- * Owns: telling whether a file is one, and what is left of times to live. Leaves to others: the file (`src/backup/`).
+ * Owns: telling whether a file is one, and what is left of times to live. Leaves to others: the file (`src/disk/backup/`).
  */
 import { open } from 'node:fs/promises'
-import { type Contents, nodesOf, readContents } from '../../src/backup/contents.ts'
-import { isSnapshot } from '../../src/backup/format.ts'
-import { NOTE_KEY } from '../../src/backup/note.ts'
+import { type Contents, nodesOf, readContents } from '../../src/disk/backup/contents.ts'
+import { isSnapshot } from '../../src/disk/backup/format.ts'
+import { NOTE_KEY } from '../../src/disk/backup/last-snapshot.ts'
 import { TransferError } from '../../src/transfer/errors.ts'
 import { PathMap, type Tree, type TreeListing, type TreeNode } from '../../src/transfer/tree.ts'
 

@@ -2,17 +2,17 @@
  * `muster snapshot`: everything that a cluster holds as a file, and a new cluster from it.
  *
  * Owns: the words of its commands, and what they print. Leaves to others: saving, also on a schedule (`snapshot-save.ts`), the file and
- * the data directory (`src/backup/`).
+ * the data directory (`src/disk/backup/`).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
-import { childrenOf, nodesOf, readContents, type SavedNode, summarize } from '../../src/backup/contents.ts'
-import type { SnapshotHead } from '../../src/backup/format.ts'
-import { INDEX_AHEAD, restore } from '../../src/backup/restore.ts'
 import { checkBootstrap } from '../../src/config/bootstrap.ts'
 import type { Config } from '../../src/config/config.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { OPTIONS } from '../../src/config/options.ts'
+import { childrenOf, nodesOf, readContents, type SavedNode, summarize } from '../../src/disk/backup/contents.ts'
+import type { SnapshotHead } from '../../src/disk/backup/format.ts'
+import { INDEX_AHEAD, restore } from '../../src/disk/backup/restore.ts'
 import { printable } from '../../src/platform/printable.ts'
 import { keyPath, wholeNumber } from './connection.ts'
 import { group } from './display.ts'

@@ -16,8 +16,8 @@ import {
   seatRows,
 } from '../replica/raft-rows.ts'
 import type { RosterData } from '../replica/roster.ts'
-import type { Disk } from '../store/disk.ts'
 import type { StoreOptions } from '../store/options.ts'
+import type { Disk } from '../store/ports.ts'
 import { currentGenerationRow, FIRST_GENERATION } from '../store/rows.ts'
 import type { Refusal } from './refusals.ts'
 import { type SeekPorts, seek } from './seek.ts'

@@ -7,7 +7,6 @@
  * A request is sent again when it surely was not applied, or when `repeatable` says that a second time does no harm. Nothing
  * else is ever sent twice.
  */
-
 import { delayAfter, pause } from '../platform/backoff.ts'
 import { type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { Endpoints } from './endpoints.ts'

@@ -4,7 +4,6 @@
  * Owns: the order of precedence: flags, `MUSTER_` variables, `ETCD_` variables, files, defaults. Touches neither the process
  * nor the network, and of the disk only the file of options that was asked for.
  */
-
 import { packageVersion } from '../platform/package-version.ts'
 import { printable } from '../platform/printable.ts'
 import { readTextFile, TextError } from '../platform/text-file.ts'

@@ -14,16 +14,16 @@ import { newApplication, seekerOf, type Unseated } from '../admission/enroll.ts'
 import { seek } from '../admission/seek.ts'
 import type { Application } from '../admission/seeker.ts'
 import type { Config } from '../config/config.ts'
+import { Database } from '../disk/database.ts'
+import { holdsEtcd } from '../disk/etcd/etcd-folder.ts'
+import { type ClusterNote, readNote, writeNote } from '../disk/identity-file.ts'
+import { roomOf } from '../disk/usage.ts'
 import type { PeerTls } from '../peer/options.ts'
 import type { Log } from '../replica/ports.ts'
 import { seedNames } from '../store/children.ts'
-import { Database } from '../store/database.ts'
+import { StoreError } from '../store/errors.ts'
 import type { StoreOptions } from '../store/options.ts'
-import { StoreError } from '../store/store-error.ts'
-import { holdsEtcd } from '../takeover/etcd-folder.ts'
 import { systemClock } from './clock.ts'
-import { type ClusterNote, readNote, writeNote } from './cluster-note.ts'
-import { roomOf } from './folder-size.ts'
 import type { Loading } from './loading.ts'
 import { MemberError } from './member-error.ts'
 import { checkNeighbours, withFolder } from './new-folder.ts'
@@ -67,7 +67,7 @@ export async function openData(
   await finishSalvage(directory)
   const noted = await readNote(directory)
   const isOfEtcd = holdsEtcd(directory)
-  if (isOfEtcd) await (await import('../takeover/note.ts')).checkNotResumed(directory)
+  if (isOfEtcd) await (await import('../disk/etcd/takeover-file.ts')).checkNotResumed(directory)
   const isNew = noted === undefined && !isOfEtcd && !existsSync(join(directory, 'db'))
   if (isNew) await checkNeighbours(directory)
   // Without this folder the directory would look like somebody else's.

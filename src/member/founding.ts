@@ -8,6 +8,10 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { removed, taken } from '../admission/refusals.ts'
 import type { Config } from '../config/config.ts'
+import { TakeoverError } from '../disk/etcd/errors.ts'
+import type { EtcdData } from '../disk/etcd/read-etcd.ts'
+import { membersOf } from '../disk/etcd/rows.ts'
+import { readPledge, writeNote } from '../disk/etcd/takeover-file.ts'
 import {
   askFounding,
   type Choice,
@@ -21,10 +25,6 @@ import type { Listing } from '../peer/listing.ts'
 import type { ListedMember, PeerTls } from '../peer/options.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { Log } from '../replica/ports.ts'
-import { readPledge, writeNote } from '../takeover/note.ts'
-import type { EtcdData } from '../takeover/read-etcd.ts'
-import { membersOf } from '../takeover/rows.ts'
-import { TakeoverError } from '../takeover/takeover-error.ts'
 import { agree, farthest, hear, isLike, isMajority } from './founder.ts'
 import { listenAll } from './listen.ts'
 import { MemberError } from './member-error.ts'

@@ -2,21 +2,20 @@
  * A start that takes long, as others see it: supervisors, probes, whoever reads the log.
  *
  * Owns: when clients' ports are opened early, how far reading is, whom it is told. Leaves to others: the answers (`http/early.ts`), reading
- * (`store/restore.ts`), when clients are served.
+ * (`disk/load-store.ts`), when clients are served.
  *
  * A start that is over soon opens its ports when it serves, and not before: most clients of etcd go on with the next member when a connection is
  * refused, and some only then. The port for other members stays closed while data are read. They see at once that this one is away, and it
  * cannot vote before its data were checked.
  */
-
 import { resolve } from 'node:path'
 import type { Config } from '../config/config.ts'
+import type { Database } from '../disk/database.ts'
 import { EarlyServer, type Loading as Progress, type Stranded } from '../http/early.ts'
 import type { MemberPort } from '../http/ports.ts'
 import type { HttpServer } from '../http/server.ts'
 import { packageVersion } from '../platform/package-version.ts'
 import type { Log } from '../replica/ports.ts'
-import type { Database } from '../store/database.ts'
 import { advertisedHosts } from './listen.ts'
 import type { Share } from './open-files.ts'
 import type { MemberTls } from './tls.ts'

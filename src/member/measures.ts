@@ -5,12 +5,12 @@
  * port (`http/member-metrics.ts`), and damage on the disk (`scrub.ts`).
  */
 import { join } from 'node:path'
-import { lastSnapshotMs, NOTE_KEY } from '../backup/note.ts'
+import { lastSnapshotMs, NOTE_KEY } from '../disk/backup/last-snapshot.ts'
+import { DiskUsage } from '../disk/usage.ts'
 import { ROOM_STAGES } from '../peer/vitals.ts'
 import type { Metrics } from '../platform/metrics.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { ClusterTime } from './cluster-time.ts'
-import { FolderSize } from './folder-size.ts'
 import type { MemoryWatch } from './memory.ts'
 import { ServiceCensus } from './service-census.ts'
 import type { SpaceWatch } from './space.ts'
@@ -23,7 +23,7 @@ export interface MeasuredMember {
   readonly store: StateMachine
   /** Where the data are, and how much room they have. */
   readonly directory: string
-  readonly data: FolderSize
+  readonly data: DiskUsage
   readonly tls: MemberTls
   readonly space: Pick<SpaceWatch, 'boundBytes' | 'stage'>
   readonly memory: Pick<MemoryWatch, 'memoryBytes' | 'limitBytes' | 'stage'>
@@ -34,7 +34,7 @@ export interface MeasuredMember {
 export function measureMember(metrics: Metrics, measured: MeasuredMember): void {
   const { version, clusterId, store, directory, data, tls, space, memory, time } = measured
   metrics.labelledGauge('muster_build_info', 'The version of muster that runs.', ['version'], () => [[{ version }, 1]])
-  measureDisk(metrics, data, new FolderSize(join(directory, 'db')), space)
+  measureDisk(metrics, data, new DiskUsage(join(directory, 'db')), space)
   measureMemory(metrics, store, memory)
   metrics.gauge(
     'muster_clock_difference_seconds',
@@ -69,8 +69,8 @@ export function measureMember(metrics: Metrics, measured: MeasuredMember): void 
 
 function measureDisk(
   metrics: Metrics,
-  data: FolderSize,
-  database: FolderSize,
+  data: DiskUsage,
+  database: DiskUsage,
   space: Pick<SpaceWatch, 'boundBytes' | 'stage'>,
 ): void {
   metrics.gauge(

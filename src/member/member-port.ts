@@ -4,6 +4,7 @@
  * Owns: how the replica's words become the API's. Decides nothing.
  */
 import type { MemberJson, StoreStatsJson } from '../api.ts'
+import type { DiskUsage } from '../disk/usage.ts'
 import type {
   AlarmView,
   FollowerStats,
@@ -23,7 +24,6 @@ import type { Clock } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { Command } from '../store/command.ts'
 import type { ClusterTime } from './cluster-time.ts'
-import type { FolderSize } from './folder-size.ts'
 import { TrafficMeter } from './traffic-rates.ts'
 
 const STATES = {
@@ -51,7 +51,7 @@ export interface MemberPortOptions {
   readonly transport: Pick<PeerTransport, 'counters' | 'status'>
   readonly memberChanges: MemberChangesPort
   /** Where the data are. */
-  readonly data: FolderSize
+  readonly data: DiskUsage
   readonly openSavedState: () => Promise<SavedState>
 }
 
@@ -79,7 +79,7 @@ class ReplicaPort implements EndingMemberPort {
   readonly #startWallMs: number
   readonly #transport: MemberPortOptions['transport']
   readonly #traffic: TrafficMeter
-  readonly #data: FolderSize
+  readonly #data: DiskUsage
   readonly openSavedState: () => Promise<SavedState>
 
   constructor(options: MemberPortOptions) {

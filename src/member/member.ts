@@ -4,8 +4,8 @@
  * Owns: the shapes. Leaves to `musterd.ts` how one is put together.
  */
 import type { Duplex } from 'node:stream'
+import type { Room } from '../disk/usage.ts'
 import type { ComparisonPace } from './comparisons.ts'
-import type { Room } from './folder-size.ts'
 import type { SkippedTime } from './skipped-time.ts'
 
 /** A running member. */

@@ -7,7 +7,7 @@
 import { existsSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { StoreError } from '../store/store-error.ts'
+import { StoreError } from '../store/errors.ts'
 import { MemberError } from './member-error.ts'
 
 /** What ends up around a name by mistake. */

@@ -4,12 +4,12 @@
  * Owns: what of the member's state is told, and giving leadership away when that is asked for. Leaves to others: figures (`figures.ts`), and
  * who takes over (the replica).
  */
+import type { DiskUsage } from '../disk/usage.ts'
 import type { MemberPort, SelfStats } from '../http/ports.ts'
 import type { MemberReport, ReportPort } from '../peer/report.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { MemberFigures } from './figures.ts'
-import type { FolderSize } from './folder-size.ts'
 import { untilLedByAnother } from './hand-over.ts'
 
 /** For another member to be elected, milliseconds. */
@@ -27,7 +27,7 @@ export interface OwnReportParts {
   readonly replica: Replica
   readonly figures: MemberFigures
   readonly version: string
-  readonly data: Pick<FolderSize, 'room'>
+  readonly data: Pick<DiskUsage, 'room'>
 }
 
 export class OwnReport implements ReportPort {

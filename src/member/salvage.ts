@@ -3,7 +3,7 @@
  *
  * Owns: putting the tree and the log together again, and exchanging the databases, so that a crash at any moment leaves one of the two. The
  * result is a cluster of its own, as with `--force-new-cluster`: indexes may go back, and whoever followed the old one has to notice.
- * Leaves to others: reading around the damage (`store/salvage.ts`), the new cluster (`replica/refound.ts`).
+ * Leaves to others: reading around the damage (`disk/salvage.ts`), the new cluster (`replica/refound.ts`).
  */
 import { AssertionError } from 'node:assert'
 import { existsSync } from 'node:fs'
@@ -11,6 +11,9 @@ import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import type { Config } from '../config/config.ts'
+import { Database } from '../disk/database.ts'
+import type { ClusterNote } from '../disk/identity-file.ts'
+import { type Salvaged, salvageStore } from '../disk/salvage.ts'
 import { type Entry, EntryKind, type MemberId } from '../raft/types.ts'
 import { initialMemberId } from '../replica/bootstrap.ts'
 import { decodePage, PAGE_KIND } from '../replica/log-pages.ts'
@@ -18,13 +21,10 @@ import type { Log } from '../replica/ports.ts'
 import { type Identity, type RaftState, readRaftRows } from '../replica/raft-rows.ts'
 import { refound } from '../replica/refound.ts'
 import { decodeCommand } from '../store/command-codec.ts'
-import { Database } from '../store/database.ts'
+import { StoreError } from '../store/errors.ts'
 import { currentGenerationRow, FIRST_GENERATION, type Row } from '../store/rows.ts'
-import { type Salvaged, salvageStore } from '../store/salvage.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import { StoreError } from '../store/store-error.ts'
 import { systemClock } from './clock.ts'
-import type { ClusterNote } from './cluster-note.ts'
 import { setAside } from './set-aside.ts'
 
 /** The new database is made in the one folder, which gets the other name when it is whole. */

@@ -2,15 +2,15 @@
  * All that this member holds, as a snapshot file that is made while it is sent.
  *
  * Owns: which moment it shows, and its head. Members that are far behind are sent the same rows. Leaves to others: the file's format
- * (`backup/format.ts`), who may have it (`http/snapshot.ts`).
+ * (`disk/backup/format.ts`), who may have it (`http/snapshot.ts`).
  */
 import { setTimeout as rest } from 'node:timers/promises'
-import { writeSnapshot } from '../backup/format.ts'
+import { writeSnapshot } from '../disk/backup/format.ts'
 import type { SavedState } from '../http/ports.ts'
 import type { Driver } from '../replica/driver.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { DiskView } from '../store/disk.ts'
+import type { DiskView } from '../store/ports.ts'
 import { openSnapshot } from '../store/snapshot.ts'
 
 /** Milliseconds. */

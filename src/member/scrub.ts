@@ -5,12 +5,12 @@
  * same keys. Leaves to others: what is checked (`store/leveldb/`), showing an alarm (`replica/alarms.ts`).
  */
 import { setTimeout as wait } from 'node:timers/promises'
+import { placeOf } from '../disk/data-directory.ts'
+import { checkTablesAgain } from '../disk/leveldb/verify.ts'
 import type { Metrics } from '../platform/metrics.ts'
 import type { Alarms } from '../replica/alarms.ts'
 import type { Log } from '../replica/ports.ts'
-import { placeOf } from '../store/data-directory.ts'
-import { checkTablesAgain } from '../store/leveldb/check-up.ts'
-import { StoreError } from '../store/store-error.ts'
+import { StoreError } from '../store/errors.ts'
 
 export interface ScrubPace {
   /** From the start, which has read everything, and from the end of one pass to the next. */

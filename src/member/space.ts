@@ -5,12 +5,12 @@
  * deleted keys until it happens to write their tables anew. Leaves to others: the numbers (`space-rules.ts`), and what the members'
  * stages mean together (`neighbours.ts`).
  */
+import type { Database } from '../disk/database.ts'
+import type { Room } from '../disk/usage.ts'
 import type { RoomStage } from '../peer/vitals.ts'
 import type { Alarms } from '../replica/alarms.ts'
 import type { Log } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
-import type { Database } from '../store/database.ts'
-import type { Room } from './folder-size.ts'
 import { type Bound, boundOf, judgeSpace, type Measured, type Space } from './space-rules.ts'
 
 /** Others fill disks too. Milliseconds. */

@@ -9,6 +9,8 @@ import { enroll, readApplication, type StartFlags, seekerOf, type Unseated } fro
 import { removed } from '../admission/refusals.ts'
 import { checkBootstrap } from '../config/bootstrap.ts'
 import { resolveInitialCluster } from '../discovery/resolve.ts'
+import { holdsEtcd } from '../disk/etcd/etcd-folder.ts'
+import { restoreStore } from '../disk/load-store.ts'
 import { isMember } from '../raft/membership.ts'
 import { EntryKind, memberId } from '../raft/types.ts'
 import { initialMemberId } from '../replica/bootstrap.ts'
@@ -17,13 +19,11 @@ import { joining } from '../replica/joining.ts'
 import { initialRows, type RaftState, REFOUNDED_KEY, refoundedRow, seatRows } from '../replica/raft-rows.ts'
 import { refound } from '../replica/refound.ts'
 import { loneRoster, type RosterData, UNNAMED } from '../replica/roster.ts'
-import type { Disk } from '../store/disk.ts'
+import { StoreError } from '../store/errors.ts'
 import type { StoreOptions } from '../store/options.ts'
-import { restoreStore } from '../store/restore.ts'
+import type { Disk } from '../store/ports.ts'
 import { currentGenerationRow, FIRST_GENERATION } from '../store/rows.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import { StoreError } from '../store/store-error.ts'
-import { holdsEtcd } from '../takeover/etcd-folder.ts'
 import { systemClock } from './clock.ts'
 import { MemberError } from './member-error.ts'
 import { randomId, type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
@@ -147,7 +147,7 @@ async function takenOver(
   const { dataDir } = config
   if (!holdsEtcd(dataDir)) return undefined
   // Read on this one start only: most members never saw an etcd.
-  const { readToTakeOver, takeOver } = await import('../takeover/take-over.ts')
+  const { readToTakeOver, takeOver } = await import('../disk/etcd/take-over.ts')
   const data = await readToTakeOver(dataDir, config.leaveApi3Keys, config.walDir)
   if (data.damagedSnapshot !== undefined) {
     const file = data.damagedSnapshot
@@ -165,7 +165,7 @@ async function takenOver(
     const fields = { raftIndex: data.index, storeIndex: data.store.index }
     log.info(fields, "took over etcd's data: its own files stay as they are")
   } else {
-    await (await import('../takeover/note.ts')).writeNote(dataDir, data)
+    await (await import('../disk/etcd/takeover-file.ts')).writeNote(dataDir, data)
     const { raft, store } = joining(place.clusterId, memberId(data.memberId), place.members, options)
     await disk.write([...initialRows(raft), ...store.drainRows(), currentGenerationRow(FIRST_GENERATION)], true)
     log.info({}, "another member took over this etcd cluster's data, and sends them: etcd's own files stay as they are")

@@ -3,7 +3,7 @@
  *
  * Owns: asking the clock around a write that is waited for, once a turn. Changes nothing else.
  */
-import type { Disk } from '../store/disk.ts'
+import type { Disk } from '../store/ports.ts'
 
 /** @param synced Told how long each synced write took, milliseconds; not when it failed. */
 export function timedDisk(disk: Disk, synced: (ms: number) => void): Disk {

@@ -5,8 +5,8 @@
  * to `snapshots.ts` the two slow paths that touch the disk beside the turns. The simulator runs it too, on a loop of its own.
  */
 import type { InstallSnapshot } from '../raft/message.ts'
-import type { Disk, DiskView } from '../store/disk.ts'
 import type { StoreOptions } from '../store/options.ts'
+import type { Disk, DiskView } from '../store/ports.ts'
 import { keyAfter } from '../store/rows.ts'
 import type { Log, Loop } from './ports.ts'
 import { RAFT_ROWS_FROM, RAFT_ROWS_TO, type RaftState, readRaftRows } from './raft-rows.ts'

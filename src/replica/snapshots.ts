@@ -6,8 +6,8 @@
  * switch itself (replica.ts, in one turn's batch).
  */
 import type { InstallSnapshot } from '../raft/message.ts'
-import type { Disk, DiskView } from '../store/disk.ts'
 import type { StoreOptions } from '../store/options.ts'
+import type { Disk, DiskView } from '../store/ports.ts'
 import { generationRanges, keyAfter } from '../store/rows.ts'
 import { openSnapshot, stageSnapshot } from '../store/snapshot.ts'
 import { MEMBERSHIP_KEY, readMembershipRow } from './raft-rows.ts'

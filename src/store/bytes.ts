@@ -4,7 +4,7 @@
  * Owns: numbers, strings and byte strings in a buffer, with bounds checked on reading. Leaves to others: what they
  * mean. Integers are big-endian; numbers that may exceed 32 bits are IEEE doubles, exact for safe integers.
  */
-import { StoreError } from './store-error.ts'
+import { StoreError } from './errors.ts'
 
 const BLOCK_BYTES = 64 * 1024
 const MEASURED_CHARS_MIN = 4 * 1024

@@ -10,7 +10,7 @@ import assert from 'node:assert'
 import { ADVANCED_INDEX_MAX } from '../api.ts'
 import { ByteReader, ByteWriter } from './bytes.ts'
 import { AUTH_PUTS_MAX, type AuthPut, type Command, type PrevIndex, type Ttl } from './command.ts'
-import { StoreError } from './store-error.ts'
+import { StoreError } from './errors.ts'
 
 const VERSION = 1
 

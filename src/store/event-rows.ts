@@ -8,11 +8,11 @@
  */
 import assert from 'node:assert'
 import { ByteReader, type ByteWriter, f64At } from './bytes.ts'
+import { StoreError } from './errors.ts'
 import { type Event, makeEvent } from './event.ts'
 import type { NodeView } from './node.ts'
 import { NumberQueue } from './number-queue.ts'
 import { type Row, Section } from './rows.ts'
-import { StoreError } from './store-error.ts'
 
 const VERSION = 1
 /** Behind version and count. */

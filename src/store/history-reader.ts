@@ -4,9 +4,9 @@
  * Owns: the port that watchers catch up through, and its form over a disk. Leaves to others: when to read, and what
  * becomes of the events (watch-catchup.ts); the rows (event-rows.ts).
  */
-import type { Disk } from './disk.ts'
 import type { Event } from './event.ts'
 import { decodeEvents, eventKey } from './event-rows.ts'
+import type { Disk } from './ports.ts'
 import { keyAfter, Section, sectionRange } from './rows.ts'
 
 /** Events from disk, in order, piece by piece. */

@@ -2,7 +2,7 @@
  * From rows back to a state machine, row by row.
  *
  * Owns: the order in which rows come, what is built from them, orphans that a crash left (keyspace.ts). Synchronous, so
- * that the simulator restarts its members with it too. Leaves to others: reading rows (restore.ts), receiving them
+ * that the simulator restarts its members with it too. Leaves to others: reading rows (disk/load-store.ts), receiving them
  * (snapshot.ts).
  */
 import assert from 'node:assert'

@@ -2,20 +2,20 @@
  * What bytes are in LevelDB: the sections, generations, keys, and the rows of nodes and marks.
  *
  * Owns: key layout and order, format version, node and marks encoding. Leaves to others: event rows (event-rows.ts),
- * raft's rows (the replica, in its section), writing them (database.ts).
+ * raft's rows (the replica, in its section), writing them (disk/database.ts).
  *
  * A key is `<section> <generation u32> …`. All rows of one state share a generation, so that a received snapshot can be
  * staged beside the live rows and switched to by one row. Nodes follow each other in byte order of their paths, so a
  * parent always comes before its children.
  *
- * Format history: 1, first. 2, each row but that of the format carries a checksum (seal.ts).
+ * Format history: 1, first. 2, each row but that of the format carries a checksum (disk/row-checksum.ts).
  */
 import assert from 'node:assert'
 import type { StoreStatsJson } from '../api.ts'
 import { ByteReader, type ByteWriter, f64At, utf8At } from './bytes.ts'
 import { Children } from './children.ts'
+import { StoreError } from './errors.ts'
 import { makeDirectory, makeFile, type Node } from './node.ts'
-import { StoreError } from './store-error.ts'
 
 /** One change of one key, to be written. The property names are those of LevelDB batches. */
 export type Row =
@@ -26,7 +26,7 @@ export type Row =
 export const Section = {
   /** `e <generation> <index u64>`: the events of a turn, by their first index. */
   events: 0x65,
-  /** `f`: the format version of the whole database. `f …`: the database's own (data-directory.ts). */
+  /** `f`: the format version of the whole database. `f …`: the database's own (disk/data-directory.ts). */
   format: 0x66,
   /** `g`: the generation that counts. */
   generation: 0x67,

@@ -11,9 +11,10 @@
  */
 import { crc32 } from 'node:zlib'
 import { ByteWriter } from './bytes.ts'
-import type { Disk, DiskEntry, DiskView } from './disk.ts'
+import { StoreError } from './errors.ts'
 import { eventHeadBytes } from './event-rows.ts'
 import type { StoreOptions } from './options.ts'
+import type { Disk, DiskEntry, DiskView } from './ports.ts'
 import { Rebuilder } from './rebuild.ts'
 import {
   decodeMarks,
@@ -30,7 +31,6 @@ import {
   zeroMarks,
 } from './rows.ts'
 import type { StateMachine } from './state-machine.ts'
-import { StoreError } from './store-error.ts'
 
 const MAGIC = Buffer.from('MSNP\x01', 'latin1')
 const RECORD_HEAD_BYTES = 9

@@ -9,10 +9,10 @@
  * a watcher that is slow keeps its cursor, and ends with 'cleared' when the window passes it.
  */
 import assert from 'node:assert'
+import { StoreError } from './errors.ts'
 import { type Event, eventBytes, matchesPast } from './event.ts'
 import type { HistoryReader } from './history-reader.ts'
 import { Passes } from './passes.ts'
-import { StoreError } from './store-error.ts'
 import type { LiveWatcher, WatchEnd, WatchSource } from './watch.ts'
 
 /** Events that a sink gets between two questions whether it is ready. */

@@ -1,7 +1,7 @@
 /** The disk's contract, on LevelDB, on the fake, and on the disk of the simulator. */
 import { onTestFinished } from 'vitest'
-import { Database } from '../../src/store/database.ts'
-import type { Disk } from '../../src/store/disk.ts'
+import { Database } from '../../src/disk/database.ts'
+import type { Disk } from '../../src/store/ports.ts'
 import { SimDisk } from '../sim/disk.ts'
 import { Prng } from '../sim/prng.ts'
 import { FakeDisk } from '../support/fake-disk.ts'

@@ -2,7 +2,7 @@
  * What every `Disk` promises, as a suite that LevelDB and the simulator's fake both run.
  */
 import { describe, expect, test } from 'vitest'
-import type { Disk, DiskEntry, DiskView } from '../../src/store/disk.ts'
+import type { Disk, DiskEntry, DiskView } from '../../src/store/ports.ts'
 import { keyAfter, type Row } from '../../src/store/rows.ts'
 
 /** Opens a fresh, empty disk for one test, and closes it when the test is over. */

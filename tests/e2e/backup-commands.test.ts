@@ -2,7 +2,7 @@
 import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { snapshotName } from '../../src/backup/folder.ts'
+import { snapshotName } from '../../src/disk/backup/folder.ts'
 import { NODE } from '../support/child.ts'
 import { MUSTER, MUSTERD } from '../support/commands.ts'
 import { curl } from '../support/curl.ts'

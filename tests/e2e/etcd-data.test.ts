@@ -1,4 +1,4 @@
-/** `muster export` and `muster import` on the data directory of a real etcd 3.4, with no etcd to ask (`tests/takeover/recorded.test.ts`). */
+/** `muster export` and `muster import` on the data directory of a real etcd 3.4, with no etcd to ask (`tests/disk/etcd/recorded.test.ts`). */
 import { cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -15,7 +15,7 @@ const RUN = 'set -a; . /etc/default/musterd; set +a; '
 /** Quoted in a first column, and made where the text behind it says. */
 const MADE_ELSEWHERE: Readonly<Record<string, string>> = {
   'this member was removed from the cluster': 'tests/e2e/members.test.ts',
-  'a newer muster wrote it': 'tests/store/database.test.ts',
+  'a newer muster wrote it': 'tests/disk/database.test.ts',
   MUSTER_MEMBERS_UNSETTLED: 'tests/e2e/member-commands.test.ts',
   'etcdserver: too many requests': 'tests/http/keys',
 }

@@ -1,5 +1,4 @@
 /** Connections: how requests come, what bounds them, how they end. */
-
 import { createServer, type Server } from 'node:http'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { HTTP_LIMITS, type HttpLimits } from '../../src/http/limits.ts'

@@ -1,18 +1,18 @@
 /** A member with the data of etcd ends its wait for the others only when it writes no more promises. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
+import { readEtcd } from '../../src/disk/etcd/read-etcd.ts'
+import { writeNote } from '../../src/disk/etcd/takeover-file.ts'
 import { serverConfig } from '../../src/entry/server-settings.ts'
 import { placeOf } from '../../src/member/founding.ts'
 import { askFounding, FoundingServer } from '../../src/peer/founding.ts'
 import { memberId } from '../../src/raft/types.ts'
-import { writeNote } from '../../src/takeover/note.ts'
-import { readEtcd } from '../../src/takeover/read-etcd.ts'
+import { add, dataDirOf, SELF, version } from '../disk/etcd/written-log.ts'
 import { eventually } from '../support/eventually.ts'
 import { freePort } from '../support/free-port.ts'
 import { RecordedLog } from '../support/peer-members.ts'
-import { add, dataDirOf, SELF, version } from '../takeover/written-log.ts'
 
-vi.mock(import('../../src/takeover/note.ts'), { spy: true })
+vi.mock(import('../../src/disk/etcd/takeover-file.ts'), { spy: true })
 
 test('a promise that is being written when the port closes is waited for: the caller writes the same file next', async () => {
   const dataDir = await dataDirOf([add(SELF), version('3.4.0')])

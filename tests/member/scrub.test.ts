@@ -1,12 +1,11 @@
 /** Tables are read again while the member runs: damage is an alarm, and merging tables is none. */
-
 import { randomBytes } from 'node:crypto'
 import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { Database } from '../../src/disk/database.ts'
 import { Scrub } from '../../src/member/scrub.ts'
 import { Metrics } from '../../src/platform/metrics.ts'
-import { Database } from '../../src/store/database.ts'
 import type { Row } from '../../src/store/rows.ts'
 import { eventually } from '../support/eventually.ts'
 import { scratchDir } from '../support/scratch.ts'

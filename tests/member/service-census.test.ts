@@ -1,7 +1,7 @@
 /** Registered services are counted as `muster discover` sees them, and no key that anybody writes breaks the count. */
 import { expect, test } from 'vitest'
 import { putRole } from '../../src/auth/records.ts'
-import { FolderSize } from '../../src/member/folder-size.ts'
+import { DiskUsage } from '../../src/disk/usage.ts'
 import { measureMember } from '../../src/member/measures.ts'
 import { SERVICES_TOLD_MAX, ServiceCensus } from '../../src/member/service-census.ts'
 import type { MemberTls } from '../../src/member/tls.ts'
@@ -81,7 +81,7 @@ test('a member tells of its version, disk, history, watches and services, whatev
   const metrics = new Metrics({ ofProcess: false })
   const tls = { client: { expiresWallMs: 5000 }, peer: undefined, close: () => {} } as unknown as MemberTls
   const directory = await scratchDir()
-  const data = new FolderSize(directory)
+  const data = new DiskUsage(directory)
   measureMember(metrics, {
     ...{ clusterId: 'c', version: '1.2.3', store: member.store, directory, data, tls },
     ...{ space: { boundBytes: 1e9, stage: 'low' }, time: { aheadMs: -3_600_000 } },

@@ -1,6 +1,6 @@
 /** A member watches its room as it is used up, and has the database give back what was deleted. The disk is a fake: no root, no real full disk. */
 import { expect, onTestFinished, test } from 'vitest'
-import type { Room } from '../../src/member/folder-size.ts'
+import type { Room } from '../../src/disk/usage.ts'
 import { SpaceWatch } from '../../src/member/space.ts'
 import { Alarms } from '../../src/replica/alarms.ts'
 import { SILENT } from '../replica/builders.ts'

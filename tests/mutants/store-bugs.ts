@@ -3,7 +3,7 @@ import type { Bug } from './bug.ts'
 
 const MACHINE = 'src/store/state-machine.ts'
 const KEYSPACE = 'src/store/keyspace.ts'
-const DATABASE = 'src/store/database.ts'
+const DATABASE = 'src/disk/database.ts'
 const WATCH = 'src/store/watch.ts'
 
 const KEYS: readonly Bug[] = [
@@ -130,19 +130,19 @@ const WATCHERS: readonly Bug[] = [
 const LEVEL: readonly Bug[] = [
   {
     name: 'LevelDB is not told to sync',
-    file: 'src/store/level-writer.ts',
+    file: 'src/disk/level-writer.ts',
     find: 'const SYNCED = { sync: true }',
     put: 'const SYNCED = { sync: false }',
     risks: 'data',
-    test: 'tests/store/synced.test.ts',
+    test: 'tests/disk/synced.test.ts',
   },
   {
     name: 'batches of LevelDB overtake each other',
-    file: 'src/store/level-writer.ts',
+    file: 'src/disk/level-writer.ts',
     find: 'this.#stored = this.#stored.then(async () => {',
     put: 'this.#stored = Promise.resolve().then(async () => {',
     risks: 'data',
-    test: 'tests/store/synced.test.ts',
+    test: 'tests/disk/synced.test.ts',
   },
   {
     name: 'batches overtake each other in the ring',
@@ -150,15 +150,15 @@ const LEVEL: readonly Bug[] = [
     find: 'const isNext = this.#syncedCount === this.#count',
     put: 'const isNext = true',
     risks: 'data',
-    test: 'tests/store/ring/order.test.ts',
+    test: 'tests/disk/ring/order.test.ts',
   },
   {
     name: 'the ring is not synced',
-    file: 'src/store/ring/ring-file.ts',
+    file: 'src/disk/ring/ring-file.ts',
     find: 'constants.O_DSYNC | ',
     put: '',
     risks: 'data',
-    test: 'tests/store/ring/order.test.ts',
+    test: 'tests/disk/ring/order.test.ts',
   },
   {
     name: 'the ring overwrites what LevelDB does not have yet',
@@ -166,39 +166,39 @@ const LEVEL: readonly Bug[] = [
     find: '    await this.#otherHalfStored\n',
     put: '',
     risks: 'data',
-    test: 'tests/store/ring/order.test.ts',
+    test: 'tests/disk/ring/order.test.ts',
   },
   {
     name: 'the count of a torn batch is used again',
-    file: 'src/store/ring/replay.ts',
+    file: 'src/disk/ring/replay.ts',
     find: 'usedCount: Math.max(count, countMax)',
     put: 'usedCount: count',
     risks: 'data',
-    test: 'tests/store/ring/replay.test.ts',
+    test: 'tests/disk/ring/replay.test.ts',
   },
   {
     name: 'a batch that is missing in the ring counts as its end',
-    file: 'src/store/ring/replay.ts',
+    file: 'src/disk/ring/replay.ts',
     find: 'if (countMax > count + 1)',
     put: 'if (countMax < 0)',
     risks: 'data',
-    test: 'tests/store/ring/replay.test.ts',
+    test: 'tests/disk/ring/replay.test.ts',
   },
   {
     name: 'a database that ends before the last synced write is served',
-    file: 'src/store/data-directory.ts',
+    file: 'src/disk/data-directory.ts',
     find: 'if (noted !== undefined && replay.count < noted.count)',
     put: 'if (noted !== undefined && replay.count < 0)',
     risks: 'data',
-    test: 'tests/store/missing-files.test.ts',
+    test: 'tests/disk/missing-files.test.ts',
   },
   {
     name: 'a damaged record of a journal counts as its end',
-    file: 'src/store/leveldb/journals.ts',
+    file: 'src/disk/leveldb/journals.ts',
     find: '    if (damagedAt !== undefined) return',
     put: '    if (damagedAt === -1) return',
     risks: 'data',
-    test: 'tests/store/missing-files.test.ts',
+    test: 'tests/disk/missing-files.test.ts',
   },
 ]
 

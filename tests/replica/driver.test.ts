@@ -1,11 +1,11 @@
 /** The loop around a replica, on a disk that can break. */
 import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { restoreStore } from '../../src/disk/load-store.ts'
 import type { InstallSnapshot } from '../../src/raft/message.ts'
 import { Driver, readRaftState } from '../../src/replica/driver.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import type { OutgoingSnapshot } from '../../src/replica/snapshots.ts'
 import type { WriteAnswer } from '../../src/replica/waiters.ts'
-import { restoreStore } from '../../src/store/restore.ts'
 import { FakeDisk } from '../support/fake-disk.ts'
 import { makeReplica, makeSettings, SILENT, setCommand } from './builders.ts'
 

@@ -1,8 +1,8 @@
 /** A disk that does not answer: who waits is told when the time is up, and a leader leads no longer. */
 import { expect, test } from 'vitest'
+import { restoreStore } from '../../src/disk/load-store.ts'
 import { Driver, readRaftState } from '../../src/replica/driver.ts'
 import type { Replica } from '../../src/replica/replica.ts'
-import { restoreStore } from '../../src/store/restore.ts'
 import { FakeDisk } from '../support/fake-disk.ts'
 import { makeReplica, makeSettings, SILENT, setCommand, turns } from './builders.ts'
 

@@ -2,13 +2,13 @@
  * The disk of one simulated member: writes take time, a crash loses what was not synced, and some disks are worse than that.
  *
  * Owns: which batches are under way, when they land, what a crash does to them; a disk that hangs, refuses, or changes a bit. The rows themselves are in the fake disk
- * that passes the contract suite. As in `store/database.ts`, rows that need no sync wait for the next batch that does, and
+ * that passes the contract suite. As in `disk/database.ts`, rows that need no sync wait for the next batch that does, and
  * views show synced rows only: the least that the contract allows.
  */
-import type { Disk, DiskEntry, DiskView } from '../../src/store/disk.ts'
+import { seal, unseal } from '../../src/disk/row-checksum.ts'
+import { StoreError } from '../../src/store/errors.ts'
+import type { Disk, DiskEntry, DiskView } from '../../src/store/ports.ts'
 import { type Row, Section } from '../../src/store/rows.ts'
-import { seal, unseal } from '../../src/store/seal.ts'
-import { StoreError } from '../../src/store/store-error.ts'
 import { FakeDisk } from '../support/fake-disk.ts'
 import type { Prng } from './prng.ts'
 import type { SimProcess } from './process.ts'
@@ -158,7 +158,7 @@ export class SimDisk {
     }
   }
 
-  /** Reads as `store/database.ts` does: a row that is not what was written is never handed out. */
+  /** Reads as `disk/database.ts` does: a row that is not what was written is never handed out. */
   #view(): DiskView {
     const view = this.#rows.view()
     const damaged = this.#damaged

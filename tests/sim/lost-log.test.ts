@@ -1,6 +1,6 @@
 /** A disk loses the latest rows of its member, which starts as if nothing were wrong: the others do not lose them with it. */
 import { expect, test } from 'vitest'
-import type { DiskEntry } from '../../src/store/disk.ts'
+import type { DiskEntry } from '../../src/store/ports.ts'
 import type { SimMember } from './member.ts'
 import { CALM_NETWORK } from './network.ts'
 import { calmWorld, end, fill, mustAgree, readQuorum, roles } from './scenario.ts'

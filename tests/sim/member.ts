@@ -4,7 +4,7 @@
  * Owns: start from rows, crash, pause, and what checkers see of a turn. Leaves to others: the network, clients, which fault comes
  * when.
  */
-
+import { restoreStore } from '../../src/disk/load-store.ts'
 import { isMember } from '../../src/raft/membership.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { MemberId } from '../../src/raft/types.ts'
@@ -18,7 +18,6 @@ import { loneRoster } from '../../src/replica/roster.ts'
 import type { DiskWrite } from '../../src/replica/turn.ts'
 import { diskHistoryReader } from '../../src/store/history-reader.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
-import { restoreStore } from '../../src/store/restore.ts'
 import { currentGenerationRow, FIRST_GENERATION } from '../../src/store/rows.ts'
 import type { WatchedMember } from './checker.ts'
 import type { SimMachineClock } from './clocks.ts'

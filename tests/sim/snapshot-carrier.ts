@@ -5,7 +5,7 @@
  * promises. What is sent and staged, and how, is the product's (replica/driver.ts).
  */
 import type { InstallSnapshot } from '../../src/raft/message.ts'
-import { StoreError } from '../../src/store/store-error.ts'
+import { StoreError } from '../../src/store/errors.ts'
 import { SimFailure, wrong } from './failure.ts'
 import type { SimMember } from './member.ts'
 import type { SimNetwork } from './network.ts'

@@ -9,7 +9,7 @@ import { type Bootstrap, bootstrap, initialMemberId } from '../../src/replica/bo
 import type { ConditionCode, Log } from '../../src/replica/ports.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import type { Command } from '../../src/store/command.ts'
-import { StoreError } from '../../src/store/store-error.ts'
+import { StoreError } from '../../src/store/errors.ts'
 import type { Write } from './checker.ts'
 import { SimMachineClock } from './clocks.ts'
 import { SimDisk } from './disk.ts'

@@ -1,10 +1,10 @@
 /** The store index is taken further, and the past ends there. */
 import { expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../src/api.ts'
+import { restoreStore } from '../../src/disk/load-store.ts'
 import type { Event } from '../../src/store/event.ts'
 import { diskHistoryReader } from '../../src/store/history-reader.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
-import { restoreStore } from '../../src/store/restore.ts'
 import { Section, sectionRange } from '../../src/store/rows.ts'
 import type { WatchAnswer, WatchEnd } from '../../src/store/watch.ts'
 import { FakeDisk } from '../support/fake-disk.ts'

@@ -1,8 +1,8 @@
 /** Users, roles and the auth flag as the auth command leaves them. */
 import { expect, test } from 'vitest'
+import { restoreStore } from '../../src/disk/load-store.ts'
 import type { AuthPut, Command } from '../../src/store/command.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
-import { restoreStore } from '../../src/store/restore.ts'
 import { currentGenerationRow, FIRST_GENERATION } from '../../src/store/rows.ts'
 import { openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
 import { FakeDisk } from '../support/fake-disk.ts'

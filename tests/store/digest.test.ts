@@ -1,8 +1,8 @@
 /** Digests at an awaited index, and where two trees part. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { restoreStore } from '../../src/disk/load-store.ts'
 import { Landmarks } from '../../src/store/landmarks.ts'
-import { restoreStore } from '../../src/store/restore.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { FakeDisk } from '../support/fake-disk.ts'
 import { command, StoreRig } from '../support/store-rig.ts'

@@ -1,12 +1,12 @@
 /** One state, four ways: live, from its rows, from a snapshot of them, and from what a crash left plus the log. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { restoreStore } from '../../src/disk/load-store.ts'
 import { ByteWriter } from '../../src/store/bytes.ts'
 import type { Command } from '../../src/store/command.ts'
 import type { Event } from '../../src/store/event.ts'
 import { diskHistoryReader } from '../../src/store/history-reader.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../src/store/options.ts'
-import { restoreStore } from '../../src/store/restore.ts'
 import { nodeKey, Section, sectionRange } from '../../src/store/rows.ts'
 import { openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'

@@ -1,8 +1,8 @@
 /** Snapshots: bounded chunks, and nothing of a damaged one is kept. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { Database } from '../../src/store/database.ts'
-import type { Disk } from '../../src/store/disk.ts'
-import { restoreStore } from '../../src/store/restore.ts'
+import { Database } from '../../src/disk/database.ts'
+import { restoreStore } from '../../src/disk/load-store.ts'
+import type { Disk } from '../../src/store/ports.ts'
 import { currentGenerationRow, generationRanges, keyAfter, type Row } from '../../src/store/rows.ts'
 import { CHUNK_BYTES_MAX, openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
 import { FakeDisk } from '../support/fake-disk.ts'

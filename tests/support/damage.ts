@@ -5,7 +5,7 @@
  */
 import { readdir, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Database } from '../../src/store/database.ts'
+import { Database } from '../../src/disk/database.ts'
 
 /** Cuts every table of the database to nothing. */
 export async function emptyTables(dataDir: string): Promise<void> {

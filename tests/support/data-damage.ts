@@ -6,10 +6,10 @@
  */
 import { cp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Database } from '../../src/store/database.ts'
-import type { DiskEntry } from '../../src/store/disk.ts'
+import { Database } from '../../src/disk/database.ts'
+import { readMark } from '../../src/disk/sync-mark.ts'
+import type { DiskEntry } from '../../src/store/ports.ts'
 import { keyAfter, type Row } from '../../src/store/rows.ts'
-import { readMark } from '../../src/store/sync-mark.ts'
 import { eventually } from './eventually.ts'
 import { command, StoreRig } from './store-rig.ts'
 

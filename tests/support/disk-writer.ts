@@ -6,7 +6,7 @@
  * Owns: writes that follow from their number alone, so that the next life knows what has to be there. Says `open`, then the number of each write
  * that the disk has.
  */
-import { Database } from '../../src/store/database.ts'
+import { Database } from '../../src/disk/database.ts'
 import type { Row } from '../../src/store/rows.ts'
 
 const KEYS = 50

@@ -3,9 +3,9 @@
  *
  * Owns: the promises of `Disk` (contract suite: tests/contract/disk.ts), a synchronous core for the simulator, crashes.
  */
-import type { Disk, DiskEntry, DiskView, EntriesOptions } from '../../src/store/disk.ts'
+import { StoreError } from '../../src/store/errors.ts'
+import type { Disk, DiskEntry, DiskView, EntriesOptions } from '../../src/store/ports.ts'
 import type { Row } from '../../src/store/rows.ts'
-import { StoreError } from '../../src/store/store-error.ts'
 
 /** What a batch overwrote: the rows as they were, for undoing it. */
 type Undo = (readonly [key: string, before: Buffer | undefined])[]

@@ -1,5 +1,5 @@
 /** The bytes of a snapshot file, made of a store that a test filled. */
-import { type SnapshotHead, writeSnapshot } from '../../src/backup/format.ts'
+import { type SnapshotHead, writeSnapshot } from '../../src/disk/backup/format.ts'
 import { openSnapshot } from '../../src/store/snapshot.ts'
 import { FakeDisk } from './fake-disk.ts'
 import { StoreRig } from './store-rig.ts'

@@ -251,7 +251,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'entry/ is what programs import from the package: it imports everything in src/',
   },
   {
-    folder: 'src/takeover/',
+    folder: 'src/disk/etcd/',
     values: ['src/store/', 'src/replica/raft-rows.ts', 'src/raft/types.ts'],
     types: ['src/api.ts'],
     node: 'any',
@@ -259,7 +259,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'takeover/ turns files of etcd into rows: it imports store/, and of replica/ and raft/ what makes rows',
   },
   {
-    folder: 'src/backup/',
+    folder: 'src/disk/backup/',
     values: ['src/api.ts', 'src/store/', 'src/replica/raft-rows.ts', 'src/replica/bootstrap.ts', 'src/raft/types.ts'],
     types: [],
     node: 'any',
@@ -339,8 +339,8 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'src/ambassador/',
       'src/dns/',
       'src/render/',
-      'src/takeover/',
-      'src/backup/',
+      'src/disk/etcd/',
+      'src/disk/backup/',
       'src/console/',
     ],
     types: [],
@@ -396,7 +396,7 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
 ]
 
 /** The only files that may import `level`. */
-export const LEVEL_FILES: readonly string[] = ['src/store/data-directory.ts']
+export const LEVEL_FILES: readonly string[] = ['src/disk/data-directory.ts']
 
 /** Folders whose files take no clock, timer, promise, random source or locale. */
 export const PURE_FOLDERS: readonly string[] = ['src/raft/', 'src/store/', 'src/replica/', 'src/admission/']
@@ -408,23 +408,23 @@ export const IMPURE_FILES: Readonly<Record<string, string>> = {
   'src/admission/seek.ts': 'waits for the answers of other members',
   'src/admission/enroll.ts': 'waits for a seat, and for the disk',
   'src/admission/seats.ts': 'waits for changes of the members',
-  'src/store/database.ts': 'is the disk',
-  'src/store/level-view.ts': 'reads the disk',
-  'src/store/level-writer.ts': 'writes to LevelDB',
-  'src/store/ring/ring-file.ts': 'writes the ring',
-  'src/store/ring/replay.ts': 'reads the ring at a start',
-  'src/store/data-directory.ts': 'opens the disk',
-  'src/store/migration.ts': 'rewrites the rows of an older format',
-  'src/store/sync-mark.ts': 'writes beside the database how far it got',
-  'src/store/leveldb/check-up.ts': 'reads the files of a database before it is opened',
-  'src/store/leveldb/mending.ts': 'puts files right before the database is opened',
-  'src/store/leveldb/table.ts': 'reads the tables of a database',
-  'src/store/leveldb/run.ts': 'reads the rows of tables',
-  'src/store/leveldb/scan.ts': 'waits for rows that are read',
-  'src/store/leveldb/salvage.ts': 'reads what is left of a damaged database',
-  'src/store/salvage.ts': 'waits for what is read of a damaged database',
+  'src/disk/database.ts': 'is the disk',
+  'src/disk/level-view.ts': 'reads the disk',
+  'src/disk/level-writer.ts': 'writes to LevelDB',
+  'src/disk/ring/ring-file.ts': 'writes the ring',
+  'src/disk/ring/replay.ts': 'reads the ring at a start',
+  'src/disk/data-directory.ts': 'opens the disk',
+  'src/disk/formats/migration.ts': 'rewrites the rows of an older format',
+  'src/disk/sync-mark.ts': 'writes beside the database how far it got',
+  'src/disk/leveldb/verify.ts': 'reads the files of a database before it is opened',
+  'src/disk/leveldb/repair.ts': 'puts files right before the database is opened',
+  'src/disk/leveldb/table.ts': 'reads the tables of a database',
+  'src/disk/leveldb/run.ts': 'reads the rows of tables',
+  'src/disk/leveldb/scan.ts': 'waits for rows that are read',
+  'src/disk/leveldb/salvage.ts': 'reads what is left of a damaged database',
+  'src/disk/salvage.ts': 'waits for what is read of a damaged database',
   'src/store/snapshot.ts': 'streams rows from and to the disk',
   'src/store/history-reader.ts': 'reads old events from the disk',
   'src/store/watch-catchup.ts': 'feeds a watcher from the disk until memory covers it',
-  'src/store/restore.ts': 'reads rows from the disk at start',
+  'src/disk/load-store.ts': 'reads rows from the disk at start',
 }

@@ -2,17 +2,17 @@
  * `muster backup`: etcdctl's command of that name copies the data of a member that runs into a directory, on which a new cluster of one can
  * be started.
  *
- * Owns: meaning the same here, where the copy comes over the network. Leaves to others: the snapshot and the data directory (`src/backup/`).
+ * Owns: meaning the same here, where the copy comes over the network. Leaves to others: the snapshot and the data directory (`src/disk/backup/`).
  */
 import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import type { Command } from 'commander'
-import { INDEX_AHEAD, restore } from '../../../src/backup/restore.ts'
-import { saveTo } from '../../../src/backup/save.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { loadConfig } from '../../../src/config/load.ts'
-import { holdsEtcd } from '../../../src/takeover/etcd-folder.ts'
+import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
+import { saveTo } from '../../../src/disk/backup/save.ts'
+import { holdsEtcd } from '../../../src/disk/etcd/etcd-folder.ts'
 import { connectionOf } from '../connection.ts'
 import { acting, command, examples } from './command.ts'
 import { CommandFailed, STATUS } from './failures.ts'

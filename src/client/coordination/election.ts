@@ -4,7 +4,6 @@
  * Owns: campaigning again and again, doing work while leading, watching who leads. Leaves to others: the queue (queue), when a
  * leader is no longer one (session). What is said of locks and pauses of a process (lock) holds here too.
  */
-
 import { delayAfter, pause } from '../../platform/backoff.ts'
 import { ClientError } from '../errors.ts'
 import { closedError } from '../failures.ts'

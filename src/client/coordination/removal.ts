@@ -4,7 +4,6 @@
  * Owns: patience with a cluster that is between two leaders, and its end; the empty directory that would stay behind. A key that is
  * left goes when its TTL ends.
  */
-
 import { delayAfter, pause } from '../../platform/backoff.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import type { Keys } from '../keys.ts'

@@ -1,8 +1,8 @@
 /** Backups of simulated disks, and data directories made of them as `muster snapshot restore` makes them. */
-import { restoredState } from '../../../src/backup/restore.ts'
+import { restoredState } from '../../../src/disk/backup/restore.ts'
+import { restoreStore } from '../../../src/disk/load-store.ts'
 import type { InitialMember } from '../../../src/replica/bootstrap.ts'
 import { initialRows, restoredRow } from '../../../src/replica/raft-rows.ts'
-import { restoreStore } from '../../../src/store/restore.ts'
 import { type Row, Section } from '../../../src/store/rows.ts'
 import { keysIn } from '../checkers/surviving-copy.ts'
 import type { Machine } from './machine.ts'

@@ -4,8 +4,8 @@
  * After a careful operator every member has to serve again, with all that was acknowledged. After a reckless one no disk may have
  * lost what it held.
  */
+import { restoreStore } from '../../../src/disk/load-store.ts'
 import { readRaftState } from '../../../src/replica/driver.ts'
-import { restoreStore } from '../../../src/store/restore.ts'
 import { NothingLost } from '../checkers/nothing-lost.ts'
 import { WRITTEN } from '../checkers/surviving-copy.ts'
 import { asFailure, report, SimFailure } from '../failure.ts'

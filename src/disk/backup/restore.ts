@@ -1,0 +1,144 @@
+/**
+ * A new cluster from a snapshot: the data directory of one of its members.
+ *
+ * Owns: what is kept (keys, hidden ones too, indexes, times to live, users, roles) and what is not (the old members, the old ids, the past
+ * of watches), and that a data directory is there whole or not at all. Every member makes its own from the same file and the same
+ * options, and all come out equal, so that they can found one cluster when they start (`admission/`). Source of the ids: API page, 13.5.
+ */
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, rename, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { ADVANCED_INDEX_MAX } from '../../api.ts'
+import { compareMemberIds, type SnapshotMeta } from '../../raft/types.ts'
+import { clusterId, type InitialMember, initialMemberId } from '../../replica/bootstrap.ts'
+import { initialRows, type RaftState, restoredRow } from '../../replica/raft-rows.ts'
+import type { Command } from '../../store/command.ts'
+import { currentGenerationRow, FIRST_GENERATION } from '../../store/rows.ts'
+import { Database } from '../database.ts'
+import { type Contents, readContents } from './contents.ts'
+import { BackupError } from './errors.ts'
+import { syncFolder } from './save.ts'
+
+/** Where the database is made. A member refuses a directory that holds this and no data, so one that was cut short is never started. */
+const UNFINISHED = 'restoring'
+/** Where a member looks for it. */
+const FINISHED = 'db'
+/** What a fresh volume or a desktop may leave in an empty directory. */
+const HARMLESS = /^(lost\+found|\..*)$/
+
+/**
+ * How far the index goes on by default. Clients may have seen more than the snapshot knows: indexes are never given twice as long as fewer
+ * changes than these were made since. It leaves room for twenty restores in programs that keep an index in 32 bits.
+ */
+export const INDEX_AHEAD = 100_000_000
+
+export interface RestoreOptions {
+  readonly file: string
+  readonly dataDir: string
+  /** All members of the new cluster. */
+  readonly members: readonly InitialMember[]
+  /** Which of them this data directory is for. */
+  readonly name: string
+  readonly token: string
+  /** How far the index goes on; 0: not at all, and the past of watches is kept. */
+  readonly indexAhead: number
+}
+
+export interface Restored {
+  readonly contents: Contents
+  readonly clusterId: string
+  readonly memberId: string
+}
+
+/**
+ * Makes the data directory.
+ *
+ * @throws BackupError when the file is damaged or the directory holds anything: then nothing was changed. StoreError when the disk fails.
+ */
+export async function restore(options: RestoreOptions): Promise<Restored> {
+  const { dataDir } = options
+  await mkdir(dataDir, { recursive: true, mode: 0o700 })
+  await checkEmpty(dataDir)
+  const unfinished = join(dataDir, UNFINISHED)
+  if (existsSync(unfinished)) await clearLeftovers(unfinished)
+  try {
+    const restored = await restoreInto(unfinished, options)
+    // Fails where another one was faster: a folder is never put over one that holds anything.
+    await rename(join(unfinished, FINISHED), join(dataDir, FINISHED))
+    await syncFolder(dataDir)
+    return restored
+  } finally {
+    await rm(unfinished, { recursive: true, force: true })
+  }
+}
+
+async function checkEmpty(dataDir: string): Promise<void> {
+  const found = (await readdir(dataDir)).filter((name) => !HARMLESS.test(name) && name !== UNFINISHED)
+  if (found.length === 0) return
+  const sentence = `${dataDir} holds data already (${found.slice(0, 3).join(', ')}), and nothing is restored over data: name another directory, or move that one away`
+  throw new BackupError('MUSTER_RESTORE_OVER_DATA', sentence)
+}
+
+/** Removes what a restore left that was killed. @throws StoreError MUSTER_DATA_DIR_LOCKED when one is still at work. */
+async function clearLeftovers(unfinished: string): Promise<void> {
+  const left = await Database.open(unfinished).catch((error: unknown) => {
+    if (error instanceof Error && 'code' in error && error.code === 'MUSTER_DATA_DIR_LOCKED') throw error
+  })
+  await left?.close()
+  await rm(unfinished, { recursive: true, force: true })
+}
+
+async function restoreInto(directory: string, options: RestoreOptions): Promise<Restored> {
+  const disk = await Database.open(directory)
+  try {
+    const contents = await readContents(options.file, disk)
+    const raft = restoredState(contents, options)
+    const rows = [...contents.store.drainRows(), ...initialRows(raft), currentGenerationRow(FIRST_GENERATION)]
+    await disk.write([...rows, restoredRow(raft)], true)
+    return { contents, ...raft.identity }
+  } finally {
+    await disk.close()
+  }
+}
+
+/**
+ * Makes the state that of the new cluster, by commands as its log might hold them.
+ *
+ * The ids come from the file too: they differ from those of the cluster that was saved, whose members might still be about.
+ */
+export function restoredState(
+  { store, head, fileDigest }: Pick<Contents, 'store' | 'fileDigest'> & { readonly head: { readonly clockMs: number } },
+  options: Omit<RestoreOptions, 'file' | 'dataDir'>,
+): RaftState {
+  const { name, token, indexAhead } = options
+  const members = options.members
+    .map((member) => ({ ...member, id: initialMemberId(member.peerUrls, `${token} ${fileDigest}`) }))
+    .sort((a, b) => compareMemberIds(a.id, b.id))
+  const self = members.find((member) => member.name === name)
+  if (self === undefined) throw new TypeError(`cannot restore as "${name}": it is not among the initial members`)
+
+  // What was left of a time to live when the snapshot was taken is left now.
+  const stampMs = Math.max(store.clockMs, head.clockMs)
+  const apply = (command: Command): void => {
+    store.apply({ index: store.appliedIndex + 1, term: store.appliedTerm, stampMs }, command)
+  }
+  for (const { id } of store.members.list()) apply({ kind: 'removeMember', id })
+  for (const { id, peerUrls } of members) {
+    apply({ kind: 'putMember', id, peerUrls, name: undefined, clientUrls: undefined })
+  }
+  const index = Math.min(store.storeIndex + indexAhead, ADVANCED_INDEX_MAX)
+  if (index > store.storeIndex) apply({ kind: 'advanceIndex', to: index })
+
+  const voters = members.map(({ id }) => id)
+  const membership = { voters, learners: [] }
+  const { appliedIndex, appliedTerm: term } = store
+  const logStart: SnapshotMeta = { index: appliedIndex, term, stampMs, membership }
+  return {
+    identity: { clusterId: clusterId(voters), memberId: self.id },
+    hardState: { term, vote: undefined, commitIndex: appliedIndex },
+    logStart,
+    membership,
+    entries: [],
+    pageStarts: [],
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * Snapshots of etcd 2 and 3: `member/snap/TERM-INDEX.snap`.
+ *
+ * Owns: their names and sums. Leaves to others: which one counts (`read-etcd.ts`), the store's JSON in it (`etcd-store.ts`).
+ */
+import { readdir, readFile } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { crc32c } from '../leveldb/crc32c.ts'
+import { damaged } from './errors.ts'
+import { Message } from './protobuf.ts'
+
+/** A snapshot of the v2 store. */
+export interface EtcdSnapshot {
+  readonly file: string
+  readonly index: number
+  readonly term: number
+  /** Members that vote, in hex without leading zeros. */
+  readonly voters: readonly string[]
+  readonly learners: readonly string[]
+  /** The store as JSON. */
+  readonly store: Uint8Array
+}
+
+const NAME = /^[0-9a-f]{16}-[0-9a-f]{16}\.snap$/
+const INDEX_DIGITS = 16
+
+/** The files of all snapshots, newest first. */
+export async function listSnapshots(folder: string): Promise<readonly string[]> {
+  const names = (await readdir(folder).catch(none)).filter((each) => NAME.test(each))
+  return names
+    .sort()
+    .reverse()
+    .map((name) => join(folder, name))
+}
+
+/** The index in a snapshot's name, which is known even where its content is damaged. */
+export function snapshotIndex(file: string): number {
+  return Number.parseInt(basename(file, '.snap').slice(-INDEX_DIGITS), 16)
+}
+
+/** @throws TakeoverError MUSTER_ETCD_DATA_DAMAGED */
+export async function readSnapshot(file: string): Promise<EtcdSnapshot> {
+  const bytes = await readFile(file)
+  try {
+    const { data, sum } = unwrap(bytes)
+    if (data.length === 0) throw new Error('it is empty')
+    if (crc32c(data) !== sum) throw new Error('its sum does not match')
+    const snapshot = new Message(data)
+    const metadata = new Message(snapshot.bytes(2))
+    const ids = (field: number): readonly string[] =>
+      new Message(metadata.bytes(1)).all(field).map((id) => id.toString(16))
+    const members = { voters: ids(1), learners: ids(2) }
+    return { file, index: metadata.number(2), term: metadata.number(3), ...members, store: snapshot.bytes(1) }
+  } catch (error) {
+    throw damaged(file, `is damaged (${error instanceof Error ? error.message : String(error)})`, error)
+  }
+}
+
+/** etcd makes the folder with its first start, so without it there is no snapshot either. */
+function none(error: unknown): readonly string[] {
+  if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return []
+  throw error
+}
+
+function unwrap(bytes: Uint8Array): { readonly data: Uint8Array; readonly sum: number } {
+  const outer = new Message(bytes)
+  return { data: outer.bytes(2), sum: Number(outer.big(1)) }
+}

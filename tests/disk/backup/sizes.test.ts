@@ -1,0 +1,81 @@
+/** What a snapshot claims is checked before memory is taken for it, and the largest rows that members write still pass. */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import zlib from 'node:zlib'
+import { expect, test } from 'vitest'
+import { OPTIONS } from '../../../src/config/options.ts'
+import { readContents, rebuildContents } from '../../../src/disk/backup/contents.ts'
+import { Section } from '../../../src/store/rows.ts'
+import { stageSnapshot } from '../../../src/store/snapshot.ts'
+import { FakeDisk } from '../../support/fake-disk.ts'
+import { savedSnapshot } from '../../support/saved-snapshot.ts'
+import { scratchDir } from '../../support/scratch.ts'
+import { command } from '../../support/store-rig.ts'
+
+const MIB = 1024 * 1024
+
+async function* once(...pieces: readonly Buffer[]): AsyncGenerator<Buffer> {
+  yield* pieces
+}
+
+/** The beginning of a stream, up to the sizes of its first row. */
+function claim(section: number, keyBytes: number, valueBytes: number): Buffer {
+  const bytes = Buffer.alloc(14)
+  bytes.write('MSNP\x01', 'latin1')
+  bytes[5] = section
+  bytes.writeUInt32BE(keyBytes, 6)
+  bytes.writeUInt32BE(valueBytes, 10)
+  return bytes
+}
+
+test.each([
+  ['a value', claim(Section.nodes, 1, 49 * MIB), 'impossible size'],
+  ['a path', claim(Section.nodes, 5 * MIB, 9), 'impossible size'],
+  ['events', claim(Section.events, 8, 105 * MIB), 'impossible size'],
+  ['the key of events', claim(Section.events, MIB, 9), 'impossible size'],
+  ['marks', claim(Section.marks, 0, MIB), 'impossible size'],
+  ['a row of no kind', claim(0x7a, 1, MIB), 'unknown kind'],
+])('too much for %s is refused before its first byte', async (_, bytes, why) => {
+  await expect(stageSnapshot(new FakeDisk(), 2, once(bytes))).rejects.toThrow(why)
+})
+
+test('a row of more events than any member writes is refused before they are counted', async () => {
+  const value = Buffer.alloc(2 * MIB)
+  value[0] = 1
+  value.writeUInt32BE(200_000, 1)
+  const stream = once(claim(Section.events, 8, value.length), Buffer.alloc(8), value)
+  await expect(stageSnapshot(new FakeDisk(), 2, stream)).rejects.toThrow('impossible number of events')
+})
+
+test('the largest value passes, also in an event with the previous one', async () => {
+  // What a request leaves that has no byte of UTF-8.
+  const value = '\ufffd'.repeat(OPTIONS.maxRequestBytes.max)
+  const { bytes } = await savedSnapshot((rig) => {
+    rig.do(command.set('/a', value))
+    rig.do(command.set('/a', value))
+  })
+  const { store } = await rebuildContents('x', once(bytes))
+  expect(store.tree.find('/a')?.value === value).toBe(true)
+}, 60_000)
+
+test('a damaged file is refused before any row of it is unpacked', async () => {
+  const { bytes } = await savedSnapshot((rig) => {
+    for (let at = 0; at < 4; at += 1) rig.do(command.set(`/${at}`, 'x'.repeat(MIB)))
+  })
+  const file = join(await scratchDir(), 'x.snap')
+  await writeFile(file, bytes.fill(0, bytes.length - 32))
+  let batches = 0
+  const disk = { write: async () => void ++batches, clearRange: async () => {} }
+  await expect(readContents(file, disk)).rejects.toMatchObject({ code: 'MUSTER_BACKUP_DAMAGED' })
+  expect(batches).toBe(0)
+})
+
+test('a stream that asks for a window of 128 MiB is refused', async () => {
+  const { bytes } = await savedSnapshot(() => {})
+  // A frame's magic, no flags, the window, and a last block that is empty.
+  const frame = Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0, (27 - 10) << 3, 1, 0, 0])
+  expect(zlib.zstdDecompressSync(frame)).toHaveLength(0)
+  const head = bytes.subarray(0, bytes.indexOf('}\n') + 2)
+  const stream = once(head, Buffer.from([0, 0, 0, frame.length]), frame, Buffer.alloc(36))
+  await expect(rebuildContents('x', stream)).rejects.toThrow('does not decompress')
+})

@@ -1,0 +1,171 @@
+/** Each entry of etcd's log does here what it did there, and takes as many indexes. `tests/diff/takeover-random.test.ts` asks a real etcd. */
+import { describe, expect, test } from 'vitest'
+import type { EtcdData } from '../../../src/disk/etcd/read-etcd.ts'
+import { keysOf, membersOf } from '../../../src/disk/etcd/rows.ts'
+import { readToTakeOver } from '../../../src/disk/etcd/take-over.ts'
+import { startServer } from '../../../src/entry/server.ts'
+import { freePort } from '../../support/free-port.ts'
+import {
+  add,
+  addLearner,
+  dataDirOf,
+  type Entry,
+  message,
+  peerUrl,
+  promote,
+  remove,
+  request,
+  SELF,
+  update,
+  version,
+  writeSnapshot,
+} from './written-log.ts'
+
+/** Takes two indexes. */
+const FOUNDING = [add(SELF), version('3.4.0')]
+
+async function read(entries: readonly Entry[]): Promise<EtcdData> {
+  return readToTakeOver(await dataDirOf(entries), false)
+}
+
+function keys(data: EtcdData): readonly string[] {
+  return [...keysOf(data)].filter(({ dir }) => !dir).map(({ key }) => key)
+}
+
+describe('changes of members', () => {
+  function shown(data: EtcdData): object {
+    return { index: data.store.index, voters: data.voters, learners: data.learners, members: membersOf(data) }
+  }
+
+  test.each<readonly [string, readonly Entry[], Entry]>([
+    ['adding a peer URL that is taken', [], add(2, SELF)],
+    ['adding a learner at a peer URL that is taken', [], addLearner(2, SELF)],
+    ['adding an id that is taken', [addLearner(2)], add(2, 3)],
+    ['adding an id that was removed', [add(2), remove(2)], add(2)],
+    ['adding a second learner', [addLearner(2)], addLearner(3)],
+    ['removing an unknown member', [], remove(2)],
+    ['removing a member twice', [add(2), remove(2)], remove(2)],
+    ['moving an unknown member', [], update(2, 2)],
+    ['moving a member to a peer URL that is taken', [add(2)], update(2, SELF)],
+    ['promoting an unknown member', [], promote(2)],
+    ['promoting a member that votes', [add(2)], promote(2)],
+    ['promoting a learner that was moved', [addLearner(2), update(2, 3)], promote(2)],
+    ['publishing the name of a removed member', [add(2), remove(2)], request('PUT', '/0/members/2/attributes', '{}')],
+  ])('%s changes nothing', async (_, before, refused) => {
+    const expected = shown(await read([...FOUNDING, ...before]))
+    expect(shown(await read([...FOUNDING, ...before, refused]))).toEqual(expected)
+  })
+
+  test.each<readonly [string, readonly Entry[], number, readonly string[], readonly string[]]>([
+    ['added', [addLearner(2)], 3, ['1'], ['2']],
+    ['moved', [addLearner(2), update(2, 3)], 4, ['1'], ['2']],
+    ['promoted', [addLearner(2), promote(2)], 4, ['1', '2'], []],
+    ['removed', [addLearner(2), remove(2)], 5, ['1'], []],
+    ['followed by another', [addLearner(2), promote(2), addLearner(3)], 5, ['1', '2'], ['3']],
+  ])('a learner that was %s counts as in etcd', async (_, entries, index, voters, learners) => {
+    expect(shown(await read([...FOUNDING, ...entries]))).toMatchObject({ index, voters, learners })
+  })
+
+  test('a promotion keeps the peer URLs, and a member may be moved to its own', async () => {
+    const data = await read([...FOUNDING, addLearner(2), promote(2), update(SELF, SELF)])
+    expect(membersOf(data).find(({ id }) => id === '2')?.peerURLs).toEqual([peerUrl(2)])
+    expect(data.store.index).toBe(5)
+  })
+
+  test('a learner is still one after the takeover, and the voter serves without it', async () => {
+    const dataDir = await dataDirOf([...FOUNDING, addLearner(2, await freePort())])
+    await using server = await startServer({ dataDir })
+    expect(await (await fetch(`${server.url}/muster/v1/status`)).json()).toMatchObject({ learners: ['2'] })
+  })
+
+  test("a learner's own data are refused with the way to go on", async () => {
+    await expect(read([add(2), version('3.4.0'), addLearner(SELF)])).rejects.toThrow(
+      /member 1 is a learner; move the voting members to muster first/,
+    )
+  })
+})
+
+describe('older versions', () => {
+  const queue = [request('POST', '/1/jobs', 'done'), request('POST', '/1/jobs', 'open')]
+
+  test.each<readonly [string, readonly Entry[], readonly string[]]>([
+    ['2.0', [...queue, request('DELETE', '/1/jobs/2')], ['/jobs/3']],
+    ['2.1', [version('2.1.0'), ...queue, request('DELETE', '/1/jobs/3')], ['/jobs/4']],
+    [
+      '2.2',
+      [version('2.2.0'), ...queue, request('DELETE', '/1/jobs/00000000000000000003')],
+      ['/jobs/00000000000000000004'],
+    ],
+    ['2.1, upgraded to 2.2', [version('2.1.0'), ...queue.slice(1), version('2.2.0')], ['/jobs/00000000000000000003']],
+  ])('in-order keys are named as by etcd %s', async (_, entries, expected) => {
+    expect(keys(await read([add(SELF), ...entries]))).toEqual(expected)
+  })
+
+  test.each([request('PUT', '/1/key', 'new', { 6: 'other', 8: 1 }), request('DELETE', '/1', '', { 12: 1 })])(
+    'a request on which the releases of 2.0 disagree is refused by name (%#)',
+    async (entry) => {
+      const entries = [add(SELF), request('PUT', '/1/key', 'old'), entry]
+      await expect(read(entries)).rejects.toThrow(/etcd 2\.0 wrote them.*muster import --from/)
+      expect(keys(await read([version('2.1.0'), ...entries]))).toEqual(['/key'])
+    },
+  )
+
+  test('comparisons on which they agree are no reason to refuse', async () => {
+    const data = await read([
+      ...[add(SELF), request('PUT', '/1/key', 'old'), request('PUT', '/1/key', 'new', { 6: 'old', 8: 1 })],
+      ...[request('PUT', '/1/key', 'x', { 6: 'other' }), request('PUT', '/1/none', 'x', { 6: 'other', 8: 1 })],
+    ])
+    expect(data.store.keys.find('/key')?.value).toBe('new')
+  })
+})
+
+describe('entries of API 3', () => {
+  const key = message({ 1: 'key' })
+  const entry = (field: number, inner: Uint8Array): Entry => ({
+    data: message({ [field]: inner, 100: message({ 1: 7 }) }),
+  })
+
+  test.each([
+    ['the list of alarms, which endpoint health asks for', entry(10, message({}))],
+    ['a read', entry(3, key)],
+    ['a deletion', entry(5, key)],
+    ['a transaction that reads', entry(6, message({ 2: message({ 1: key }) }))],
+    ['a compaction', entry(7, message({ 1: 1 }))],
+    ['a lease', entry(8, message({ 1: 60 }))],
+    ['a login', entry(1012, key)],
+  ])('%s is no reason to refuse, and takes no index', async (_, harmless) => {
+    expect((await read([...FOUNDING, harmless])).store.index).toBe(2)
+  })
+
+  test.each([
+    ['a put', entry(4, key)],
+    ['a put in a transaction', entry(6, message({ 3: message({ 2: key }) }))],
+    ['a put in a nested transaction', entry(6, message({ 2: message({ 4: message({ 2: message({ 2: key }) }) }) }))],
+  ])('%s is one', async (_, put) => {
+    await expect(read([...FOUNDING, put])).rejects.toThrow(/--leave-api3-keys/)
+  })
+
+  test('the version and the attributes of a member take an index each', async () => {
+    const attributes = message({ 1: SELF, 2: message({ 1: 'one', 2: peerUrl(9) }) })
+    const data = await read([add(SELF), entry(1300, message({ 1: '3.5.0' })), entry(1301, attributes)])
+    expect(data.store.index).toBe(3)
+    expect(membersOf(data)).toMatchObject([{ name: 'one', clientURLs: [peerUrl(9)] }])
+  })
+})
+
+describe('entries that a later leader replaced do not count', () => {
+  const entries = [...FOUNDING, request('PUT', '/1/three'), request('PUT', '/1/four')]
+
+  test('where its own entries end with the snapshot', async () => {
+    const dataDir = await dataDirOf([...entries, { ...request('PUT', '/1/other'), index: 3, term: 2 }])
+    await writeSnapshot(dataDir, 2, 3)
+    expect(keys(await readToTakeOver(dataDir, false))).toEqual([])
+  })
+
+  test('where it sent a snapshot', async () => {
+    const dataDir = await dataDirOf(entries)
+    await writeSnapshot(dataDir, 2, 3)
+    const data = await readToTakeOver(dataDir, false)
+    expect({ keys: keys(data), index: data.index, term: data.term }).toEqual({ keys: [], index: 3, term: 2 })
+  })
+})

@@ -1,0 +1,51 @@
+/** What a member notes beside its database is read back whole, or known to be damaged. */
+import { readdir, readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { type ClusterNote, IdentityFile, readNote, writeNote } from '../../src/disk/identity-file.ts'
+import { memberId } from '../../src/raft/types.ts'
+import { bootstrap } from '../../src/replica/bootstrap.ts'
+import { loneRoster } from '../../src/replica/roster.ts'
+import { eventually } from '../support/eventually.ts'
+import { RecordedLog } from '../support/peer-members.ts'
+import { scratchDir } from '../support/scratch.ts'
+
+const NOTE: ClusterNote = {
+  clusterId: 'cafe',
+  memberId: memberId('a1'),
+  members: [{ id: 'a1', name: 'a', peerURLs: ['http://127.0.0.1:1'], clientURLs: [] }],
+  isLeaving: true,
+}
+
+test('a note is read as it was written; with any byte changed it is unreadable', async () => {
+  const directory = await scratchDir()
+  expect(await readNote(directory)).toBeUndefined()
+  await writeNote(directory, NOTE)
+  expect(await readdir(directory)).toEqual(['cluster.json'])
+  expect(await readNote(directory)).toEqual(NOTE)
+  const path = join(directory, 'cluster.json')
+  const bytes = await readFile(path)
+  // All but the line's end: what that is does not matter.
+  for (let at = 0; at < bytes.length - 1; at++) {
+    const changed = Buffer.from(bytes)
+    changed[at] = (changed[at] ?? 0) ^ 1
+    await writeFile(path, changed)
+    expect(await readNote(directory), `byte ${at}`).toBe('unreadable')
+  }
+})
+
+test('the note of a running member follows its list of members', async () => {
+  const directory = await scratchDir()
+  const { raft, store } = bootstrap([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
+  const roster = { data: loneRoster('f1', raft.identity.memberId, 'd1') }
+  const keeper = new IdentityFile({ directory, ...raft.identity, store, roster, log: new RecordedLog() })
+  onTestFinished(() => keeper.stop())
+  const noted = async () => {
+    const note = await readNote(directory)
+    return typeof note === 'object' ? note.members.map(({ peerURLs }) => peerURLs[0]) : []
+  }
+  await eventually('the first note', async () => (await noted()).join() === 'http://127.0.0.1:1')
+  const change = { kind: 'putMember', id: 'b2', peerUrls: ['http://127.0.0.1:2'], name: '', clientUrls: [] } as const
+  store.apply({ index: 2, term: 1, stampMs: 0 }, { ...change, id: memberId(change.id) })
+  await eventually('the newcomer in the note', async () => (await noted()).includes('http://127.0.0.1:2'))
+})

@@ -1,0 +1,80 @@
+/** LevelDB's log format: what LevelDB writes is read, a tear is told from a change, and the sums are right. */
+import { readdir, readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { Level } from 'level'
+import { describe, expect, test } from 'vitest'
+import { crc32c, masked } from '../../../src/disk/leveldb/crc32c.ts'
+import { readLogFile } from '../../../src/disk/leveldb/log-file.ts'
+import { scratchDir } from '../../support/scratch.ts'
+
+const BLOCK_BYTES = 32_768
+
+/** The file that LevelDB writes for some batches, one row each, with values of so many bytes. */
+async function journalOf(sizes: readonly number[]): Promise<Buffer> {
+  const folder = await scratchDir()
+  const level = new Level(folder)
+  for (const [at, size] of sizes.entries()) await level.put(`key${at}`, 'v'.repeat(size))
+  await level.close()
+  const name = (await readdir(folder)).find((each) => each.endsWith('.log')) ?? ''
+  return readFile(join(folder, name))
+}
+
+test('the sum is CRC-32C, for any length and in pieces', () => {
+  // The check value of the polynomial, and a vector of RFC 3720.
+  expect(crc32c(Buffer.from('123456789'))).toBe(0xe3069283)
+  expect(crc32c(Buffer.alloc(32))).toBe(0x8a9136aa)
+  const bytes = Buffer.from(Array.from({ length: 100 }, (_, at) => at * 37))
+  for (let cut = 0; cut <= 100; cut += 1) expect(crc32c(bytes, cut, 100, crc32c(bytes, 0, cut))).toBe(crc32c(bytes))
+  expect(masked(0)).toBe(0xa282ead8)
+})
+
+describe('a journal', () => {
+  test('of batches in one block, across blocks, and up to the last byte of one, is read whole', async () => {
+    // A record is 7 bytes of header, 12 of batch, and key and value with their lengths.
+    for (const first of [BLOCK_BYTES - 7 - 12 - 9, BLOCK_BYTES - 7 - 12 - 9 - 7, BLOCK_BYTES - 7 - 12 - 9 - 3, 10]) {
+      const { records, tornAt, damagedAt } = readLogFile(await journalOf([first, 100_000, 0, 5]))
+      expect([records.length, tornAt, damagedAt]).toEqual([4, undefined, undefined])
+      expect(records[1]?.length).toBeGreaterThan(100_000)
+    }
+  })
+
+  test('that ends within its last record is torn there, wherever that is', async () => {
+    const bytes = await journalOf([20, 20, 70_000])
+    const whole = readLogFile(bytes)
+    const last = 2 * (7 + 12 + 1 + 1 + 4 + 1 + 20)
+    expect(whole.records.length).toBe(3)
+    for (let end = last + 1; end < bytes.length; end += 1 + Math.floor(end / 300)) {
+      expect(readLogFile(bytes.subarray(0, end)), String(end)).toMatchObject({ tornAt: last, damagedAt: undefined })
+    }
+    expect(readLogFile(bytes.subarray(0, last))).toMatchObject({ tornAt: undefined, damagedAt: undefined })
+  })
+
+  test('that lacks a sector of its last record is torn there', async () => {
+    const bytes = await journalOf([20, 70_000])
+    const last = 7 + 12 + 1 + 1 + 4 + 1 + 20
+    for (let sector = 0; sector < bytes.length; sector += 512) {
+      const holed = Buffer.from(bytes).fill(0, Math.max(sector, last), Math.min(sector + 512, bytes.length))
+      expect(readLogFile(holed), String(sector)).toMatchObject({ tornAt: last, damagedAt: undefined })
+    }
+  })
+
+  test('in which any single bit has changed is damaged, also in its last record', async () => {
+    const bytes = await journalOf([20, 30, 40])
+    for (let bit = 0; bit < bytes.length * 8; bit += 1) {
+      const changed = Buffer.from(bytes)
+      changed[bit >> 3] = (changed[bit >> 3] as number) ^ (1 << (bit & 7))
+      expect(readLogFile(changed), String(bit)).toMatchObject({ tornAt: undefined, damagedAt: expect.any(Number) })
+    }
+  })
+
+  test('in which a header of a record in many pieces has changed is damaged', async () => {
+    const bytes = await journalOf([20, 100_000, 20])
+    for (const at of [46, BLOCK_BYTES, 2 * BLOCK_BYTES, 3 * BLOCK_BYTES]) {
+      for (let bit = 0; bit < 7 * 8; bit += 1) {
+        const changed = Buffer.from(bytes)
+        changed[at + (bit >> 3)] = (changed[at + (bit >> 3)] as number) ^ (1 << (bit & 7))
+        expect(readLogFile(changed), `${at} ${bit}`).toMatchObject({ tornAt: undefined, damagedAt: expect.any(Number) })
+      }
+    }
+  })
+})

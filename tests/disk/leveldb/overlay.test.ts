@@ -1,0 +1,59 @@
+/** Rows laid over a scan give what writing them would. */
+import fc from 'fast-check'
+import { Level } from 'level'
+import { expect, test } from 'vitest'
+import { scanTables } from '../../../src/disk/leveldb/scan.ts'
+import { liveRuns } from '../../../src/disk/leveldb/verify.ts'
+import type { TakeRows } from '../../../src/store/row-block.ts'
+import type { Row } from '../../../src/store/rows.ts'
+import { scratchDir } from '../../support/scratch.ts'
+
+/** Few, and often the beginning of one another. */
+const KEY = fc.string({ unit: fc.constantFrom('a', 'b', 'é'), minLength: 1, maxLength: 3 })
+const SECTION_MAX = 'b'.charCodeAt(0)
+
+function bytes(text: string): Buffer {
+  return Buffer.from(text, 'latin1')
+}
+
+function wantedOf(rows: ReadonlyMap<string, string>): (readonly [string, string])[] {
+  return [...rows].filter(([key]) => key.charCodeAt(0) <= SECTION_MAX).sort(([a], [b]) => (a < b ? -1 : 1))
+}
+
+/** Tables that hold `keys`, each written twice, in two lives of a database. */
+async function tablesOf(keys: readonly string[]): Promise<Awaited<ReturnType<typeof liveRuns>>> {
+  const directory = await scratchDir()
+  // Each start writes a table of what the life before has left.
+  for (const values of [['older'], ['old', 'stored'], []]) {
+    const db = new Level<Buffer, string>(directory, { keyEncoding: 'buffer' })
+    await db.open()
+    await db.batch(values.flatMap((value) => keys.map((key) => ({ type: 'put' as const, key: bytes(key), value }))))
+    await db.close()
+  }
+  return liveRuns({ directory, folder: '' })
+}
+
+test('later rows win, deletions hide, keys stay in order, and later sections are left out', async () => {
+  const storedKeys = ['a', 'aa', 'ab', 'abé', 'aéb', 'b', 'bb', 'bba', 'bé', 'é', 'éa']
+  const runs = await tablesOf(storedKeys)
+  await fc.assert(
+    fc.asyncProperty(fc.array(fc.tuple(KEY, fc.boolean())), async (writes) => {
+      const model = new Map(storedKeys.map((key) => [key, 'stored']))
+      const newer = writes.map(([key, isPut], at): Row => {
+        if (isPut) model.set(key, String(at))
+        else model.delete(key)
+        return isPut ? { type: 'put', key: bytes(key), value: bytes(String(at)) } : { type: 'del', key: bytes(key) }
+      })
+      const seen: (readonly [string, string])[] = []
+      const take: TakeRows = (rows, from, to) => {
+        for (let at = from; at < to; at += 1) {
+          const row = rows.span(at)
+          seen.push([row.key().toString('latin1'), String(row.value())])
+        }
+      }
+      await scanTables(runs, take, { newer, sectionMax: SECTION_MAX })
+      expect(seen).toEqual(wantedOf(model))
+    }),
+    { numRuns: 300 },
+  )
+})

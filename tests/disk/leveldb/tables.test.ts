@@ -1,0 +1,79 @@
+/** What is read from the tables of a database is what LevelDB shows, whatever was written, deleted and merged until the process was killed. */
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import type { TableFile } from '../../../src/disk/leveldb/run.ts'
+import { scanTables } from '../../../src/disk/leveldb/scan.ts'
+import { checkFiles, liveRuns, type Place } from '../../../src/disk/leveldb/verify.ts'
+import { NODE } from '../../support/child.ts'
+import { scratchDir, startChild } from '../../support/scratch.ts'
+import { openSmallLevel } from '../../support/small-level.ts'
+
+type Entry = readonly [key: Buffer, value: Buffer]
+
+interface Scan {
+  readonly runs: readonly (readonly TableFile[])[]
+  readonly scanned: readonly Entry[]
+}
+
+async function scan(place: Place): Promise<Scan> {
+  const scanned: Entry[] = []
+  try {
+    const runs = await liveRuns(place)
+    await scanTables(runs, (rows, from, to) => {
+      for (let at = from; at < to; at += 1)
+        scanned.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
+    })
+    return { runs, scanned }
+  } catch (error) {
+    // Tables were merged twice meanwhile: that comes to an end.
+    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return scan(place)
+    throw error
+  }
+}
+
+/** Opens what a killed process left, and reads it both ways while LevelDB merges tables. */
+async function compare(directory: string): Promise<{ readonly runs: number; readonly tables: number }> {
+  const place = { directory, folder: 'db' }
+  expect(await checkFiles(place, false)).toEqual({ isNew: false, mendings: [] })
+  const db = await openSmallLevel(directory)
+  const hold = db.keys()
+  try {
+    const { runs, scanned } = await scan(place)
+    const shown = await db.iterator().all()
+    expect(scanned.length).toBe(shown.length)
+    // `toEqual` takes minutes for so many bytes.
+    const differs = shown.findIndex(([key, value], at) => {
+      const [scannedKey, scannedValue] = scanned[at] as Entry
+      return !key.equals(scannedKey) || !value.equals(scannedValue)
+    })
+    expect(differs).toBe(-1)
+    return { runs: runs.length, tables: Math.max(...runs.map((tables) => tables.length)) }
+  } finally {
+    await hold.close()
+    await db.close()
+  }
+}
+
+test('tables show what LevelDB does after each kill', async () => {
+  let mostRuns = 0
+  let mostTables = 0
+  await fc.assert(
+    fc.asyncProperty(fc.tuple(fc.nat(), fc.nat()), async (seeds) => {
+      const directory = await scratchDir()
+      await mkdir(join(directory, 'db'))
+      for (const seed of seeds) {
+        const writer = startChild(NODE, ['tests/support/table-writer.ts', directory, String(seed)])
+        expect(await writer.exited, writer.stderr).toEqual({ code: null, signal: 'SIGKILL' })
+        const { runs, tables } = await compare(directory)
+        mostRuns = Math.max(mostRuns, runs)
+        mostTables = Math.max(mostTables, tables)
+      }
+    }),
+    { numRuns: 2, endOnFailure: true },
+  )
+  // Otherwise little was shown: several runs have to be merged, and some have several tables.
+  expect(mostRuns).toBeGreaterThan(2)
+  expect(mostTables).toBeGreaterThan(1)
+})

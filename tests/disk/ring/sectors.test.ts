@@ -1,0 +1,80 @@
+/** The format of the ring: what is written is read, and nothing else is. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { BLOCK_BYTES, bytesInRing, readSectors, SECTOR_BYTES, SectorWriter } from '../../../src/disk/ring/sectors.ts'
+import type { Row } from '../../../src/store/rows.ts'
+
+const FILE_BYTES = 16 * BLOCK_BYTES
+
+function put(value: Buffer): Row {
+  return { type: 'put', key: Buffer.from('x'), value }
+}
+
+/** Writes a batch into `file`, from memory that holds something else. */
+function write(file: Buffer, rows: readonly Row[], count: number, position: number): number {
+  const memory = new Uint8Array(FILE_BYTES).fill(0xa5)
+  const bytes = new SectorWriter(memory).write(rows, count, position)
+  file.set(memory.subarray(0, bytes), position)
+  return bytes
+}
+
+const someBytes = fc.tuple(fc.nat(1100), fc.nat(255)).map(([length, step]) => {
+  return Buffer.from(Array.from({ length }, (_, at) => at * step))
+})
+const someRow: fc.Arbitrary<Row> = fc.oneof(
+  fc.tuple(someBytes, someBytes).map(([key, value]): Row => ({ type: 'put', key, value })),
+  someBytes.map((key): Row => ({ type: 'del', key })),
+)
+
+test('batches come back as they were written, in whole blocks and in the order of their counts', () => {
+  const someRows = fc.array(someRow, { minLength: 1, maxLength: 8 })
+  fc.assert(
+    fc.property(someRows, someRows, (later, earlier) => {
+      const file = Buffer.alloc(FILE_BYTES)
+      const bytes = write(file, later, 8, 0)
+      write(file, earlier, 7, bytes)
+      expect([bytes, bytes % BLOCK_BYTES]).toEqual([bytesInRing(later), 0])
+      const batches = [
+        { count: 7, rows: earlier },
+        { count: 8, rows: later },
+      ]
+      expect(readSectors(file, 0)).toEqual({ batches, countMax: 8, damagedAt: [] })
+      expect(readSectors(file, 7).batches).toEqual(batches.slice(1))
+    }),
+    { numRuns: 30 },
+  )
+})
+
+test('a batch may end at any byte of a sector', () => {
+  for (let length = 0; length <= 2 * SECTOR_BYTES; length += 1) {
+    const file = Buffer.alloc(BLOCK_BYTES)
+    const rows = [put(Buffer.alloc(length, 'abc'))]
+    write(file, rows, 1, 0)
+    expect(readSectors(file, 0).batches).toEqual([{ count: 1, rows }])
+  }
+})
+
+test('every changed byte is damage, in the empty sectors too', () => {
+  const file = Buffer.alloc(BLOCK_BYTES)
+  write(file, [put(Buffer.alloc(600, 'v'))], 1, 0)
+  for (let at = 0; at < file.length; at += 1) {
+    const changed = Buffer.from(file)
+    changed[at] = (changed[at] as number) ^ (1 << (at % 8))
+    expect(readSectors(changed, 0).damagedAt).toEqual([at - (at % SECTOR_BYTES)])
+  }
+})
+
+test('a sound sector in the place of another is damage', () => {
+  const file = Buffer.alloc(BLOCK_BYTES)
+  write(file, [put(Buffer.alloc(600, 'v'))], 1, 0)
+  file.copy(file, SECTOR_BYTES, 0, SECTOR_BYTES)
+  expect(readSectors(file, 0)).toMatchObject({ batches: [], damagedAt: [SECTOR_BYTES] })
+})
+
+test('a batch that is written over an older one in part is neither whole nor damage', () => {
+  const [older, newer] = [Buffer.alloc(BLOCK_BYTES), Buffer.alloc(BLOCK_BYTES)]
+  write(older, [put(Buffer.alloc(1200, 'o'))], 1, 0)
+  write(newer, [put(Buffer.alloc(1200, 'n'))], 2, 0)
+  older.copy(newer, SECTOR_BYTES, SECTOR_BYTES, 2 * SECTOR_BYTES)
+  expect(readSectors(newer, 0)).toEqual({ batches: [], countMax: 2, damagedAt: [] })
+})

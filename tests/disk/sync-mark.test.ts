@@ -1,0 +1,30 @@
+/** When the mark of synced writes reaches its file. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { MARK_FILE, readMark, SyncMark } from '../../src/disk/sync-mark.ts'
+import { scratchDir } from '../support/scratch.ts'
+
+const [QUICK_MS, SLOW_MS] = [0.2, 20]
+
+test('after a quick sync the mark is in its file before anything else happens, in its two places by turns', async () => {
+  const folder = await scratchDir()
+  const mark = await SyncMark.open(folder, undefined)
+  for (const count of [1, 2, 3]) {
+    mark.note(count, QUICK_MS)
+    const place = readFileSync(join(folder, MARK_FILE)).subarray((count % 2) * 512)
+    expect([place.readDoubleBE(0), place.readUInt32BE(8)]).toEqual([count, crc32(place.subarray(0, 8))])
+  }
+  await mark.close()
+})
+
+test.each([QUICK_MS, SLOW_MS])('counts that come while another thread writes one are not lost (%d ms)', async (ms) => {
+  const folder = await scratchDir()
+  const mark = await SyncMark.open(folder, undefined)
+  mark.note(1, SLOW_MS)
+  mark.note(2, ms)
+  mark.note(3, ms)
+  await mark.close()
+  expect(await readMark(folder)).toEqual({ count: 3, place: 0 })
+})
