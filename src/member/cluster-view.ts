@@ -7,7 +7,7 @@
 import type { ClusterPort, HandOverAnswer } from '../http/cluster-report.ts'
 import type { PeerIdentity, PeerTls } from '../peer/options.ts'
 import type { MemberReport, ReportPort } from '../peer/report.ts'
-import { AskedMember, type Silence } from '../peer/report-ask.ts'
+import { ReportClient, type Silence } from '../peer/report-client.ts'
 import type { PeerTransport } from '../peer/transport.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Replica } from '../replica/replica.ts'
@@ -36,7 +36,7 @@ export interface ClusterViewParts {
 
 /** A member, and what it said last. */
 interface Known {
-  readonly line: AskedMember
+  readonly line: ReportClient
   readonly urls: string
   last?: { readonly report: MemberReport; readonly atMs: number }
 }
@@ -169,7 +169,7 @@ export class ClusterView implements ClusterPort {
     }
     for (const [id, urls] of remotes) {
       if (this.#known.has(id)) continue
-      this.#known.set(id, { line: new AskedMember({ id, urls, identity, tls }), urls: urls.join() })
+      this.#known.set(id, { line: new ReportClient({ id, urls, identity, tls }), urls: urls.join() })
     }
     clearTimeout(this.#idle)
     this.#idle = setTimeout(() => {

@@ -9,7 +9,7 @@
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { ComparisonPort, Missed, TreeDigest, Verdict } from '../peer/comparison.ts'
-import { ComparedMember } from '../peer/comparison-ask.ts'
+import { ComparisonClient } from '../peer/comparison-client.ts'
 import type { PeerIdentity, PeerTls } from '../peer/options.ts'
 import type { PeerTransport } from '../peer/transport.ts'
 import type { MemberId } from '../raft/types.ts'
@@ -180,17 +180,17 @@ export class Comparisons implements ComparisonPort {
     }
   }
 
-  async #reach(ids: readonly MemberId[]): Promise<readonly ComparedMember[]> {
+  async #reach(ids: readonly MemberId[]): Promise<readonly ComparisonClient[]> {
     const { replica, identity, tls } = this.#parts
     const remotes = replica.members.remotes()
     const reached = await Promise.all(
-      ids.map((id) => ComparedMember.reach({ id, urls: remotes.get(id) ?? [], identity, tls })),
+      ids.map((id) => ComparisonClient.reach({ id, urls: remotes.get(id) ?? [], identity, tls })),
     )
     return reached.filter((member) => member !== undefined)
   }
 
   /** Undefined: no index was met by this member and all others that answer. */
-  async #ask(members: readonly ComparedMember[]): Promise<Answers | undefined> {
+  async #ask(members: readonly ComparisonClient[]): Promise<Answers | undefined> {
     for (let attempt = 0; attempt < TRIES; attempt += 1) {
       const leadMs = LEAD_MS * 2 ** attempt
       const answers = await this.#askAt(await this.#comingIndex(leadMs), leadMs, members)
@@ -211,7 +211,7 @@ export class Comparisons implements ComparisonPort {
   }
 
   /** Undefined: somebody had passed the index already, or the log did not come to it. Nobody goes on hashing then. */
-  async #askAt(index: number, leadMs: number, members: readonly ComparedMember[]): Promise<Answers | undefined> {
+  async #askAt(index: number, leadMs: number, members: readonly ComparisonClient[]): Promise<Answers | undefined> {
     const { clock, log, pace } = this.#parts
     const over = new AbortController()
     const signal = AbortSignal.any([over.signal, this.#ended.signal])

@@ -6,7 +6,6 @@
  * disk before anybody hears of it, and this may be cut short anywhere: the next start goes on.
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import { removed, taken } from '../admission/refusals.ts'
 import type { Config } from '../config/config.ts'
 import { TakeoverError } from '../disk/etcd/errors.ts'
 import type { EtcdData } from '../disk/etcd/read-etcd.ts'
@@ -24,6 +23,7 @@ import {
 import type { Listing } from '../peer/listing.ts'
 import type { ListedMember, PeerTls } from '../peer/options.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
+import { removed, taken } from '../replica/admission/refusals.ts'
 import type { Log } from '../replica/ports.ts'
 import { agree, farthest, hear, isLike, isMajority } from './founder.ts'
 import { listenAll } from './listen.ts'

@@ -4,12 +4,12 @@
  * Owns: the words for a member whose founding or disk is the wrong one, the warning about it, and noticing that this member is not where
  * the list says. Leaves to others: whose messages count (`replica/roster.ts`), the headers (`peer/handshake.ts`).
  */
-import { sameUrls } from '../admission/seeker.ts'
 import type { Config } from '../config/config.ts'
 import { OPTIONS } from '../config/options.ts'
 import type { Refusal } from '../peer/handshake.ts'
 import type { PeerIdentity } from '../peer/options.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
+import { sameUrls } from '../replica/admission/seeker.ts'
 import type { Log } from '../replica/ports.ts'
 import type { Identity } from '../replica/raft-rows.ts'
 import type { Replica } from '../replica/replica.ts'

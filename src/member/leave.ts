@@ -6,8 +6,8 @@
  * the change is committed; so it stays until the cluster has let it go: that is an entry by which a majority knows (`forget`). It
  * hears of that in its log, or from a member that turns it away. Leaves to others: stopping (`musterd.ts`).
  */
-import { removed } from '../admission/refusals.ts'
 import type { MemberId } from '../raft/types.ts'
+import { removed } from '../replica/admission/refusals.ts'
 import type { Log } from '../replica/ports.ts'
 import type { Replica } from '../replica/replica.ts'
 import { MemberError } from './member-error.ts'

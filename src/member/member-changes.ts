@@ -137,7 +137,7 @@ export class MemberChanges implements MemberChangesPort {
     return `was connected a moment ago: ask again in ${Math.ceil(leftMs / 1000)} s`
   }
 
-  /** A name alone is no vote yet: a member that joins makes it known first (`stewardship.ts`). */
+  /** A name alone is no vote yet: a member that joins makes it known first (`replica/learner-promotion.ts`). */
   readonly #votes = ({ id, name }: MemberJson): boolean =>
     name !== '' && this.#parts.replica.members.membership.voters.includes(memberId(id))
 

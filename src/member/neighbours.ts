@@ -7,7 +7,7 @@
  * Each member decides for its own clients. Whoever runs short tells the others at once, so that all refuse within a moment.
  */
 import type { PeerIdentity, PeerTls } from '../peer/options.ts'
-import { AskedMember } from '../peer/report-ask.ts'
+import { ReportClient } from '../peer/report-client.ts'
 import { ROOM_STAGES, type RoomStage, type Vitals, type VitalsPort } from '../peer/vitals.ts'
 import type { Message } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
@@ -45,7 +45,7 @@ export interface NeighbourParts {
 }
 
 interface Neighbour {
-  readonly line: AskedMember
+  readonly line: ReportClient
   readonly urls: string
 }
 
@@ -122,7 +122,7 @@ export class Neighbours implements VitalsPort {
     this.#timer = setTimeout(() => void this.ask(), restMs).unref()
   }
 
-  async #askOne(id: MemberId, line: AskedMember): Promise<void> {
+  async #askOne(id: MemberId, line: ReportClient): Promise<void> {
     const askedMs = performance.now()
     const answer = await line.exchange(this.#own(), ANSWER_MS_MAX)
     if (answer === 'older') this.#hear(id, { room: 'ample' })
@@ -181,7 +181,7 @@ export class Neighbours implements VitalsPort {
     time.keep(new Set(remotes.keys()))
     for (const [id, urls] of remotes) {
       if (this.#lines.has(id)) continue
-      this.#lines.set(id, { line: new AskedMember({ id, urls, identity, tls }), urls: urls.join() })
+      this.#lines.set(id, { line: new ReportClient({ id, urls, identity, tls }), urls: urls.join() })
     }
   }
 }

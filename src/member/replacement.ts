@@ -3,11 +3,11 @@
  *
  * Owns: who gets one. Such a member names no disk, so its word counts on whether it has asked before. Each step may have been made
  * before, by this member or another that did not get to answer. Leaves to others: the request (`peer/rejoin.ts`), the same for members
- * of this release (`admission/seats.ts`).
+ * of this release (`replica/admission/seats.ts`).
  */
-import { caughtUp, change, checkAbsent, NotNow, type SeatParts } from '../admission/seats.ts'
 import type { RejoinAnswer, RejoinWish } from '../peer/rejoin.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
+import { caughtUp, change, checkAbsent, NotNow, type SeatParts } from '../replica/admission/seats.ts'
 import { addedMemberId } from '../replica/bootstrap.ts'
 import type { Clock } from '../replica/ports.ts'
 

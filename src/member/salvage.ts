@@ -3,7 +3,7 @@
  *
  * Owns: putting the tree and the log together again, and exchanging the databases, so that a crash at any moment leaves one of the two. The
  * result is a cluster of its own, as with `--force-new-cluster`: indexes may go back, and whoever followed the old one has to notice.
- * Leaves to others: reading around the damage (`disk/salvage.ts`), the new cluster (`replica/refound.ts`).
+ * Leaves to others: reading around the damage (`disk/salvage.ts`), the new cluster (`replica/force-new-cluster.ts`).
  */
 import { AssertionError } from 'node:assert'
 import { existsSync } from 'node:fs'
@@ -16,10 +16,10 @@ import type { ClusterNote } from '../disk/identity-file.ts'
 import { type Salvaged, salvageStore } from '../disk/salvage.ts'
 import { type Entry, EntryKind, type MemberId } from '../raft/types.ts'
 import { initialMemberId } from '../replica/bootstrap.ts'
+import { refound } from '../replica/force-new-cluster.ts'
 import { decodePage, PAGE_KIND } from '../replica/log-pages.ts'
 import type { Log } from '../replica/ports.ts'
 import { type Identity, type RaftState, readRaftRows } from '../replica/raft-rows.ts'
-import { refound } from '../replica/refound.ts'
 import { decodeCommand } from '../store/command-codec.ts'
 import { StoreError } from '../store/errors.ts'
 import { currentGenerationRow, FIRST_GENERATION, type Row } from '../store/rows.ts'

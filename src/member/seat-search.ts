@@ -1,16 +1,11 @@
 /**
  * The search for a seat, on the true network.
  *
- * Owns: the ports of `admission/seek.ts`: timeouts, the peer port of a founder that waits, asking members of older releases. Leaves to
+ * Owns: the ports of `replica/admission/seek.ts`: timeouts, the peer port of a founder that waits, asking members of older releases. Leaves to
  * `admission/` every decision.
  */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as wait } from 'node:timers/promises'
-import type { Applicant } from '../admission/charter.ts'
-import type { Request } from '../admission/decide.ts'
-import type { StartFlags } from '../admission/enroll.ts'
-import type { SeekPorts } from '../admission/seek.ts'
-import type { Answer, SeatAnswer } from '../admission/seeker.ts'
 import type { Config } from '../config/config.ts'
 import { sendApplicant } from '../peer/applicant.ts'
 import { PeerError } from '../peer/errors.ts'
@@ -19,6 +14,11 @@ import type { PeerTls } from '../peer/options.ts'
 import { askForPlace } from '../peer/rejoin.ts'
 import { askForSeat } from '../peer/seat.ts'
 import { WaitingPort } from '../peer/waiting-port.ts'
+import type { Applicant } from '../replica/admission/charter.ts'
+import type { Request } from '../replica/admission/decide.ts'
+import type { StartFlags } from '../replica/admission/enroll.ts'
+import type { SeekPorts } from '../replica/admission/seek.ts'
+import type { Answer, SeatAnswer } from '../replica/admission/seeker.ts'
 import type { Log } from '../replica/ports.ts'
 import { listenAll } from './listen.ts'
 

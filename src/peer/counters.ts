@@ -5,7 +5,7 @@
  */
 import type { MemberId } from '../raft/types.ts'
 
-/** Counts since the process started. Mutable: `remote.ts` and `accept.ts` add to it. */
+/** Counts since the process started. Mutable: `remote.ts` and `server.ts` add to it. */
 export interface TrafficCounters {
   sentMessages: number
   sentBytes: number

@@ -6,8 +6,8 @@
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Client } from 'undici'
-import type { Answer } from '../admission/seeker.ts'
 import { memberId } from '../raft/types.ts'
+import type { Answer } from '../replica/admission/seeker.ts'
 import type { RosterData } from '../replica/roster.ts'
 import { APPLICANT_HEADER, parseApplicant } from './applicant.ts'
 import { connectError, openClient } from './dial.ts'

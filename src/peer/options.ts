@@ -5,9 +5,9 @@
  */
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
-import type { SeatAnswer, SeatWish } from '../admission/seeker.ts'
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
+import type { SeatAnswer, SeatWish } from '../replica/admission/seeker.ts'
 import type { Clock, Log, PeerEvents } from '../replica/ports.ts'
 import type { RosterData } from '../replica/roster.ts'
 import type { ComparisonPort } from './comparison.ts'

@@ -15,8 +15,8 @@ import type { TrafficCounters } from './counters.ts'
 import { type DialAnswer, dial } from './dial.ts'
 import { PeerError, type PeerErrorCode } from './errors.ts'
 import type { PeerTransportOptions } from './options.ts'
-import type { QuietLog } from './quiet-log.ts'
 import { Stream } from './stream.ts'
+import type { ThrottledLog } from './throttled-log.ts'
 
 /** A remote as statistics and operators see it. */
 export interface RemoteStatus {
@@ -40,7 +40,7 @@ export interface RemoteStatus {
 export class Remote {
   readonly id: MemberId
   readonly #options: PeerTransportOptions
-  readonly #log: QuietLog
+  readonly #log: ThrottledLog
   readonly #traffic: TrafficCounters
   readonly #total: TrafficCounters
   readonly #roundTrips = new Durations(ROUND_TRIP_BOUNDS_S)
@@ -73,7 +73,7 @@ export class Remote {
     id: MemberId,
     urls: readonly string[],
     options: PeerTransportOptions,
-    log: QuietLog,
+    log: ThrottledLog,
     traffic: TrafficCounters,
     total: TrafficCounters,
   ) {

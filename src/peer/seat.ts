@@ -2,11 +2,11 @@
  * Asking a running member for a seat in its cluster.
  *
  * Owns: the request and its answer, on both sides. The wish stands in a header: a page in a browser cannot send that unasked. Leaves
- * to others: who asks (`admission/decide.ts`), who gets a seat (`admission/seats.ts`).
+ * to others: who asks (`replica/admission/decide.ts`), who gets a seat (`replica/admission/seats.ts`).
  */
 import type { FastifyInstance } from 'fastify'
-import type { SeatAnswer, SeatWish } from '../admission/seeker.ts'
 import { memberId } from '../raft/types.ts'
+import type { SeatAnswer, SeatWish } from '../replica/admission/seeker.ts'
 import { openClient } from './dial.ts'
 import { parseRefusal, parseUrls, type Refusal, refusalBody } from './handshake.ts'
 import type { PeerIdentity, PeerTls } from './options.ts'

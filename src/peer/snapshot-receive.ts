@@ -1,7 +1,7 @@
 /**
  * A snapshot on its way in: the body of one POST, handed to the sink chunk by chunk.
  *
- * Owns: one at a time per sender, the limit on standing still, the answer. Leaves to others: the handshake (`accept.ts`),
+ * Owns: one at a time per sender, the limit on standing still, the answer. Leaves to others: the handshake (`server.ts`),
  * keeping the rows and telling the core (`SnapshotSink`). The sink sets the pace: the body is read when it asks.
  */
 import type { Readable } from 'node:stream'

@@ -2,7 +2,7 @@
  * One open connection between two members: frames, keep-alives, closing.
  *
  * Owns: the upgraded socket and the timer that watches it. Leaves to others: how it came to be (`dial.ts`,
- * `accept.ts`), what frames hold (`codec.ts`), what follows from its end.
+ * `server.ts`), what frames hold (`codec.ts`), what follows from its end.
  *
  * Each end says every `keepAliveMs` that it is there; the acceptor also answers each keep-alive of the dialler at once,
  * which measures the round trip. Silence is counted in ticks rather than read from a clock: a process that was itself

@@ -2,7 +2,7 @@
  * The transport: the set of remotes, and sending to them.
  *
  * Owns: which members we talk to, handing each turn's messages to their streams, snapshots on their way out. Leaves to
- * others: what comes in (`accept.ts`).
+ * others: what comes in (`server.ts`).
  */
 import type { InstallSnapshot, Message } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
@@ -10,15 +10,15 @@ import type { Transport } from '../replica/ports.ts'
 import { FrameEncoder } from './codec.ts'
 import { PeerCounters } from './counters.ts'
 import type { PeerTransportOptions } from './options.ts'
-import { QuietLog } from './quiet-log.ts'
 import { Remote, type RemoteStatus } from './remote.ts'
 import { sendSnapshot } from './snapshot-send.ts'
+import { ThrottledLog } from './throttled-log.ts'
 
 export class PeerTransport implements Transport {
   /** What went over the wire in both directions; `PeerServer` adds what it receives. */
   readonly counters = new PeerCounters()
   readonly #options: PeerTransportOptions
-  readonly #log: QuietLog
+  readonly #log: ThrottledLog
   readonly #remotes = new Map<MemberId, Remote>()
   readonly #encoder = new FrameEncoder()
   readonly #touched: Remote[] = []
@@ -32,7 +32,7 @@ export class PeerTransport implements Transport {
 
   constructor(options: PeerTransportOptions) {
     this.#options = options
-    this.#log = new QuietLog(options.log, options.clock)
+    this.#log = new ThrottledLog(options.log, options.clock)
   }
 
   send(messages: readonly Message[]): void {

@@ -1,7 +1,7 @@
 /**
  * What members keep telling each other while they run: how much room each has for its data, and what time it is there.
  *
- * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`report-ask.ts`), when, and
+ * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`report-client.ts`), when, and
  * what follows from it (`member/neighbours.ts`).
  *
  * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES` tells a member's own and is answered with the other's, so that one question informs both.

@@ -12,7 +12,7 @@ import { type Entry, EntryKind, type MemberId, type SnapshotMeta, type Term } fr
 import { decodeCommand } from '../store/command-codec.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { Expirer } from './expirer.ts'
-import type { LogKeeper } from './log-keeper.ts'
+import type { LogRetention } from './log-retention.ts'
 import type { MemberChanges } from './member-changes.ts'
 import type { Members } from './members.ts'
 import type { Waiters } from './waiters.ts'
@@ -21,7 +21,7 @@ export interface ApplierParts {
   readonly id: MemberId
   readonly waiters: Waiters
   readonly expirer: Expirer
-  readonly keeper: LogKeeper
+  readonly keeper: LogRetention
   readonly members: Pick<Members, 'apply'>
   readonly changes: Pick<MemberChanges, 'applied' | 'jumped'>
   /** Term of the last entry applied before this process began. */

@@ -2,7 +2,7 @@
  * What a membership entry of the log holds: one change of the cluster, in raft and in the member list alike.
  *
  * Owns: the changes, their bytes, what each means to the core and to the store, and which of them are refused when they are
- * applied. Every replica decides that alike. Leaves to others: who asks (`member-changes.ts`, `stewardship.ts`).
+ * applied. Every replica decides that alike. Leaves to others: who asks (`member-changes.ts`, `learner-promotion.ts`).
  *
  * A member comes in two steps and goes in two, of which clients see the first: `add` makes a learner, which the leader
  * promotes once it has caught up; `remove` takes the vote, and the leader forgets the learner that is left a little later.

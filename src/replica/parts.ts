@@ -7,7 +7,7 @@ import type { RaftConfig } from '../raft/config.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { FlushBounds } from './flusher.ts'
 import type { LargeBounds } from './large-proposals.ts'
-import type { LogBounds } from './log-keeper.ts'
+import type { LogBounds } from './log-retention.ts'
 import type { Clock, Log, Transport } from './ports.ts'
 import type { RaftState } from './raft-rows.ts'
 import type { RosterData } from './roster.ts'
@@ -25,7 +25,7 @@ export interface ReplicaSettings extends FlushBounds {
   readonly requestMsMax: number
   /** A leader that was away this long steps down before it does anything else: the election timeout, milliseconds. */
   readonly awayMsMax: number
-  /** How long a removed member still gets the log; see `StewardshipSettings`. Milliseconds. */
+  /** How long a removed member still gets the log; see `PromotionSettings`. Milliseconds. */
   readonly farewellMs: number
   /** Messages from peers that may wait for the next turn. More are dropped: raft sends again, but for proposals, whose origin waits. */
   readonly inboxMax: number

@@ -17,10 +17,10 @@ import { Applier } from './applier.ts'
 import { Contradictions } from './contradictions.ts'
 import { Expirer } from './expirer.ts'
 import { Flusher } from './flusher.ts'
-import { heirOf } from './heir.ts'
 import { Inbox } from './inbox.ts'
 import { LeaderView } from './leader-view.ts'
-import { LogKeeper } from './log-keeper.ts'
+import { LearnerPromotion } from './learner-promotion.ts'
+import { LogRetention } from './log-retention.ts'
 import { type MemberAnswer, MemberChanges } from './member-changes.ts'
 import type { MemberRequest } from './member-entry.ts'
 import { Members } from './members.ts'
@@ -31,7 +31,7 @@ import type { Clock, Condition, Log, PeerEvents } from './ports.ts'
 import { Proposer } from './proposer.ts'
 import { Requests } from './requests.ts'
 import { ReplicaStats } from './stats.ts'
-import { Stewardship } from './stewardship.ts'
+import { successorOf } from './successor.ts'
 import { type DiskWrite, LogRows } from './turn.ts'
 import { TurnTime } from './turn-time.ts'
 import { Waiters, type WriteAnswer } from './waiters.ts'
@@ -51,10 +51,10 @@ export class Replica implements PeerEvents {
   readonly #requests: Requests
   /** Who is in the cluster; to be read. */
   readonly members: Members
-  readonly #stewardship: Stewardship
+  readonly #stewardship: LearnerPromotion
   readonly #expirer = new Expirer()
   readonly #contradictions: Contradictions
-  readonly #keeper: LogKeeper
+  readonly #keeper: LogRetention
   readonly #applier: Applier
   readonly #logRows: LogRows
   readonly #leader: LeaderView
@@ -89,12 +89,12 @@ export class Replica implements PeerEvents {
     const isLeaving = store.members.isRemoved(id)
     this.#raft = new Raft(settings.raft, { hardState, snapshot, entries, appliedIndex, isLeaving })
     const waiters = new Waiters(settings.requestsMax, settings.requestBytesMax)
-    const keeper = new LogKeeper(settings.log)
+    const keeper = new LogRetention(settings.log)
     for (const entry of entries) if (entry.index <= appliedIndex) keeper.applied(entry)
     this.#waiters = waiters
     const changes = this.#changes
     this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: settings.requestMsMax })
-    this.#stewardship = new Stewardship({ roundMs: settings.awayMsMax, farewellMs: settings.farewellMs })
+    this.#stewardship = new LearnerPromotion({ roundMs: settings.awayMsMax, farewellMs: settings.farewellMs })
     const members = new Members({ ...parts, id, raft: this.#raft, stats: this.stats })
     this.members = members
     this.#keeper = keeper
@@ -261,7 +261,7 @@ export class Replica implements PeerEvents {
 
   /** Gives leadership to the follower that is closest behind. Returns whether a hand-over is under way. */
   handOver(): boolean {
-    const heir = heirOf(this.#raft.status())
+    const heir = successorOf(this.#raft.status())
     if (heir === undefined || !this.#raft.transferLeadership(heir)) return false
     this.#log.info({ to: heir }, 'handing leadership over')
     this.#wakeUp()

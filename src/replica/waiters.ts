@@ -9,7 +9,7 @@ import type { Propose } from '../raft/message.ts'
 import type { Index, Proposal, Term } from '../raft/types.ts'
 import type { Outcome } from '../store/outcome.ts'
 import type { Condition, ConditionCode } from './ports.ts'
-import { WriteLine } from './write-line.ts'
+import { WriteQueue } from './write-queue.ts'
 
 /** What a write ends in. */
 export type WriteAnswer = Outcome | Condition
@@ -49,7 +49,7 @@ export function overloaded(limit: string): Condition {
 
 export class Waiters {
   /** In order of arrival, and so of deadline: all wait equally long. */
-  readonly #writes = new WriteLine<WriteWaiter>()
+  readonly #writes = new WriteQueue<WriteWaiter>()
   /** Writes not handed to the core yet, in order of arrival. */
   #unproposed: WriteWaiter[] = []
   /** Reads not asked for yet. */

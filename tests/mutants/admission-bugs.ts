@@ -1,9 +1,9 @@
 /** Bugs of a member's start, which show when an operator empties, restores, removes or moves members (`tests/sim/lifecycle/`). */
 import type { Bug } from './bug.ts'
 
-const DECIDE = 'src/admission/decide.ts'
-const ENROLL = 'src/admission/enroll.ts'
-const CHARTER = 'src/admission/charter.ts'
+const DECIDE = 'src/replica/admission/decide.ts'
+const ENROLL = 'src/replica/admission/enroll.ts'
+const CHARTER = 'src/replica/admission/charter.ts'
 const ROSTER = 'src/replica/roster.ts'
 
 const BUGS: readonly Bug[] = [
@@ -30,7 +30,7 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'a member that an operator removed adds itself back',
-    file: 'src/admission/seats.ts',
+    file: 'src/replica/admission/seats.ts',
     find: '    const isReplaced = disks[successor] === disk && !members.isRemoved(successor)\n',
     put:
       '    const isReplaced = !members.isRemoved(successor)\n' +
@@ -50,7 +50,7 @@ const BUGS: readonly Bug[] = [
     find: 'acceptedOf(promisers)[0]?.charter ?? fresh',
     put: 'fresh',
     risks: 'progress',
-    test: 'tests/admission/charter.test.ts',
+    test: 'tests/replica/admission/charter.test.ts',
   },
   {
     name: 'the roster is not written to the disk',

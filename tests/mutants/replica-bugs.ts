@@ -9,7 +9,7 @@ const PAGES = 'src/replica/log-pages.ts'
 const ROWS = 'src/replica/raft-rows.ts'
 const TIME_OF_TURNS = 'src/replica/turn-time.ts'
 const SNAPSHOTS = 'src/replica/snapshots.ts'
-const STEWARDSHIP = 'src/replica/stewardship.ts'
+const STEWARDSHIP = 'src/replica/learner-promotion.ts'
 
 const ANSWERS: readonly Bug[] = [
   {
@@ -243,7 +243,7 @@ const MEMBERS: readonly Bug[] = [
     find: '          learner?.answers === true &&\n          learner.state',
     put: '          learner !== undefined &&\n          learner.state',
     risks: 'progress',
-    seenToo: 'tests/replica/stewardship.test.ts',
+    seenToo: 'tests/replica/learner-promotion.test.ts',
   },
   {
     name: 'a removed member is let go at once',
@@ -251,7 +251,7 @@ const MEMBERS: readonly Bug[] = [
     find: 'if (nowMs - sinceMs >= farewellMs)',
     put: 'if (nowMs - sinceMs >= Math.min(farewellMs, 0))',
     risks: 'progress',
-    seenToo: 'tests/replica/stewardship.test.ts',
+    seenToo: 'tests/replica/learner-promotion.test.ts',
   },
   {
     name: 'a change that a snapshot covers is proposed again, for ever',

@@ -1,7 +1,7 @@
 /** Members tell each other how they are: over real sockets, to members only, and whatever is answered. */
 import { expect, onTestFinished, test } from 'vitest'
 import { REPORT_HEADER, REPORT_KIND } from '../../src/peer/report.ts'
-import { AskedMember } from '../../src/peer/report-ask.ts'
+import { ReportClient } from '../../src/peer/report-client.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
 import { REPORT, reportingMember, serverThat } from '../support/reporting-member.ts'
@@ -19,9 +19,9 @@ async function reporting(isMember = true) {
   return { asked, ...(await reportingMember('b', port, () => isMember)) }
 }
 
-function askerOf(...urls: readonly string[]): AskedMember {
+function askerOf(...urls: readonly string[]): ReportClient {
   const { identity } = new TestMember({ id: 'a' })
-  const member = new AskedMember({ id: memberId('b'), urls, identity, tls: undefined })
+  const member = new ReportClient({ id: memberId('b'), urls, identity, tls: undefined })
   onTestFinished(() => member.close())
   return member
 }

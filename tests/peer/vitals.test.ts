@@ -1,6 +1,6 @@
 /** Members tell each other of their room and their clocks: both sides by one question, members only. */
 import { expect, onTestFinished, test } from 'vitest'
-import { AskedMember } from '../../src/peer/report-ask.ts'
+import { ReportClient } from '../../src/peer/report-client.ts'
 import type { Vitals } from '../../src/peer/vitals.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
@@ -9,9 +9,9 @@ import { REPORT, reportingMember, serverThat } from '../support/reporting-member
 const REPORTS = { report: async () => REPORT, handOver: async () => undefined }
 const OWN: Vitals = { room: 'low', wallMs: 1_700_000_000_000.5 }
 
-function askerOf(url: string): AskedMember {
+function askerOf(url: string): ReportClient {
   const { identity } = new TestMember({ id: 'a' })
-  const member = new AskedMember({ id: memberId('b'), urls: [url], identity, tls: undefined })
+  const member = new ReportClient({ id: memberId('b'), urls: [url], identity, tls: undefined })
   onTestFinished(() => member.close())
   return member
 }

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
 import { Applier } from '../../src/replica/applier.ts'
 import { Expirer } from '../../src/replica/expirer.ts'
-import { LogKeeper } from '../../src/replica/log-keeper.ts'
+import { LogRetention } from '../../src/replica/log-retention.ts'
 import { MemberChanges } from '../../src/replica/member-changes.ts'
 import { Members } from '../../src/replica/members.ts'
 import { loneRoster } from '../../src/replica/roster.ts'
@@ -15,7 +15,7 @@ import { ME, makeEntry, makeWaiter, SILENT, setCommand } from './builders.ts'
 function makeApplier(appliedTerm = 0) {
   const waiters = new Waiters(10, 1000)
   const expirer = new Expirer()
-  const keeper = new LogKeeper({ entriesMax: 1, bytesMax: 1024 })
+  const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1024 })
   const store = new StateMachine()
   const changes = new MemberChanges()
   const members = new Members({

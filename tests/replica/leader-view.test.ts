@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import type { RaftStatus } from '../../src/raft/raft.ts'
 import { memberId } from '../../src/raft/types.ts'
-import { heirOf } from '../../src/replica/heir.ts'
 import { LeaderView } from '../../src/replica/leader-view.ts'
+import { successorOf } from '../../src/replica/successor.ts'
 import { ME, SILENT } from './builders.ts'
 
 const OTHER = memberId('b2')
@@ -91,9 +91,9 @@ describe('an heir', () => {
       { ...follower, id: c3, matchIndex: 7 },
       { ...follower, id: d4, matchIndex: 9 },
     ]
-    expect(heirOf({ ...status, progress })).toBe(c3)
+    expect(successorOf({ ...status, progress })).toBe(c3)
     expect(
-      heirOf({
+      successorOf({
         ...status,
         progress: [
           { ...follower, id: OTHER },
@@ -104,7 +104,7 @@ describe('an heir', () => {
   })
 
   test('is nobody on a follower, or when all are silent', () => {
-    expect(heirOf({ ...status, role: 'follower', progress: [] })).toBeUndefined()
-    expect(heirOf({ ...status, progress: [{ ...follower, id: OTHER, recentActive: false }] })).toBeUndefined()
+    expect(successorOf({ ...status, role: 'follower', progress: [] })).toBeUndefined()
+    expect(successorOf({ ...status, progress: [{ ...follower, id: OTHER, recentActive: false }] })).toBeUndefined()
   })
 })

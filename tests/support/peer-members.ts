@@ -1,7 +1,5 @@
 /** Members that have only a peer layer: real sockets on loopback, recorded events. */
-
 import { crc32 } from 'node:zlib'
-import { PeerServer } from '../../src/peer/accept.ts'
 import type { ComparisonPort } from '../../src/peer/comparison.ts'
 import {
   PEER_LIMITS,
@@ -12,6 +10,7 @@ import {
   type SnapshotSink,
   type SnapshotSource,
 } from '../../src/peer/options.ts'
+import { PeerServer } from '../../src/peer/server.ts'
 import { PeerTransport } from '../../src/peer/transport.ts'
 import type { InstallSnapshot, Message, Propose } from '../../src/raft/message.ts'
 import type { Entry, MemberId } from '../../src/raft/types.ts'

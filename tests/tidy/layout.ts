@@ -125,7 +125,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'replica/ imports raft/, store/ and metrics.ts; it sees peer/ and http/ only through its ports',
   },
   {
-    folder: 'src/admission/',
+    folder: 'src/replica/admission/',
     values: ['src/replica/', 'src/store/rows.ts'],
     types: ['src/api.ts', 'src/raft/', 'src/store/'],
     node: [],
@@ -135,7 +135,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   {
     folder: 'src/peer/',
     values: ['src/raft/types.ts', 'src/platform/metrics.ts'],
-    types: ['src/raft/', 'src/replica/ports.ts', 'src/replica/roster.ts', 'src/admission/'],
+    types: ['src/raft/', 'src/replica/ports.ts', 'src/replica/roster.ts', 'src/replica/admission/'],
     node: 'any',
     packages: ['fastify', 'msgpackr', 'undici'],
     says: 'peer/ imports types of raft/, admission/, replica/ports.ts and replica/roster.ts, and metrics.ts, never store/, http/ or the replica itself',
@@ -399,15 +399,15 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
 export const LEVEL_FILES: readonly string[] = ['src/disk/data-directory.ts']
 
 /** Folders whose files take no clock, timer, promise, random source or locale. */
-export const PURE_FOLDERS: readonly string[] = ['src/raft/', 'src/store/', 'src/replica/', 'src/admission/']
+export const PURE_FOLDERS: readonly string[] = ['src/raft/', 'src/store/', 'src/replica/', 'src/replica/admission/']
 
 /** Files in pure folders that touch the world, and why. */
 export const IMPURE_FILES: Readonly<Record<string, string>> = {
   'src/replica/driver.ts': 'holds the loop and the one await of the write path',
   'src/replica/snapshots.ts': 'opens and stages snapshots beside the loop',
-  'src/admission/seek.ts': 'waits for the answers of other members',
-  'src/admission/enroll.ts': 'waits for a seat, and for the disk',
-  'src/admission/seats.ts': 'waits for changes of the members',
+  'src/replica/admission/seek.ts': 'waits for the answers of other members',
+  'src/replica/admission/enroll.ts': 'waits for a seat, and for the disk',
+  'src/replica/admission/seats.ts': 'waits for changes of the members',
   'src/disk/database.ts': 'is the disk',
   'src/disk/level-view.ts': 'reads the disk',
   'src/disk/level-writer.ts': 'writes to LevelDB',

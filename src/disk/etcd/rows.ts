@@ -73,7 +73,7 @@ function* reserved(books: Keyspace, self: string): Generator<Node, void, void> {
 function* members(books: Keyspace, self: string): Generator<Node, void, void> {
   for (const member of childrenOf(books, '/0/members')) {
     const { id, ...attributes } = readMember(member)
-    // By its client URLs a member is known to have served here, and not to be new (`admission/decide.ts`).
+    // By its client URLs a member is known to have served here, and not to be new (`replica/admission/decide.ts`).
     const value = JSON.stringify(id === self ? attributes : { ...attributes, clientURLs: [] })
     const changes = [...(member.children?.values() ?? [])].map(({ modifiedIndex }) => modifiedIndex)
     yield file(`0/members/${id}`, value, member.createdIndex, Math.max(member.createdIndex, ...changes))

@@ -5,8 +5,8 @@
  * A careful one never has more than a minority of the disks gone at a time, and in the end does what the manual says. A reckless one
  * knows no limit. Owns: what is done when. Leaves to `run.ts` the clients and the verdict.
  */
-import type { StartFlags } from '../../../src/admission/enroll.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
+import type { StartFlags } from '../../../src/replica/admission/enroll.ts'
 import { addedMemberId, type InitialMember } from '../../../src/replica/bootstrap.ts'
 import type { MemberRequest } from '../../../src/replica/member-entry.ts'
 import type { NothingLost } from '../checkers/nothing-lost.ts'

@@ -3,15 +3,15 @@
  *
  * Owns: its streams, which go to URLs and stand only after a handshake, and what a member does by itself: catch up, publish, leave.
  */
-import type { StartFlags } from '../../../src/admission/enroll.ts'
-import { giveSeat } from '../../../src/admission/seats.ts'
-import type { ClusterListing, SeatAnswer, SeatWish } from '../../../src/admission/seeker.ts'
 import type { Config } from '../../../src/config/config.ts'
 import { Greetings } from '../../../src/member/greetings.ts'
 import type { StartState } from '../../../src/member/start-state.ts'
 import { checkGreeting, greetingHeaders, type Membership } from '../../../src/peer/handshake.ts'
 import type { InstallSnapshot, Message } from '../../../src/raft/message.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
+import type { StartFlags } from '../../../src/replica/admission/enroll.ts'
+import { giveSeat } from '../../../src/replica/admission/seats.ts'
+import type { ClusterListing, SeatAnswer, SeatWish } from '../../../src/replica/admission/seeker.ts'
 import { Driver } from '../../../src/replica/driver.ts'
 import { Replica } from '../../../src/replica/replica.ts'
 import { SimMachineClock } from '../clocks.ts'

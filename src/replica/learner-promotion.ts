@@ -12,21 +12,21 @@ import type { Index, MemberId, Proposal } from '../raft/types.ts'
 import type { MemberList } from '../store/members.ts'
 import type { MemberChange } from './member-entry.ts'
 
-export interface StewardshipSettings {
+export interface PromotionSettings {
   /** Length of a round: the election timeout, milliseconds. */
   readonly roundMs: number
   /** How long a removed member still gets the log, so that its clients hear what became of their requests. Milliseconds. */
   readonly farewellMs: number
 }
 
-export class Stewardship {
-  readonly #settings: StewardshipSettings
+export class LearnerPromotion {
+  readonly #settings: PromotionSettings
   #roundIndex: Index = 0
   #roundMs = Number.NEGATIVE_INFINITY
   /** Since when this leader knows of members that were removed. */
   readonly #leaving = new Map<MemberId, number>()
 
-  constructor(settings: StewardshipSettings) {
+  constructor(settings: PromotionSettings) {
     this.#settings = settings
   }
 

@@ -23,7 +23,7 @@ const HELD_FACTOR = 4
 /** What an entry costs beside its data, in memory and on disk, roughly. */
 const ENTRY_OVERHEAD_BYTES = 100
 
-export class LogKeeper {
+export class LogRetention {
   readonly #bounds: LogBounds
   /** Applied entries since the log's start, in steps of at most `#step` entries. */
   #steps: { lastIndex: Index; count: number; bytes: number }[] = []

@@ -3,11 +3,11 @@
  *
  * A seat is a member id together with the one disk that may vote under it. Owns: the shapes that the files of this folder share.
  */
-import type { MemberJson } from '../api.ts'
-import type { MemberId } from '../raft/types.ts'
-import type { InitialMember } from '../replica/bootstrap.ts'
-import type { Identity } from '../replica/raft-rows.ts'
-import type { RosterData } from '../replica/roster.ts'
+import type { MemberJson } from '../../api.ts'
+import type { MemberId } from '../../raft/types.ts'
+import type { InitialMember } from '../bootstrap.ts'
+import type { Identity } from '../raft-rows.ts'
+import type { RosterData } from '../roster.ts'
 import type { Applicant, Pledge } from './charter.ts'
 
 /** What the flags and the data directory say. */

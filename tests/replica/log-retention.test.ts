@@ -1,11 +1,11 @@
 /** How much log is kept. */
 import { describe, expect, test } from 'vitest'
-import { LogKeeper } from '../../src/replica/log-keeper.ts'
+import { LogRetention } from '../../src/replica/log-retention.ts'
 import { makeEntry } from './builders.ts'
 
 describe('the log', () => {
   test('keeps at least what was promised, and not much more', () => {
-    const keeper = new LogKeeper({ entriesMax: 32, bytesMax: 1024 * 1024 })
+    const keeper = new LogRetention({ entriesMax: 32, bytesMax: 1024 * 1024 })
     let start = 0
     for (let index = 1; index <= 500; index++) {
       keeper.applied(makeEntry(index, 1))
@@ -17,7 +17,7 @@ describe('the log', () => {
   })
 
   test('is trimmed by bytes too, down to its last step', () => {
-    const keeper = new LogKeeper({ entriesMax: 1000, bytesMax: 10_000 })
+    const keeper = new LogRetention({ entriesMax: 1000, bytesMax: 10_000 })
     let start: number | undefined
     for (let index = 1; index <= 100; index++) {
       keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
@@ -28,7 +28,7 @@ describe('the log', () => {
   })
 
   test('waits for followers that are being heard, by count and by bytes', () => {
-    const keeper = new LogKeeper({ entriesMax: 32, bytesMax: 100_000 })
+    const keeper = new LogRetention({ entriesMax: 32, bytesMax: 100_000 })
     for (let index = 1; index <= 200; index++) keeper.applied(makeEntry(index, 1))
     expect(keeper.trimTo(10)).toBeLessThanOrEqual(10)
     expect(keeper.trimTo(10)).toBeUndefined()
@@ -38,7 +38,7 @@ describe('the log', () => {
   })
 
   test('waits no longer when it is four times too large: memory is worth more than one slow follower', () => {
-    const keeper = new LogKeeper({ entriesMax: 32, bytesMax: 100_000 })
+    const keeper = new LogRetention({ entriesMax: 32, bytesMax: 100_000 })
     let start = 0
     for (let index = 1; index <= 1000; index++) {
       keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
@@ -49,7 +49,7 @@ describe('the log', () => {
   })
 
   test('asks for nothing twice, and for nothing after a snapshot took its place', () => {
-    const keeper = new LogKeeper({ entriesMax: 1, bytesMax: 1024 * 1024 })
+    const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1024 * 1024 })
     for (let index = 1; index <= 10; index++) keeper.applied(makeEntry(index, 1))
     expect(keeper.trimTo(Number.POSITIVE_INFINITY)).toBe(9)
     expect(keeper.trimTo(Number.POSITIVE_INFINITY)).toBeUndefined()

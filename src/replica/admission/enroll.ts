@@ -4,9 +4,12 @@
  * Owns: what flags and directory make of a seeker, and the rows that give it its seat. The id of a disk stands in the same database as
  * its votes, so neither outlives the other. Leaves to `seek.ts` how the seat is found.
  */
-import type { MemberJson } from '../api.ts'
-import { type Bootstrap, bootstrap, type InitialMember, initialIdentity } from '../replica/bootstrap.ts'
-import { joining } from '../replica/joining.ts'
+import type { MemberJson } from '../../api.ts'
+import type { StoreOptions } from '../../store/options.ts'
+import type { Disk } from '../../store/ports.ts'
+import { currentGenerationRow, FIRST_GENERATION } from '../../store/rows.ts'
+import { type Bootstrap, bootstrap, type InitialMember, initialIdentity } from '../bootstrap.ts'
+import { joining } from '../joining.ts'
 import {
   APPLICATION_KEY,
   applicationRow,
@@ -14,11 +17,8 @@ import {
   initialRows,
   readApplicationRow,
   seatRows,
-} from '../replica/raft-rows.ts'
-import type { RosterData } from '../replica/roster.ts'
-import type { StoreOptions } from '../store/options.ts'
-import type { Disk } from '../store/ports.ts'
-import { currentGenerationRow, FIRST_GENERATION } from '../store/rows.ts'
+} from '../raft-rows.ts'
+import type { RosterData } from '../roster.ts'
 import type { Refusal } from './refusals.ts'
 import { type SeekPorts, seek } from './seek.ts'
 import type { Application, Seeker } from './seeker.ts'

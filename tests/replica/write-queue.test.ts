@@ -4,7 +4,7 @@
  * `LINE_SEED=n` plays a failed run again.
  */
 import { expect, test } from 'vitest'
-import { WriteLine } from '../../src/replica/write-line.ts'
+import { WriteQueue } from '../../src/replica/write-queue.ts'
 import { Prng } from '../sim/prng.ts'
 
 const SEED = Number(process.env['LINE_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
@@ -12,7 +12,7 @@ const STEPS = 5000
 
 test(`writes come and go in any order as in a Map (seed ${SEED})`, () => {
   const prng = new Prng(SEED)
-  const line = new WriteLine<string>()
+  const line = new WriteQueue<string>()
   const model = new Map<number, string>()
   let last = 2 ** 47
   for (let step = 0; step < STEPS; step++) {
@@ -31,7 +31,7 @@ test(`writes come and go in any order as in a Map (seed ${SEED})`, () => {
 })
 
 test('writes may be deleted while the line is walked', () => {
-  const line = new WriteLine<number>()
+  const line = new WriteQueue<number>()
   const all = Array.from({ length: 500 }, (_, seq) => seq)
   for (const seq of all) line.add(seq, seq)
   const seen: number[] = []
@@ -40,7 +40,7 @@ test('writes may be deleted while the line is walked', () => {
 })
 
 test('a write that stays long does not make the line keep a place for each that passes', () => {
-  const line = new WriteLine<number>()
+  const line = new WriteQueue<number>()
   line.add(0, 0)
   for (let seq = 1; seq <= 10_000; seq++) {
     line.add(seq, seq)
@@ -51,7 +51,7 @@ test('a write that stays long does not make the line keep a place for each that 
 })
 
 test('a number is used once', () => {
-  const line = new WriteLine<string>()
+  const line = new WriteQueue<string>()
   line.add(7, 'first')
   line.delete(7)
   expect(() => line.add(7, 'second')).toThrow('request numbers rise')

@@ -5,8 +5,8 @@
  * Paxos in which nobody sends anything: each applicant shows its pledge and reads those of the others. A pledge has to be on the disk
  * before it is shown. Leaves to others: whether a cluster may be founded at all (`decide.ts`).
  */
-import type { MemberId } from '../raft/types.ts'
-import type { RosterData } from '../replica/roster.ts'
+import type { MemberId } from '../../raft/types.ts'
+import type { RosterData } from '../roster.ts'
 
 /** The number of an attempt. `by` is the id of a disk, so that an emptied member never repeats one. */
 export interface Ballot {

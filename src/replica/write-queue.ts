@@ -11,7 +11,7 @@ import assert from 'node:assert'
 /** Gaps that are left alone, however few writes wait. Too low: more copying. */
 const GAPS_MIN = 64
 
-export class WriteLine<Write> {
+export class WriteQueue<Write> {
   /** Ascending. The number of a write that left stays until the gaps are closed. */
   #seqs: number[] = []
   /** At the places of their numbers; undefined where one left. */

@@ -29,13 +29,13 @@ import {
 } from './handshake.ts'
 import { CLUSTER_HEADER, listingBody } from './listing.ts'
 import type { PeerServerOptions } from './options.ts'
-import { QuietLog } from './quiet-log.ts'
 import { PLACE_HEADER, REJOIN_PATH, type RejoinAnswer, readWish } from './rejoin.ts'
 import { type ReportPort, serveReports } from './report.ts'
 import { rosterHeaders } from './roster-header.ts'
 import { serveSeats } from './seat.ts'
 import { SnapshotReceiver } from './snapshot-receive.ts'
 import { Stream } from './stream.ts'
+import { ThrottledLog } from './throttled-log.ts'
 import { serveVitals, type VitalsPort } from './vitals.ts'
 
 /** What a URL leaves out. */
@@ -63,7 +63,7 @@ interface Listener {
 
 export class PeerServer {
   readonly #options: PeerServerParts
-  readonly #log: QuietLog
+  readonly #log: ThrottledLog
   readonly #snapshots: SnapshotReceiver
   readonly #listeners: Listener[] = []
   /** The stream of each member that dialled us, at most one. */
@@ -72,7 +72,7 @@ export class PeerServer {
 
   constructor(options: PeerServerParts) {
     this.#options = options
-    this.#log = new QuietLog(options.log, options.clock)
+    this.#log = new ThrottledLog(options.log, options.clock)
     const { identity, limits, snapshotSink, transport } = options
     this.#snapshots = new SnapshotReceiver(snapshotSink, identity.memberId, limits.snapshotIdleMs)
     transport.onRemotesChanged(() => this.#closeStrangers())

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import type { RaftStatus } from '../../src/raft/raft.ts'
 import { type MemberId, memberId, type Proposal } from '../../src/raft/types.ts'
+import { LearnerPromotion } from '../../src/replica/learner-promotion.ts'
 import type { MemberChange } from '../../src/replica/member-entry.ts'
-import { Stewardship } from '../../src/replica/stewardship.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 
 const [ME, NEW] = [memberId('a1'), memberId('b2')]
@@ -12,7 +12,7 @@ function makeSteward(clientUrls: readonly string[] = ['http://x:2']) {
   const store = new StateMachine()
   const attributes = { peerUrls: ['http://x:1'], name: '', clientUrls }
   store.found([ME, NEW].map((id) => ({ kind: 'putMember', id, ...attributes })))
-  const steward = new Stewardship({ roundMs: 1000, farewellMs: 5000 })
+  const steward = new LearnerPromotion({ roundMs: 1000, farewellMs: 5000 })
   const state = { role: 'leader', commitIndex: 100, matchIndex: 0, progress: 'replicate', answers: true }
   const proposed: MemberChange[] = []
   const raft = {

@@ -8,7 +8,7 @@ import type { Clock, Log } from '../replica/ports.ts'
 const INTERVAL_MS = 10_000
 const SUBJECTS_MAX = 1_024
 
-export class QuietLog {
+export class ThrottledLog {
   readonly #log: Log
   readonly #clock: Clock
   readonly #lastMs = new Map<string, number>()

@@ -1,14 +1,13 @@
 /** A cluster of one, made of the data of a member whose cluster is dead. */
-
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { EntryKind } from '../../src/raft/types.ts'
 import { bootstrap } from '../../src/replica/bootstrap.ts'
+import { refound } from '../../src/replica/force-new-cluster.ts'
 import { PAGE_SECTION, pageKey } from '../../src/replica/log-pages.ts'
 import { encodeMemberChange } from '../../src/replica/member-entry.ts'
 import type { RaftState } from '../../src/replica/raft-rows.ts'
 import { readRaftRows } from '../../src/replica/raft-rows.ts'
-import { refound } from '../../src/replica/refound.ts'
 import { makeEntry, setCommand } from './builders.ts'
 
 const MEMBERS = ['a', 'b', 'c'].map((name, i) => ({ name, peerUrls: [`http://127.0.0.1:${2380 + i}`] }))

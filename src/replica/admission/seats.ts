@@ -3,15 +3,15 @@
  *
  * Owns: who gets one, and the changes that make it. Each goes through the log, so all members agree on the one disk of an id. A lost
  * seat is not given again, since its votes and acknowledgements are forgotten: its id is removed, and a new one is added at the same
- * peer URLs. Every step may have been made before. Leaves to others: when the new id votes (`replica/stewardship.ts`).
+ * peer URLs. Every step may have been made before. Leaves to others: when the new id votes (`learner-promotion.ts`).
  *
  * `--strict-reconfig-check` has no say: the old member counts in majorities and is not there, the new one counts once it is.
  */
-import type { MemberId } from '../raft/types.ts'
-import { successorId } from '../replica/bootstrap.ts'
-import type { MemberRequest } from '../replica/member-entry.ts'
-import type { Log } from '../replica/ports.ts'
-import type { Replica } from '../replica/replica.ts'
+import type { MemberId } from '../../raft/types.ts'
+import { successorId } from '../bootstrap.ts'
+import type { MemberRequest } from '../member-entry.ts'
+import type { Log } from '../ports.ts'
+import type { Replica } from '../replica.ts'
 import { type SeatAnswer, type SeatWish, sameUrls } from './seeker.ts'
 
 export interface SeatParts {

@@ -30,7 +30,7 @@ export interface ReachOptions {
   readonly tls: PeerTls | undefined
 }
 
-export class ComparedMember {
+export class ComparisonClient {
   readonly id: MemberId
   readonly #client: Client
   readonly #headers: Record<string, string>
@@ -42,7 +42,7 @@ export class ComparedMember {
   }
 
   /** Connects. Undefined: it cannot be reached, or is of a release that compares nothing, or something else. */
-  static async reach(options: ReachOptions): Promise<ComparedMember | undefined> {
+  static async reach(options: ReachOptions): Promise<ComparisonClient | undefined> {
     for (const url of options.urls) {
       let client: Client | undefined
       try {
@@ -50,7 +50,7 @@ export class ComparedMember {
         const signal = AbortSignal.timeout(ANSWER_MS_MAX)
         const { headers, body } = await client.request({ path: '/version', method: 'GET', signal })
         await body.text()
-        if (headers[COMPARISON_HEADER] === COMPARISON_KIND) return new ComparedMember(client, options)
+        if (headers[COMPARISON_HEADER] === COMPARISON_KIND) return new ComparisonClient(client, options)
       } catch {
         // Perhaps at its next URL.
       }

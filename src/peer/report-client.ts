@@ -6,7 +6,7 @@
  */
 import type { Client } from 'undici'
 import { type MemberId, memberId } from '../raft/types.ts'
-import type { ReachOptions } from './comparison-ask.ts'
+import type { ReachOptions } from './comparison-client.ts'
 import { openClient } from './dial.ts'
 import { greetingHeaders } from './handshake.ts'
 import { HAND_OVER_PATH, type MemberReport, parseReport, REPORT_HEADER, REPORT_KIND, REPORT_PATH } from './report.ts'
@@ -18,7 +18,7 @@ const ANSWER_BYTES_MAX = 512 * 1024
 /** Why there is no report. `older`: its release does not know the question. */
 export type Silence = 'silent' | 'older'
 
-export class AskedMember {
+export class ReportClient {
   readonly #options: ReachOptions
   #client: Client | undefined
 

@@ -1,8 +1,8 @@
 /** Founders that see each other late, in part or not at all never choose two charters; once all see all, they choose one. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type Applicant, deliberate } from '../../src/admission/charter.ts'
-import { memberId } from '../../src/raft/types.ts'
+import { memberId } from '../../../src/raft/types.ts'
+import { type Applicant, deliberate } from '../../../src/replica/admission/charter.ts'
 
 /** Who deliberates, and for each founder how old the pledge is that it sees; null: that one does not answer. */
 const step = fc.tuple(

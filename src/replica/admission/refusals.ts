@@ -3,7 +3,7 @@
  *
  * Owns: the sentences, which are etcd's where it has them (API page, 13.1 and 13.4), and what has to agree before a member joins.
  */
-import type { MemberId } from '../raft/types.ts'
+import type { MemberId } from '../../raft/types.ts'
 import { type ClusterListing, type Seeker, sameUrls } from './seeker.ts'
 
 export interface Refusal {

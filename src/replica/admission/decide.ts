@@ -4,8 +4,8 @@
  * Owns: the decision, from what the member knows and one round of answers. Any answer may be out of date. So a disk begins only where
  * a roster names it, and silence is never taken for a first start. Leaves to others: acting on it (`seek.ts`).
  */
-import type { MemberId } from '../raft/types.ts'
-import { isSameFounding, loneRoster, type RosterData, UNNAMED } from '../replica/roster.ts'
+import type { MemberId } from '../../raft/types.ts'
+import { isSameFounding, loneRoster, type RosterData, UNNAMED } from '../roster.ts'
 import { type Applicant, deliberate } from './charter.ts'
 import { misfit, NOBODY_ANSWERS, type Refusal, removed, restoredAlone, taken } from './refusals.ts'
 import { type Answer, type Application, type ClusterListing, type SeatWish, type Seeker, sameUrls } from './seeker.ts'

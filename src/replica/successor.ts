@@ -7,7 +7,7 @@ import type { FollowerStatus, RaftStatus } from '../raft/raft.ts'
 import type { MemberId } from '../raft/types.ts'
 
 /** The voter that was heard of lately and is closest behind this leader; undefined on others, and when there is none. */
-export function heirOf(status: RaftStatus): MemberId | undefined {
+export function successorOf(status: RaftStatus): MemberId | undefined {
   if (status.role !== 'leader') return undefined
   let heir: FollowerStatus | undefined
   for (const follower of status.progress) {

@@ -1,10 +1,10 @@
 /** What a member without a seat decides, for each thing that it may hear. */
 import { describe, expect, test } from 'vitest'
-import { decide } from '../../src/admission/decide.ts'
-import { type Past, type StartFlags, seekerOf, type Unseated } from '../../src/admission/enroll.ts'
-import type { Answer, Application, ClusterListing } from '../../src/admission/seeker.ts'
-import { memberId } from '../../src/raft/types.ts'
-import { bootstrap, initialIdentity } from '../../src/replica/bootstrap.ts'
+import { memberId } from '../../../src/raft/types.ts'
+import { decide } from '../../../src/replica/admission/decide.ts'
+import { type Past, type StartFlags, seekerOf, type Unseated } from '../../../src/replica/admission/enroll.ts'
+import type { Answer, Application, ClusterListing } from '../../../src/replica/admission/seeker.ts'
+import { bootstrap, initialIdentity } from '../../../src/replica/bootstrap.ts'
 
 const CLUSTER = ['a', 'b', 'c'].map((name) => ({ name, peerUrls: [`http://${name}`] }))
 const idOf = (name: string) => initialIdentity(CLUSTER, name, 't').memberId
