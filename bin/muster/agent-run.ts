@@ -6,6 +6,7 @@
  */
 import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
+import type { AnnounceSettings } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import { createLog } from '../../src/platform/log.ts'
@@ -14,7 +15,6 @@ import { clientStore, requestTimeoutMs } from '../../src/sidecar/client-store.ts
 import { Control } from '../../src/sidecar/control.ts'
 import type { KeyStore, RegisterLog } from '../../src/sidecar/ports.ts'
 import { ReportServer } from '../../src/sidecar/report-server.ts'
-import type { AnnounceSettings } from '../../src/sidecar/settings.ts'
 import { StatusFile } from '../../src/sidecar/status-file.ts'
 import { type AgentWords, runtimeFolder } from './agent-words.ts'
 import type { Beside } from './beside.ts'

@@ -5,8 +5,8 @@
  */
 import process from 'node:process'
 import type { Command } from 'commander'
+import { RegisterError } from '../../src/catalog/errors.ts'
 import { drainAt, reportsOf, resyncAll } from '../../src/sidecar/control-client.ts'
-import { RegisterError } from '../../src/sidecar/register-error.ts'
 import { runtimeFolder } from './agent-words.ts'
 import { say } from './exit.ts'
 

@@ -6,8 +6,8 @@
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
+import { discover, discoverNow, type InstanceList } from '../../src/catalog/discover.ts'
 import { MusterClient } from '../../src/client/client.ts'
-import { discover, discoverNow, type InstanceList } from '../../src/sidecar/discover.ts'
 import { type ConnectionWords, connectionOf } from './connection.ts'
 import { failureText, say } from './exit.ts'
 import { INSTANCE_FORMS, type InstanceForm, instanceText } from './instance-text.ts'

@@ -5,11 +5,11 @@
  */
 import process from 'node:process'
 import type { Command } from 'commander'
+import { formatAddress } from '../../src/catalog/names.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { DnsServer } from '../../src/dns/server.ts'
 import { settleDns } from '../../src/dns/settings.ts'
 import { createLog } from '../../src/platform/log.ts'
-import { formatAddress } from '../../src/sidecar/names.ts'
 import type { RegisterLog } from '../../src/sidecar/ports.ts'
 import { type ConnectionWords, connectionOf } from './connection.ts'
 import { failureText, say } from './exit.ts'

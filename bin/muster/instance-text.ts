@@ -3,9 +3,9 @@
  *
  * Owns: the three forms. What stands in the store is never believed: nothing of it can end a quoted word or move a cursor.
  */
+import type { InstanceList } from '../../src/catalog/discover.ts'
+import { formatAddress } from '../../src/catalog/names.ts'
 import { printable } from '../../src/platform/printable.ts'
-import type { InstanceList } from '../../src/sidecar/discover.ts'
-import { formatAddress } from '../../src/sidecar/names.ts'
 
 /** Names for `--output`. */
 export const INSTANCE_FORMS = ['table', 'json', 'env'] as const

@@ -4,7 +4,7 @@
  * Owns: their options.
  */
 import { type Command, Option } from 'commander'
-import type { LookOptions, ReadableLayout } from '../../src/sidecar/instance-list.ts'
+import type { LookOptions, ReadableLayout } from '../../src/catalog/instance-list.ts'
 
 export interface LookWords {
   readonly layout?: ReadableLayout

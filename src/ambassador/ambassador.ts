@@ -2,12 +2,12 @@
  * Several doors in one process.
  *
  * Owns: opening them, feeding each with its service's lists for ever, their end. Leaves to others: one door (`door.ts`), finding
- * instances (`sidecar/discover.ts`).
+ * instances (`catalog/discover.ts`).
  */
 import { setTimeout as wait } from 'node:timers/promises'
+import { discover } from '../catalog/discover.ts'
+import type { LookOptions } from '../catalog/instance-list.ts'
 import type { Keys } from '../client/keys.ts'
-import { discover } from '../sidecar/discover.ts'
-import type { LookOptions } from '../sidecar/instance-list.ts'
 import { backOffMs } from '../sidecar/pause.ts'
 import type { RegisterLog } from '../sidecar/ports.ts'
 import { Door } from './door.ts'

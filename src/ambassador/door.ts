@@ -5,7 +5,7 @@
  * others: who is next (`pool.ts`), bytes (`relay.ts`), where lists come from (`ambassador.ts`).
  */
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
-import type { InstanceList } from '../sidecar/discover.ts'
+import type { InstanceList } from '../catalog/discover.ts'
 import type { RegisterLog } from '../sidecar/ports.ts'
 import { type Backend, Pool } from './pool.ts'
 import { breakOff, connectTo, Relay } from './relay.ts'

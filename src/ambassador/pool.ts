@@ -5,9 +5,9 @@
  * to others: connecting (`door.ts`).
  */
 import assert from 'node:assert'
-import { formatAddress } from '../sidecar/names.ts'
+import { formatAddress } from '../catalog/names.ts'
+import type { ServiceInstance } from '../catalog/record.ts'
 import { backOffMs } from '../sidecar/pause.ts'
-import type { ServiceInstance } from '../sidecar/record.ts'
 import type { Balance } from './settings.ts'
 
 /** One instance at one address. The same object for as long as it is listed or has connections. */

@@ -5,7 +5,7 @@
  * instance (`door.ts`).
  */
 import { connect, type Socket } from 'node:net'
-import type { ServiceInstance } from '../sidecar/record.ts'
+import type { ServiceInstance } from '../catalog/record.ts'
 
 /** Peers that are gone without a word are noticed. Milliseconds. */
 const KEEP_ALIVE_MS = 30_000

@@ -5,7 +5,7 @@
  */
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { formatAddress } from '../sidecar/names.ts'
+import { formatAddress } from '../catalog/names.ts'
 import type { Ambassador } from './ambassador.ts'
 import type { Door } from './door.ts'
 import type { Backend } from './pool.ts'

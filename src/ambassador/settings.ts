@@ -3,7 +3,7 @@
  *
  * Owns: defaults, reading `NAME=ADDR`, what is refused before anything is opened.
  */
-import { type LookOptions, placeOf } from '../sidecar/instance-list.ts'
+import { type LookOptions, placeOf } from '../catalog/instance-list.ts'
 
 /** Every code of an AmbassadorError. Never reused. */
 export type AmbassadorErrorCode =

@@ -3,7 +3,7 @@
  *
  * Owns: reading their directory when they are asked for, how many such questions may wait. Leaves to others: what records say (`skydns.ts`).
  */
-import type { Values } from '../sidecar/instance-list.ts'
+import type { Values } from '../catalog/instance-list.ts'
 import { type Found, UNKNOWN } from './endpoint.ts'
 import type { HiddenDirectories } from './hidden.ts'
 import { emptyFolder, type Folder } from './key-tree.ts'

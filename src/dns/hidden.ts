@@ -4,8 +4,8 @@
  * Owns: reading them ahead, so that they are known when the store goes away; again when something beside them has changed; and now
  * and then while they are asked for. Leaves to others: which directories, what the values mean.
  */
+import { idIn, type Values } from '../catalog/instance-list.ts'
 import { isNothingThere, type Keys } from '../client/keys.ts'
-import { idIn, type Values } from '../sidecar/instance-list.ts'
 
 const FRESH_MS_DEFAULT = 10_000
 /** An answer waits for a reading no longer; then it goes without. Milliseconds. */

@@ -5,7 +5,7 @@
  * (`zone.ts`), passing on questions of clients (`forward.ts`).
  */
 import { Resolver } from 'node:dns/promises'
-import { formatAddress } from '../sidecar/names.ts'
+import { formatAddress } from '../catalog/names.ts'
 import type { DnsAddress } from './settings.ts'
 
 /** Names that are remembered; the oldest goes first. */

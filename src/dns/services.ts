@@ -4,12 +4,12 @@
  *
  * Owns: which directory is meant by a name, which of its instances. DNS knows no upper case, so `cAdvisor` is found as `cadvisor`; and
  * `production/api` is `api.production`, as parts of names go from the smallest to the largest. Leaves to others: what an instance
- * is (`sidecar/instance-list.ts`).
+ * is (`catalog/instance-list.ts`).
  */
-import { instancesIn, type ServicePlace, type Values } from '../sidecar/instance-list.ts'
-import { metaDirectory, serviceDirectory } from '../sidecar/layouts/services.ts'
-import { label } from '../sidecar/layouts/skydns2.ts'
-import type { ServiceInstance } from '../sidecar/record.ts'
+import { instancesIn, type ServicePlace, type Values } from '../catalog/instance-list.ts'
+import { metaDirectory, serviceDirectory } from '../catalog/layouts/services.ts'
+import { label } from '../catalog/layouts/skydns2.ts'
+import type { ServiceInstance } from '../catalog/record.ts'
 import { type Endpoint, type Found, NOBODY } from './endpoint.ts'
 import type { HiddenDirectories } from './hidden.ts'
 import type { Change, Folder } from './key-tree.ts'

@@ -5,8 +5,8 @@
  */
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { parseAddress } from '../sidecar/names.ts'
-import { settleAnnouncing } from '../sidecar/settings.ts'
+import { parseAddress } from '../catalog/names.ts'
+import { settleAnnouncing } from '../catalog/settings.ts'
 import { DnsError } from './dns-error.ts'
 import { isDnsName } from './record.ts'
 

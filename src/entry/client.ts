@@ -5,14 +5,18 @@
  * Leaves to others: doing it (`../client/`, `../sidecar/`). Loads nothing of the server.
  */
 import './check-node.ts'
+import { type DiscoverOptions, discover, discoverNow, type InstanceList } from '../catalog/discover.ts'
 import { MusterClient as KeysClient } from '../client/client.ts'
 import { Election } from '../client/coordination/election.ts'
 import { acquireLock, type Lock, type LockOptions } from '../client/coordination/lock.ts'
 import { openSession, type Session, type SessionOptions } from '../client/coordination/session.ts'
-import { type DiscoverOptions, discover, discoverNow, type InstanceList } from '../sidecar/discover.ts'
 import { type Registered, type RegisterOptions, register } from '../sidecar/register.ts'
 
 export { ErrorCode } from '../api.ts'
+export type { DiscoverOptions, InstanceList } from '../catalog/discover.ts'
+export { RegisterError, type RegisterErrorCode } from '../catalog/errors.ts'
+export type { LookOptions, ReadableLayout } from '../catalog/instance-list.ts'
+export type { InstanceStatus, ServiceInstance } from '../catalog/record.ts'
 export type { RawAnswer, RequestOptions } from '../client/cluster-client.ts'
 export { type Codec, jsonCodec, textCodec } from '../client/codec.ts'
 export type {
@@ -58,11 +62,7 @@ export type {
 } from '../client/options.ts'
 export type { Status } from '../client/status.ts'
 export type { Watched, WatchOptions } from '../client/watch.ts'
-export type { DiscoverOptions, InstanceList } from '../sidecar/discover.ts'
-export type { LookOptions, ReadableLayout } from '../sidecar/instance-list.ts'
-export type { InstanceStatus, ServiceInstance } from '../sidecar/record.ts'
 export type { CloseOptions, Registered, RegisterOptions } from '../sidecar/register.ts'
-export { RegisterError, type RegisterErrorCode } from '../sidecar/register-error.ts'
 
 /**
  * A client of one cluster: muster, or any etcd with the v2 API (locks and elections need 2.3 or later). Close it at the end, or bind

@@ -6,11 +6,11 @@
  */
 import type { Duplex } from 'node:stream'
 import type { Logger } from 'pino'
+import { formatAddress } from '../catalog/names.ts'
 import type { MusterClient } from '../client/client.ts'
 import type { Config } from '../config/config.ts'
 import type { DnsServer } from '../dns/server.ts'
 import { type DnsSettings, settleDns } from '../dns/settings.ts'
-import { formatAddress } from '../sidecar/names.ts'
 
 export class MemberNames {
   readonly #settings: DnsSettings | undefined

@@ -3,13 +3,13 @@
  *
  * Owns: counting what stands below `/services`, when somebody asks and not more often than every few seconds, in slices so that no
  * client waits for it; how many services are told one by one, and whose names may be told at all. Leaves to others: what an
- * instance looks like (`sidecar/layouts/services.ts`).
+ * instance looks like (`catalog/layouts/services.ts`).
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { mayGuest } from '../auth/access.ts'
 import { AuthRecords } from '../auth/records.ts'
-import { META_NAME, readInstance } from '../sidecar/layouts/services.ts'
-import type { InstanceStatus } from '../sidecar/record.ts'
+import { META_NAME, readInstance } from '../catalog/layouts/services.ts'
+import type { InstanceStatus } from '../catalog/record.ts'
 import { isHiddenName } from '../store/children.ts'
 import type { Node } from '../store/node.ts'
 import type { StateMachine } from '../store/state-machine.ts'

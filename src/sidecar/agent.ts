@@ -4,15 +4,15 @@
  * Owns: which there should be and which there are, one at a time under each id, the bounds on what goes on at once. Leaves to
  * others: each announcement; where the services come from (files, containers, the command line).
  */
+import { RegisterError } from '../catalog/errors.ts'
+import { formatAddress } from '../catalog/names.ts'
+import type { RegistrationSettings } from '../catalog/settings.ts'
 import { Announcement, type AnnouncementStatus, type Surroundings } from './announcement.ts'
 import type { CheckResult } from './checks/check.ts'
 import { Gate } from './gate.ts'
-import { formatAddress } from './names.ts'
 import type { KeyStore, RegisterLog } from './ports.ts'
 import { Reach } from './reach.ts'
-import { RegisterError } from './register-error.ts'
 import { keyOfInstance, type Service } from './service.ts'
-import type { RegistrationSettings } from './settings.ts'
 
 /** Instances of one agent. One more is refused, with a line in the log. */
 export const INSTANCES_MAX = 10_000

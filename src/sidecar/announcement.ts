@@ -4,19 +4,18 @@
  * Owns: the status that follows from checks and drains, since when, and taking out what was critical for too long. Leaves to
  * others: the store (registration), looking (checks).
  */
-
+import { keysOf } from '../catalog/layouts/keys.ts'
+import type { InstanceStatus, ServiceInstance } from '../catalog/record.ts'
+import type { RegistrationSettings } from '../catalog/settings.ts'
 import type { CheckResult } from './checks/check.ts'
 import { Checker } from './checks/checker.ts'
 import { Former } from './former.ts'
 import type { Gate } from './gate.ts'
-import { keysOf } from './layouts/keys.ts'
 import { isLeftWell } from './left.ts'
 import type { KeyStore, RegisterLog } from './ports.ts'
 import type { Reach } from './reach.ts'
-import type { InstanceStatus, ServiceInstance } from './record.ts'
 import { Registration, type StoreState } from './registration.ts'
 import { describeInstance, type Service } from './service.ts'
-import type { RegistrationSettings } from './settings.ts'
 
 /** What announcements of one agent share. */
 export interface Surroundings {

@@ -6,8 +6,8 @@
 import { readdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Client } from 'undici'
+import { RegisterError } from '../catalog/errors.ts'
 import { type AgentReport, DRAIN_WAIT_MS, SOCKET_NAME } from './control.ts'
-import { RegisterError } from './register-error.ts'
 
 /** Longer than an agent lets anybody wait. Milliseconds. */
 const ANSWER_MS_MAX = DRAIN_WAIT_MS + 2_000

@@ -10,9 +10,9 @@ import { lstat, mkdir, unlink } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import process from 'node:process'
+import { RegisterError } from '../catalog/errors.ts'
 import type { Agent } from './agent.ts'
 import type { RegisterLog } from './ports.ts'
-import { RegisterError } from './register-error.ts'
 
 /** Whoever asks for a drain is told after so long that it is not in the store yet. Milliseconds. */
 export const DRAIN_WAIT_MS = 5_000

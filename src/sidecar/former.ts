@@ -4,14 +4,14 @@
  * Owns: finding out whether they are there, and keeping them up for one TTL beside the right ones, so that readers who have
  * learnt them lose nobody at once. Leaves to others: writing and removing (registration).
  */
+import { keysOf, type PlacedKey } from '../catalog/layouts/keys.ts'
+import { parseRecord, type ServiceInstance } from '../catalog/record.ts'
+import type { RegistrationSettings } from '../catalog/settings.ts'
 import { ClientError } from '../client/errors.ts'
 import type { Surroundings } from './announcement.ts'
-import { keysOf, type PlacedKey } from './layouts/keys.ts'
 import { Alarm, backOffMs } from './pause.ts'
-import { parseRecord, type ServiceInstance } from './record.ts'
 import { Registration } from './registration.ts'
 import { keyOfInstance, type Service } from './service.ts'
-import type { RegistrationSettings } from './settings.ts'
 
 const BACK_OFF_MS_MAX = 5_000
 const REMOVE_MS_MAX = 5_000

@@ -3,9 +3,9 @@
  *
  * Owns: telling whether others are still routed to it, so that a new agent goes on from there: its own checks have said nothing yet.
  */
-import type { PlacedKey } from './layouts/keys.ts'
+import type { PlacedKey } from '../catalog/layouts/keys.ts'
+import { parseRecord, type ServiceInstance } from '../catalog/record.ts'
 import type { KeyStore } from './ports.ts'
-import { parseRecord, type ServiceInstance } from './record.ts'
 
 /** Whether its address stands at one of these keys, the ones that it has when it is well. @throws ClientError; the signal's reason. */
 export async function isLeftWell(

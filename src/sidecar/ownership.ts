@@ -8,10 +8,10 @@
  * read. So the name lives for a third of their time: the earliest of them, a heartbeat old, has as much left when the name is free.
  */
 import { randomUUID } from 'node:crypto'
+import { RegisterError } from '../catalog/errors.ts'
 import { ClientError } from '../client/errors.ts'
 import { Alarm, backOffMs } from './pause.ts'
 import type { KeyStore, RegisterLog } from './ports.ts'
-import { RegisterError } from './register-error.ts'
 
 export interface OwnershipOptions {
   readonly store: KeyStore

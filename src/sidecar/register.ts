@@ -3,6 +3,7 @@
  *
  * Owns: the library's surface, what waiting calls end by. Leaves to others: everything it does (announcement).
  */
+import { type AnnounceOptions, settleAnnouncing } from '../catalog/settings.ts'
 import { ApiError } from '../client/errors.ts'
 import { closedError } from '../client/failures.ts'
 import type { Keys } from '../client/keys.ts'
@@ -12,7 +13,6 @@ import { Gate } from './gate.ts'
 import { type RegisterLog, SILENT } from './ports.ts'
 import { Reach } from './reach.ts'
 import { type ServiceOptions, settleService } from './service.ts'
-import { type AnnounceOptions, settleAnnouncing } from './settings.ts'
 
 export interface RegisterOptions extends ServiceOptions, AnnounceOptions {
   /** Gives up while the first announcement is under way; has no meaning afterwards. */

@@ -7,15 +7,15 @@
  * All requests of one registration go one after the other, so that nothing overtakes: an address never comes before its
  * metadata, and a removal never before the write that it takes back. That holds within each layout; one that fails holds up no other.
  */
+import { keysOf, type PlacedKey } from '../catalog/layouts/keys.ts'
+import type { LayoutName } from '../catalog/layouts/layout.ts'
+import { isRoutable, type ServiceInstance } from '../catalog/record.ts'
+import type { RegistrationSettings } from '../catalog/settings.ts'
 import { ClientError } from '../client/errors.ts'
 import type { Gate } from './gate.ts'
-import { keysOf, type PlacedKey } from './layouts/keys.ts'
-import type { LayoutName } from './layouts/layout.ts'
 import { Alarm, backOffMs } from './pause.ts'
 import type { BeatenKey, KeyStore, RegisterLog } from './ports.ts'
 import { isRefusal, type Reach } from './reach.ts'
-import { isRoutable, type ServiceInstance } from './record.ts'
-import type { RegistrationSettings } from './settings.ts'
 import { type Another, Whose } from './whose.ts'
 
 /**

@@ -3,8 +3,8 @@
  *
  * Owns: reading it into endpoints, layout and place. `etcds` and `skydns2s` ask with TLS.
  */
-import type { LayoutName } from './layouts/layout.ts'
-import { RegisterError } from './register-error.ts'
+import { RegisterError } from '../catalog/errors.ts'
+import type { LayoutName } from '../catalog/layouts/layout.ts'
 
 export interface Registry {
   readonly layout: LayoutName

@@ -5,9 +5,9 @@
  */
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { RegisterError } from '../catalog/errors.ts'
+import { type HostPort, parseAddress } from '../catalog/names.ts'
 import type { Agent } from './agent.ts'
-import { type HostPort, parseAddress } from './names.ts'
-import { RegisterError } from './register-error.ts'
 
 const CONNECTIONS_MAX = 64
 

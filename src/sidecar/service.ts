@@ -5,9 +5,9 @@
  * from (command line, file, containers, programs).
  */
 import { hostname, networkInterfaces } from 'node:os'
+import { formatAddress, instanceId, parseAddress, serviceName, tidyName } from '../catalog/names.ts'
+import { makeInstance, type ServiceInstance } from '../catalog/record.ts'
 import { type Check, type CheckOptions, checkOptionsOf, settleCheck } from './checks/check.ts'
-import { formatAddress, instanceId, parseAddress, serviceName, tidyName } from './names.ts'
-import { makeInstance, type ServiceInstance } from './record.ts'
 
 /** What is announced. */
 export interface ServiceOptions {

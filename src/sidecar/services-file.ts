@@ -13,12 +13,12 @@
  */
 import { parse as parseToml, TomlError } from 'smol-toml'
 import { type Document, isScalar, type Node, type Pair, Scalar, visit } from 'yaml'
+import { RegisterError } from '../catalog/errors.ts'
+import { parseAddress } from '../catalog/names.ts'
 import { readTextFile } from '../platform/text-file.ts'
 import { readYaml } from '../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
 import { secondsOf } from './durations.ts'
-import { parseAddress } from './names.ts'
-import { RegisterError } from './register-error.ts'
 import { keyOfInstance, type Service, type ServiceOptions, settleService } from './service.ts'
 
 const SERVICES_MAX = 10_000

@@ -7,11 +7,11 @@
  * record names our host as its agent, or it has none, as those of the old registrator, which may never end by themselves. A name with
  * a slash is told from a service in another registrator's directory below ours by the record alone.
  */
+import { META_NAME } from '../catalog/layouts/services.ts'
+import { parseAddress } from '../catalog/names.ts'
+import { parseRecord } from '../catalog/record.ts'
 import type { Agent } from './agent.ts'
-import { META_NAME } from './layouts/services.ts'
-import { parseAddress } from './names.ts'
 import type { KeyStore, RegisterLog } from './ports.ts'
-import { parseRecord } from './record.ts'
 
 /** Entries that are looked at; of more the rest is left to its TTL. */
 const ENTRIES_MAX = 200_000

@@ -4,8 +4,8 @@
  * Owns: the values that an instance has written lately, and which of its keys tell. Of two registrations under one id the later
  * one counts, so whatever we have not written ourselves is a successor's. Leaves to others: giving way (registration).
  */
-import type { PlacedKey } from './layouts/keys.ts'
-import type { LayoutName } from './layouts/layout.ts'
+import type { PlacedKey } from '../catalog/layouts/keys.ts'
+import type { LayoutName } from '../catalog/layouts/layout.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
 import { isRefusal } from './reach.ts'
 

@@ -3,7 +3,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { type Backend, Pool } from '../../src/ambassador/pool.ts'
 import type { Balance } from '../../src/ambassador/settings.ts'
-import { makeInstance, type ServiceInstance } from '../../src/sidecar/record.ts'
+import { makeInstance, type ServiceInstance } from '../../src/catalog/record.ts'
 
 const PROBE_MS = 100
 const NOBODY: ReadonlySet<Backend> = new Set()

@@ -3,7 +3,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { runAgent } from '../../bin/muster/agent-run.ts'
 import { type Beside, startBeside } from '../../bin/muster/beside.ts'
-import { settleAnnouncing } from '../../src/sidecar/settings.ts'
+import { settleAnnouncing } from '../../src/catalog/settings.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 

@@ -2,11 +2,11 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { settleAnnouncing } from '../../src/catalog/settings.ts'
 import { secondsOf } from '../../src/sidecar/durations.ts'
 import { parseRegistry } from '../../src/sidecar/registry-uri.ts'
 import { settleService } from '../../src/sidecar/service.ts'
 import { readServices } from '../../src/sidecar/services-file.ts'
-import { settleAnnouncing } from '../../src/sidecar/settings.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 async function read(name: string, text: string) {

@@ -1,10 +1,10 @@
 /** Keys of releases up to 0.1.0, which tidied names: kept up for one TTL beside the right ones. */
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { makeInstance, renderRecord } from '../../src/catalog/record.ts'
+import { type RegistrationSettings, settleAnnouncing } from '../../src/catalog/settings.ts'
 import { Agent } from '../../src/sidecar/agent.ts'
 import { SILENT } from '../../src/sidecar/ports.ts'
-import { makeInstance, renderRecord } from '../../src/sidecar/record.ts'
 import { type ServiceOptions, settleService } from '../../src/sidecar/service.ts'
-import { type RegistrationSettings, settleAnnouncing } from '../../src/sidecar/settings.ts'
 import { removeStale } from '../../src/sidecar/stale.ts'
 import { FakeKeyStore } from '../support/fake-key-store.ts'
 

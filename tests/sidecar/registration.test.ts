@@ -1,6 +1,6 @@
 /** One instance in a store that fails in every way. */
 import { describe, expect, test } from 'vitest'
-import { renderRecord } from '../../src/sidecar/record.ts'
+import { renderRecord } from '../../src/catalog/record.ts'
 import { eventually } from '../support/eventually.ts'
 import { FakeKeyStore } from '../support/fake-key-store.ts'
 import {

@@ -4,12 +4,12 @@
  * Each row is a container on an engine that the test plays, the words of a command line, and every address that stands in the store then.
  */
 import { describe, expect, test } from 'vitest'
+import { settleAnnouncing } from '../../src/catalog/settings.ts'
 import { Agent } from '../../src/sidecar/agent.ts'
 import type { Container } from '../../src/sidecar/engine/container.ts'
 import type { ContainerRules } from '../../src/sidecar/engine/metadata.ts'
 import { SILENT } from '../../src/sidecar/ports.ts'
 import { parseRegistry } from '../../src/sidecar/registry-uri.ts'
-import { settleAnnouncing } from '../../src/sidecar/settings.ts'
 import { FakeKeyStore } from '../support/fake-key-store.ts'
 import { followerRig } from '../support/follower-rig.ts'
 

@@ -1,8 +1,8 @@
 /** Two registrations under one id, keys that somebody changed by hand, and keys that the store will not have. */
 import { describe, expect, test } from 'vitest'
+import { renderRecord } from '../../src/catalog/record.ts'
 import { ApiError } from '../../src/client/errors.ts'
 import { Reach } from '../../src/sidecar/reach.ts'
-import { renderRecord } from '../../src/sidecar/record.ts'
 import { eventually } from '../support/eventually.ts'
 import type { FakeKeyStore } from '../support/fake-key-store.ts'
 import { API, API_ADDRESS, API_META, registrationRig } from '../support/registration-rig.ts'

@@ -4,10 +4,10 @@
  * Owns: putting it together, closing it. Asserts nothing.
  */
 import { onTestFinished } from 'vitest'
+import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
+import { makeInstance } from '../../src/catalog/record.ts'
 import { Gate } from '../../src/sidecar/gate.ts'
-import type { LayoutName } from '../../src/sidecar/layouts/layout.ts'
 import { Reach } from '../../src/sidecar/reach.ts'
-import { makeInstance } from '../../src/sidecar/record.ts'
 import { Registration } from '../../src/sidecar/registration.ts'
 import { FakeKeyStore } from './fake-key-store.ts'
 

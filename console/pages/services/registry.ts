@@ -4,10 +4,9 @@
  * Owns: which service and which instance a key belongs to, and the counts by state. How an address and a record make one instance is what
  * `muster discover` says, by the same code. Leaves to others: asking and following (`feed.ts`).
  */
-
-import { META_NAME, readInstance } from '../../../src/sidecar/layouts/services.ts'
-import { formatAddress } from '../../../src/sidecar/names.ts'
-import type { InstanceStatus, ServiceInstance } from '../../../src/sidecar/record.ts'
+import { META_NAME, readInstance } from '../../../src/catalog/layouts/services.ts'
+import { formatAddress } from '../../../src/catalog/names.ts'
+import type { InstanceStatus, ServiceInstance } from '../../../src/catalog/record.ts'
 import type { KeyEvent, Node } from '../../api/keys.ts'
 
 /** More are left out, and the page says so. */

@@ -3,8 +3,8 @@
  *
  * Owns: reading that from events, past ones too. Leaves to others: who is there now (`registry.ts`).
  */
-import { readInstance } from '../../../src/sidecar/layouts/services.ts'
-import { formatAddress } from '../../../src/sidecar/names.ts'
+import { readInstance } from '../../../src/catalog/layouts/services.ts'
+import { formatAddress } from '../../../src/catalog/names.ts'
 import type { KeyEvent } from '../../api/keys.ts'
 import { timeOf } from '../live/words.ts'
 import { nameBelow, placeOf } from './registry.ts'

@@ -4,8 +4,8 @@
  * Owns: the shape, its defaults, reading what users write. Leaves to others: doing it (`http-check.ts`, `tcp-check.ts`,
  * `command-check.ts`), counting (`tally.ts`).
  */
-import { formatAddress, type HostPort, parseAddress } from '../names.ts'
-import { RegisterError } from '../register-error.ts'
+import { RegisterError } from '../../catalog/errors.ts'
+import { formatAddress, type HostPort, parseAddress } from '../../catalog/names.ts'
 
 /** What one look at the service found. */
 export interface CheckResult {

@@ -4,7 +4,7 @@
  * Owns: which ports there are, published or not, and the address and port that others use for each. Leaves to others: what is
  * announced there (metadata).
  */
-import { type HostPort, isPort, parseAddress } from '../names.ts'
+import { type HostPort, isPort, parseAddress } from '../../catalog/names.ts'
 import type { Container, NetworkEnd, PortBinding } from './container.ts'
 
 export interface AddressRules {

@@ -3,9 +3,9 @@
  *
  * Owns: reading these values. What cannot be read is named and left out: the service itself is announced all the same.
  */
+import { formatAddress, type HostPort, parseAddress } from '../../catalog/names.ts'
 import type { CheckOptions } from '../checks/check.ts'
 import { secondsOf } from '../durations.ts'
-import { formatAddress, type HostPort, parseAddress } from '../names.ts'
 
 export interface CheckRules {
   /** For services that have no check of their own; undefined: none. */

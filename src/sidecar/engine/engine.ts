@@ -5,7 +5,7 @@
  * (`shapes.ts`), what containers mean (`metadata.ts`), when to ask (`follower.ts`).
  */
 import { Client, type Dispatcher } from 'undici'
-import { RegisterError } from '../register-error.ts'
+import { RegisterError } from '../../catalog/errors.ts'
 import type { Container, EngineEvent } from './container.ts'
 import { containerOf, eventOf, type Listing, listingOf, Nonsense } from './shapes.ts'
 import { type EngineTls, engineTarget } from './target.ts'

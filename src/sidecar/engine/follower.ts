@@ -7,11 +7,11 @@
  *
  * While the engine is away everything stays announced: containers live on without it, and an empty list would be a lie.
  */
+import { RegisterError } from '../../catalog/errors.ts'
 import type { Agent } from '../agent.ts'
 import { Gate } from '../gate.ts'
 import { Alarm, backOffMs } from '../pause.ts'
 import { SILENT } from '../ports.ts'
-import { RegisterError } from '../register-error.ts'
 import { type Container, type EngineEvent, healthOf, isRunning } from './container.ts'
 import type { Engine } from './engine.ts'
 import { type Described, Holders } from './holders.ts'

@@ -4,8 +4,8 @@
  * Owns: asking the engine for all that belongs to it, and settling it. What a container wants and cannot have is left out, with
  * a line in the log: it must not end the agent of all the others. Leaves to others: answers that are nonsense as such (`shapes.ts`).
  */
+import { RegisterError } from '../../catalog/errors.ts'
 import type { RegisterLog } from '../ports.ts'
-import { RegisterError } from '../register-error.ts'
 import { type Service, settleService } from '../service.ts'
 import { type Container, isRunning } from './container.ts'
 import type { Engine } from './engine.ts'

@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Client } from 'undici'
-import { RegisterError } from '../register-error.ts'
+import { RegisterError } from '../../catalog/errors.ts'
 
 const PORT = 2375
 const PORT_TLS = 2376

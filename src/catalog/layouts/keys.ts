@@ -3,8 +3,8 @@
  *
  * Owns: the table of layouts, and reading `--layout`.
  */
+import { RegisterError } from '../errors.ts'
 import type { ServiceInstance } from '../record.ts'
-import { RegisterError } from '../register-error.ts'
 import type { Layout, LayoutKey, LayoutName, Placement } from './layout.ts'
 import { backendsLayout, traefik1Layout, vulcandLayout } from './proxies.ts'
 import { jsonLayout, registratorLayout } from './services.ts'

@@ -4,8 +4,8 @@
  * Owns: the shape, its defaults and bounds, reading it with tolerance and writing it in one fixed order. The text is a superset
  * of a SkyDNS record, so that the same serves in both trees. Leaves to others: which keys hold it (`layouts/`).
  */
+import { RegisterError } from './errors.ts'
 import { isPort } from './names.ts'
-import { RegisterError } from './register-error.ts'
 
 /** `critical` and `draining` instances get no new connections. */
 export type InstanceStatus = 'passing' | 'warning' | 'critical' | 'draining'

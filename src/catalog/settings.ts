@@ -3,9 +3,9 @@
  *
  * Owns: defaults, bounds, and the rule that a TTL spans three heartbeats.
  */
+import { RegisterError } from './errors.ts'
 import { parseLayouts } from './layouts/keys.ts'
 import type { LayoutName } from './layouts/layout.ts'
-import { RegisterError } from './register-error.ts'
 
 export interface AnnounceOptions {
   /** Whole seconds for which an announcement outlives its announcer. 30. */

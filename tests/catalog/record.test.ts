@@ -1,8 +1,8 @@
 /** The record of an instance, names and addresses. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { formatAddress, instanceId, parseAddress, serviceName } from '../../src/sidecar/names.ts'
-import { makeInstance, parseRecord, renderRecord, type ServiceInstance } from '../../src/sidecar/record.ts'
+import { formatAddress, instanceId, parseAddress, serviceName } from '../../src/catalog/names.ts'
+import { makeInstance, parseRecord, renderRecord, type ServiceInstance } from '../../src/catalog/record.ts'
 
 const plain = { name: 'api', id: 'web1:api:80', host: '10.0.0.5', port: 32_768, ttl: 30 }
 

@@ -1,9 +1,9 @@
 /** The keys of each layout, and reading them back. */
 import { describe, expect, test } from 'vitest'
-import { keysOf, parseLayouts } from '../../src/sidecar/layouts/keys.ts'
-import type { LayoutName } from '../../src/sidecar/layouts/layout.ts'
-import { readInstance } from '../../src/sidecar/layouts/services.ts'
-import { makeInstance, renderRecord, type ServiceInstance } from '../../src/sidecar/record.ts'
+import { keysOf, parseLayouts } from '../../src/catalog/layouts/keys.ts'
+import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
+import { readInstance } from '../../src/catalog/layouts/services.ts'
+import { makeInstance, renderRecord, type ServiceInstance } from '../../src/catalog/record.ts'
 
 const place = { prefix: '/services', domain: 'Cluster.Local', exposedPort: 80 }
 const api = makeInstance({ name: 'api', id: 'web1:api:80', host: '10.0.0.5', port: 32_768, ttl: 30 })

@@ -9,9 +9,9 @@
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { isNothingThere, type Keys } from '../client/keys.ts'
+import { Alarm } from '../sidecar/pause.ts'
 import { idIn, instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
 import { parseAddress } from './names.ts'
-import { Alarm } from './pause.ts'
 import type { ServiceInstance } from './record.ts'
 
 /** Nodes and characters of one service's directory. Beyond them the client gives up with `MUSTER_CLIENT_ANSWER_TOO_LARGE`. */

@@ -3,7 +3,7 @@
  *
  * Owns: the rules that keep them from being hidden, or from reaching into another's keys.
  */
-import { RegisterError } from './register-error.ts'
+import { RegisterError } from './errors.ts'
 
 /** Characters of a service's name or an instance's id. Keys of five parts stay far below the servers' limit. */
 const NAME_CHARS_MAX = 255
