@@ -29,16 +29,16 @@ const SLOW = [
   'tests/member/loading.test.ts',
   'tests/member/salvage.test.ts',
   'tests/mutants/hunt.test.ts',
-  'tests/render/agent.test.ts',
-  'tests/sidecar/client-store.test.ts',
-  'tests/sidecar/engine-nonsense.test.ts',
-  'tests/sidecar/ownership.test.ts',
+  'tests/agents/render/agent.test.ts',
+  'tests/agents/register/client-store.test.ts',
+  'tests/agents/registrator/engine-nonsense.test.ts',
+  'tests/agents/registrator/host-lock.test.ts',
   'tests/disk/damage.test.ts',
   'tests/disk/leveldb/tables.test.ts',
   'tests/disk/etcd/recorded.test.ts',
-  'tests/transfer/import.test.ts',
-  'tests/transfer/store-index.test.ts',
-  'tests/transfer/ttl-keeper.test.ts',
+  'tests/agents/transfer/import.test.ts',
+  'tests/agents/transfer/store-index.test.ts',
+  'tests/agents/transfer/ttl-keeper.test.ts',
 ]
 /** Nothing that their code keeps in modules changes a result, so their files can share a process. Loading the sources anew would take longer than the tests. */
 const SHARING = ['tests/{auth,config,raft,replica,store,takeover}/**/*.test.ts']

@@ -6,16 +6,16 @@
  */
 import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
+import { Agent, STORE_REQUESTS_MAX } from '../../src/agents/register/agent.ts'
+import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
+import { Control } from '../../src/agents/register/control.ts'
+import type { KeyStore, RegisterLog } from '../../src/agents/register/ports.ts'
+import { StatusFile } from '../../src/agents/register/status-file.ts'
+import { StatusServer } from '../../src/agents/register/status-server.ts'
 import type { AnnounceSettings } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import { createLog } from '../../src/platform/log.ts'
-import { Agent, STORE_REQUESTS_MAX } from '../../src/sidecar/agent.ts'
-import { clientStore, requestTimeoutMs } from '../../src/sidecar/client-store.ts'
-import { Control } from '../../src/sidecar/control.ts'
-import type { KeyStore, RegisterLog } from '../../src/sidecar/ports.ts'
-import { ReportServer } from '../../src/sidecar/report-server.ts'
-import { StatusFile } from '../../src/sidecar/status-file.ts'
 import { type AgentWords, runtimeFolder } from './agent-words.ts'
 import type { Beside } from './beside.ts'
 
@@ -95,7 +95,7 @@ export async function runAgent({
     const ended = Promise.withResolvers<End>()
     for (const signal of ENDING) signals.on(signal, () => ended.resolve({ by: 'signal', signal }))
     // Before the command: whoever is told of a mistake must not find it running with nobody beside it.
-    if (words.metricsAddr !== undefined) reports.push(await ReportServer.open(words.metricsAddr, agent))
+    if (words.metricsAddr !== undefined) reports.push(await StatusServer.open(words.metricsAddr, agent))
     if (words.statusFile !== undefined) reports.push(new StatusFile(words.statusFile, agent, log))
     const control = words.once === true ? undefined : await Control.open(runtimeFolder(), agent, log)
     if (control !== undefined) reports.push(control)

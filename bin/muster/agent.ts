@@ -1,12 +1,12 @@
 /**
  * `muster agent`: tells the agents of this machine to drain, to compare, and asks what they know.
  *
- * Owns: its words and output. Leaves to others: finding the agents (`src/sidecar/control-client.ts`).
+ * Owns: its words and output. Leaves to others: finding the agents (`src/agents/register/control-client.ts`).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
+import { drainAt, reportsOf, resyncAll } from '../../src/agents/register/control-client.ts'
 import { RegisterError } from '../../src/catalog/errors.ts'
-import { drainAt, reportsOf, resyncAll } from '../../src/sidecar/control-client.ts'
 import { runtimeFolder } from './agent-words.ts'
 import { say } from './exit.ts'
 

@@ -1,17 +1,17 @@
 /**
  * `muster ambassador`: fixed addresses in front of services whose instances come and go.
  *
- * Owns: its words, signals, exit status. Leaves to others: serving (`src/ambassador/`).
+ * Owns: its words, signals, exit status. Leaves to others: serving (`src/agents/ambassador/`).
  */
 import process from 'node:process'
 import { type Command, Option } from 'commander'
-import { Ambassador } from '../../src/ambassador/ambassador.ts'
-import { Report } from '../../src/ambassador/report.ts'
-import { type Balance, parseDoors, parseListen, settleServing } from '../../src/ambassador/settings.ts'
+import { Ambassador } from '../../src/agents/ambassador/ambassador.ts'
+import { type Balance, parseDoors, parseListen, settleServing } from '../../src/agents/ambassador/settings.ts'
+import { StatusServer } from '../../src/agents/ambassador/status-server.ts'
+import type { RegisterLog } from '../../src/agents/register/ports.ts'
 import { formatAddress } from '../../src/catalog/names.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { createLog } from '../../src/platform/log.ts'
-import type { RegisterLog } from '../../src/sidecar/ports.ts'
 import { type ConnectionWords, connectionOf, wholeNumber } from './connection.ts'
 import { sayWhyItEnds } from './exit.ts'
 import { spanMs } from './go-values.ts'
@@ -133,10 +133,10 @@ async function serve(names: readonly string[], words: AmbassadorWords, log: Regi
     told.resolve()
   }
   process.on('SIGINT', stop).on('SIGTERM', stop)
-  let report: Report | undefined
+  let report: StatusServer | undefined
   try {
     await ambassador.open()
-    report = statusAt === undefined ? undefined : await Report.open(statusAt, ambassador)
+    report = statusAt === undefined ? undefined : await StatusServer.open(statusAt, ambassador)
     for (const { settings, address } of ambassador.doors) {
       const at = formatAddress({ host: address.address, port: address.port })
       log.info({ service: settings.service, address: at }, 'listening')

@@ -4,8 +4,8 @@
  * Owns: the wording and pace. Standard error gets what passes, standard output what is asked for (with `--json`, everything).
  */
 import process from 'node:process'
+import type { Counts, NoteCode, Phase, Report } from '../../src/agents/transfer/progress.ts'
 import { printable, printableStack } from '../../src/platform/printable.ts'
-import type { Counts, NoteCode, Phase, Report } from '../../src/transfer/progress.ts'
 
 const TERMINAL_MS = 200
 const LINES_MS = 5_000

@@ -1,16 +1,16 @@
 /**
  * `muster dns`: registered services as names, for programs that know no other way to find them.
  *
- * Owns: its words, signals, exit status. Leaves to others: serving (`src/dns/`).
+ * Owns: its words, signals, exit status. Leaves to others: serving (`src/agents/dns/`).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
+import { DnsServer } from '../../src/agents/dns/server.ts'
+import { settleDns } from '../../src/agents/dns/settings.ts'
+import type { RegisterLog } from '../../src/agents/register/ports.ts'
 import { formatAddress } from '../../src/catalog/names.ts'
 import { MusterClient } from '../../src/client/client.ts'
-import { DnsServer } from '../../src/dns/server.ts'
-import { settleDns } from '../../src/dns/settings.ts'
 import { createLog } from '../../src/platform/log.ts'
-import type { RegisterLog } from '../../src/sidecar/ports.ts'
 import { type ConnectionWords, connectionOf } from './connection.ts'
 import { failureText, say } from './exit.ts'
 import { spanMs } from './go-values.ts'

@@ -6,8 +6,8 @@
 import { existsSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { Engine } from '../../src/sidecar/engine/engine.ts'
-import { engineTlsIn } from '../../src/sidecar/engine/target.ts'
+import { Engine } from '../../src/agents/registrator/engine.ts'
+import { engineTlsIn } from '../../src/agents/registrator/target.ts'
 import { variable } from './endpoints.ts'
 
 /** The machine's own, and where the old registrator's documentation has it in a container. */

@@ -1,20 +1,20 @@
 /**
  * `muster env`: runs a command with keys as its environment, and tells it of changes.
  *
- * Owns: its words, help, signals, exit status. Leaves to others: the work (`src/render/`).
+ * Owns: its words, help, signals, exit status. Leaves to others: the work (`src/agents/render/`).
  */
 import process from 'node:process'
 import { type Command, Option } from 'commander'
+import type { Wait } from '../../src/agents/render/duration.ts'
+import { EnvRunner } from '../../src/agents/render/env-runner.ts'
+import { reasonOf } from '../../src/agents/render/errors.ts'
+import { readOnce } from '../../src/agents/render/feed.ts'
+import { Follower } from '../../src/agents/render/follower.ts'
+import { StoreHealth } from '../../src/agents/render/store-health.ts'
+import { Supervised } from '../../src/agents/render/supervised.ts'
+import type { RenderLog } from '../../src/agents/render/template-job.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { createLog } from '../../src/platform/log.ts'
-import type { Wait } from '../../src/render/duration.ts'
-import { EnvRunner } from '../../src/render/env-runner.ts'
-import { reasonOf } from '../../src/render/errors.ts'
-import { readOnce } from '../../src/render/feed.ts'
-import { Follower } from '../../src/render/follower.ts'
-import { StoreHealth } from '../../src/render/store-health.ts'
-import { Supervised } from '../../src/render/supervised.ts'
-import type { RenderLog } from '../../src/render/work.ts'
 import { type ConnectionWords, connectionOf, keyPath } from './connection.ts'
 import { failureText, say } from './exit.ts'
 import { killOptions, signalOf, waitOf } from './render-words.ts'

@@ -3,11 +3,11 @@
  *
  * Owns: finding out that there is one, and what is left of times to live. Leaves to others: etcd's files (`src/disk/etcd/`).
  */
+import { TransferError } from '../../src/agents/transfer/errors.ts'
+import { PathMap, type Tree, type TreeListing, type TreeNode } from '../../src/agents/transfer/tree.ts'
 import { ETCD_FOLDER, holdsEtcd } from '../../src/disk/etcd/etcd-folder.ts'
 import { type EtcdData, readEtcd } from '../../src/disk/etcd/read-etcd.ts'
 import { keysOf } from '../../src/disk/etcd/rows.ts'
-import { TransferError } from '../../src/transfer/errors.ts'
-import { PathMap, type Tree, type TreeListing, type TreeNode } from '../../src/transfer/tree.ts'
 import type { Display } from './display.ts'
 
 /** Nodes handed on at once. */

@@ -2,8 +2,8 @@
  * How commands of ours end: the sentence for a failure; of transfers also exit status and signals.
  */
 import process from 'node:process'
+import type { CutOver } from '../../src/agents/transfer/cut-over.ts'
 import { printable } from '../../src/platform/printable.ts'
-import type { Steering } from '../../src/transfer/steering.ts'
 import type { Display } from './display.ts'
 
 /** Exit status of `muster import` and `muster export`. */
@@ -21,7 +21,7 @@ class Interrupted extends Error {}
  */
 export function interruptible(
   display: Display,
-  steering: Steering | undefined,
+  steering: CutOver | undefined,
   typed: boolean,
 ): { readonly signal: AbortSignal; end(): void } {
   const over = new AbortController()

@@ -1,21 +1,21 @@
 /**
  * `muster export`: writes the keys of a cluster as JSON lines.
  *
- * Owns: its words, the file that is there only when it is whole, exit status. Leaves to others: the work (`src/transfer/`).
+ * Owns: its words, the file that is there only when it is whole, exit status. Leaves to others: the work (`src/agents/transfer/`).
  */
 import { open, rename, rm } from 'node:fs/promises'
 import process from 'node:process'
 import { finished } from 'node:stream/promises'
 import type { Command } from 'commander'
+import { exportTree } from '../../src/agents/transfer/export.ts'
+import { HiddenPlaces, WELL_KNOWN } from '../../src/agents/transfer/hidden.ts'
+import { searchHidden } from '../../src/agents/transfer/hidden-search.ts'
+import { LiveTree, listsHidden, requireThere } from '../../src/agents/transfer/live-tree.ts'
+import { newCounts } from '../../src/agents/transfer/progress.ts'
+import { Retry } from '../../src/agents/transfer/retry.ts'
+import { PathMap, type Tree } from '../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { isStandardOutput, isStream } from '../../src/disk/backup/streams.ts'
-import { exportTree } from '../../src/transfer/export.ts'
-import { HiddenPlaces, WELL_KNOWN } from '../../src/transfer/hidden.ts'
-import { searchHidden } from '../../src/transfer/hidden-search.ts'
-import { LiveTree, listsHidden, requireThere } from '../../src/transfer/live-tree.ts'
-import { Patience } from '../../src/transfer/patience.ts'
-import { newCounts } from '../../src/transfer/progress.ts'
-import { PathMap, type Tree } from '../../src/transfer/tree.ts'
 import { type ConnectionWords, connectionOf, keyPath, wholeNumber } from './connection.ts'
 import { Display, group } from './display.ts'
 import { EXIT, EXIT_HELP, fail, interruptible } from './exit.ts'
@@ -141,9 +141,7 @@ async function clusterOf(
   await client.position({ signal })
   await requireThere(client, prefix, { signal })
   const hidden = await listsHidden(client, { signal })
-  const patience = new Patience('source', words.patience * 1000, signal, (error) =>
-    display.note('waiting', error.message),
-  )
+  const patience = new Retry('source', words.patience * 1000, signal, (error) => display.note('waiting', error.message))
   const places = new HiddenPlaces([...WELL_KNOWN, ...(words.hidden ?? [])], prefix)
   if (!hidden)
     await searchHidden({ source: client, path: prefix, patience, hidden: places, report: display, signal: both })

@@ -1,11 +1,11 @@
 /**
  * The services of a file, as an agent announces them, beside whatever else it does.
  *
- * Owns: what of the agent's is the file's, reading it again. Leaves to others: what stands in it (`src/sidecar/services-file.ts`).
+ * Owns: what of the agent's is the file's, reading it again. Leaves to others: what stands in it (`src/agents/register/services-file.ts`).
  */
-import type { Agent } from '../../src/sidecar/agent.ts'
-import type { RegisterLog } from '../../src/sidecar/ports.ts'
-import { keyOfInstance, type Service } from '../../src/sidecar/service.ts'
+import type { Agent } from '../../src/agents/register/agent.ts'
+import type { RegisterLog } from '../../src/agents/register/ports.ts'
+import { keyOfInstance, type Service } from '../../src/agents/register/service.ts'
 
 export class FileServices {
   readonly #agent: Agent

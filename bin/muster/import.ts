@@ -1,7 +1,7 @@
 /**
  * `muster import`: brings keys into a cluster, from a live one or from a file.
  *
- * Owns: its words, signals, exit status and the wording of the outcome. Leaves to others: the work (`src/transfer/`).
+ * Owns: its words, signals, exit status and the wording of the outcome. Leaves to others: the work (`src/agents/transfer/`).
  */
 import { createReadStream, createWriteStream } from 'node:fs'
 import { mkdtemp, rm, stat } from 'node:fs/promises'
@@ -11,14 +11,14 @@ import process from 'node:process'
 import type { Writable } from 'node:stream'
 import { finished, pipeline } from 'node:stream/promises'
 import type { Command } from 'commander'
+import { CutOver } from '../../src/agents/transfer/cut-over.ts'
+import { exportTree } from '../../src/agents/transfer/export.ts'
+import { type ImportResult, LiveImport } from '../../src/agents/transfer/import.ts'
+import { importFile } from '../../src/agents/transfer/import-file.ts'
+import { listsHidden } from '../../src/agents/transfer/live-tree.ts'
+import { type Counts, newCounts } from '../../src/agents/transfer/progress.ts'
+import { PathMap } from '../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../src/client/client.ts'
-import { exportTree } from '../../src/transfer/export.ts'
-import { type ImportResult, LiveImport } from '../../src/transfer/import.ts'
-import { importFile } from '../../src/transfer/import-file.ts'
-import { listsHidden } from '../../src/transfer/live-tree.ts'
-import { type Counts, newCounts } from '../../src/transfer/progress.ts'
-import { Steering } from '../../src/transfer/steering.ts'
-import { PathMap } from '../../src/transfer/tree.ts'
 import {
   addOtherOptions,
   type ConnectionWords,
@@ -122,7 +122,7 @@ function collect(path: string, before: readonly string[] = []): readonly string[
 async function run(file: string | undefined, words: ImportWords): Promise<number> {
   const counts = newCounts()
   const display = new Display(counts, words.json === true)
-  const steering = new Steering(words.once === true ? 'now' : words.cutOver === true ? 'quiet' : 'follow')
+  const steering = new CutOver(words.once === true ? 'now' : words.cutOver === true ? 'quiet' : 'follow')
   const { signal, end } = interruptible(display, steering, words.from !== undefined)
   const clients: MusterClient[] = []
   try {

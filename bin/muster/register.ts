@@ -1,17 +1,17 @@
 /**
  * `muster register`: announces a service of this machine, or a file of them, beside a command or alone.
  *
- * Owns: its words and what they describe. Leaves to others: the life of the agent (`agent-run.ts`), the announcing (`src/sidecar/`).
+ * Owns: its words and what they describe. Leaves to others: the life of the agent (`agent-run.ts`), the announcing (`src/agents/register/`).
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
+import { type CheckOptions, checkOptionsOf } from '../../src/agents/register/checks/check.ts'
+import { type Service, settleService } from '../../src/agents/register/service.ts'
+import { readServices } from '../../src/agents/register/services-file.ts'
 import { RegisterError } from '../../src/catalog/errors.ts'
 import { keysOf } from '../../src/catalog/layouts/keys.ts'
 import { formatAddress } from '../../src/catalog/names.ts'
 import type { AnnounceSettings } from '../../src/catalog/settings.ts'
-import { type CheckOptions, checkOptionsOf } from '../../src/sidecar/checks/check.ts'
-import { type Service, settleService } from '../../src/sidecar/service.ts'
-import { readServices } from '../../src/sidecar/services-file.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { type AgentWords, addAgentOptions, announcingOf } from './agent-words.ts'
 import { startBeside } from './beside.ts'

@@ -1,29 +1,29 @@
 /**
  * `muster registrator`: announces the services of this machine's containers. Takes the old registrator's words and URIs.
  *
- * Owns: its words and what follows from them. Leaves to others: following the containers (`src/sidecar/engine/`), the life of the
+ * Owns: its words and what follows from them. Leaves to others: following the containers (`src/agents/registrator/`), the life of the
  * agent (`agent-run.ts`).
  */
 import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
+import { checkOptionsOf } from '../../src/agents/register/checks/check.ts'
+import { SILENT } from '../../src/agents/register/ports.ts'
+import { ownAddress, ownAddress6, type Service } from '../../src/agents/register/service.ts'
+import { readServices } from '../../src/agents/register/services-file.ts'
+import type { Engine } from '../../src/agents/registrator/engine.ts'
+import { Nonsense } from '../../src/agents/registrator/engine-json.ts'
+import { Follower } from '../../src/agents/registrator/follower.ts'
+import { HostLock } from '../../src/agents/registrator/host-lock.ts'
+import { inspectContainer } from '../../src/agents/registrator/inspect.ts'
+import type { ContainerRules } from '../../src/agents/registrator/metadata.ts'
+import { parseRegistry, type Registry } from '../../src/agents/registrator/registry-uri.ts'
+import { removeStale } from '../../src/agents/registrator/stale-entries.ts'
 import { RegisterError } from '../../src/catalog/errors.ts'
 import { parseAddress } from '../../src/catalog/names.ts'
 import type { AnnounceSettings } from '../../src/catalog/settings.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import { parseSwitch } from '../../src/config/switch.ts'
-import { checkOptionsOf } from '../../src/sidecar/checks/check.ts'
-import type { Engine } from '../../src/sidecar/engine/engine.ts'
-import { Follower } from '../../src/sidecar/engine/follower.ts'
-import { lookAt } from '../../src/sidecar/engine/look.ts'
-import type { ContainerRules } from '../../src/sidecar/engine/metadata.ts'
-import { Nonsense } from '../../src/sidecar/engine/shapes.ts'
-import { Ownership } from '../../src/sidecar/ownership.ts'
-import { SILENT } from '../../src/sidecar/ports.ts'
-import { parseRegistry, type Registry } from '../../src/sidecar/registry-uri.ts'
-import { ownAddress, ownAddress6, type Service } from '../../src/sidecar/service.ts'
-import { readServices } from '../../src/sidecar/services-file.ts'
-import { removeStale } from '../../src/sidecar/stale.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { type AgentWords, addAgentOptions, announcingOf, RESYNC_S_DEFAULT } from './agent-words.ts'
 import { connectionOf } from './connection.ts'
@@ -208,7 +208,7 @@ function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed)
   for (const note of notes) log.warn({}, note)
   const { hostName } = rules
   const { prefix, ttl, resyncMs } = settings
-  const ownership = new Ownership({ store, prefix, hostName, ttl, log })
+  const ownership = new HostLock({ store, prefix, hostName, ttl, log })
   const listed = new FileServices(agent, log)
   let hasCleaned = false
   const clean = async (): Promise<void> => {
@@ -283,7 +283,7 @@ async function dryRun(
   const missing = nonsense === undefined ? [] : [`some of the list: ${nonsense.message}`]
   for (const [id, runs] of containers) {
     try {
-      const looked = runs ? await lookAt(engine, id, look, signal) : undefined
+      const looked = runs ? await inspectContainer(engine, id, look, signal) : undefined
       printKeys(looked?.services ?? [], settings)
     } catch (error) {
       if (!(error instanceof RegisterError && error.cause instanceof Nonsense)) throw error

@@ -1,20 +1,20 @@
 /**
  * `muster render`: files that follow the store, from confd's directory.
  *
- * Owns: help, signals, exit status, the command that lives with the files. Leaves to others: the work (`src/render/`), words
+ * Owns: help, signals, exit status, the command that lives with the files. Leaves to others: the work (`src/agents/render/`), words
  * (render-words).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
+import { Agent } from '../../src/agents/render/agent.ts'
+import { KEYS_MAX, readDirectory } from '../../src/agents/render/directory.ts'
+import { SYSTEM_NAMES } from '../../src/agents/render/names.ts'
+import { serveStatus } from '../../src/agents/render/status-server.ts'
+import { StoreHealth } from '../../src/agents/render/store-health.ts'
+import { Supervised } from '../../src/agents/render/supervised.ts'
+import type { JobSettings, RenderLog } from '../../src/agents/render/template-job.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import { createLog } from '../../src/platform/log.ts'
-import { Agent } from '../../src/render/agent.ts'
-import { KEYS_MAX, readDirectory } from '../../src/render/directory.ts'
-import { SYSTEM_NAMES } from '../../src/render/names.ts'
-import { serveStatus } from '../../src/render/status.ts'
-import { StoreHealth } from '../../src/render/store-health.ts'
-import { Supervised } from '../../src/render/supervised.ts'
-import type { RenderLog, WorkSettings } from '../../src/render/work.ts'
 import { connectionOf } from './connection.ts'
 import { failureText, say } from './exit.ts'
 import { addRenderOptions, type RenderSettings, type RenderWords, settingsOf } from './render-words.ts'
@@ -176,7 +176,7 @@ function workSettings(
   settings: RenderSettings,
   child: Supervised | undefined,
   log: RenderLog,
-): WorkSettings {
+): JobSettings {
   const tellChild = async (signal: NodeJS.Signals | undefined): Promise<boolean> => {
     // Before it is started it has nothing to be told: it will read the new file.
     if (child === undefined || !child.running) return false

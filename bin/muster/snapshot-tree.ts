@@ -4,11 +4,11 @@
  * Owns: telling whether a file is one, and what is left of times to live. Leaves to others: the file (`src/disk/backup/`).
  */
 import { open } from 'node:fs/promises'
+import { TransferError } from '../../src/agents/transfer/errors.ts'
+import { PathMap, type Tree, type TreeListing, type TreeNode } from '../../src/agents/transfer/tree.ts'
 import { type Contents, nodesOf, readContents } from '../../src/disk/backup/contents.ts'
 import { isSnapshot } from '../../src/disk/backup/format.ts'
 import { NOTE_KEY } from '../../src/disk/backup/last-snapshot.ts'
-import { TransferError } from '../../src/transfer/errors.ts'
-import { PathMap, type Tree, type TreeListing, type TreeNode } from '../../src/transfer/tree.ts'
 
 /** Nodes handed on at once. */
 const BATCH_NODES = 500

@@ -8,8 +8,8 @@
  * everybody out because the store is away would be the worst that a tool of this kind can do.
  */
 import { setTimeout as wait } from 'node:timers/promises'
+import { Alarm } from '../agents/register/alarm.ts'
 import { isNothingThere, type Keys } from '../client/keys.ts'
-import { Alarm } from '../sidecar/pause.ts'
 import { idIn, instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
 import { parseAddress } from './names.ts'
 import type { ServiceInstance } from './record.ts'

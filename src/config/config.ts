@@ -59,7 +59,7 @@ export interface Config {
   readonly hostWhitelist: readonly string[]
   /** Empty: nowhere but at the client URLs. */
   readonly listenMetricsUrls: readonly ListenEndpoint[]
-  /** Empty: nowhere. Read by `dns/settings.ts`, as the next three. */
+  /** Empty: nowhere. Read by `agents/dns/settings.ts`, as the next three. */
   readonly listenDns: string
   readonly dnsDomain: string
   readonly dnsDatacenter: string

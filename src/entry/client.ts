@@ -5,13 +5,14 @@
  * Leaves to others: doing it (`../client/`, `../sidecar/`). Loads nothing of the server.
  */
 import './check-node.ts'
+import { type Registered, type RegisterOptions, register } from '../agents/register/register.ts'
 import { type DiscoverOptions, discover, discoverNow, type InstanceList } from '../catalog/discover.ts'
 import { MusterClient as KeysClient } from '../client/client.ts'
 import { Election } from '../client/coordination/election.ts'
 import { acquireLock, type Lock, type LockOptions } from '../client/coordination/lock.ts'
 import { openSession, type Session, type SessionOptions } from '../client/coordination/session.ts'
-import { type Registered, type RegisterOptions, register } from '../sidecar/register.ts'
 
+export type { CloseOptions, Registered, RegisterOptions } from '../agents/register/register.ts'
 export { ErrorCode } from '../api.ts'
 export type { DiscoverOptions, InstanceList } from '../catalog/discover.ts'
 export { RegisterError, type RegisterErrorCode } from '../catalog/errors.ts'
@@ -62,7 +63,6 @@ export type {
 } from '../client/options.ts'
 export type { Status } from '../client/status.ts'
 export type { Watched, WatchOptions } from '../client/watch.ts'
-export type { CloseOptions, Registered, RegisterOptions } from '../sidecar/register.ts'
 
 /**
  * A client of one cluster: muster, or any etcd with the v2 API (locks and elections need 2.3 or later). Close it at the end, or bind

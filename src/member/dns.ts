@@ -6,11 +6,11 @@
  */
 import type { Duplex } from 'node:stream'
 import type { Logger } from 'pino'
+import type { DnsServer } from '../agents/dns/server.ts'
+import { type DnsSettings, settleDns } from '../agents/dns/settings.ts'
 import { formatAddress } from '../catalog/names.ts'
 import type { MusterClient } from '../client/client.ts'
 import type { Config } from '../config/config.ts'
-import type { DnsServer } from '../dns/server.ts'
-import { type DnsSettings, settleDns } from '../dns/settings.ts'
 
 export class MemberNames {
   readonly #settings: DnsSettings | undefined
@@ -35,7 +35,7 @@ export class MemberNames {
     if (settings === undefined) return
     const [{ MusterClient }, { DnsServer }] = await Promise.all([
       import('../client/client.ts'),
-      import('../dns/server.ts'),
+      import('../agents/dns/server.ts'),
     ])
     if (this.#isClosed) return
     const client = new MusterClient({ endpoints: [`http://${this.#host}`], connect: this.#connect })

@@ -5,8 +5,8 @@
  * Owns: reading the limit, the reserve, what is left for connections, and saying so. Leaves to others: holding to it (http, peer).
  */
 import { readFileSync } from 'node:fs'
+import { dnsFilesMax } from '../agents/dns/server.ts'
 import type { Config } from '../config/config.ts'
-import { dnsFilesMax } from '../dns/server.ts'
 import { HTTP_LIMITS } from '../http/limits.ts'
 import { PEER_LIMITS } from '../peer/options.ts'
 import type { Log } from '../replica/ports.ts'

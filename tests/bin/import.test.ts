@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Display } from '../../bin/muster/display.ts'
 import { leftBehind } from '../../bin/muster/import.ts'
-import { newCounts } from '../../src/transfer/progress.ts'
+import { newCounts } from '../../src/agents/transfer/progress.ts'
 
 test.each([
   [{}, /^Nothing was written\.$/],

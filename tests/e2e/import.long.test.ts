@@ -4,7 +4,6 @@
  * Both sides have the same tree, but for a thousand keys that the target lacks, so that the test takes seconds: what a pass
  * keeps in memory does not depend on how much it writes. `tests/e2e/import.test.ts` with `IMPORT_KEYS=1000000` does it all with real servers.
  */
-
 import { once } from 'node:events'
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -15,7 +14,7 @@ import { startChild } from '../support/scratch.ts'
 
 const KEYS = 1_000_000
 const MISSING = 1_000
-/** Measured: see `src/transfer/DESIGN.md`. */
+/** Measured: see `src/agents/transfer/DESIGN.md`. */
 const RSS_BYTES_MAX = 400e6
 
 /** A server whose tree is a million keys in ten thousand directories; without `missing` of them until they are written. */

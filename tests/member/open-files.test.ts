@@ -1,7 +1,7 @@
 /** Open files are shared out so that what a member needs is left, whatever clients do. */
 import { describe, expect, test } from 'vitest'
-import { dnsFilesMax } from '../../src/dns/server.ts'
-import { settleDns } from '../../src/dns/settings.ts'
+import { dnsFilesMax } from '../../src/agents/dns/server.ts'
+import { settleDns } from '../../src/agents/dns/settings.ts'
 import { OWN_FILES, openFilesMax, shareOpenFiles, tellShare, type Wanted } from '../../src/member/open-files.ts'
 
 const wanted = (filesMax: number, more: Partial<Wanted> = {}): Wanted => ({

@@ -2,9 +2,9 @@
 import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { readServices } from '../../src/agents/register/services-file.ts'
 import { loadConfig } from '../../src/config/load.ts'
 import { readYaml } from '../../src/platform/yaml-text.ts'
-import { readServices } from '../../src/sidecar/services-file.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 const many = (count: number, line: (at: number) => string): string =>

@@ -6,7 +6,7 @@
 import { createServer, type Server, type ServerResponse } from 'node:http'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
-import type { Container } from '../../src/sidecar/engine/container.ts'
+import type { Container } from '../../src/agents/registrator/container.ts'
 import { scratchDir } from './scratch.ts'
 
 /** What a test says of a container. */

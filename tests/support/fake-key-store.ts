@@ -4,8 +4,8 @@
  * Owns: keys, failures, the list of calls. TTLs run where a test wants it, by its clock; else it
  * removes a key to let it expire. Asserts nothing.
  */
+import type { KeyStore } from '../../src/agents/register/ports.ts'
 import { ClientError } from '../../src/client/errors.ts'
-import type { KeyStore } from '../../src/sidecar/ports.ts'
 
 export class FakeKeyStore implements KeyStore {
   /** Values by path; undefined for a directory. */

@@ -4,12 +4,12 @@
  * Owns: putting them together, closing them. Asserts nothing.
  */
 import { onTestFinished } from 'vitest'
+import { Agent } from '../../src/agents/register/agent.ts'
+import { SILENT } from '../../src/agents/register/ports.ts'
+import { Engine } from '../../src/agents/registrator/engine.ts'
+import { Follower, type FollowOptions } from '../../src/agents/registrator/follower.ts'
+import type { ContainerRules } from '../../src/agents/registrator/metadata.ts'
 import { settleAnnouncing } from '../../src/catalog/settings.ts'
-import { Agent } from '../../src/sidecar/agent.ts'
-import { Engine } from '../../src/sidecar/engine/engine.ts'
-import { Follower, type FollowOptions } from '../../src/sidecar/engine/follower.ts'
-import type { ContainerRules } from '../../src/sidecar/engine/metadata.ts'
-import { SILENT } from '../../src/sidecar/ports.ts'
 import { eventually } from './eventually.ts'
 import { FakeEngine } from './fake-engine.ts'
 import { FakeKeyStore } from './fake-key-store.ts'

@@ -4,11 +4,11 @@
  * Owns: putting it together, closing it. Asserts nothing.
  */
 import { onTestFinished } from 'vitest'
+import { OutageLog } from '../../src/agents/register/outage-log.ts'
+import { Registration } from '../../src/agents/register/registration.ts'
+import { Semaphore } from '../../src/agents/register/semaphore.ts'
 import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
 import { makeInstance } from '../../src/catalog/record.ts'
-import { Gate } from '../../src/sidecar/gate.ts'
-import { Reach } from '../../src/sidecar/reach.ts'
-import { Registration } from '../../src/sidecar/registration.ts'
 import { FakeKeyStore } from './fake-key-store.ts'
 
 export const API = makeInstance({ name: 'api', id: 'h:api:80', host: '10.0.0.5', port: 80, ttl: 30 })
@@ -29,7 +29,7 @@ export function registrationRig(times: Times = {}) {
   const take = (fields: object, line: string): void => void lines.push(`${line} ${JSON.stringify(fields)}`)
   const log = { debug: take, info: take, warn: take }
   const settings = { layouts, prefix: '/services', domain: 'd', refreshMs, resyncMs }
-  const registration = new Registration(store, settings, new Gate(1), new Reach(log), log)
+  const registration = new Registration(store, settings, new Semaphore(1), new OutageLog(log), log)
   onTestFinished(async () => {
     store.comeBack()
     await registration.close(false, 1_000)

@@ -6,12 +6,12 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
+import { Agent } from '../../src/agents/render/agent.ts'
+import { readDirectory } from '../../src/agents/render/directory.ts'
+import type { ReloadPorts } from '../../src/agents/render/reload.ts'
+import { StoreHealth } from '../../src/agents/render/store-health.ts'
+import type { JobSettings, RenderLog } from '../../src/agents/render/template-job.ts'
 import type { MusterClient } from '../../src/client/client.ts'
-import { Agent } from '../../src/render/agent.ts'
-import { readDirectory } from '../../src/render/directory.ts'
-import type { ReloadPorts } from '../../src/render/reload.ts'
-import { StoreHealth } from '../../src/render/store-health.ts'
-import type { RenderLog, WorkSettings } from '../../src/render/work.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import { FakeMember } from './fake-member.ts'
 import { type HttpMember, startHttp } from './http-member.ts'
@@ -63,7 +63,7 @@ export interface RenderRig {
 }
 
 export interface RenderRigOptions {
-  readonly settings?: Partial<WorkSettings>
+  readonly settings?: Partial<JobSettings>
   readonly reloadPorts?: Partial<ReloadPorts>
   readonly storeOptions?: StoreOptions
 }

@@ -3,9 +3,8 @@
  *
  * Owns: starting all of it for one test, and ending it with that. Asserts nothing.
  */
-
 import { onTestFinished } from 'vitest'
-import type { MovedIndex } from '../../src/transfer/store-index.ts'
+import type { MovedIndex } from '../../src/agents/transfer/store-index.ts'
 import { type Child, NODE } from './child.ts'
 import { MUSTER } from './commands.ts'
 import { curl } from './curl.ts'

@@ -2,14 +2,14 @@
  * One member in memory behind the true HTTP server, as the target of a transfer, and trees that a test writes down.
  */
 import { onTestFinished } from 'vitest'
+import { CutOver } from '../../src/agents/transfer/cut-over.ts'
+import { HiddenPlaces } from '../../src/agents/transfer/hidden.ts'
+import type { ImportOptions } from '../../src/agents/transfer/import.ts'
+import { LiveTree } from '../../src/agents/transfer/live-tree.ts'
+import { Retry } from '../../src/agents/transfer/retry.ts'
+import { Target } from '../../src/agents/transfer/target.ts'
+import { PathMap, type Tree, type TreeNode } from '../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../src/client/client.ts'
-import { HiddenPlaces } from '../../src/transfer/hidden.ts'
-import type { ImportOptions } from '../../src/transfer/import.ts'
-import { LiveTree } from '../../src/transfer/live-tree.ts'
-import { Patience } from '../../src/transfer/patience.ts'
-import { Steering } from '../../src/transfer/steering.ts'
-import { Target } from '../../src/transfer/target.ts'
-import { PathMap, type Tree, type TreeNode } from '../../src/transfer/tree.ts'
 import { type HttpMember, startHttp } from './http-member.ts'
 
 export interface TransferRig {
@@ -33,7 +33,7 @@ export async function startTransferRig(paths = new PathMap('/', '/')): Promise<T
     await client.close()
     await http.close()
   })
-  const patience = new Patience('target', 1_000, over.signal, () => undefined)
+  const patience = new Retry('target', 1_000, over.signal, () => undefined)
   const hidden = new HiddenPlaces([], '/')
   const targetTree = new LiveTree({ client, paths, side: 'target', listsHidden: true, hidden, patience })
   const target = new Target(client, patience)
@@ -65,7 +65,7 @@ export function importOptions(
     concurrency: 4,
     patienceMs: 500,
     quietMs: 50,
-    steering: new Steering('now'),
+    steering: new CutOver('now'),
     report: { phase: () => undefined, note: () => undefined },
     signal: over.signal,
     ...options,

@@ -1,5 +1,5 @@
 /**
- * Options for names of registered services, which a member answers itself. What the words mean is read by `src/dns/settings.ts`.
+ * Options for names of registered services, which a member answers itself. What the words mean is read by `src/agents/dns/settings.ts`.
  */
 import type { Option } from '../option.ts'
 

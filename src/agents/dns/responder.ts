@@ -1,0 +1,85 @@
+/**
+ * From a packet that arrived to the packet that goes back.
+ *
+ * Owns: who is told what: names of ours for everybody, other names only for our own networks, and how large an answer may be. Whatever
+ * arrives, this never throws. Leaves to others: sockets (`server.ts`), records (`zone.ts`).
+ */
+import type { RegisterLog } from '../register/ports.ts'
+import { isOfOwnNetworks } from './client-address.ts'
+import type { Forwarder } from './forward.ts'
+import { type Question, RCODE, type Refusal, readQuestion } from './question.ts'
+import { type Answer, UDP_BYTES_MAX, writeRefusal, writeReply } from './reply.ts'
+import type { Zone } from './zone.ts'
+
+/** What every client takes. Source: RFC 1035, 2.3.4. It is also all that strangers get over UDP: their address may be a victim's. */
+const UDP_BYTES_ALWAYS = 512
+const TCP_BYTES_MAX = 65_535
+
+export interface ResponderOptions {
+  readonly zone: Zone
+  readonly forwarder: Forwarder
+  readonly log: RegisterLog
+}
+
+export class Responder {
+  readonly #options: ResponderOptions
+  #hasFailed = false
+
+  constructor(options: ResponderOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Undefined: nothing is said. Never throws or rejects.
+   * @param from address of the client.
+   */
+  answer(packet: Buffer, from: string, isTcp: boolean): Buffer | undefined | Promise<Buffer | undefined> {
+    let question: Question | Refusal | undefined
+    try {
+      question = readQuestion(packet)
+      if (question === undefined) return undefined
+      if ('rcode' in question) return writeRefusal(question, question.rcode)
+      const reply = this.#reply(question, from, isTcp)
+      return reply instanceof Promise ? reply.catch((error: unknown) => this.#failed(question, error)) : reply
+    } catch (error) {
+      return this.#failed(question, error)
+    }
+  }
+
+  #reply(question: Question, from: string, isTcp: boolean): Buffer | Promise<Buffer> {
+    const { zone } = this.#options
+    const domain = zone.domainOf(question.name)
+    if (domain === undefined) return this.#passOn(question, from, isTcp)
+    const answer = zone.ask(question.name, domain, question.type)
+    if (answer instanceof Promise) return answer.then((late) => this.#write(question, late, from, isTcp))
+    return this.#write(question, answer, from, isTcp)
+  }
+
+  #passOn(question: Question, from: string, isTcp: boolean): Buffer | Promise<Buffer> {
+    const { forwarder } = this.#options
+    if (!forwarder.isOpen || !isOfOwnNetworks(from)) return writeRefusal(question, RCODE.refused)
+    return forwarder.ask(question, isTcp).then((reply) => reply ?? writeRefusal(question, RCODE.failed))
+  }
+
+  #write(question: Question, answer: Answer, from: string, isTcp: boolean): Buffer {
+    if (answer.rcode === RCODE.failed) return writeRefusal(question, RCODE.failed)
+    return writeReply(question, answer, {
+      bytesMax: isTcp ? TCP_BYTES_MAX : udpBytesMax(question, from),
+      isCuttable: !isTcp,
+      resolvesAll: this.#options.forwarder.isOpen,
+      chance: Math.random(),
+    })
+  }
+
+  /** A fault of ours costs one answer. It is told once. */
+  #failed(question: Question | Refusal | undefined, error: unknown): Buffer | undefined {
+    if (!this.#hasFailed) this.#options.log.warn({ err: error }, 'a question could not be answered')
+    this.#hasFailed = true
+    return question === undefined ? undefined : writeRefusal(question, RCODE.failed)
+  }
+}
+
+function udpBytesMax({ edns }: Question, from: string): number {
+  if (edns === undefined || edns.bytesMax <= UDP_BYTES_ALWAYS || !isOfOwnNetworks(from)) return UDP_BYTES_ALWAYS
+  return Math.min(edns.bytesMax, UDP_BYTES_MAX)
+}

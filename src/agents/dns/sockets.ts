@@ -1,0 +1,165 @@
+/**
+ * One address, listened at over UDP and TCP.
+ *
+ * Owns: both sockets on one port, their bounds, their end. Leaves to others: what is answered (`responder.ts`).
+ */
+import { createSocket, type Socket as UdpSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from 'node:net'
+import process from 'node:process'
+import { formatAddress } from '../../catalog/names.ts'
+import { DnsError } from './errors.ts'
+import type { Responder } from './responder.ts'
+import type { DnsAddress } from './settings.ts'
+import { Frames, framed } from './tcp-frames.ts'
+
+/** Answers that the system has not taken yet; more are dropped, and clients ask again. */
+const UNSENT_MAX = 10_000
+/** Connections over TCP; more are closed at once. */
+export const CONNECTIONS_MAX = 128
+/** A connection on which nothing happens is closed. Milliseconds. */
+const IDLE_MS = 10_000
+/** A question is one name; the rest of a packet is options. */
+const QUESTION_BYTES_MAX = 4_096
+/** Questions of one connection that wait for an answer, and bytes that it has not taken; then it is not read. */
+const WAITING_MAX = 64
+const UNREAD_BYTES_MAX = 256 * 1024
+/** Both sockets need the same port, which may be free for one of them only. */
+const TRIES_MAX = 20
+
+export class DnsSockets {
+  readonly #udp: UdpSocket
+  readonly #tcp: Server
+  readonly #answering: Responder
+  readonly #connections = new Set<Socket>()
+
+  private constructor(udp: UdpSocket, tcp: Server, answering: Responder) {
+    this.#udp = udp
+    this.#tcp = tcp
+    this.#answering = answering
+    udp.on('message', (packet, { address, port }) => this.#datagram(packet, address, port))
+    udp.on('error', () => {})
+    tcp.on('connection', (socket) => this.#connected(socket))
+    tcp.on('error', () => {})
+  }
+
+  /** @throws DnsError `MUSTER_DNS_LISTEN` */
+  static async open({ host, port }: DnsAddress, answering: Responder): Promise<DnsSockets> {
+    for (let tries = 1; ; tries += 1) {
+      const tcp = createServer()
+      // Addresses are never looked up: they are addresses.
+      const family = isIPv6(host) ? 'udp6' : 'udp4'
+      const udp = createSocket({
+        type: family,
+        ipv6Only: isIPv6(host),
+        recvBufferSize: 1024 * 1024,
+        lookup: (address, _options, done) => done(null, address, family === 'udp6' ? 6 : 4),
+      })
+      try {
+        tcp.listen({ host, port, ipv6Only: isIPv6(host) })
+        await once(tcp, 'listening')
+        // It may say so before bind returns.
+        const bound = once(udp, 'listening')
+        udp.bind((tcp.address() as AddressInfo).port, host)
+        await bound
+        return new DnsSockets(udp, tcp, answering)
+      } catch (error) {
+        tcp.close()
+        udp.close()
+        if (port === 0 && tries < TRIES_MAX && codeOf(error) === 'EADDRINUSE') continue
+        throw new DnsError('MUSTER_DNS_LISTEN', whyNot({ host, port }, error), error)
+      }
+    }
+  }
+
+  get address(): DnsAddress {
+    const { address, port } = this.#udp.address()
+    return { host: address, port }
+  }
+
+  async close(): Promise<void> {
+    for (const socket of this.#connections) socket.destroy()
+    await Promise.all([
+      new Promise<void>((done) => this.#udp.close(done)),
+      new Promise<void>((done) => this.#tcp.close(() => done())),
+    ])
+  }
+
+  #datagram(packet: Buffer, host: string, port: number): void {
+    const reply = this.#answering.answer(packet, host, false)
+    if (reply instanceof Promise) void reply.then((late) => this.#send(late, host, port))
+    else this.#send(reply, host, port)
+  }
+
+  #send(reply: Buffer | undefined, host: string, port: number): void {
+    // Nobody can be answered at port 0.
+    if (reply === undefined || port === 0) return
+    try {
+      if (this.#udp.getSendQueueCount() < UNSENT_MAX) this.#udp.send(reply, port, host, ignore)
+    } catch {
+      // It was closed meanwhile.
+    }
+  }
+
+  #connected(socket: Socket): void {
+    socket.on('error', () => {})
+    if (this.#connections.size >= CONNECTIONS_MAX) {
+      socket.destroy()
+      return
+    }
+    this.#connections.add(socket)
+    socket.setTimeout(IDLE_MS, () => socket.destroy())
+    const from = socket.remoteAddress ?? ''
+    const frames = new Frames(QUESTION_BYTES_MAX)
+    const questions: Buffer[] = []
+    let waiting = 0
+    socket.on('close', () => {
+      this.#connections.delete(socket)
+      questions.length = 0
+    })
+    const send = (reply: Buffer | undefined): void => {
+      waiting -= 1
+      if (reply !== undefined && socket.writable) socket.write(framed(reply), goOn)
+    }
+    /** What has arrived at once may be thousands of questions, each with a large answer. */
+    const goOn = (): void => {
+      while (waiting < WAITING_MAX && socket.writableLength < UNREAD_BYTES_MAX) {
+        const question = questions.shift()
+        if (question === undefined) {
+          socket.resume()
+          return
+        }
+        waiting += 1
+        const reply = this.#answering.answer(question, from, true)
+        if (reply instanceof Promise) void reply.then(send).then(goOn)
+        else send(reply)
+      }
+      socket.pause()
+    }
+    socket.on('data', (chunk: Buffer) => {
+      try {
+        questions.push(...frames.take(chunk))
+        goOn()
+      } catch {
+        // No question is so long.
+        socket.destroy()
+      }
+    })
+  }
+}
+
+function ignore(): void {}
+
+function codeOf(error: unknown): unknown {
+  return error instanceof Error && 'code' in error ? error.code : undefined
+}
+
+function whyNot(address: DnsAddress, error: unknown): string {
+  const code = codeOf(error)
+  const at = `cannot serve names at ${formatAddress(address)}`
+  if (code === 'EACCES')
+    return `${at}: this user may not use ports below 1024. Take another port, or grant the capability: under systemd with AmbientCapabilities=CAP_NET_BIND_SERVICE in the unit, elsewhere with "setcap cap_net_bind_service=+ep ${process.execPath}"`
+  if (code === 'EADDRINUSE') return `${at}: another program listens there. End it, or take another address`
+  if (code === 'EADDRNOTAVAIL') return `${at}: this machine does not have that address`
+  return `${at}: ${error instanceof Error ? error.message : String(error)}`
+}

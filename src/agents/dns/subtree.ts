@@ -1,0 +1,87 @@
+/**
+ * A directory of the store that is followed, for as long as the server of names runs.
+ *
+ * Owns: going on whatever happens: what is known stands while no server can be asked, and a refusal is asked about again, since rights
+ * come back. Leaves to others: fail-over and lost events (the client), what the keys mean.
+ */
+import { setTimeout as wait } from 'node:timers/promises'
+import type { Keys } from '../../client/keys.ts'
+import type { RegisterLog } from '../register/ports.ts'
+import { type Change, type Folder, KeyTree } from './key-tree.ts'
+
+/** How long a refusal stands before the store is asked again. Milliseconds. */
+const REFUSED_MS = 10_000
+const REFUSED = 'names below this directory stay as they were: log in as a user who may read it, or let guests read it'
+
+export interface SubtreeOptions {
+  readonly client: Keys
+  readonly log: RegisterLog
+  readonly signal: AbortSignal
+  /** Undefined: anything may have changed. */
+  readonly onChange: (changes: readonly Change[] | undefined) => void
+}
+
+export class Subtree {
+  /** Whether it is known what stands there. A directory that we may not read counts as empty. */
+  isKnown = false
+  /** Store index of what is known. */
+  index = 0
+  readonly done: Promise<void>
+  readonly #directory: string
+  readonly #options: SubtreeOptions
+  readonly #tree: KeyTree
+  #isAway = false
+  /** Why it could not be read, which is told once. */
+  #reason: string | undefined
+
+  constructor(directory: string, options: SubtreeOptions) {
+    this.#directory = directory
+    this.#options = options
+    this.#tree = new KeyTree(directory)
+    this.done = this.#run()
+  }
+
+  get top(): Folder {
+    return this.#tree.top
+  }
+
+  async #run(): Promise<void> {
+    const { signal, log } = this.#options
+    while (!signal.aborted) {
+      try {
+        await this.#follow()
+        if (signal.aborted) return
+      } catch (error) {
+        if (signal.aborted) return
+        const reason = error instanceof Error ? error.message : String(error)
+        if (reason !== this.#reason) log.warn({ directory: this.#directory, reason }, REFUSED)
+        this.#reason = reason
+        this.isKnown = true
+      }
+      await wait(REFUSED_MS, undefined, { signal }).catch(() => {})
+    }
+  }
+
+  async #follow(): Promise<void> {
+    const { client, signal, onChange } = this.#options
+    const views = client.follow(this.#directory, { signal, onContact: (failure) => this.#turn(failure) })
+    for await (const view of views) {
+      const changes = this.#tree.take(view)
+      this.index = Math.max(this.index, view.index)
+      this.isKnown = true
+      this.#reason = undefined
+      onChange(changes)
+    }
+  }
+
+  #turn(failure: Error | undefined): void {
+    const isAway = failure !== undefined
+    if (this.#isAway === isAway) return
+    this.#isAway = isAway
+    const { log } = this.#options
+    const directory = this.#directory
+    if (isAway)
+      log.warn({ directory, reason: failure.message }, 'no server answers: names are answered from what is known')
+    else log.info({ directory }, 'a server answers again')
+  }
+}

@@ -1,0 +1,118 @@
+/**
+ * A service as users describe it, and that description settled.
+ *
+ * Owns: defaults and checks of one description; the address and id that are not given. Leaves to others: where descriptions come
+ * from (command line, file, containers, programs).
+ */
+import { hostname, networkInterfaces } from 'node:os'
+import { formatAddress, instanceId, parseAddress, serviceName, tidyName } from '../../catalog/names.ts'
+import { makeInstance, type ServiceInstance } from '../../catalog/record.ts'
+import { type Check, type CheckOptions, checkOptionsOf, settleCheck } from './checks/check.ts'
+
+/** What is announced. */
+export interface ServiceOptions {
+  readonly name: string
+  readonly port: number
+  /** Where others reach it, with a port where that is another one; else this machine's first address that is not loopback. */
+  readonly host?: string
+  /** Else `<host name>:<name>:<port>`. */
+  readonly id?: string
+  readonly proto?: 'tcp' | 'udp'
+  readonly tags?: readonly string[]
+  readonly attrs?: Readonly<Record<string, string>>
+  readonly weight?: number
+  readonly priority?: number
+  readonly text?: string
+  /** The registrator that announces it. */
+  readonly agent?: string
+  /** The port within the container. */
+  readonly exposedPort?: number
+  /** How to tell whether it is well; none: it counts as passing. Text as `http://…`, `/path`, `tcp`, `tcp://host:port`, `cmd:…`. */
+  readonly check?: CheckOptions | string
+  /** Its status is told by somebody else. Not beside `check`. */
+  readonly checkedElsewhere?: boolean
+  /** Until that is told; `critical`. With a `check`, that has its own. */
+  readonly initialStatus?: 'passing' | 'critical'
+  /** Name and id may be whatever makes a key; see `NameRules`. */
+  readonly asWritten?: boolean
+  /** The name from which releases up to 0.1.0 made theirs, where it was another one. */
+  readonly formerName?: string
+}
+
+/** A description with everything settled. Two that are equal as JSON are the same. */
+export interface Service {
+  /** With the status `passing` and without a date. */
+  readonly instance: ServiceInstance
+  readonly exposedPort: number
+  readonly check: Check | undefined
+  readonly checkedElsewhere: boolean
+  /** Until something is known of its health. */
+  readonly initialStatus: 'passing' | 'critical'
+  /** Name and id under which releases up to 0.1.0 announced it. */
+  readonly former: Pick<ServiceInstance, 'name' | 'id'>
+}
+
+/**
+ * Settles a description.
+ *
+ * @param ttl whole seconds
+ * @param hostName stands in ids; this machine's unless told otherwise
+ * @throws RegisterError `MUSTER_REGISTER_BAD_INSTANCE`, `MUSTER_REGISTER_BAD_SETTINGS`
+ */
+export function settleService(options: ServiceOptions, ttl: number, hostName = hostname()): Service {
+  const { port, exposedPort = port, check, checkedElsewhere = false } = options
+  const name = serviceName(options.name, options)
+  const whole = parseAddress(options.host ?? '')
+  const host = whole?.host ?? options.host?.replace(/^\[(.*)\]$/, '$1') ?? ownAddress()
+  const { proto = 'tcp', tags = [], attrs = {}, agent = '', weight, priority, text } = options
+  // A name with slashes makes directories; one of an id would hide the instance from who lists its service.
+  const idOf = (name: string): string =>
+    `${hostName}:${name.replaceAll('/', '-')}:${port}${proto === 'udp' ? ':udp' : ''}`
+  const id = instanceId(options.id ?? idOf(name), options)
+  const formerName = tidyName(options.formerName ?? options.name)
+  const instance = makeInstance({
+    ...{ name, id, host, port: whole?.port ?? port, proto, tags, attrs, ttl, agent },
+    ...(weight === undefined ? {} : { weight }),
+    ...(priority === undefined ? {} : { priority }),
+    ...(text === undefined ? {} : { text }),
+  })
+  const checkOptions = typeof check === 'string' ? checkOptionsOf(check) : check
+  const settled = checkOptions === undefined ? undefined : settleCheck(checkOptions, instance)
+  return {
+    instance,
+    exposedPort,
+    check: settled,
+    checkedElsewhere,
+    initialStatus: settled?.initialStatus ?? (checkedElsewhere ? (options.initialStatus ?? 'critical') : 'passing'),
+    former: { name: formerName, id: options.id ?? idOf(formerName) },
+  }
+}
+
+/** Tells instances of one agent apart. */
+export function keyOfInstance({ name, id }: Pick<ServiceInstance, 'name' | 'id'>): string {
+  return `${name}/${id}`
+}
+
+/** For messages. */
+export function describeInstance(instance: ServiceInstance): string {
+  return `${keyOfInstance(instance)} at ${formatAddress(instance)}`
+}
+
+/** This machine's first address that is not loopback, IPv4 before IPv6; loopback where there is no other. */
+export function ownAddress(): string {
+  const addresses = ownAddresses()
+  return (addresses.find(({ family }) => family === 'IPv4') ?? addresses[0])?.address ?? '127.0.0.1'
+}
+
+/** The IPv6 address beside it, on the same interface; empty: there is none. */
+export function ownAddress6(): string {
+  const addresses = ownAddresses()
+  const { name } = addresses.find(({ address }) => address === ownAddress()) ?? {}
+  return addresses.find((each) => each.name === name && each.family === 'IPv6')?.address ?? ''
+}
+
+function ownAddresses(): readonly { readonly name: string; readonly address: string; readonly family: string }[] {
+  return Object.entries(networkInterfaces())
+    .flatMap(([name, list]) => (list ?? []).map((each) => ({ ...each, name })))
+    .filter(({ internal, address }) => !internal && !/^(169\.254\.|fe80:)/i.test(address))
+}

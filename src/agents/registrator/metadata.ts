@@ -1,0 +1,138 @@
+/**
+ * What a container says of its services, by registrator's rules. Pure.
+ *
+ * Owns: names, ids, tags and attributes from ports, environment and labels. Leaves to others: addresses (`addresses.ts`), checks
+ * (`check-labels.ts`), settling them (service), asking the engine.
+ *
+ * `SERVICE_<KEY>` and `SERVICE_<port>_<KEY>` come from the environment and from labels. For a port wins over for all. Labels win over
+ * the environment, most of which is the image's: who runs a container has to be able to say otherwise than who built it.
+ */
+import type { ServiceOptions } from '../register/service.ts'
+import { type AddressRules, addressAt, type Port, portsOf } from './addresses.ts'
+import { type CheckRules, checkOf, defaultCheckOf, initialStatusOf } from './check-labels.ts'
+import { type Container, healthOf } from './container.ts'
+
+export interface ContainerRules extends AddressRules, CheckRules {
+  /** Stands in ids. */
+  readonly hostName: string
+  /** Only containers that name their service. */
+  readonly explicit: boolean
+  /** For every service, separated by commas. */
+  readonly tags: string
+  /** What an image with a HEALTHCHECK counts as until that has said something; `passing`. */
+  readonly initialStatus?: 'passing' | 'critical'
+}
+
+/** What came of a container. */
+export interface ContainerServices {
+  readonly services: readonly ServiceOptions[]
+  /** What is left out or taken otherwise, and why, for the log. */
+  readonly notes: readonly string[]
+}
+
+/** @param linked the container whose network this one shares (`--net=container:…`), where that is so. */
+export function servicesOf(
+  container: Container,
+  rules: ContainerRules,
+  linked: Container | undefined,
+): ContainerServices {
+  const notes: string[] = []
+  const ports = portsOf(container).filter(({ hostPort, exposed, isOwn }) => {
+    if (rules.internal || isOwn || hostPort !== 0) return true
+    notes.push(`not announced: port ${exposed} is not published`)
+    return false
+  })
+  const services: ServiceOptions[] = []
+  for (const port of ports) {
+    const service = serviceAt(container, port, rules, { isGroup: ports.length > 1, linked, notes })
+    if (service === undefined) continue
+    if (services.some(({ name, id }) => name === service.name && id === service.id)) {
+      notes.push(`not announced: port ${port.exposed} would be a second "${service.id}" of "${service.name}"`)
+    } else services.push(service)
+  }
+  return { services, notes }
+}
+
+interface Around {
+  readonly isGroup: boolean
+  readonly linked: Container | undefined
+  readonly notes: string[]
+}
+
+function serviceAt(
+  container: Container,
+  port: Port,
+  rules: ContainerRules,
+  { isGroup, linked, notes }: Around,
+): ServiceOptions | undefined {
+  const { exposed, proto } = port
+  const { all, forPort } = metadataOf(container, exposed)
+  const metadata = { ...all, ...forPort }
+  const { name: given = '', id = '', tags = '', ignore = '', ...rest } = metadata
+  if (ignore !== '') return undefined
+  if (given === '' && rules.explicit) {
+    notes.push(`not announced: port ${exposed} has no SERVICE_NAME`)
+    return undefined
+  }
+  const own = addressAt(container, port, rules, linked)
+  if (own === undefined) {
+    notes.push(`not announced: port ${exposed} has no address`)
+    return undefined
+  }
+  const image = container.Config?.Image ?? ''
+  const suffix = isGroup && forPort['name'] === undefined ? `-${exposed}` : ''
+  const attrs = Object.entries(rest).filter(([key, value]) => value !== '' && !key.startsWith('check_'))
+  const containerName = (container.Name ?? container.Id.slice(0, 12)).replace(/^\//, '')
+  const ownCheck = checkOf(metadata, own, rules, notes)
+  // A check of its own comes first, then the image's, then the one for all.
+  const checkedElsewhere = ownCheck === undefined && healthOf(container) !== undefined
+  const check = ownCheck ?? (checkedElsewhere ? undefined : defaultCheckOf(rules, proto))
+  return {
+    name: `${given || imageName(image)}${suffix}`,
+    formerName: `${given || imageName(image.split('@')[0] ?? '')}${suffix}`,
+    id: id === '' ? `${rules.hostName}:${containerName}:${exposed}${proto === 'udp' ? ':udp' : ''}` : id,
+    ...{ ...own, proto, exposedPort: exposed, agent: rules.hostName, attrs: Object.fromEntries(attrs) },
+    tags: [...splitTags(tags), ...splitTags(rules.tags), ...(proto === 'udp' ? ['udp'] : [])],
+    ...(check === undefined ? {} : { check }),
+    ...(checkedElsewhere
+      ? { checkedElsewhere, initialStatus: initialStatusOf(metadata, notes) ?? rules.initialStatus ?? 'passing' }
+      : { checkedElsewhere }),
+    asWritten: true,
+  }
+}
+
+function metadataOf(
+  { Config }: Container,
+  exposed: number,
+): { readonly all: Record<string, string>; readonly forPort: Record<string, string> } {
+  const all: Record<string, string> = {}
+  const forPort: Record<string, string> = {}
+  const pairs = [...(Config?.Env ?? []).flatMap(splitPair), ...Object.entries(Config?.Labels ?? {})]
+  for (const [name, value] of pairs) {
+    if (!name.startsWith('SERVICE_')) continue
+    const key = name.slice('SERVICE_'.length).toLowerCase()
+    const [, number, rest] = /^(\d+)_(.+)$/s.exec(key) ?? []
+    if (rest === undefined) all[key] = value
+    else if (number === String(exposed)) forPort[rest] = value
+  }
+  return { all, forPort }
+}
+
+/** What has no value says nothing. */
+function splitPair(pair: string): readonly (readonly [string, string])[] {
+  const at = pair.indexOf('=')
+  return at < 0 ? [] : [[pair.slice(0, at), pair.slice(at + 1)]]
+}
+
+/** `registry:5000/team/web:v2@sha256:…` → `web`; of an image that is named by its digest alone, `web@sha256`. */
+function imageName(image: string): string {
+  return image.split('/').at(-1)?.split(':')[0] ?? ''
+}
+
+/** At commas that have no backslash before them; blanks belong to a tag. */
+function splitTags(text: string): readonly string[] {
+  return text
+    .split(/(?<!\\),/)
+    .map((tag) => tag.replaceAll('\\,', ','))
+    .filter((tag) => tag !== '')
+}

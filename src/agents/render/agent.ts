@@ -1,0 +1,266 @@
+/**
+ * All templates of a directory.
+ *
+ * Owns: once, every so often, or at each change; reading the directory again; what is said of it. Leaves to others: one template (template-job),
+ * the store (follower), signals and words (the command).
+ */
+import { setTimeout as wait } from 'node:timers/promises'
+import { Backoff } from './backoff.ts'
+import type { BrokenResource, ResourceDirectory } from './directory.ts'
+import { reasonOf } from './errors.ts'
+import { type Feed, type FeedSource, readOnce, type Snapshot } from './feed.ts'
+import { Follower } from './follower.ts'
+import type { TemplateResource } from './resource.ts'
+import { type JobSettings, type Keys, type RenderLog, TemplateJob } from './template-job.ts'
+
+/** Keys of one template that are read side by side: one that waits for its turn would run out of its time. */
+const READS_AT_ONCE = 16
+/** The longest that a timer can wait. Milliseconds. */
+const FOREVER_MS = 2 ** 31 - 1
+
+export interface AgentOptions {
+  readonly source: FeedSource
+  /** Reads the directory. @throws RenderError */
+  readonly load: () => ResourceDirectory
+  readonly settings: JobSettings
+  readonly log: RenderLog
+}
+
+export class Agent {
+  readonly #options: AgentOptions
+  readonly #follower: Follower
+  #works: readonly TemplateJob[] = []
+  #broken: readonly BrokenResource[] = []
+  #unlisten: (() => void)[] = []
+  /** Somebody looks at the directory. */
+  #hasBegun = false
+  /** Reading the directory again, one after the other. */
+  #rereading: Promise<void> = Promise.resolve()
+  /** The directory was read again, and nobody has looked at it yet. */
+  #isNew = false
+  #wake: () => void = () => undefined
+  #allGood: () => void = () => undefined
+  /** Resolves when every file has been as it should be at least once. */
+  readonly ready: Promise<void> = new Promise((resolve) => {
+    this.#allGood = resolve
+  })
+
+  constructor(options: AgentOptions) {
+    this.#options = options
+    this.#follower = new Follower(options.source, options.log)
+  }
+
+  get works(): readonly TemplateJob[] {
+    return this.#works
+  }
+
+  /** Files of the directory that make no template. */
+  get broken(): readonly BrokenResource[] {
+    return this.#broken
+  }
+
+  /** How often keys were read again because the store had lost their history, or too much had happened. */
+  get resyncs(): number {
+    return this.#follower.resyncs
+  }
+
+  /** Index up to which the store is known for a template; undefined: not at all. */
+  seenIndex({ keys }: TemplateResource): number | undefined {
+    const indexes = keys.map((key) => this.#follower.peek(key)?.index)
+    return indexes.includes(undefined) ? undefined : Math.max(0, ...indexes.map((index) => index ?? 0))
+  }
+
+  /** Looks at everything once. True: all files are as they should be. @throws RenderError from the directory. */
+  async once(signal: AbortSignal): Promise<boolean> {
+    this.#works = this.#take(this.#options.load()).map((resource) => this.#fetching(resource))
+    return (await this.#round(signal)) && this.#broken.length === 0
+  }
+
+  /** Looks at everything every so often, and sooner after a failure, until the signal aborts. @throws RenderError from the directory, at first. */
+  async every(intervalMs: number, signal: AbortSignal): Promise<void> {
+    this.#hasBegun = true
+    this.#works = this.#take(this.#options.load()).map((resource) => this.#fetching(resource))
+    const backoff = new Backoff()
+    while (!signal.aborted) {
+      const good = await this.#round(signal)
+      if (good) backoff.reset()
+      await this.#rereading
+      if (!this.#isNew) await this.#nap(good ? intervalMs : Math.min(intervalMs, backoff.next()), signal)
+      this.#isNew = false
+    }
+    await this.#stop()
+  }
+
+  /** Follows the store until the signal aborts. @throws RenderError from the directory, at first. */
+  async follow(signal: AbortSignal): Promise<void> {
+    this.#hasBegun = true
+    await this.#followAll(this.#take(this.#options.load()))
+    // Where no key is followed nothing else keeps the process alive.
+    const alive = setInterval(() => undefined, FOREVER_MS)
+    if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve, { once: true }))
+    clearInterval(alive)
+    await this.#rereading
+    await this.#stop()
+    await this.#follower.close()
+  }
+
+  /** Reads the directory again. When it is broken, what runs goes on, and it is said. @param signal As given to the loop. */
+  reread(mode: 'every' | 'follow', signal: AbortSignal): Promise<void> {
+    this.#rereading = this.#rereading.then(async () => {
+      // Before anybody looks, there is nothing to read again: two works for one file would be at it side by side.
+      if (signal.aborted || !this.#hasBegun) return
+      let directory: ResourceDirectory
+      try {
+        directory = this.#options.load()
+      } catch (error) {
+        this.#options.log.error({}, `cannot read the directory again, so the earlier settings stay: ${reasonOf(error)}`)
+        return
+      }
+      const resources = this.#take(directory)
+      // What runs may take its while, and what comes of it is for the next ones to know.
+      await this.#stop()
+      if (signal.aborted) return
+      if (mode === 'follow') await this.#followAll(resources)
+      else this.#works = resources.map((resource) => this.#fetching(resource))
+      this.#isNew = true
+      this.#wake()
+      this.#options.log.info({ templates: resources.length }, 'the directory was read again')
+    })
+    return this.#rereading
+  }
+
+  /**
+   * Tells of what is wrong with the directory. @returns what can be made of the rest, and of files that were good before and are
+   * broken now what they said then.
+   */
+  #take({ resources, broken }: ResourceDirectory): readonly TemplateResource[] {
+    const { log } = this.#options
+    this.#broken = broken
+    for (const { name, warnings } of resources) for (const warning of warnings) log.warn({ template: name }, warning)
+    const before = new Map(this.#works.map(({ resource }) => [resource.name, resource]))
+    const kept: TemplateResource[] = []
+    for (const { name, error } of broken) {
+      const old = before.get(name)
+      if (old !== undefined) kept.push(old)
+      const standing = old === undefined ? 'its file is not written' : 'its earlier settings stay'
+      log.error({ template: name, code: error.code }, `${error.message}; ${standing}`)
+    }
+    const all = [...resources, ...kept]
+    if (all.length + broken.length === 0) log.warn({}, 'there is no template resource (conf.d/*.toml): nothing to do')
+    else if (all.length > 0 && all.every(({ keys }) => keys.length === 0))
+      log.warn({}, 'no template resource has keys: the files are written once and not updated')
+    return all
+  }
+
+  /** Until the time is over, the signal aborts, or there is a new directory to look at. */
+  async #nap(ms: number, signal: AbortSignal): Promise<void> {
+    const over = new AbortController()
+    this.#wake = () => over.abort()
+    await wait(ms, undefined, { signal: AbortSignal.any([signal, over.signal]) }).catch(() => undefined)
+  }
+
+  async #followAll(resources: readonly TemplateResource[]): Promise<void> {
+    await this.#follower.keep(new Set(resources.flatMap(({ keys }) => keys)))
+    this.#works = resources.map((resource) => {
+      const feeds = resource.keys.map((key) => this.#follower.feed(key))
+      const work = this.#work(resource, new FollowedKeys(feeds))
+      this.#unlisten.push(...feeds.map((feed) => feed.listen(() => work.change())))
+      work.change()
+      return work
+    })
+    if (resources.length === 0) this.#looked()
+  }
+
+  /** A template whose keys are asked for at each attempt. */
+  #fetching(resource: TemplateResource): TemplateJob {
+    return this.#work(resource, new FetchedKeys(this.#options.source, resource.keys))
+  }
+
+  /** One template after the other, until all were looked at or the signal stops them. */
+  async #round(signal: AbortSignal): Promise<boolean> {
+    const stop = (): void => void this.#stop()
+    if (signal.aborted) stop()
+    signal.addEventListener('abort', stop, { once: true })
+    let good = true
+    for (const work of this.#works) good = (await work.attempt()) && good
+    signal.removeEventListener('abort', stop)
+    if (this.#works.length === 0) this.#looked()
+    return good
+  }
+
+  /** It takes on what the work before it, for the same file, has come to: that one has to be stopped by now. */
+  #work(resource: TemplateResource, keys: Keys): TemplateJob {
+    const before = this.#works.find((work) => work.resource.dest === resource.dest)
+    const work = new TemplateJob(resource, keys, this.#options.settings, before?.state)
+    work.onAttempt(() => this.#looked())
+    return work
+  }
+
+  #looked(): void {
+    if (this.#broken.length > 0) return
+    if (this.#works.every(({ state }) => state.lastSuccessMs !== undefined)) this.#allGood()
+  }
+
+  async #stop(): Promise<void> {
+    for (const unlisten of this.#unlisten) unlisten()
+    this.#unlisten = []
+    await Promise.all(this.#works.map((work) => work.stop()))
+  }
+}
+
+/** Keys that are followed. */
+class FollowedKeys implements Keys {
+  readonly #feeds: readonly Feed[]
+
+  constructor(feeds: readonly Feed[]) {
+    this.#feeds = feeds
+  }
+
+  async prepare(signal: AbortSignal): Promise<void> {
+    for (const feed of this.#feeds) await feed.catchUp(signal)
+  }
+
+  snapshots(): readonly Snapshot[] | undefined {
+    const snapshots: Snapshot[] = []
+    for (const feed of this.#feeds) {
+      const snapshot = feed.snapshot()
+      if (snapshot === undefined) return undefined
+      snapshots.push(snapshot)
+    }
+    return snapshots
+  }
+}
+
+/** Keys that were read just now. */
+class FetchedKeys implements Keys {
+  readonly #source: FeedSource
+  readonly #keys: readonly string[]
+  #found: readonly Snapshot[] | undefined
+  #problem: unknown
+
+  constructor(source: FeedSource, keys: readonly string[]) {
+    this.#source = source
+    this.#keys = keys
+  }
+
+  /** What goes wrong is told by `snapshots`. */
+  async prepare(signal: AbortSignal): Promise<void> {
+    this.#problem = undefined
+    try {
+      const found: Snapshot[] = []
+      const left = this.#keys.entries()
+      const read = async (): Promise<void> => {
+        for (const [at, key] of left) found[at] = await readOnce(this.#source, key, signal)
+      }
+      await Promise.all(Array.from({ length: READS_AT_ONCE }, read))
+      this.#found = found
+    } catch (error) {
+      this.#problem = error
+    }
+  }
+
+  snapshots(): readonly Snapshot[] | undefined {
+    if (this.#problem !== undefined) throw this.#problem
+    return this.#found
+  }
+}

@@ -1,0 +1,101 @@
+/** Names of others: who is asked, for whom, and what happens when nobody answers. */
+import { createSocket } from 'node:dgram'
+import { once } from 'node:events'
+import { networkInterfaces } from 'node:os'
+import { decode } from 'dns-packet'
+import { expect, onTestFinished, test } from 'vitest'
+import { Forwarder } from '../../../src/agents/dns/forward.ts'
+import { Responder } from '../../../src/agents/dns/responder.ts'
+import { settleDns } from '../../../src/agents/dns/settings.ts'
+import type { Zone } from '../../../src/agents/dns/zone.ts'
+import { SILENT } from '../../../src/agents/register/ports.ts'
+import { askUdp, questionPacket, startDnsRig } from '../../support/dns-rig.ts'
+import { startDns } from '../../support/dns-server.ts'
+
+/** A name server of the test's own. */
+async function upstream() {
+  const dns = await startDns({
+    'db.example.test': [{ address: '10.9.0.1' }, { address: '10.9.0.2' }],
+    'other.example.test': [{ address: '10.9.0.3' }],
+  })
+  onTestFinished(() => dns.close())
+  return dns.server
+}
+
+test('other names are asked for at another server, and hosts of services are found there', async () => {
+  const { port, resolver, announce, settled } = await startDnsRig({ forward: await upstream() })
+  await announce('db', 'a', { host: 'db.example.test', port: 5432 })
+  await announce('both', 'a', { host: 'db.example.test' })
+  await announce('both', 'b', { host: 'other.example.test' })
+  await announce('both', 'c', { host: '10.0.0.5' })
+  await settled()
+  expect(await resolver.resolve4('other.example.test')).toEqual(['10.9.0.3'])
+  await expect(resolver.resolve4('none.example.test')).rejects.toMatchObject({ code: 'ENOTFOUND' })
+  expect(await askUdp(port, 'db.service.muster', 'A')).toMatchObject({
+    flag_ra: true,
+    answers: [
+      { type: 'CNAME', name: 'db.service.muster', data: 'db.example.test' },
+      { type: 'A', name: 'db.example.test' },
+      { type: 'A', name: 'db.example.test' },
+    ],
+  })
+  expect((await resolver.resolve4('both.service.muster')).toSorted()).toEqual([
+    '10.0.0.5',
+    '10.9.0.1',
+    '10.9.0.2',
+    '10.9.0.3',
+  ])
+})
+
+test('without another server a host is told by its name, for whoever can look it up', async () => {
+  const { port, announce, settled } = await startDnsRig()
+  await announce('db', 'a', { host: 'db.example.test' })
+  await settled()
+  expect((await askUdp(port, 'db.service.muster', 'A')).answers).toMatchObject([
+    { type: 'CNAME', data: 'db.example.test' },
+  ])
+})
+
+test('strangers are refused, and silence is a failure after the next server was asked', async () => {
+  const silent = createSocket('udp4')
+  silent.bind(0, '127.0.0.1')
+  await once(silent, 'listening')
+  onTestFinished(() => void silent.close())
+  const address = { host: '127.0.0.1', port: silent.address().port }
+  const [host = '', port] = (await upstream()).split(':')
+  const zone = { domainOf: () => undefined } as unknown as Zone
+  const ask = async (servers: readonly { host: string; port: number }[], from: string): Promise<number> => {
+    const forwarder = new Forwarder(servers)
+    onTestFinished(() => forwarder.close())
+    const server = new Responder({ zone, forwarder, log: SILENT })
+    const reply = await server.answer(questionPacket('db.example.test', 'A'), from, false)
+    if (reply === undefined) throw new Error('no answer')
+    expect(decode(reply).id).toBe(7)
+    return reply.readUInt8(3) & 0xf
+  }
+  const works = { host, port: Number(port) }
+  expect(await ask([works], '203.0.113.7')).toBe(5)
+  expect(await ask([address, works], '192.168.1.7')).toBe(0)
+  expect(await ask([address], '192.168.1.7')).toBe(2)
+})
+
+test('words that make no sense are refused before anything is opened', () => {
+  const reasonFor = (words: Parameters<typeof settleDns>[0]): string => {
+    try {
+      return JSON.stringify(settleDns(words))
+    } catch (error) {
+      return error instanceof Error ? error.message : ''
+    }
+  }
+  expect(reasonFor({ listen: 'localhost' })).toContain('is no address')
+  for (const { address } of Object.values(networkInterfaces()).flatMap((each) => each ?? [])) {
+    expect(reasonFor({ listen: '0.0.0.0,::', forward: address })).toContain('would come back here')
+  }
+  expect(reasonFor({ domain: 'a..b' })).toContain('is no domain')
+  expect(reasonFor({ ttlMs: -1 })).toContain('at most a day')
+  expect(settleDns({ listen: ':5353,[::1]:53,10.0.0.1' }).listen).toEqual([
+    { host: '127.0.0.1', port: 5353 },
+    { host: '::1', port: 53 },
+    { host: '10.0.0.1', port: 53 },
+  ])
+})

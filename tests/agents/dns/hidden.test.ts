@@ -1,0 +1,49 @@
+/** Directories that no watch shows: read once, again after a change beside them, and again while somebody asks. */
+import { expect, onTestFinished, test } from 'vitest'
+import { HiddenDirectories } from '../../../src/agents/dns/hidden.ts'
+import { eventually } from '../../support/eventually.ts'
+import { startStoreWire } from '../../support/store-wire.ts'
+
+const PATH = '/services/web/_meta'
+
+async function rig(freshMs: number) {
+  const wire = await startStoreWire()
+  const over = new AbortController()
+  onTestFinished(() => over.abort())
+  let changes = 0
+  const options = { client: wire.client, signal: over.signal, freshMs, onChange: () => (changes += 1) }
+  return { ...wire, hidden: new HiddenDirectories(options), changes: () => changes }
+}
+
+test('the first reading is waited for, and later ones after a change beside the directory', async () => {
+  const { hidden, direct, changes } = await rig(3_600_000)
+  await direct.set(`${PATH}/a`, 'one')
+  expect(await hidden.read(PATH)).toEqual(new Map([['a', 'one']]))
+  await direct.set(`${PATH}/a`, 'two')
+  expect(hidden.read(PATH)).toEqual(new Map([['a', 'one']]))
+  hidden.outdate([PATH])
+  const reading = hidden.read(PATH)
+  expect(reading).toBeInstanceOf(Promise)
+  expect(await reading).toEqual(new Map([['a', 'two']]))
+  expect(hidden.read(PATH)).toEqual(new Map([['a', 'two']]))
+  expect(changes()).toBe(2)
+})
+
+test('what is old is answered, and read again behind the answer', async () => {
+  const { hidden, direct, changes } = await rig(0)
+  expect(await hidden.read(PATH)).toEqual(new Map())
+  await direct.set(`${PATH}/a`, 'one')
+  expect(hidden.read(PATH)).toEqual(new Map())
+  await eventually('the reading', () => changes() === 1)
+  expect(hidden.read(PATH)).toEqual(new Map([['a', 'one']]))
+})
+
+test('without a store the last values stand, and a new directory counts as empty', async () => {
+  const { hidden, direct, takeStoreAway } = await rig(0)
+  await direct.set(`${PATH}/a`, 'one')
+  await hidden.read(PATH)
+  takeStoreAway()
+  hidden.outdate([PATH])
+  expect(await hidden.read(PATH)).toEqual(new Map([['a', 'one']]))
+  expect(await hidden.read('/services/other/_meta')).toEqual(new Map())
+})

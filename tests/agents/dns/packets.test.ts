@@ -1,0 +1,147 @@
+/** What a resolver expects of packets: sizes, truncation, codes; and that nothing which arrives does any harm. */
+import { decode, encode } from 'dns-packet'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { Forwarder } from '../../../src/agents/dns/forward.ts'
+import { recordBytes } from '../../../src/agents/dns/record.ts'
+import { RecordSet } from '../../../src/agents/dns/record-set.ts'
+import { Responder } from '../../../src/agents/dns/responder.ts'
+import type { Zone } from '../../../src/agents/dns/zone.ts'
+import { SILENT } from '../../../src/agents/register/ports.ts'
+import { askUdp, overTcp, overUdp, questionPacket, startDnsRig } from '../../support/dns-rig.ts'
+
+/** A service with so many instances. */
+async function crowd(count: number) {
+  const rig = await startDnsRig()
+  const places = Array.from({ length: count }, (_, at) => at)
+  await Promise.all(places.map((at) => rig.direct.set(`/services/crowd/${at}`, `10.0.${at >> 8}.${at & 255}:80`)))
+  await rig.settled()
+  return rig
+}
+
+test('an answer that does not fit is marked as cut, is as large as the client takes, and is whole over TCP', async () => {
+  const { port, resolver } = await crowd(200)
+  const plain = await askUdp(port, 'crowd.service.muster', 'A')
+  expect([plain.flag_tc, plain.bytes <= 512, (plain.answers ?? []).length > 25]).toEqual([true, true, true])
+  const large = await askUdp(port, 'crowd.service.muster', 'A', { edns: 4096 })
+  expect([large.flag_tc, large.bytes > 1200, large.bytes <= 1232]).toEqual([true, true, true])
+  const whole = decode(await overTcp(port, questionPacket('crowd.service.muster', 'A')))
+  expect([whole.flag_tc, whole.answers?.length]).toEqual([false, 200])
+  // As clients do it by themselves.
+  expect(new Set(await resolver.resolve4('crowd.service.muster')).size).toBe(200)
+})
+
+test('addresses beside services are left out first, which does not count as cut', async () => {
+  const { port } = await crowd(10)
+  const { answers, additionals, flag_tc } = await askUdp(port, 'crowd.service.muster', 'SRV')
+  expect([answers?.length, flag_tc]).toEqual([10, false])
+  expect(additionals?.length).toBeLessThan(10)
+})
+
+test('the case of a name is kept; what is missing says for how long; other names are refused', async () => {
+  const { port, announce, settled } = await startDnsRig()
+  await announce('web', 'a')
+  await settled()
+  const found = await askUdp(port, 'wEb.SerVice.mUSTER', 'A')
+  expect(found).toMatchObject({
+    flag_aa: true,
+    flag_ra: false,
+    questions: [{ name: 'wEb.SerVice.mUSTER' }],
+    answers: [{ name: 'wEb.SerVice.mUSTER', data: '10.0.0.5' }],
+  })
+  const soa = { type: 'SOA', name: 'muster', ttl: 5, data: { minimum: 5 } }
+  const noData = await askUdp(port, 'web.service.muster', 'AAAA')
+  expect(noData).toMatchObject({ rcode: 'NOERROR', answers: [], authorities: [soa] })
+  const noName = await askUdp(port, 'shop.service.muster', 'A')
+  expect(noName).toMatchObject({ rcode: 'NXDOMAIN', answers: [], authorities: [soa] })
+  expect(await askUdp(port, 'example.com', 'A')).toMatchObject({ rcode: 'REFUSED', flag_aa: false, answers: [] })
+  expect(await askUdp(port, 'notmuster', 'A')).toMatchObject({ rcode: 'REFUSED' })
+})
+
+test('answers are not answered, other operations and versions are named as such', async () => {
+  const { port } = await startDnsRig()
+  const answer = encode({ type: 'response', id: 7, questions: [{ type: 'A', name: 'web.service.muster' }] })
+  expect(await overUdp(port, answer, true)).toBeUndefined()
+  const update = questionPacket('muster', 'SOA')
+  update.writeUInt16BE(5 << 11, 2)
+  expect((await overUdp(port, update))?.readUInt16BE(2)).toBe(0x8000 | (5 << 11) | 4)
+  const future = questionPacket('web.service.muster', 'A', { edns: 1232 })
+  // The version of EDNS, six bytes before the end.
+  future.writeUInt8(1, future.length - 5)
+  expect(decode((await overUdp(port, future)) as Buffer).additionals).toMatchObject([{ type: 'OPT', extendedRcode: 1 }])
+})
+
+/** Answers as a server would whose every name has an answer of 64 KiB. */
+function answering(): Responder {
+  const records = Array.from({ length: 4_000 }, (_, at) => ({
+    bytes: recordBytes({ type: 'A', name: '.', ttl: 1, data: `10.0.${at >> 8}.${at & 255}` }),
+  }))
+  const answer = { rcode: 0, sets: [new RecordSet(records)] }
+  const zone: Pick<Zone, 'domainOf' | 'ask'> = { domainOf: () => 'muster', ask: () => answer }
+  return new Responder({ zone: zone as Zone, forwarder: new Forwarder([]), log: { ...SILENT, warn: fail } })
+}
+
+function fail(fields: object): never {
+  throw new Error(`a fault of ours: ${JSON.stringify(fields)}`)
+}
+
+const questions = fc
+  .tuple(fc.array(fc.string({ minLength: 1, maxLength: 12 }), { maxLength: 5 }), fc.option(fc.nat(0xffff)))
+  .map(([labels, edns]) => questionPacket(labels.join('.'), 'A', edns === null ? {} : { edns }))
+
+/** A question with some of its bytes changed, cut or added to. */
+const damaged = fc
+  .tuple(
+    questions,
+    fc.array(fc.tuple(fc.nat(300), fc.nat(255)), { maxLength: 6 }),
+    fc.nat(300),
+    fc.uint8Array({ maxLength: 40 }),
+  )
+  .map(([packet, changes, length, more]) => {
+    const bytes = Buffer.concat([packet, more])
+    for (const [at, byte] of changes) if (at < bytes.length) bytes[at] = byte
+    return bytes.subarray(0, length === 0 ? undefined : length)
+  })
+
+test('whatever arrives, there is no fault, and strangers get 512 bytes at most', () => {
+  const server = answering()
+  const packets = fc.oneof(
+    fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes)),
+    questions,
+    damaged,
+  )
+  fc.assert(
+    fc.property(
+      packets,
+      fc.constantFrom('203.0.113.7', '10.0.0.7', '2001:db8::1', '::ffff:10.0.0.7'),
+      (packet, from) => {
+        const reply = server.answer(packet, from, false)
+        if (reply === undefined) return
+        if (reply instanceof Promise) throw new Error('nobody was to be asked')
+        const isStranger = from === '203.0.113.7' || from === '2001:db8::1'
+        expect(reply.length).toBeLessThanOrEqual(isStranger ? 512 : 1232)
+        // Only who asks a whole question gets more than what was sent.
+        if ((reply.readUInt8(3) & 0xf) !== 0) expect(reply.length).toBeLessThanOrEqual(packet.length)
+        expect(reply.readUInt16BE(0)).toBe(packet.readUInt16BE(0))
+        decode(reply)
+      },
+    ),
+    { numRuns: 5_000 },
+  )
+})
+
+test('garbage over UDP and TCP leaves the server as it was', async () => {
+  const { port, resolver, announce, settled } = await startDnsRig()
+  await announce('web', 'a')
+  await settled()
+  await fc.assert(
+    fc.asyncProperty(fc.uint8Array({ minLength: 1, maxLength: 600 }), async (bytes) => {
+      const reply = await overUdp(port, Buffer.from(bytes), true)
+      expect((reply ?? '').length).toBeLessThanOrEqual(bytes.length)
+    }),
+    { numRuns: 50 },
+  )
+  const long = Buffer.alloc(5_000)
+  await expect(overTcp(port, long)).rejects.toThrow()
+  expect(await resolver.resolve4('web.service.muster')).toEqual(['10.0.0.5'])
+})

@@ -1,0 +1,35 @@
+/** With users on, names tell what the server's own user may read, and nothing else. */
+import { expect, onTestFinished, test } from 'vitest'
+import { DnsServer } from '../../../src/agents/dns/server.ts'
+import { settleDns } from '../../../src/agents/dns/settings.ts'
+import type { MusterClient } from '../../../src/client/client.ts'
+import { MusterClient as AnyClient } from '../../../src/entry/client.ts'
+import { resolverAt } from '../../support/dns-rig.ts'
+import { eventually } from '../../support/eventually.ts'
+import { startWithUsersOn } from '../../support/users-on.ts'
+
+test('a user finds the services that it may read; nobody finds none, and is told why', async () => {
+  const { url, as } = await startWithUsersOn(['/services*'])
+  await as('root:r').set('/services/web/a', '10.0.0.5:80')
+  await as('root:r').set('/skydns/muster/secret', '{"host":"10.0.0.6"}')
+  const nobody = new AnyClient({ endpoints: [url] })
+  onTestFinished(() => nobody.close())
+  const warnings: string[] = []
+  const log = {
+    debug: () => {},
+    info: () => {},
+    warn: (fields: object, message: string) => warnings.push(`${JSON.stringify(fields)} ${message}`),
+  }
+  const found = async (client: MusterClient, name: string): Promise<string> => {
+    const server = await DnsServer.open(settleDns({ listen: '127.0.0.1:0' }), client, log)
+    onTestFinished(() => server.close())
+    const resolver = resolverAt(server.addresses[0]?.port ?? 0)
+    return eventually('an answer', () =>
+      resolver.resolve4(name).then(String, ({ code }: NodeJS.ErrnoException) => code !== 'ESERVFAIL' && String(code)),
+    )
+  }
+  expect(await found(as('al:a'), 'web.service.muster')).toBe('10.0.0.5')
+  expect(await found(as('al:a'), 'secret.muster')).toBe('ENOTFOUND')
+  expect(await found(nobody, 'web.service.muster')).toBe('ENOTFOUND')
+  expect(warnings.join('\n')).toMatch(/"directory":"\/services".*log in as a user who may read it/)
+})

@@ -1,0 +1,216 @@
+/** How services and settings are described: files, URIs, times, defaults. */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { secondsOf } from '../../../src/agents/register/durations.ts'
+import { settleService } from '../../../src/agents/register/service.ts'
+import { readServices } from '../../../src/agents/register/services-file.ts'
+import { parseRegistry } from '../../../src/agents/registrator/registry-uri.ts'
+import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { scratchDir } from '../../support/scratch.ts'
+
+async function read(name: string, text: string) {
+  const path = join(await scratchDir(), name)
+  await writeFile(path, text)
+  return readServices(path, 30, 'h1')
+}
+
+describe('a file of services', () => {
+  const full = {
+    ...{
+      name: 'Web',
+      port: 80,
+      host: '10.0.0.1',
+      tags: ['a'],
+      attrs: { region: 'eu', shard: 2 },
+      weight: 5,
+      priority: 1,
+    },
+    check: {
+      http: '/health',
+      interval: '5s',
+      timeout: 1,
+      rise: 2,
+      fall: 3,
+      'initial-status': 'passing',
+      deregisterAfter: '1m',
+    },
+  }
+
+  test('tags and attributes are text as it was written, also where YAML would make something else of it', async () => {
+    const text =
+      'services: [{name: a, port: 1, host: h, tags: [1.0, No, " x y "], attrs: {version: 1.10, build: 007, commit: 12e4567, on: True, to: }}]'
+    const attrs = { version: '1.10', build: '007', commit: '12e4567', on: 'True', to: '' }
+    expect(await read('services.yaml', text)).toMatchObject([
+      { instance: { port: 1, tags: ['1.0', 'No', ' x y '], attrs } },
+    ])
+    const json =
+      '[{"name":"a","port":1,"host":"h","tags":[1.10],"attrs":{"version":1.10,"build":12345678901234567890}}]'
+    expect(await read('services.json', json)).toMatchObject([
+      { instance: { port: 1, tags: ['1.10'], attrs: { version: '1.10', build: '12345678901234567890' } } },
+    ])
+  })
+
+  test('that holds for attributes that are merged from others, and leaves what they are elsewhere', async () => {
+    const text = `port: &port 080
+x: &x {build: 007}
+services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, version: 1.10}}, {name: b, port: 2, attrs: *x}]`
+    expect(await read('services.yaml', text)).toMatchObject([
+      { instance: { port: 80, tags: ['080'], attrs: { build: '007', version: '1.10' } } },
+      { instance: { attrs: { build: '007' } } },
+    ])
+  })
+
+  test('a host may have a port, at which others reach it', async () => {
+    const text = '[{name: a, host: "10.0.0.7:5432"}, {name: b, port: 80, host: "[::1]:8080", check: tcp}]'
+    expect(await read('services.yaml', text)).toMatchObject([
+      { instance: { id: 'h1:a:5432', host: '10.0.0.7', port: 5_432 } },
+      { instance: { id: 'h1:b:80', host: '::1', port: 8_080 }, exposedPort: 80, check: { target: { port: 8_080 } } },
+    ])
+  })
+
+  test('hundreds of services may share a check', async () => {
+    const many = Array.from({ length: 300 }, (_, at) => `  - {name: s${at}, port: 1, host: h, check: *c}`)
+    const services = await read('services.yaml', `x: &c {tcp: true}\nservices:\n${many.join('\n')}`)
+    expect(services).toHaveLength(300)
+    expect(services.at(-1)).toMatchObject({ check: {} })
+  })
+
+  test('what services have in common may be merged into each', async () => {
+    const text =
+      'x: &web {host: h, port: 80, tags: [v2]}\nservices:\n  - {<<: *web, name: a}\n  - {<<: *web, name: b, port: 81}\n'
+    expect(await read('services.YAML', text)).toMatchObject([
+      { instance: { name: 'a', port: 80, tags: ['v2'] } },
+      { instance: { name: 'b', port: 81, tags: ['v2'] } },
+    ])
+  })
+
+  test('a byte-order mark does not count, and text that is not UTF-8 is never announced', async () => {
+    expect(await read('services.json', '\ufeff[{"name":"a","port":1,"host":"h"}]')).toHaveLength(1)
+    const path = join(await scratchDir(), 'services.yaml')
+    await writeFile(path, Buffer.from('services:\n  - {name: gr\xfcn, port: 1}', 'latin1'))
+    await expect(readServices(path, 30)).rejects.toThrow(/services\.yaml": line 2 is not UTF-8; save it as UTF-8$/)
+  })
+
+  test.each([
+    ['services.json', JSON.stringify({ services: [full] })],
+    ['services.yaml', JSON.stringify([full])],
+    [
+      'services.toml',
+      '[[services]]\nname="Web"\nport=80\nhost="10.0.0.1"\ntags=["a"]\nattrs={region="eu",shard=2}\nweight=5\npriority=1\n' +
+        '[services.check]\nhttp="/health"\ninterval="5s"\ntimeout=1\nrise=2\nfall=3\n"initial-status"="passing"\nderegisterAfter="1m"\n',
+    ],
+  ])('is taken: %s', async (name, text) => {
+    const services = await read(name, text)
+    expect(services).toMatchObject([
+      {
+        instance: {
+          name: 'Web',
+          id: 'h1:Web:80',
+          host: '10.0.0.1',
+          port: 80,
+          tags: ['a'],
+          attrs: { region: 'eu', shard: '2' },
+          weight: 5,
+          priority: 1,
+        },
+        exposedPort: 80,
+        check: {
+          ...{
+            target: { kind: 'http', url: 'http://10.0.0.1:80/health' },
+            intervalMs: 5_000,
+            timeoutMs: 1_000,
+            rise: 2,
+            fall: 3,
+          },
+          ...{ initialStatus: 'passing', deregisterAfterMs: 60_000 },
+        },
+      },
+    ])
+  })
+
+  test.each([
+    ['services: 7', /list "services"/],
+    ['- 7', /not a map/],
+    ['- {name: a}', /needs a name and a port/],
+    ['- {name: a, port: "x"}', /port is not a number/],
+    ['- {name: a, port: 1, prot: udp}', /unknown field "prot"/],
+    ['- {name: a, port: 1, check: {htp: /}}', /unknown field "htp"/],
+    ['- {name: a, port: 1, check: {http: /, interval: soon}}', /not a time/],
+    ['- {name: a, port: 1, tags: a}', /not a list of strings/],
+    ['- {name: _a, port: 1}', /hide/],
+    ['- {name: a, port: 1}\n- {name: a, port: 1}', /listed twice/],
+    ['"', /cannot read/],
+  ])('is refused with a reason: %s', async (text, reason) => {
+    await expect(read('services.yaml', text)).rejects.toMatchObject({
+      code: 'MUSTER_REGISTER_BAD_FILE',
+      message: expect.stringMatching(reason),
+    })
+  })
+
+  test('that is not there is told by its name', async () => {
+    await expect(readServices('/no/such/file.yaml', 30)).rejects.toThrow(/"\/no\/such\/file.yaml"/)
+  })
+})
+
+describe("registrator's URIs", () => {
+  test.each([
+    ['etcd://10.0.0.1:2379/services', 'registrator', ['http://10.0.0.1:2379'], '/services', undefined],
+    ['etcds://a,b:1/x/y/', 'registrator', ['https://a:2379', 'https://b:1'], '/x/y', undefined],
+    ['etcd://', 'registrator', [], '/', undefined],
+    ['etcd://h:1', 'registrator', ['http://h:1'], '/', undefined],
+    ['ETCD://h:1//a//b%20c/?x=1', 'registrator', ['http://h:1'], '/a/b c', undefined],
+    ['etcd:///services', 'registrator', [], '/services', undefined],
+    ['skydns2://h:1/cluster.local', 'skydns2-plain', ['http://h:1'], undefined, 'cluster.local'],
+    ['skydns2://h:1/', 'skydns2-plain', ['http://h:1'], undefined, undefined],
+  ])('%s', (text, layout, endpoints, prefix, domain) => {
+    expect(parseRegistry(text)).toEqual({ layout, endpoints, prefix, domain })
+  })
+
+  test('of other stores are refused', () => {
+    expect(() => parseRegistry('consul://h:1/x')).toThrow(/etcd:\/\//)
+  })
+})
+
+test('times are seconds, or as Go writes them', () => {
+  expect(['15', '1.5', '15s', '1m30s', '500ms', '2h'].map(secondsOf)).toEqual([15, 1.5, 15, 90, 0.5, 7_200])
+  expect(['', 's', '1x', '-1', '1 m'].map(secondsOf)).toEqual([undefined, undefined, undefined, undefined, undefined])
+})
+
+describe('settings', () => {
+  test('have the defaults of the specification', () => {
+    expect(settleAnnouncing({})).toEqual({
+      ...{
+        ttl: 30,
+        refreshMs: 10_000,
+        resyncMs: 60_000,
+        layouts: ['registrator'],
+        prefix: '/services',
+        domain: 'skydns.local',
+      },
+    })
+    expect(settleAnnouncing({ ttl: 9, resync: 0, prefix: '/a/' })).toMatchObject({
+      refreshMs: 3_000,
+      resyncMs: Number.POSITIVE_INFINITY,
+      prefix: '/a',
+    })
+  })
+
+  test.each([
+    { ttl: 29, refresh: 10 },
+    { ttl: 0 },
+    { ttl: 1.5 },
+    { refresh: 0 },
+    { resync: -1 },
+    { prefix: 'x' },
+    { prefix: '/a/../b' },
+  ])('are refused: %j', (options) => {
+    expect(() => settleAnnouncing(options)).toThrow(expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_SETTINGS' }))
+  })
+
+  test('a service without address and id gets those of this machine', () => {
+    const { instance } = settleService({ name: 'dns', port: 53, proto: 'udp' }, 30, 'h1')
+    expect(instance.id).toBe('h1:dns:53:udp')
+    expect(instance.host).toMatch(/^[0-9a-f.:]+$/)
+  })
+})

@@ -1,0 +1,79 @@
+/** What is in place when a new file proves to be no good: only in its place, or only when its readers take it. */
+import { readdir, writeFile } from 'node:fs/promises'
+import { describe, expect, test } from 'vitest'
+import { eventually } from '../../support/eventually.ts'
+import { type RenderRig, startRenderRig } from '../../support/render-rig.ts'
+
+const VALUE = '{{getv "/s/a"}}'
+
+/** A file that holds `good`, and an agent that follows it. */
+async function rigWith(toml: (rig: RenderRig) => string): Promise<RenderRig> {
+  const rig = await startRenderRig()
+  await rig.client.set('/s/a', 'good')
+  await rig.template('web', VALUE, `keys = ["/s"]\n${toml(rig)}`)
+  rig.follow()
+  await eventually('the file', async () => (await rig.read('web')) === 'good')
+  await eventually('its end', () => rig.agent.works[0]?.state.lastSuccessMs !== undefined)
+  return rig
+}
+
+function failures({ agent }: RenderRig): number {
+  return agent.works[0]?.state.failures ?? 0
+}
+
+/** Nothing was left beside the files. */
+async function strangersIn({ folder }: RenderRig): Promise<readonly string[]> {
+  return (await readdir(folder)).filter((name) => name.startsWith('.'))
+}
+
+describe('a check that looks at the files in place, as `nginx -t` does', () => {
+  test('sees the new one there; a wrong one makes way for the last good one, and a good one comes through', async () => {
+    const rig = await rigWith((made) => {
+      return `check_cmd = "! grep bad ${made.path('web')}"\nreload_cmd = "cat ${made.path('web')} >>${made.path('seen')}"`
+    })
+    await rig.client.set('/s/a', 'bad')
+    await eventually('a second failure', () => failures(rig) >= 2)
+    await eventually('the old one', async () => (await rig.read('web')) === 'good')
+    expect(rig.log.lines).toContain('error the last good file is back in place: check_cmd ended with status 1: bad')
+    expect(await rig.read('seen')).toBe('good')
+    await rig.client.set('/s/a', 'better')
+    await eventually('the new one', async () => (await rig.read('seen')) === 'goodbetter')
+    await eventually('no error', () => rig.agent.works[0]?.state.error === undefined)
+    expect([await rig.read('web'), await strangersIn(rig)]).toEqual(['better', []])
+  })
+
+  test('leaves no file where there was none', async () => {
+    const rig = await startRenderRig()
+    await rig.client.set('/s/a', 'bad')
+    await rig.template('web', VALUE, `keys = ["/s"]\ncheck_cmd = "! grep bad ${rig.path('web')}"`)
+    expect(await rig.agent.once(rig.over.signal)).toBe(false)
+    expect([await rig.read('web'), await strangersIn(rig)]).toEqual([undefined, []])
+    expect(rig.log.lines).toEqual(['error there is no file yet: check_cmd ended with status 1: bad'])
+  })
+})
+
+describe('a reload_cmd that fails', () => {
+  test('brings the last good file back, and is run once more for it: it may have ended the reader', async () => {
+    const rig = await rigWith((made) => {
+      return `reload_cmd = "cat ${made.path('web')} >>${made.path('seen')}; ! grep bad ${made.path('web')}"`
+    })
+    await rig.client.set('/s/a', 'bad')
+    await eventually('a failure', () => failures(rig) >= 1)
+    expect(rig.log.lines).toContain('error the last good file is back in place: reload_cmd ended with status 1: bad')
+    expect(await rig.read('seen')).toMatch(/^goodbadgood/)
+    expect(rig.agent.works[0]?.state.owesReload).toBe(false)
+    await rig.client.set('/s/a', 'good')
+    await eventually('no error', () => rig.agent.works[0]?.state.error === undefined)
+    expect([await rig.read('web'), await strangersIn(rig)]).toEqual(['good', []])
+  })
+
+  test('for the last good file too is said, and owed', async () => {
+    const rig = await rigWith((made) => `reload_cmd = "test ! -e ${made.path('down')}"`)
+    await writeFile(rig.path('down'), '')
+    await rig.client.set('/s/a', 'new')
+    await eventually('a failure', () => failures(rig) >= 1)
+    const standing = 'the last good file is back in place, but its readers may not have noticed'
+    expect(rig.log.lines).toContain(`error ${standing}: reload_cmd ended with status 1`)
+    expect(rig.agent.works[0]?.state.owesReload).toBe(true)
+  })
+})
