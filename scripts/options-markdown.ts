@@ -1,10 +1,10 @@
 /**
  * The text of `docs/options.md`: every option, and every flag of etcd that is not one of them, with what it meets.
  */
-import { shownDefault } from '../src/config/command-line.ts'
-import { OBSOLETE_FLAGS, type ObsoleteFlag } from '../src/config/obsolete.ts'
-import { type Option, variableOf } from '../src/config/option.ts'
-import { OPTION_ROWS } from '../src/config/options.ts'
+import { shownDefault } from '../src/server/config/command-line.ts'
+import { OBSOLETE_FLAGS, type ObsoleteFlag } from '../src/server/config/obsolete.ts'
+import { type Option, variableOf } from '../src/server/config/option.ts'
+import { OPTION_ROWS } from '../src/server/config/options.ts'
 
 const INTRODUCTION = `# Options of musterd
 
@@ -26,7 +26,8 @@ MUSTER_NAME=a MUSTER_DATA_DIR=/var/lib/muster musterd
 | How large may files be? | A file of options 262,144 characters, with at most 1,000 keys in one map; each file of certificates 16 MiB |
 `
 
-const ORIGIN = 'This page is made from `src/config/rows/` and `src/config/obsolete.ts` by `npm run fix`.\n'
+const ORIGIN =
+  'This page is made from `src/server/config/rows/` and `src/server/config/obsolete.ts` by `npm run fix`.\n'
 
 export function renderOptionsPage(): string {
   const groups = [...new Set(OPTION_ROWS.map(([, option]) => option.group))]

@@ -1,7 +1,7 @@
 /**
  * `muster console`: the web console in the browser, of a member or served from here.
  *
- * Owns: its words, which of the two is meant, signals, exit status. Leaves to others: serving (`src/console/`).
+ * Owns: its words, which of the two is meant, signals, exit status. Leaves to others: serving (`src/server/console-proxy/`).
  */
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -13,8 +13,8 @@ import { MusterClient } from '../../src/client/client.ts'
 import { Endpoints } from '../../src/client/endpoints.ts'
 import { ClientError } from '../../src/client/errors.ts'
 import type { ClientTls } from '../../src/client/options.ts'
-import type { ConsoleCluster } from '../../src/console/console-server.ts'
 import { packageFolder } from '../../src/platform/package-version.ts'
+import type { ConsoleCluster } from '../../src/server/console-proxy/console-server.ts'
 import { type ConnectionWords, otherConnectionOf, tlsFilesOf } from './connection.ts'
 import { listOf, serversOf } from './endpoints.ts'
 import { failureText, say } from './exit.ts'
@@ -120,7 +120,7 @@ async function serve(words: ConsoleWords): Promise<number> {
   const folder = join(packageFolder(), 'dist', 'console')
   if (!existsSync(folder)) throw new Error(`${folder} does not exist: create it with npm run build`)
   const { host, port } = words.listen ?? { host: '127.0.0.1', port: 0 }
-  const { ConsoleServer } = await import('../../src/console/console-server.ts')
+  const { ConsoleServer } = await import('../../src/server/console-proxy/console-server.ts')
   const server = new ConsoleServer({
     clusters: words.cluster ?? [await clusterAtEndpoints(words)],
     folder,

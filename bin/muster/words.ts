@@ -8,7 +8,7 @@
  * words that are none.
  */
 import { type Command, InvalidArgumentError, type Option } from 'commander'
-import { parseSwitch } from '../../src/config/switch.ts'
+import { parseSwitch } from '../../src/server/config/switch.ts'
 
 /** What a command line asks for. */
 export type Reading =

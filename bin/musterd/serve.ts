@@ -6,11 +6,11 @@
  */
 import { openSync } from 'node:fs'
 import process from 'node:process'
-import type { Config } from '../../src/config/config.ts'
 import type { ProcessLog } from '../../src/platform/log.ts'
 import { printable, printableStack } from '../../src/platform/printable.ts'
 import type { ServiceManager } from '../../src/platform/supervisor/systemd-notify.ts'
-import type { Running } from '../../src/start.ts'
+import type { Config } from '../../src/server/config/config.ts'
+import type { Running } from '../../src/server/server.ts'
 import { keepPausesShort } from './short-pauses.ts'
 
 /** How long a stop may take before the process ends anyway. Supervisors commonly kill after 10 s. */
@@ -52,7 +52,7 @@ export async function serve(keepCompiledCode: () => void): Promise<void> {
   process.on('SIGTERM', stop)
   process.on('SIGINT', stop)
 
-  const { start } = await import('../../src/start.ts')
+  const { start } = await import('../../src/server/server.ts')
   // Whoever waits for `READY=1` gives up after a time of its own, and is asked for more while a long start goes on.
   const running = await start(config, output.log, (sentence) => {
     serviceManager?.tell(`STATUS=${sentence}\nEXTEND_TIMEOUT_USEC=${PROGRESS_MS_MAX * 1000}`)
@@ -70,7 +70,7 @@ export async function serve(keepCompiledCode: () => void): Promise<void> {
 
 /** Ends the process where the words ask for help or are wrong. */
 async function readOptions(): Promise<{ readonly config: Config; readonly warnings: readonly string[] }> {
-  const { loadConfig } = await import('../../src/config/load.ts')
+  const { loadConfig } = await import('../../src/server/config/load.ts')
   const loaded = loadConfig(process.argv.slice(2), process.env)
   if (!('exit' in loaded)) return loaded
   const { stdout = '', stderr = '', code } = loaded.exit

@@ -44,7 +44,7 @@ const HARMLESS = /^(lost\+found|\..*)$/
 
 /**
  * Tables that LevelDB keeps at hand. It maps so many into memory and closes their files at once; with more it would keep files open,
- * and the reserve of `member/open-files.ts` counts on it that it does not.
+ * and the reserve of `server/start/open-files.ts` counts on it that it does not.
  */
 const TABLES_MAX = 1000
 

@@ -3,7 +3,7 @@
  *
  * Owns: which rows are believed, and what stands in for those that are missing: directories, marks, the generation. Past events are left
  * behind, since nobody could tell which are missing: a watcher that asks for them is told that they are gone. Leaves to others: the files
- * (`leveldb/salvage.ts`), raft's rows and the log (the replica), founding a cluster with the state (`member/salvage.ts`).
+ * (`leveldb/salvage.ts`), raft's rows and the log (the replica), founding a cluster with the state (`server/recovery/salvage.ts`).
  */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'

@@ -7,10 +7,10 @@
 import { randomUUID } from 'node:crypto'
 import { isIPv6 } from 'node:net'
 import type { Logger } from 'pino'
-import type { Config } from '../config/config.ts'
-import { loadConfig } from '../config/load.ts'
-import type { OptionKind } from '../config/option.ts'
-import { OPTIONS, type OptionKey } from '../config/options.ts'
+import type { Config } from '../server/config/config.ts'
+import { loadConfig } from '../server/config/load.ts'
+import type { OptionKind } from '../server/config/option.ts'
+import { OPTIONS, type OptionKey } from '../server/config/options.ts'
 import type { TestClock } from './test-clock.ts'
 
 /** What a program gives for an option of each kind. Lists may be given as one text, too. */

@@ -2,7 +2,7 @@
  * A member inside another program: what `import { startServer } from 'musterd'` gives.
  *
  * Owns: its life in a process that is not ours: no signal handlers, no end of the process, nothing left behind by `stop`: neither
- * listener, nor timer, nor temporary folder. Leaves to others: the member (`musterd.ts`), its settings (`server-settings.ts`).
+ * listener, nor timer, nor temporary folder. Leaves to others: the member (`server/member.ts`), its settings (`server-settings.ts`).
  */
 import './check-node.ts'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -10,8 +10,8 @@ import { type AddressInfo, createServer, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import pino, { type Logger } from 'pino'
-import type { Member } from '../member/member.ts'
-import { startMember } from '../start-member.ts'
+import type { Member } from '../server/running.ts'
+import { startMember } from '../server/start/start-member.ts'
 import { MusterClient } from './client.ts'
 import { type Ports, peerPortOf, type ServerOptions, serverConfig } from './server-settings.ts'
 import { timeOf } from './test-clock.ts'

@@ -1,9 +1,9 @@
 /**
  * The clock of tests: keys with a TTL fall due when a test says so, not when it has waited for them.
  *
- * Owns: what programs see of it. Leaves to others: how members live by it (`member/skipped-time.ts`).
+ * Owns: what programs see of it. Leaves to others: how members live by it (`server/skipped-time.ts`).
  */
-import { SkippedTime } from '../member/skipped-time.ts'
+import { SkippedTime } from '../server/skipped-time.ts'
 
 /**
  * Time for keys, which goes on by itself and can be moved ahead. All servers of a cluster are given the same one. Clients keep to true

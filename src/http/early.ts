@@ -2,7 +2,7 @@
  * What a member answers while it still loads its data: that it does, and how far it is.
  *
  * Owns: these answers, and their listeners until the member's own server takes them over. Leaves to others: when it is worth listening
- * early, and what is told (`member/loading.ts`).
+ * early, and what is told (`server/start/loading.ts`).
  *
  * Keys are refused as during an election (500 with 301), which libraries for etcd take for something that passes: the Go client goes on with
  * the next member, Patroni tries again. Each connection ends with its answer, so that nobody stays with a member that does not serve.

@@ -1,7 +1,7 @@
 /**
  * `/config/local/log`: the level of this process's log, changed while it runs (API page, 9).
  *
- * Owns: the words of etcd for levels, and which of ours each means. Leaves to others: the log itself (`musterd.ts`).
+ * Owns: the words of etcd for levels, and which of ours each means. Leaves to others: the log itself (`server/member.ts`).
  */
 import type { FastifyInstance } from 'fastify'
 import type { Cors } from './cors.ts'

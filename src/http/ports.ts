@@ -1,7 +1,7 @@
 /**
  * What the routes need from the member behind them; nothing more.
  *
- * Owns: the port that `member/member-port.ts` fills from the replica and that tests fill with a fake. Answers come by callback,
+ * Owns: the port that `server/clients/member-port.ts` fills from the replica and that tests fill with a fake. Answers come by callback,
  * not promise: the write path spends one closure per request.
  */
 import type { MemberJson, StoreStatsJson } from '../api.ts'

@@ -1,7 +1,7 @@
 /**
  * Asking another member for the digest of its data, and telling it what came of it.
  *
- * Owns: the connection, for one comparison. Leaves to others: whom to ask and when (`member/comparisons.ts`).
+ * Owns: the connection, for one comparison. Leaves to others: whom to ask and when (`server/health/consistency-check.ts`).
  */
 import type { Client } from 'undici'
 import type { MemberId } from '../raft/types.ts'

@@ -2,7 +2,7 @@
  * Comparing data over the peer port: what is asked and answered, and the routes that answer.
  *
  * Owns: the shapes on the wire, the check of everything received. Leaves to others: digests, and what a difference means
- * (`member/comparisons.ts`); asking (`comparison-client.ts`).
+ * (`server/health/consistency-check.ts`); asking (`comparison-client.ts`).
  *
  * `GET …/digest?index=N` is answered when the tree at that index is digested, which may take a while; who hangs up wants it no
  * more. `POST …/verdict` tells what a comparison came to. Every answer of a port that knows these routes has a header that says so:

@@ -2,8 +2,8 @@
  * What members say to each other at the peer port while they still have the data of an etcd cluster, and no cluster of muster's.
  *
  * Owns: the request and its answers, on both sides; the listener of a member that waits. Everything that is asked stands in headers: a
- * page in a browser cannot send them unasked. Leaves to others: what a member promises, and what follows (`member/founder.ts`,
- * `member/founding.ts`).
+ * page in a browser cannot send them unasked. Leaves to others: what a member promises, and what follows (`server/start/takeover-paxos.ts`,
+ * `server/start/takeover-cluster.ts`).
  */
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { type MemberId, memberId } from '../raft/types.ts'

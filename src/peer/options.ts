@@ -1,7 +1,7 @@
 /**
  * What the peer layer is given: identity, limits, and the ports it fills or calls.
  *
- * Owns: the shapes and the default limits. Leaves to others: where the values come from (`config/`, `musterd.ts`).
+ * Owns: the shapes and the default limits. Leaves to others: where the values come from (`config/`, `server/member.ts`).
  */
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'

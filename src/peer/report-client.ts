@@ -2,7 +2,7 @@
  * Asking another member how it is, and a leader to let another one lead.
  *
  * Owns: the connection to that member, which is kept while questions follow each other. Leaves to others: whom to ask and when
- * (`member/cluster-view.ts`).
+ * (`server/cluster/cluster-view.ts`).
  */
 import type { Client } from 'undici'
 import { type MemberId, memberId } from '../raft/types.ts'

@@ -2,7 +2,7 @@
  * What members tell each other of themselves over the peer port, for whoever looks at the cluster.
  *
  * Owns: the shapes on the wire, the check of everything received, and the routes that answer. Leaves to others: where the figures come from
- * (`member/figures.ts`); asking (`report-client.ts`).
+ * (`server/metrics/recent-stats.ts`); asking (`report-client.ts`).
  *
  * `GET …/report?since=MS` tells how a member is, with its figures after that time. `POST …/hand-over` asks a leader to let another member lead.
  * Every answer of a port that knows these routes has a header that says so: one that does not would log each request as a stranger's.

@@ -2,7 +2,7 @@
  * What members keep telling each other while they run: how much room each has for its data, and what time it is there.
  *
  * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`report-client.ts`), when, and
- * what follows from it (`member/neighbours.ts`).
+ * what follows from it (`server/health/peer-vitals.ts`).
  *
  * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES` tells a member's own and is answered with the other's, so that one question informs both.
  * Release 1.0.0 neither tells `storeLimit` nor reads it. It refuses a stage that it does not know, so `room` stands for disk and memory alike.

@@ -3,7 +3,7 @@
  *
  * Owns: the sizes, which are those of V8 on a 64-bit machine; `tests/store/footprint.test.ts` holds them against the real heap. A count is
  * known before a write is applied, is equal on all members, and falls with a delete. The size of the heap does none of that, since it includes
- * garbage. Leaves to others: adding up (`keyspace.ts`), and how much is too much (`member/memory-rules.ts`).
+ * garbage. Leaves to others: adding up (`keyspace.ts`), and how much is too much (`server/health/memory-rules.ts`).
  */
 import { Buffer } from 'node:buffer'
 import type { Node } from './node.ts'

@@ -7,7 +7,7 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { createConnection, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { openFilesMax } from '../../src/member/open-files.ts'
+import { openFilesMax } from '../../src/server/start/open-files.ts'
 import { allRoutes } from '../support/all-routes.ts'
 import { type Cluster, clusterOfFile } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'

@@ -2,15 +2,14 @@
  * Command lines, unit files and environments that public deployments of etcd used, given to musterd as they stand but for addresses
  * and folders: each starts, serves a write and a read, and warns of what it does not follow; or says why it does not start.
  */
-
 import { spawnSync } from 'node:child_process'
 import { lookup } from 'node:dns/promises'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { hostname, networkInterfaces } from 'node:os'
 import { dirname, join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import type { Config } from '../../src/config/config.ts'
-import { loadConfig } from '../../src/config/load.ts'
+import type { Config } from '../../src/server/config/config.ts'
+import { loadConfig } from '../../src/server/config/load.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { type Child, NODE } from '../support/child.ts'
 import { MUSTERD } from '../support/commands.ts'

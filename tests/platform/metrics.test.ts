@@ -1,7 +1,7 @@
 /** The metrics of a member in Prometheus text form. */
 import { describe, expect, test } from 'vitest'
-import { timedDisk } from '../../src/member/timed-disk.ts'
 import { Durations, Metrics, RequestMeter, ROUND_TRIP_BOUNDS_S } from '../../src/platform/metrics.ts'
+import { timedDisk } from '../../src/server/metrics/timed-disk.ts'
 import { startHttp } from '../support/http-member.ts'
 
 describe('requests', () => {

@@ -3,8 +3,8 @@ import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { readServices } from '../../src/agents/register/services-file.ts'
-import { loadConfig } from '../../src/config/load.ts'
 import { readYaml } from '../../src/platform/yaml-text.ts'
+import { loadConfig } from '../../src/server/config/load.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 const many = (count: number, line: (at: number) => string): string =>

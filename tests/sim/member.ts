@@ -115,12 +115,12 @@ export class SimMember implements WatchedMember {
     return this.#running?.driver
   }
 
-  /** Writes the first rows of a data directory, as `musterd.ts` does. */
+  /** Writes the first rows of a data directory, as `server/member.ts` does. */
   format(fresh: Bootstrap): void {
     this.disk.writeNow([...initialRows(fresh.raft), ...fresh.store.drainRows(), currentGenerationRow(FIRST_GENERATION)])
   }
 
-  /** What its disk holds becomes a cluster of its own, as `member/start-state.ts` has it with `--force-new-cluster`. */
+  /** What its disk holds becomes a cluster of its own, as `server/start/start-state.ts` has it with `--force-new-cluster`. */
   async refound(peerUrls: readonly string[]): Promise<void> {
     const { random, timeline, settings } = this.#parts
     const disk = this.disk.port(new SimProcess(timeline, random, this.clock.rate))

@@ -101,7 +101,7 @@ export class Operator {
     })
   }
 
-  /** As `member/publish.ts`: a member that has joined gets its vote once its client URLs are known. */
+  /** As `server/start/publish.ts`: a member that has joined gets its vote once its client URLs are known. */
   #publish(name: string, id: MemberId): void {
     this.#world.timeline.in(ELECTION_MS, () => {
       const member = this.#world.byId(id)

@@ -230,7 +230,7 @@ export class World {
   }
 
   /**
-   * A process ends as SIGTERM has it end (`musterd.ts`): it hands over, answers who waits, and writes what is left. `ended` is
+   * A process ends as SIGTERM has it end (`server/member.ts`): it hands over, answers who waits, and writes what is left. `ended` is
    * called when it has ended in this way.
    */
   stop(member: SimMember, ended: () => void): void {

@@ -4,11 +4,11 @@
  * Owns: which of them leads, what each applies, a port that answers otherwise than it should. Asserts nothing.
  */
 import { onTestFinished } from 'vitest'
-import { Comparisons } from '../../src/member/comparisons.ts'
 import type { ComparisonPort } from '../../src/peer/comparison.ts'
 import type { RaftStatus } from '../../src/raft/raft.ts'
 import { type MemberId, memberId } from '../../src/raft/types.ts'
 import { Alarms } from '../../src/replica/alarms.ts'
+import { ConsistencyCheck } from '../../src/server/health/consistency-check.ts'
 import type { Command } from '../../src/store/command.ts'
 import { realClock, TestMember } from './peer-members.ts'
 import { StoreRig, WALL_MS } from './store-rig.ts'
@@ -25,7 +25,7 @@ export class ComparedTree {
   readonly peer: TestMember
   readonly rig = new StoreRig()
   readonly alarms: Alarms
-  readonly comparisons: Comparisons
+  readonly comparisons: ConsistencyCheck
   leads = false
   others: readonly ComparedTree[] = []
 
@@ -43,7 +43,7 @@ export class ComparedTree {
     const voters = (): MemberId[] => [this.id, ...this.others.map((other) => other.id)]
     const progress = (): object[] =>
       this.others.map((other) => ({ id: other.id, state: 'replicate', recentActive: true }))
-    this.comparisons = new Comparisons({
+    this.comparisons = new ConsistencyCheck({
       replica: {
         id: this.id,
         store,

@@ -7,9 +7,9 @@ import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 import { onTestFinished } from 'vitest'
-import type { TlsConfig } from '../../src/config/config.ts'
-import type { TlsLimits } from '../../src/tls/settings.ts'
-import { TlsSide } from '../../src/tls/tls-side.ts'
+import type { TlsConfig } from '../../src/server/config/config.ts'
+import type { TlsLimits } from '../../src/server/tls/settings.ts'
+import { TlsSide } from '../../src/server/tls/tls-side.ts'
 
 export const NO_TLS: TlsConfig = {
   certFile: '',

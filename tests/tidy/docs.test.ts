@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { renderOptionsPage } from '../../scripts/options-markdown.ts'
-import { OPTION_ROWS } from '../../src/config/options.ts'
+import { OPTION_ROWS } from '../../src/server/config/options.ts'
 import { nameOf, ROOT, sources, walk } from './sources.ts'
 
 function read(path: string): string {

@@ -2,7 +2,7 @@
  * What muster notes beside etcd's data once it has begun to take them over.
  *
  * Owns: the file `taken-over.json`, and noticing that etcd went on with its data since. Leaves to others: what a member of several has
- * promised the others (`member/founding.ts`), which is kept here as it is, since it is worth as much as the log that it rests on.
+ * promised the others (`server/start/takeover-cluster.ts`), which is kept here as it is, since it is worth as much as the log that it rests on.
  */
 import { readFile, rename } from 'node:fs/promises'
 import { join, resolve } from 'node:path'

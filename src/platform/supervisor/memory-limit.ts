@@ -2,7 +2,7 @@
  * How much memory this process may use.
  *
  * Owns: reading the limit of the container, the service or the machine, and how much of it is for V8's heap. Leaves to others: raising V8's
- * limit (`bin/musterd/heap-limit.ts`), and what a member does with its memory (`member/memory-rules.ts`).
+ * limit (`bin/musterd/heap-limit.ts`), and what a member does with its memory (`server/health/memory-rules.ts`).
  */
 import { totalmem } from 'node:os'
 import process from 'node:process'

@@ -1,7 +1,7 @@
 /**
  * Plain reads may show an old tree, but on one member they never go back: not from one read to the next, and not over a restart.
  *
- * A member that starts serves nobody before a quorum read has succeeded there (`member/catch-up.ts`); whoever reads in the simulator
+ * A member that starts serves nobody before a quorum read has succeeded there (`server/start/catch-up.ts`); whoever reads in the simulator
  * keeps to that.
  */
 import type { StateMachine } from '../../../src/store/state-machine.ts'

@@ -1,17 +1,17 @@
 /**
  * One machine: an address, a data directory, and now and then a process.
  *
- * Owns: a start as `member/data.ts` and `member/start-state.ts` order it, with the true `admission/` on simulated ports. Leaves to
+ * Owns: a start as `server/start/open-data.ts` and `server/start/start-state.ts` order it, with the true `admission/` on simulated ports. Leaves to
  * `running.ts` the member that comes of it.
  */
 import { restoreStore } from '../../../src/disk/load-store.ts'
-import type { StartState } from '../../../src/member/start-state.ts'
 import { isMember } from '../../../src/raft/membership.ts'
 import type { Applicant } from '../../../src/replica/admission/charter.ts'
 import { enroll, newApplication, type Past, type StartFlags, seekerOf } from '../../../src/replica/admission/enroll.ts'
 import { type SeekPorts, seek } from '../../../src/replica/admission/seek.ts'
 import type { Answer, SeatAnswer } from '../../../src/replica/admission/seeker.ts'
 import { readRaftState } from '../../../src/replica/driver.ts'
+import type { StartState } from '../../../src/server/start/start-state.ts'
 import type { Disk } from '../../../src/store/ports.ts'
 import { SurvivingCopy } from '../checkers/surviving-copy.ts'
 import { SimDisk } from '../disk.ts'

@@ -1,11 +1,8 @@
 /**
- * A member that runs on a machine: the true replica, driver and handshake, wired as in `musterd.ts`.
+ * A member that runs on a machine: the true replica, driver and handshake, wired as in `server/member.ts`.
  *
  * Owns: its streams, which go to URLs and stand only after a handshake, and what a member does by itself: catch up, publish, leave.
  */
-import type { Config } from '../../../src/config/config.ts'
-import { Greetings } from '../../../src/member/greetings.ts'
-import type { StartState } from '../../../src/member/start-state.ts'
 import { checkGreeting, greetingHeaders, type Membership } from '../../../src/peer/handshake.ts'
 import type { InstallSnapshot, Message } from '../../../src/raft/message.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
@@ -14,6 +11,9 @@ import { giveSeat } from '../../../src/replica/admission/seats.ts'
 import type { ClusterListing, SeatAnswer, SeatWish } from '../../../src/replica/admission/seeker.ts'
 import { Driver } from '../../../src/replica/driver.ts'
 import { Replica } from '../../../src/replica/replica.ts'
+import { Handshakes } from '../../../src/server/cluster/handshakes.ts'
+import type { Config } from '../../../src/server/config/config.ts'
+import type { StartState } from '../../../src/server/start/start-state.ts'
 import { SimMachineClock } from '../clocks.ts'
 import type { SimProcess } from '../process.ts'
 import { replicaSettings, TICK_MS } from '../settings.ts'
@@ -47,7 +47,7 @@ export class Running {
   isServing = false
   readonly #parts: RunningParts
   readonly #driver: Driver
-  readonly #greetings: Greetings
+  readonly #greetings: Handshakes
   readonly #streams = new Map<MemberId, Stream>()
   readonly #guests = new Map<MemberId, readonly string[]>()
   #remotes: ReadonlyMap<MemberId, readonly string[]> = new Map()
@@ -79,7 +79,7 @@ export class Running {
       wake: driver.wake,
       later: driver.later,
     })
-    this.#greetings = new Greetings(identity, configOf(flags), () => this.replica)
+    this.#greetings = new Handshakes(identity, configOf(flags), () => this.replica)
     this.#greetings.begin(log)
     this.#remotes = this.replica.members.remotes()
     site.note(`${machine.name} is ${identity.memberId} of founding ${state.roster.founding}`)

@@ -1,0 +1,95 @@
+/**
+ * Lets the writes of clients through to the replica as far as there is memory for what they add.
+ *
+ * Owns: the line of those that wait for earlier ones to be applied. A write that adds nothing never waits here. Leaves to others: what a write
+ * adds (`replica/growth.ts`), and whether it may go (`health/memory.ts`).
+ */
+import { addedBytes } from '../../replica/growth.ts'
+import type { Clock } from '../../replica/ports.ts'
+import type { Replica } from '../../replica/replica.ts'
+import { condition, type WriteAnswer } from '../../replica/waiters.ts'
+import type { Command } from '../../store/command.ts'
+import type { MemoryWatch } from '../health/memory.ts'
+
+export interface WriteGateParts {
+  readonly replica: Pick<Replica, 'write' | 'store'>
+  readonly memory: Pick<MemoryWatch, 'reserve' | 'release'>
+  readonly clock: Pick<Clock, 'monotonicMs'>
+  /** Of keys and values in the line; one more write is refused as overload. The HTTP server bounds their number. */
+  readonly heldBytesMax: number
+  /** A write that has waited longer when its turn comes is answered as timed out, and is not applied. */
+  readonly waitMsMax: number
+}
+
+type Done = (answer: WriteAnswer) => void
+
+interface Held {
+  readonly command: Command
+  readonly done: Done
+  readonly bytes: number
+  readonly deadlineMs: number
+  next: Held | undefined
+}
+
+export class WriteGate {
+  readonly #parts: WriteGateParts
+  /** The line. Empty unless a write that was let through waits for its answer. That answer moves the line on. */
+  #first: Held | undefined
+  #last: Held | undefined
+  #heldBytes = 0
+  #isMoving = false
+
+  constructor(parts: WriteGateParts) {
+    this.#parts = parts
+  }
+
+  /** As `Replica.write`. */
+  write(command: Command, done: Done): void {
+    if (this.#pass(command, done, this.#first !== undefined)) return
+    const { clock, heldBytesMax, waitMsMax } = this.#parts
+    const bytes = 'value' in command ? command.path.length + command.value.length : 0
+    if (this.#heldBytes + bytes > heldBytesMax) {
+      done(condition('MUSTER_OVERLOADED'))
+      return
+    }
+    this.#heldBytes += bytes
+    const held: Held = { command, done, bytes, deadlineMs: clock.monotonicMs() + waitMsMax, next: undefined }
+    if (this.#last === undefined) this.#first = held
+    else this.#last.next = held
+    this.#last = held
+  }
+
+  /** Hands a write over, or refuses it. False: it has to wait. */
+  #pass(command: Command, done: Done, isBehindOthers: boolean): boolean {
+    const { replica, memory } = this.#parts
+    const bytes = addedBytes(command, replica.store.tree)
+    if (bytes === 0) {
+      replica.write(command, done)
+      return true
+    }
+    const verdict = isBehindOthers ? 'later' : memory.reserve(bytes)
+    if (verdict === 'refused') done(condition('MUSTER_NO_MEMORY'))
+    if (verdict !== 'reserved') return verdict === 'refused'
+    replica.write(command, (answer) => {
+      memory.release(bytes, !('condition' in answer && answer.condition.startsWith('MUSTER_TIMEOUT')))
+      done(answer)
+      if (this.#first !== undefined) this.#moveOn()
+    })
+    return true
+  }
+
+  #moveOn(): void {
+    // The replica may refuse at once, which would come back here for each write in the line.
+    if (this.#isMoving) return
+    this.#isMoving = true
+    const nowMs = this.#parts.clock.monotonicMs()
+    for (let first = this.#first; first !== undefined; first = this.#first) {
+      if (first.deadlineMs <= nowMs) first.done(condition('MUSTER_NO_LEADER'))
+      else if (!this.#pass(first.command, first.done, false)) break
+      this.#first = first.next
+      if (first.next === undefined) this.#last = undefined
+      this.#heldBytes -= first.bytes
+    }
+    this.#isMoving = false
+  }
+}

@@ -1,0 +1,193 @@
+/**
+ * The whole cluster as one of its members sees it: it asks all others how they are, for whoever may ask only this one.
+ *
+ * Owns: rounds of questions. There is one at a time however many want to know, and what it found is shared for a moment. Also: what is told of
+ * a member that does not answer, and the way of a hand-over to the leader. Leaves to others: what a member tells of itself (`member-report.ts`).
+ */
+import type { ClusterPort, HandOverAnswer } from '../../http/cluster-report.ts'
+import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
+import type { MemberReport, ReportPort } from '../../peer/report.ts'
+import { ReportClient, type Silence } from '../../peer/report-client.ts'
+import type { PeerTransport } from '../../peer/transport.ts'
+import type { MemberId } from '../../raft/types.ts'
+import type { Replica } from '../../replica/replica.ts'
+
+/** What a round found is told for so long, milliseconds. */
+const FRESH_MS = 900
+/** A member that has not answered by then does not answer, milliseconds. */
+const ANSWER_MS_MAX = 1_000
+/** The same for a hand-over, which takes an election. */
+const HAND_OVER_MS_MAX = 4_000
+/** Connections to members are closed when nobody has looked for so long, milliseconds. */
+const IDLE_MS = 10_000
+
+export interface ClusterViewParts {
+  readonly replica: Pick<Replica, 'id' | 'roleView'> & {
+    readonly store: { readonly members: Pick<Replica['store']['members'], 'list'> }
+    readonly members: Pick<Replica['members'], 'membership' | 'remotes'>
+  }
+  readonly own: ReportPort
+  readonly transport: Pick<PeerTransport, 'status'>
+  readonly identity: PeerIdentity
+  readonly tls: PeerTls | undefined
+  /** Milliseconds; other ones for tests. */
+  readonly answerMsMax?: number
+}
+
+/** A member, and what it said last. */
+interface Known {
+  readonly line: ReportClient
+  readonly urls: string
+  last?: { readonly report: MemberReport; readonly atMs: number }
+}
+
+interface Round {
+  readonly sinceMs: number
+  readonly found: Promise<object>
+  /** Monotonic milliseconds; undefined while it goes on. */
+  endedMs?: number
+}
+
+export class ClusterView implements ClusterPort {
+  readonly #parts: ClusterViewParts
+  readonly #known = new Map<MemberId, Known>()
+  /** The latest to have begun. */
+  #round: Round | undefined
+  /** What those who wait for the next one want. */
+  #next: { sinceMs: number; readonly found: Promise<object> } | undefined
+  #idle: NodeJS.Timeout | undefined
+
+  constructor(parts: ClusterViewParts) {
+    this.#parts = parts
+  }
+
+  look(sinceMs: number): Promise<object> {
+    const round = this.#round
+    const isFresh = round?.endedMs === undefined || performance.now() - round.endedMs < FRESH_MS
+    if (round !== undefined && isFresh && round.sinceMs <= sinceMs) return round.found
+    if (this.#next === undefined) {
+      const begin = (): Promise<object> => this.#begin()
+      const before: Promise<unknown> = round?.found ?? Promise.resolve()
+      this.#next = { sinceMs, found: before.then(begin, begin) }
+    }
+    this.#next.sinceMs = Math.min(this.#next.sinceMs, sinceMs)
+    return this.#next.found
+  }
+
+  async handOver(from: string | undefined): Promise<HandOverAnswer> {
+    const { replica, own } = this.#parts
+    const { leader } = replica.roleView
+    if (leader === undefined) return { ok: false, reason: 'noLeader' }
+    if (from !== undefined && from !== leader) return { ok: false, reason: 'moved' }
+    if (leader === replica.id) return successionOf((await own.handOver()) ?? null)
+    this.#meet()
+    const answer = await this.#known.get(leader)?.line.handOver(HAND_OVER_MS_MAX)
+    if (answer === undefined || typeof answer === 'string') return { ok: false, reason: answer ?? 'silent' }
+    return successionOf(answer.leader)
+  }
+
+  end(): void {
+    clearTimeout(this.#idle)
+    for (const { line } of this.#known.values()) void line.close()
+  }
+
+  #begin(): Promise<object> {
+    const sinceMs = this.#next?.sinceMs ?? Number.POSITIVE_INFINITY
+    this.#next = undefined
+    const found = this.#ask(sinceMs)
+    const round: Round = { sinceMs, found }
+    this.#round = round
+    const ended = (): void => {
+      round.endedMs = performance.now()
+    }
+    found.then(ended, ended)
+    return found
+  }
+
+  async #ask(sinceMs: number): Promise<object> {
+    const { replica, own, identity, answerMsMax = ANSWER_MS_MAX } = this.#parts
+    this.#meet()
+    const asked = [...this.#known].map(async ([id, known]) => {
+      const report = await known.line.report(sinceMs, answerMsMax)
+      if (typeof report !== 'string') known.last = { report, atMs: Date.now() }
+      return [id, report] as const
+    })
+    const answers = new Map<MemberId, MemberReport | Silence>(await Promise.all(asked))
+    answers.set(replica.id, await own.report(sinceMs))
+    return this.#tell(identity, answers)
+  }
+
+  #tell(
+    { clusterId, heartbeatMs, electionMs }: PeerIdentity,
+    answers: ReadonlyMap<MemberId, MemberReport | Silence>,
+  ): object {
+    const { replica, transport } = this.#parts
+    const { learners } = replica.members.membership
+    const { leader } = replica.roleView
+    const leading = leader === undefined ? undefined : reportIn(answers, leader)
+    const view = leading ?? reportIn(answers, replica.id)
+    const failures = new Map(transport.status().map(({ id, lastFailure }) => [id, lastFailure?.message]))
+    return {
+      clusterId,
+      asked: replica.id,
+      wallMs: Date.now(),
+      leader: leader ?? null,
+      leaderSinceMs: view?.leaderSinceMs ?? null,
+      // Who adds a member starts it with the same.
+      heartbeatMs,
+      electionMs,
+      members: replica.store.members.list().map((member) => {
+        const id = member.id as MemberId
+        const answer = answers.get(id) ?? 'silent'
+        const isHere = typeof answer !== 'string'
+        const last = this.#known.get(id)?.last
+        const { figures, followers, ...state } = (isHere ? answer : last?.report) ?? {}
+        const matchIndex = leading?.followers.find((follower) => follower.id === id)?.matchIndex
+        return {
+          ...member,
+          isLearner: learners.includes(id),
+          answers: isHere ? 'now' : answer,
+          /** When what follows was true. */
+          heardMs: isHere ? Date.now() : (last?.atMs ?? null),
+          ...(isHere ? {} : { problem: failures.get(id) ?? null }),
+          behind: id === leader ? 0 : behindOf(leading, matchIndex),
+          ...state,
+          ...(isHere ? { figures } : {}),
+        }
+      }),
+    }
+  }
+
+  /** Has a connection to everybody else who gets the log, to be opened when they are asked. */
+  #meet(): void {
+    const { replica, identity, tls } = this.#parts
+    const remotes = replica.members.remotes()
+    for (const [id, { line, urls }] of this.#known) {
+      if (remotes.get(id)?.join() === urls) continue
+      void line.close()
+      this.#known.delete(id)
+    }
+    for (const [id, urls] of remotes) {
+      if (this.#known.has(id)) continue
+      this.#known.set(id, { line: new ReportClient({ id, urls, identity, tls }), urls: urls.join() })
+    }
+    clearTimeout(this.#idle)
+    this.#idle = setTimeout(() => {
+      for (const { line } of this.#known.values()) void line.close()
+    }, IDLE_MS).unref()
+  }
+}
+
+function reportIn(answers: ReadonlyMap<MemberId, MemberReport | Silence>, id: MemberId): MemberReport | undefined {
+  const answer = answers.get(id)
+  return typeof answer === 'string' ? undefined : answer
+}
+
+/** Entries that the leader has and a member lacks. Null: the leader does not say. */
+function behindOf(leading: MemberReport | undefined, matchIndex: number | undefined): number | null {
+  return leading === undefined || matchIndex === undefined ? null : leading.lastIndex - matchIndex
+}
+
+function successionOf(leader: string | null): HandOverAnswer {
+  return leader === null ? { ok: false, reason: 'nobody' } : { ok: true, leader }
+}

@@ -1,0 +1,70 @@
+/**
+ * What this member tells of itself to whoever looks at the cluster, through any of its members.
+ *
+ * Owns: what of the member's state is told, and giving leadership away when that is asked for. Leaves to others: figures (`metrics/recent-stats.ts`), and
+ * who takes over (the replica).
+ */
+import type { DiskUsage } from '../../disk/usage.ts'
+import type { MemberPort, SelfStats } from '../../http/ports.ts'
+import type { MemberReport, ReportPort } from '../../peer/report.ts'
+import { type MemberId, memberId } from '../../raft/types.ts'
+import type { Replica } from '../../replica/replica.ts'
+import type { RecentStats } from '../metrics/recent-stats.ts'
+import { untilLedByAnother } from './leader-transfer.ts'
+
+/** For another member to be elected, milliseconds. */
+const HAND_OVER_MS_MAX = 2_000
+
+const ROLES = {
+  StateLeader: 'leader',
+  StateFollower: 'follower',
+  StateCandidate: 'candidate',
+  StatePreCandidate: 'preCandidate',
+} as const satisfies Record<SelfStats['state'], MemberReport['role']>
+
+export interface MemberReporterParts {
+  readonly member: MemberPort
+  readonly replica: Replica
+  readonly figures: RecentStats
+  readonly version: string
+  readonly data: Pick<DiskUsage, 'room'>
+}
+
+export class MemberReporter implements ReportPort {
+  readonly #parts: MemberReporterParts
+
+  constructor(parts: MemberReporterParts) {
+    this.#parts = parts
+  }
+
+  async report(sinceMs: number): Promise<MemberReport> {
+    const { member, figures, version, data } = this.#parts
+    const { state, leader, leaderSinceWallMs, startWallMs } = member.selfStats()
+    const { lastIndex, progress } = member.raftView()
+    return {
+      role: ROLES[state],
+      leader: leader === '' ? null : memberId(leader),
+      leaderSinceMs: leaderSinceWallMs,
+      term: member.raftTerm,
+      raftIndex: member.raftIndex,
+      storeIndex: member.store.storeIndex,
+      lastIndex,
+      version,
+      startMs: startWallMs,
+      dataBytes: member.dataBytes ?? null,
+      diskBytes: data.room?.allBytes ?? null,
+      diskFreeBytes: data.room?.freeBytes ?? null,
+      alarms: member.alarms(),
+      followers: progress.map(({ id, matchIndex }) => ({ id: memberId(id), matchIndex })),
+      now: figures.now(),
+      figures: figures.since(sinceMs),
+    }
+  }
+
+  async handOver(): Promise<MemberId | undefined> {
+    const { replica } = this.#parts
+    await untilLedByAnother(replica, HAND_OVER_MS_MAX)
+    const { leader } = replica.roleView
+    return leader === replica.id ? undefined : leader
+  }
+}

@@ -1,0 +1,166 @@
+/**
+ * The room that this member has for its data, watched while it is used up.
+ *
+ * Owns: when the disk is looked at, the stage that follows, the warning, and giving back what deletes have freed: LevelDB keeps the bytes of
+ * deleted keys until it happens to write their tables anew. Leaves to others: the numbers (`disk-space-rules.ts`), and what the members'
+ * stages mean together (`peer-vitals.ts`).
+ */
+import type { Database } from '../../disk/database.ts'
+import type { Room } from '../../disk/usage.ts'
+import type { RoomStage } from '../../peer/vitals.ts'
+import type { Alarms } from '../../replica/alarms.ts'
+import type { Log } from '../../replica/ports.ts'
+import type { Replica } from '../../replica/replica.ts'
+import { type Bound, boundOf, judgeSpace, type Measured, type Space } from './disk-space-rules.ts'
+
+/** Others fill disks too. Milliseconds. */
+const LOOK_MS = 1_000
+/**
+ * LevelDB writes tables anew before it removes the old ones. So the disk seems fuller than it is for a moment, and what counts is the most
+ * that disk and tables had together within this time. Milliseconds.
+ */
+const DIP_MS_MAX = 3_000
+/** The disk is looked at again after writes of this part of what is left: LevelDB writes each byte several times. */
+const LOOK_PART = 1 / 16
+const LOOK_BYTES_MIN = 256 * 1024
+/** Compaction rests so many times as long as it took, and at least so long. Who waits for room waits for it. */
+const REST_SHARES = { ample: 10, low: 10, full: 1, out: 1 } as const satisfies Record<RoomStage, number>
+const REST_MS_MIN = 500
+/** While the store may still grow, compaction waits until this part of it was written: before, there is little to give back. */
+const WRITTEN_PART = 1 / 8
+
+export interface SpaceParts {
+  readonly replica: { readonly alarms: Pick<Alarms, 'warn' | 'clear'> } & Pick<Replica, 'requestFlush'>
+  readonly disk: Pick<Database, 'writtenBytes' | 'tableBytes' | 'compact'>
+  readonly log: Log
+  /** 0 or less: none. */
+  readonly quotaBytes: number
+  /** Of the disk. Undefined: it does not tell. */
+  room(): Promise<Room | undefined>
+  /** The stage is another one. */
+  changed(): void
+}
+
+const WHY = {
+  disk: {
+    low: 'the disk of this member is filling up',
+    full: 'the disk of this member is nearly full',
+    out: 'the disk of this member is full: it takes no changes from the others until there is room',
+  },
+  quota: {
+    low: 'the data of this member come close to --quota-backend-bytes',
+    full: 'the data of this member have reached --quota-backend-bytes',
+    out: '',
+  },
+} as const satisfies Record<Bound, Record<Exclude<RoomStage, 'ample'>, string>>
+
+export class SpaceWatch {
+  readonly #parts: SpaceParts
+  #space: Space = { stage: 'ample', bound: 'disk', leftBytes: 0 }
+  #measured: Measured | undefined
+  #timer: NodeJS.Timeout | undefined
+  /** What is free and what tables hold, added up: the latest sums, of which an older one is larger than any that follows. */
+  #sums: { readonly atMs: number; readonly bytes: number }[] = []
+  #isLooking = false
+  /** When the disk is looked at again whatever the time is. */
+  #lookAtBytes = 0
+  #isCompacting = false
+  #compactedAtBytes = 0
+  /** The last compaction. */
+  #tookMs = 0
+  #endedMs = Number.NEGATIVE_INFINITY
+  #hasEnded = false
+
+  constructor(parts: SpaceParts) {
+    this.#parts = parts
+  }
+
+  get stage(): RoomStage {
+    return this.#space.stage
+  }
+
+  /** What the store can grow to. Undefined: not known yet. */
+  get boundBytes(): number | undefined {
+    return this.#measured && boundOf(this.#measured, this.#parts.quotaBytes)
+  }
+
+  begin(): void {
+    this.#timer = setInterval(() => void this.look(), LOOK_MS).unref()
+    void this.look()
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    clearInterval(this.#timer)
+  }
+
+  /** A write reached the disk. */
+  written(): void {
+    if (this.#parts.disk.writtenBytes >= this.#lookAtBytes) void this.look()
+  }
+
+  async look(): Promise<void> {
+    if (this.#isLooking || this.#hasEnded) return
+    this.#isLooking = true
+    this.#lookAtBytes = Number.POSITIVE_INFINITY
+    const measured = await this.#measure()
+    this.#isLooking = false
+    if (measured === undefined || this.#hasEnded) return
+    this.#measured = measured
+    const before = this.#space
+    const now = judgeSpace(measured, this.#parts.quotaBytes, before.stage)
+    this.#space = now
+    this.#lookAtBytes = this.#parts.disk.writtenBytes + Math.max(now.leftBytes * LOOK_PART, LOOK_BYTES_MIN)
+    if (now.stage !== before.stage || now.bound !== before.bound) this.#tell(now)
+    if (now.stage !== before.stage) this.#parts.changed()
+    if (now.stage !== 'ample') void this.#compact(now.stage === 'low' ? measured.storeBytes * WRITTEN_PART : 1)
+  }
+
+  async #measure(): Promise<Measured | undefined> {
+    const { disk, room } = this.#parts
+    try {
+      const [found, storeBytes] = await Promise.all([room(), disk.tableBytes()])
+      if (found === undefined) return undefined
+      const freeBytes = this.#highestSum(found.freeBytes + storeBytes) - storeBytes
+      return { freeBytes, diskBytes: found.allBytes, storeBytes }
+    } catch (error) {
+      // It is closed at the end of a member.
+      this.#parts.log.debug({ err: error }, 'the room for the data cannot be told')
+      return undefined
+    }
+  }
+
+  #highestSum(bytes: number): number {
+    const atMs = performance.now()
+    this.#sums = this.#sums.filter((sum) => sum.bytes > bytes && atMs - sum.atMs <= DIP_MS_MAX)
+    this.#sums.push({ atMs, bytes })
+    return (this.#sums[0] as { readonly bytes: number }).bytes
+  }
+
+  #tell({ stage, bound }: Space): void {
+    const { alarms } = this.#parts.replica
+    if (stage === 'ample') alarms.clear('MUSTER_LOW_SPACE')
+    else alarms.warn('MUSTER_LOW_SPACE', `${WHY[bound][stage]}: delete keys, or give it more room`)
+  }
+
+  async #compact(writtenBytesMin: number): Promise<void> {
+    const { disk, log, replica } = this.#parts
+    const startMs = performance.now()
+    const isWorthIt = disk.writtenBytes - this.#compactedAtBytes >= writtenBytesMin
+    const restMs = Math.max(this.#tookMs * REST_SHARES[this.stage], REST_MS_MIN)
+    if (this.#isCompacting || startMs - this.#endedMs < restMs || !isWorthIt) return
+    this.#isCompacting = true
+    try {
+      // What was deleted a moment ago may not have reached the database yet.
+      await new Promise<void>((done) => replica.requestFlush(done))
+      this.#compactedAtBytes = disk.writtenBytes
+      await disk.compact()
+    } catch (error) {
+      log.warn({ err: error }, 'the database could not give room back')
+    }
+    this.#endedMs = performance.now()
+    this.#tookMs = this.#endedMs - startMs
+    this.#isCompacting = false
+    void this.look()
+  }
+}

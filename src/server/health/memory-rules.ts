@@ -1,0 +1,73 @@
+/**
+ * How much of a member's memory the store may take, and what follows as it comes close. Pure.
+ *
+ * Owns: the numbers. `docs/capacity.md` tells them to operators, with the measurements behind them. Leaves to others: how much memory there is
+ * (`platform/supervisor/memory-limit.ts`), counting the store (`store/footprint.ts`), watching it (`memory.ts`).
+ */
+import type { RoomStage } from '../../peer/vitals.ts'
+
+const MIB = 1024 * 1024
+
+/** Node.js, the code and LevelDB take this much whatever is stored. */
+const RESERVE_BYTES = 256 * MIB
+/** Of the rest. A member that receives a snapshot holds the store twice, and the last third is for garbage, the log and requests. */
+const STORE_PART = 1 / 3
+/** Of all memory: a member that has little more than the reserve still holds a small store. */
+const STORE_PART_MIN = 1 / 8
+
+/** Sizes of the store, as multiples of its limit. */
+const WARNING_FROM = 3 / 4
+/** So much has to be deleted before a stage is left, or every other write would change it. */
+const RELIEF = 1 / 64
+/** Only the clients of a member that does not know the limit get it so far. */
+const OUT_FROM = 2
+/** The store in use and a snapshot together. Each may have passed the limit by the last writes that were let in. */
+const WITH_SNAPSHOT_MAX = 2.25
+/** What all members together may have let in and not applied yet. None knows of the others', so the store may pass its limit by that. */
+const PENDING_MAX = 1 / 16
+/** Of all memory: neither of those two is less. Release 1.0.0 could hold so much, and a member must keep up after an upgrade. */
+const HELD_PART_MIN = 1 / 2
+
+/** Of all memory: each queue of writes, and the log, which may grow to four times its part. */
+const QUEUE_PART = 1 / 16
+const LOG_PART = 1 / 32
+/** Two of the largest requests fit into any queue. */
+const QUEUE_BYTES_MIN = 32 * MIB
+/** Commands whose rows are drawn at once. Each directory of a deep key has a row with its whole path: up to 128 times the command. */
+const TURN_PART = 1 / 4096
+
+/** The size of the store from which it may not grow. */
+export function storeLimitOf(memoryBytes: number): number {
+  return Math.floor(Math.max((memoryBytes - RESERVE_BYTES) * STORE_PART, memoryBytes * STORE_PART_MIN))
+}
+
+/** Up to `full`. @param before The stage until now. */
+export function judgeMemory(storeBytes: number, limitBytes: number, before: RoomStage): RoomStage {
+  const used = storeBytes / limitBytes
+  if (used >= (before === 'full' || before === 'out' ? 1 - RELIEF : 1)) return 'full'
+  return used >= (before === 'ample' ? WARNING_FROM : WARNING_FROM - RELIEF) ? 'low' : 'ample'
+}
+
+/** What the writes that one member waits for may add. @param leftBytes Up to the limit. */
+export function pendingBytesMax(leftBytes: number, limitBytes: number, voters: number): number {
+  return Math.min(leftBytes, limitBytes * PENDING_MAX) / voters
+}
+
+/** Whether a member has to stop taking changes, to stay alive. */
+export function isOut(storeBytes: number, memoryBytes: number): boolean {
+  return storeBytes >= Math.max(storeLimitOf(memoryBytes) * OUT_FROM, memoryBytes * HELD_PART_MIN)
+}
+
+export function fitsWithSnapshot(storeBytes: number, snapshotBytes: number, memoryBytes: number): boolean {
+  const heldBytesMax = Math.max(storeLimitOf(memoryBytes) * WITH_SNAPSHOT_MAX, memoryBytes * HELD_PART_MIN)
+  return storeBytes + snapshotBytes <= heldBytesMax
+}
+
+/** What the other holders of memory may take at most, in bytes. Their own bounds apply where those are lower. */
+export function memorySharesOf(memoryBytes: number): Readonly<Record<'queue' | 'log' | 'turn', number>> {
+  return {
+    queue: Math.max(Math.floor(memoryBytes * QUEUE_PART), QUEUE_BYTES_MIN),
+    log: Math.floor(memoryBytes * LOG_PART),
+    turn: Math.ceil(memoryBytes * TURN_PART),
+  }
+}

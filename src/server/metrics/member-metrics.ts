@@ -1,0 +1,146 @@
+/**
+ * What a member tells of itself as metrics, beyond what its port knows.
+ *
+ * Owns: the names, and reading each value when somebody scrapes. Leaves to others: what etcd's rules and dashboards ask of the
+ * port (`http/member-metrics.ts`), and damage on the disk (`health/scrub.ts`).
+ */
+import { join } from 'node:path'
+import { lastSnapshotMs, NOTE_KEY } from '../../disk/backup/last-snapshot.ts'
+import { DiskUsage } from '../../disk/usage.ts'
+import { ROOM_STAGES } from '../../peer/vitals.ts'
+import type { Metrics } from '../../platform/metrics.ts'
+import type { StateMachine } from '../../store/state-machine.ts'
+import type { ClusterTime } from '../health/cluster-time.ts'
+import type { SpaceWatch } from '../health/disk-space.ts'
+import type { MemoryWatch } from '../health/memory.ts'
+import type { MemberTls } from '../tls/member-tls.ts'
+import { ServiceCounts } from './service-counts.ts'
+
+export interface MetricSources {
+  /** muster's own. */
+  readonly version: string
+  readonly clusterId: string
+  readonly store: StateMachine
+  /** Where the data are, and how much room they have. */
+  readonly directory: string
+  readonly data: DiskUsage
+  readonly tls: MemberTls
+  readonly space: Pick<SpaceWatch, 'boundBytes' | 'stage'>
+  readonly memory: Pick<MemoryWatch, 'memoryBytes' | 'limitBytes' | 'stage'>
+  readonly time: Pick<ClusterTime, 'aheadMs'>
+}
+
+/** Registers these metrics. */
+export function registerMetrics(metrics: Metrics, measured: MetricSources): void {
+  const { version, clusterId, store, directory, data, tls, space, memory, time } = measured
+  metrics.labelledGauge('muster_build_info', 'The version of muster that runs.', ['version'], () => [[{ version }, 1]])
+  measureDisk(metrics, data, new DiskUsage(join(directory, 'db')), space)
+  measureMemory(metrics, store, memory)
+  metrics.gauge(
+    'muster_clock_difference_seconds',
+    'How far the clock of this member is behind those of most members; negative where it is ahead. 0: less than a second.',
+    () => time.aheadMs / 1000,
+  )
+  metrics.labelledGauge(
+    'muster_certificate_expiry_timestamp_seconds',
+    'When the certificate that is shown to clients, or to members, expires. Those that are renewed by themselves are left out.',
+    ['side'],
+    () => {
+      return (['client', 'peer'] as const).flatMap((side) => {
+        const expiresMs = tls[side]?.expiresWallMs
+        return expiresMs === undefined ? [] : [[{ side }, expiresMs / 1000] as const]
+      })
+    },
+  )
+  metrics.gauge(
+    'muster_last_snapshot_timestamp_seconds',
+    'When the last snapshot of the cluster was taken that muster snapshot save has put in its place. 0: never.',
+    () => lastSnapshotMs(store.tree.find(NOTE_KEY)?.value, clusterId) / 1000,
+  )
+  metrics.gauge('muster_history_events', 'Events that a watch can look back to.', () => store.history.length)
+  metrics.gauge('muster_history_first_index', 'The oldest index that a watch can begin at.', () => {
+    return store.history.clearedTo + 1
+  })
+  metrics.gauge('muster_watchers_catching_up', 'Watches that still get events of the past.', () => {
+    return store.watchers.catchingUp
+  })
+  measureServices(metrics, new ServiceCounts(store))
+}
+
+function measureDisk(
+  metrics: Metrics,
+  data: DiskUsage,
+  database: DiskUsage,
+  space: Pick<SpaceWatch, 'boundBytes' | 'stage'>,
+): void {
+  metrics.gauge(
+    'etcd_mvcc_db_total_size_in_use_in_bytes',
+    'Bytes of the database that is in use: without what was put aside in the data directory.',
+    () => database.bytes ?? Number.NaN,
+  )
+  metrics.gauge(
+    'etcd_server_quota_backend_bytes',
+    'What the database can grow to before writes that need more room may be refused: by --quota-backend-bytes or the size of the disk.',
+    () => space.boundBytes ?? Number.NaN,
+  )
+  metrics.gauge(
+    'muster_space_stage',
+    'How short this member is of room for its data: 0 not at all, 1 somebody should look, 2 it is full, 3 it takes no more changes.',
+    () => ROOM_STAGES.indexOf(space.stage),
+  )
+  metrics.gauge(
+    'muster_disk_free_bytes',
+    'Room on the disk of the data directory.',
+    () => data.room?.freeBytes ?? Number.NaN,
+  )
+  metrics.gauge('muster_disk_size_bytes', 'Size of that disk.', () => data.room?.allBytes ?? Number.NaN)
+}
+
+function measureMemory(metrics: Metrics, store: StateMachine, memory: MetricSources['memory']): void {
+  metrics.gauge('muster_memory_limit_bytes', 'The memory that this member may use.', () => memory.memoryBytes)
+  metrics.gauge('muster_store_memory_bytes', 'The memory that keys and values take.', () => store.tree.bytes)
+  metrics.gauge(
+    'muster_store_memory_limit_bytes',
+    'What keys and values may take before writes that need more are refused. The member with the least memory decides.',
+    () => memory.limitBytes,
+  )
+  metrics.gauge(
+    'muster_memory_stage',
+    'How short this member is of memory: 0 not at all, 1 somebody should look, 2 it is full, 3 it takes no more changes.',
+    () => ROOM_STAGES.indexOf(memory.stage),
+  )
+}
+
+function measureServices(metrics: Metrics, census: ServiceCounts): void {
+  metrics.gauge('muster_services_unlisted', 'Services that muster_service_instances leaves out.', async () => {
+    const { told, up, down } = await census.take()
+    return up + down - told.size
+  })
+  metrics.labelledGauge(
+    'muster_service_instances',
+    'Registered instances below /services. At most 1000 services are listed, and only those that guests may read.',
+    ['service', 'status'],
+    async () => {
+      const { told } = await census.take()
+      return [...told].flatMap(([service, instances]) => {
+        // The first is always there, so that a service without any is a line with 0 and not a missing one.
+        const statuses = (['passing', 'warning', 'critical', 'draining'] as const).filter((status) => {
+          return status === 'passing' || instances[status] > 0
+        })
+        return statuses.map((status) => [{ service, status }, instances[status]] as const)
+      })
+    },
+  )
+  metrics.labelledGauge(
+    'muster_services',
+    'All registered services: up with an instance that takes connections, down without.',
+    ['state'],
+    async () => {
+      const { up, down } = await census.take()
+      return [
+        [{ state: 'up' }, up],
+        [{ state: 'down' }, down],
+      ]
+    },
+  )
+}

@@ -1,0 +1,103 @@
+/**
+ * Takes on a new password for root that was asked for in the data directory.
+ *
+ * Owns: looking for the file while the member runs, having the cluster make the change, removing the file, what the log says. Leaves to
+ * others: what the file says and what comes of it (`auth/lost-password.ts`).
+ *
+ * The change goes through the log like any other, so all members have it. The file is removed once that is done: where the member ends
+ * in between it is made again, which changes nothing.
+ */
+import { readFile, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { type AuthWriter, type Ended, makeChange } from '../../auth/administration.ts'
+import { decideRootHash, REQUEST_FILE, readRequest } from '../../auth/lost-password.ts'
+import type { AuthSource } from '../../auth/ports.ts'
+import { AuthRecords } from '../../auth/records.ts'
+import type { Clock, Log } from '../../replica/ports.ts'
+
+const LOOK_MS = 1000
+
+export interface LostPasswordParts {
+  readonly directory: string
+  readonly member: AuthWriter & { readonly store: { readonly auth: AuthSource } }
+  readonly clock: Pick<Clock, 'wallMs'>
+  readonly log: Log
+}
+
+export class LostPassword {
+  readonly #parts: LostPasswordParts
+  readonly #records: AuthRecords
+  readonly #looking: NodeJS.Timeout
+  #isBusy = false
+  /** What keeps the present request waiting was said. */
+  #isSaid = false
+  #isOver = false
+
+  constructor(parts: LostPasswordParts) {
+    this.#parts = parts
+    this.#records = new AuthRecords(() => parts.member.store.auth)
+    this.#looking = setInterval(() => this.#look(), LOOK_MS)
+    this.#looking.unref()
+    this.#look()
+  }
+
+  /** What is under way then is done again at the next start. */
+  end(): void {
+    this.#isOver = true
+    clearInterval(this.#looking)
+  }
+
+  #look(): void {
+    if (this.#isBusy) return
+    this.#isBusy = true
+    this.#takeOn()
+      .catch((error: unknown) => {
+        this.#sayOnce(
+          `cannot take on ${REQUEST_FILE} in the data directory, which asks for a new password of root: ${error}`,
+        )
+      })
+      .finally(() => {
+        this.#isBusy = false
+      })
+  }
+
+  async #takeOn(): Promise<void> {
+    const { directory, clock, log } = this.#parts
+    const file = join(directory, REQUEST_FILE)
+    const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return undefined
+      throw error
+    })
+    if (text === undefined) {
+      this.#isSaid = false
+      return
+    }
+    const request = readRequest(text, clock.wallMs())
+    if (request === undefined)
+      log.warn({}, `${REQUEST_FILE} is too old or damaged, and is removed: ask for a new password again`)
+    else {
+      const end = await this.#change(request.hash)
+      if (end === 'failed' || end === 'busy') {
+        this.#sayOnce('a new password of root was asked for, and counts once a majority of the members can be reached')
+        return
+      }
+      if (end.kind === 'change') {
+        log.warn(
+          {},
+          'root has a new password: somebody who may write to the data directory of this member asked for it',
+        )
+      }
+    }
+    await rm(file)
+  }
+
+  #change(hash: string): Promise<Ended> {
+    const decide = () => decideRootHash(this.#records, hash)
+    return new Promise((done) => makeChange(this.#records, this.#parts.member, { decide, hash: undefined }, done))
+  }
+
+  #sayOnce(sentence: string): void {
+    if (!this.#isSaid && !this.#isOver) this.#parts.log.warn({}, sentence)
+    this.#isSaid = true
+  }
+}

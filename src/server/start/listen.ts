@@ -1,0 +1,68 @@
+/**
+ * Taking the addresses that a member listens at.
+ *
+ * Owns: which may fail, and the sentence for one that may not. Leaves to others: the listeners themselves.
+ */
+import type { HttpServer } from '../../http/server.ts'
+import type { Log } from '../../replica/ports.ts'
+import type { Config, ListenEndpoint } from '../config/config.ts'
+import { MemberError } from '../errors.ts'
+
+/**
+ * Listens at each URL in turn; one that nobody asked for by name may fail. An http and an https URL of one address come together.
+ *
+ * @throws MemberError MUSTER_LISTEN_FAILED, naming the URL and the reason.
+ */
+export async function listenAll(
+  urls: readonly ListenEndpoint[],
+  listen: (urls: readonly URL[]) => Promise<void>,
+  log: Log,
+): Promise<void> {
+  const groups = Map.groupBy(urls, (url) => (url.port === 0 ? url : `${url.host} ${url.port}`))
+  for (const group of groups.values()) {
+    const [url] = group as [ListenEndpoint]
+    try {
+      await listen(group.map(({ href }) => new URL(href)))
+    } catch (error) {
+      if (!url.optional) throw listenError(url, error)
+      log.debug(
+        { url: url.href, err: error },
+        'not listening there: it is taken or cannot be had, and was not asked for',
+      )
+    }
+  }
+}
+
+/** Opens clients' ports. @param listensEarly those that were asked for by name are open already. @throws as `listenAll`. */
+export async function listenForClients(
+  { listenMetricsUrls, listenClientUrls }: Pick<Config, 'listenMetricsUrls' | 'listenClientUrls'>,
+  http: Pick<HttpServer, 'listen' | 'listenForMetrics'>,
+  listensEarly: boolean,
+  log: Log,
+): Promise<void> {
+  const isLeft = ({ optional }: ListenEndpoint): boolean => optional || !listensEarly
+  await listenAll(listenMetricsUrls.filter(isLeft), (urls) => http.listenForMetrics(urls), log)
+  await listenAll(listenClientUrls.filter(isLeft), (urls) => http.listen(urls), log)
+}
+
+/** The hosts in the URLs that a member or a proxy tells others. */
+export function advertisedHosts({ advertiseClientUrls, initialAdvertisePeerUrls }: Config): readonly string[] {
+  return [...advertiseClientUrls, ...initialAdvertisePeerUrls].map(({ host }) => host)
+}
+
+function listenError(url: ListenEndpoint, error: unknown): Error {
+  const code = error instanceof Error && 'code' in error ? error.code : undefined
+  const why =
+    code === 'EADDRINUSE'
+      ? 'the port is in use by another process'
+      : code === 'EACCES'
+        ? 'this user may not use the port. Ports below 1024 need the capability CAP_NET_BIND_SERVICE'
+        : code === 'EADDRNOTAVAIL'
+          ? 'this machine does not have that address'
+          : code === 'ENOTFOUND' || code === 'EAI_AGAIN'
+            ? 'the name cannot be resolved'
+            : error instanceof Error
+              ? error.message
+              : String(error)
+  return new MemberError('MUSTER_LISTEN_FAILED', `cannot listen at ${url.href}: ${why}`, { cause: error })
+}

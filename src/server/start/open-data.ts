@@ -1,0 +1,164 @@
+/**
+ * A member's data as it starts: the open disk, and what it says; or, where the data are damaged or lost, what `--damaged-data` says.
+ *
+ * Owns: telling damage from other troubles, the choice, and the sentence of a member that stops for it. Leaves to others: finding
+ * damage (`store/`), sound data (`start-state.ts`), the new place in the cluster (`admission/`), what is left of a lone member's data (`recovery/salvage.ts`), the old files (`recovery/quarantine.ts`).
+ *
+ * A member that stops for damage has listened nowhere and dialled nobody: a supervisor may start it again and again at no cost to the others.
+ */
+import { randomInt } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { join, resolve } from 'node:path'
+import { Database } from '../../disk/database.ts'
+import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
+import { type ClusterNote, readNote, writeNote } from '../../disk/identity-file.ts'
+import { roomOf } from '../../disk/usage.ts'
+import type { PeerTls } from '../../peer/options.ts'
+import { newApplication, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
+import { seek } from '../../replica/admission/seek.ts'
+import type { Application } from '../../replica/admission/seeker.ts'
+import type { Log } from '../../replica/ports.ts'
+import { seedNames } from '../../store/children.ts'
+import { StoreError } from '../../store/errors.ts'
+import type { StoreOptions } from '../../store/options.ts'
+import { systemClock } from '../clock.ts'
+import type { Config } from '../config/config.ts'
+import { MemberError } from '../errors.ts'
+import { quarantine } from '../recovery/quarantine.ts'
+import { finishSalvage, salvage } from '../recovery/salvage.ts'
+import { checkSimilarFolders, withFolder } from './empty-data-dir.ts'
+import type { Loading } from './loading.ts'
+import { type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
+import { storeSettings } from './settings.ts'
+import { type StartState, startState } from './start-state.ts'
+
+export interface MemberData {
+  /** The caller closes it. */
+  readonly disk: Database
+  /** Of the file system that they are on. Infinity: not known. */
+  readonly diskBytes: number
+  readonly storeOptions: StoreOptions
+  readonly state: StartState
+}
+
+interface Onlooker extends Pick<Loading, 'read'> {
+  /** See `Database.open`. */
+  readonly meanwhile?: () => void
+  /** Ends a wait for the other members. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/**
+ * Opens the data directory of `config`, which is made when it does not exist.
+ *
+ * @param loading hears how far reading is.
+ * @param openTls gives TLS between members. The data directory has to be there before it is called.
+ * @throws StoreError, MemberError, BootstrapError or DiscoveryError, each with one sentence for the user.
+ */
+export async function openData(
+  config: Config,
+  log: Log,
+  openTls: () => Promise<PeerTls | undefined>,
+  loading?: Onlooker,
+): Promise<MemberData> {
+  const directory = resolve(config.dataDir)
+  seedNames(randomInt(2 ** 30))
+  await finishSalvage(directory)
+  const noted = await readNote(directory)
+  const isOfEtcd = holdsEtcd(directory)
+  if (isOfEtcd) await (await import('../../disk/etcd/takeover-file.ts')).checkNotResumed(directory)
+  const isNew = noted === undefined && !isOfEtcd && !existsSync(join(directory, 'db'))
+  if (isNew) await checkSimilarFolders(directory)
+  // Without this folder the directory would look like somebody else's.
+  if (noted !== undefined || isOfEtcd) await mkdir(join(directory, 'db'), { recursive: true, mode: 0o700 })
+  const past = noted === 'unreadable' ? undefined : noted
+  const lost: Unseated = { holds: 'lost', past }
+  const parts = async (): Promise<SearchParts> => ({ config, log, tls: await openTls(), signal: loading?.signal })
+  const open = (ifEmpty?: Unseated): Promise<MemberData> =>
+    openWith(
+      config,
+      directory,
+      log,
+      async (disk, options) => startState(disk, options, await parts(), ifEmpty),
+      loading,
+    )
+  try {
+    return await open(noted === undefined ? undefined : lost)
+  } catch (error) {
+    const loss = lossOf(error)
+    if (loss === undefined) throw withFolder(error, directory)
+    const isOfSeveral = seekerOf(startFlags(config), lost).otherUrls.length > 0
+    const reason = whatIsWrong(loss, directory)
+    if (config.damagedData === 'use' && (!isOfSeveral || config.forceNewCluster)) {
+      log.warn({ reason }, 'the data are damaged or lost: going on with what can be read')
+      if (!(await salvage(directory, past, config, log))) throw stopped(loss, directory, true)
+      return open()
+    }
+    if (config.damagedData !== 'rejoin' || !isOfSeveral) throw stopped(loss, directory, isOfSeveral)
+    log.warn({ reason }, 'the data are damaged: this member asks the others for a new place in the cluster')
+    await untilReplaceable(directory, past, await parts())
+    const aside = await quarantine(directory, systemClock.wallMs())
+    log.warn({ aside }, 'the damaged files were set aside. They may be deleted once this member serves again')
+    return open(lost)
+  }
+}
+
+/** Damaged data stay where they are until a majority of their own cluster has answered: they may be the best copy that is left. */
+async function untilReplaceable(directory: string, past: ClusterNote | undefined, parts: SearchParts): Promise<void> {
+  const damaged: Unseated = { holds: 'damaged', past }
+  const search = new SeatSearch(parts)
+  // Members of older releases replace it as soon as they are asked, and the next start has to know.
+  const keep = async ({ replaces }: Application): Promise<void> => {
+    if (past !== undefined && replaces !== undefined) await writeNote(directory, { ...past, isLeaving: true })
+  }
+  const seeker = seekerOf(startFlags(parts.config), damaged)
+  const found = await seek(seeker, newApplication(damaged, search.randomId()), keep, search)
+  if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
+}
+
+async function openWith(
+  config: Config,
+  directory: string,
+  log: Log,
+  stateOf: (disk: Database, options: StoreOptions) => Promise<StartState>,
+  loading: Onlooker | undefined,
+): Promise<MemberData> {
+  const disk = await Database.open(directory, loading?.meanwhile)
+  try {
+    for (const notice of disk.notices) log.warn({}, notice)
+    if (!disk.hasRing) log.info({}, 'db/RING cannot be made or written directly here: writes are as safe, but slower')
+    const diskBytes = (await roomOf(directory))?.allBytes ?? Number.POSITIVE_INFINITY
+    const storeOptions = storeSettings(config, disk, diskBytes)
+    const restoring = (rows: number, last: Buffer): void => loading?.read(disk, rows, last)
+    return { disk, diskBytes, storeOptions, state: await stateOf(disk, { ...storeOptions, restoring }) }
+  } catch (error) {
+    await disk.close()
+    throw error
+  }
+}
+
+/** The error, if it says that data are damaged or gone. */
+function lossOf(error: unknown): StoreError | MemberError | undefined {
+  if (error instanceof StoreError && error.code === 'MUSTER_DATA_DAMAGED') return error
+  return error instanceof MemberError && error.code === 'MUSTER_ALREADY_BOOTSTRAPPED' ? error : undefined
+}
+
+/** What a member that stops for its data says: what is wrong, what may be missing, how to go on. One sentence after the other, in one line. */
+function stopped(loss: StoreError | MemberError, directory: string, isOfSeveral: boolean): Error {
+  const way = isOfSeveral
+    ? 'If most of the other members have their data, start it with --damaged-data=rejoin, and they send it everything again'
+    : 'Restore a backup into an empty directory with muster snapshot restore (a copy of the directory of a running member is no backup), ' +
+      'or start it with --damaged-data=use to go on with what can be read'
+  const sentence = `${whatIsWrong(loss, directory)}. Nothing was changed. ${way}`
+  return loss instanceof StoreError
+    ? new StoreError(loss.code, sentence, { cause: loss, damage: loss.damage })
+    : new MemberError(loss.code, sentence, { cause: loss })
+}
+
+function whatIsWrong(loss: StoreError | MemberError, directory: string): string {
+  if (loss instanceof MemberError) return `${loss.message}: "${directory}" holds none, and may be the wrong path`
+  if (loss.damage === undefined) return loss.message
+  const { file, what, missing } = loss.damage
+  return `the data of this member are damaged, and ${missing}: ${join(directory, file)}: ${what}`
+}

@@ -1,0 +1,130 @@
+/**
+ * The search for a seat, on the true network.
+ *
+ * Owns: the ports of `replica/admission/seek.ts`: timeouts, the peer port of a founder that waits, asking members of older releases. Leaves to
+ * `admission/` every decision.
+ */
+import { randomBytes } from 'node:crypto'
+import { setTimeout as wait } from 'node:timers/promises'
+import { sendApplicant } from '../../peer/applicant.ts'
+import { PeerError } from '../../peer/errors.ts'
+import { lookAt } from '../../peer/listing.ts'
+import type { PeerTls } from '../../peer/options.ts'
+import { askForPlace } from '../../peer/rejoin.ts'
+import { askForSeat } from '../../peer/seat.ts'
+import { WaitingPort } from '../../peer/waiting-port.ts'
+import type { Applicant } from '../../replica/admission/charter.ts'
+import type { Request } from '../../replica/admission/decide.ts'
+import type { StartFlags } from '../../replica/admission/enroll.ts'
+import type { SeekPorts } from '../../replica/admission/seek.ts'
+import type { Answer, SeatAnswer } from '../../replica/admission/seeker.ts'
+import type { Log } from '../../replica/ports.ts'
+import type { Config } from '../config/config.ts'
+import { listenAll } from './listen.ts'
+
+/** How long a member may take to say who is in the cluster, milliseconds. */
+const LOOK_MS_MAX = 5000
+/** Once one has answered, the others have so long to say that they know better. Milliseconds. */
+const GRACE_MS = 1000
+/** The same for a seat: two changes of the members, each of which may have to wait for a leader. */
+const SEAT_MS_MAX = 30_000
+
+export interface SearchParts {
+  readonly config: Config
+  readonly tls: PeerTls | undefined
+  readonly log: Log
+  /** Ends the search with its reason. */
+  readonly signal?: AbortSignal | undefined
+}
+
+/** The id of a disk or a founding. */
+export function randomId(): string {
+  return randomBytes(12).toString('hex')
+}
+
+export function startFlags(config: Config): StartFlags {
+  const hrefs = (urls: Config['initialAdvertisePeerUrls']): readonly string[] => urls.map(({ href }) => href)
+  return {
+    name: config.name,
+    peerUrls: hrefs(config.initialAdvertisePeerUrls),
+    initialCluster: config.initialCluster.map(({ name, peerUrls }) => ({ name, peerUrls: hrefs(peerUrls) })),
+    initialClusterState: config.initialClusterState,
+    token: config.initialClusterToken,
+    mayRejoin: config.damagedData === 'rejoin',
+  }
+}
+
+/** Whoever made it closes it, before the member's own peer port opens. */
+export class SeatSearch implements SeekPorts {
+  readonly log: Log
+  readonly randomId = randomId
+  readonly #parts: SearchParts
+  #port: WaitingPort | undefined
+  #applicant: Applicant | undefined
+
+  constructor(parts: SearchParts) {
+    this.#parts = parts
+    this.log = parts.log
+  }
+
+  async look(urls: readonly string[]): Promise<readonly Answer[]> {
+    const enough = new AbortController()
+    const over = this.#or(enough.signal)
+    let grace: NodeJS.Timeout | undefined
+    const answers = await Promise.all(
+      urls.map(async (url) => {
+        const answer = await lookAt(url, this.#parts.tls, LOOK_MS_MAX, over)
+        if (!('silence' in answer)) grace ??= setTimeout(() => enough.abort(), GRACE_MS)
+        return answer
+      }),
+    )
+    clearTimeout(grace)
+    this.#parts.signal?.throwIfAborted()
+    return answers
+  }
+
+  async request({ url, isOlder, wish }: Request, isAgain: boolean): Promise<SeatAnswer> {
+    const { tls, config } = this.#parts
+    try {
+      if (!isOlder) return await askForSeat(url, wish, tls, this.#or(AbortSignal.timeout(SEAT_MS_MAX)))
+      const { clusterId, memberId, peerUrls } = wish
+      if (await askForPlace(url, { clusterId, memberId, isAgain }, tls, SEAT_MS_MAX)) return { kind: 'done' }
+      const commands = `muster member remove ${memberId}, then: muster member add ${config.name} ${peerUrls.join(',')}`
+      return {
+        kind: 'notNow',
+        reason: `the others run an older muster, which gives no places by itself; run: ${commands}`,
+      }
+    } catch (error) {
+      if (error instanceof PeerError && error.code === 'MUSTER_PEER_REMOVED') return { kind: 'removed' }
+      return { kind: 'notNow', reason: error instanceof Error ? error.message : String(error) }
+    }
+  }
+
+  async show(applicant: Applicant): Promise<void> {
+    this.#applicant = applicant
+    if (this.#port !== undefined) return
+    const port = new WaitingPort(
+      (_, response) => sendApplicant(response, this.#applicant ?? applicant),
+      this.#parts.tls,
+    )
+    this.#port = port
+    const listen = async (urls: readonly URL[]): Promise<void> => {
+      for (const url of urls) await port.listen(url)
+    }
+    await listenAll(this.#parts.config.listenPeerUrls, listen, this.log)
+  }
+
+  async pause(ms: number): Promise<void> {
+    const { signal } = this.#parts
+    await wait(ms, undefined, signal && { signal }).catch(() => signal?.throwIfAborted())
+  }
+
+  async close(): Promise<void> {
+    await this.#port?.close()
+  }
+
+  #or(signal: AbortSignal): AbortSignal {
+    const own = this.#parts.signal
+    return own === undefined ? signal : AbortSignal.any([signal, own])
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * From the user's settings to those of the parts.
+ *
+ * Owns: where milliseconds become ticks, and the bounds that no flag moves.
+ */
+import { RAFT_DEFAULTS } from '../../raft/config.ts'
+import type { MemberId } from '../../raft/types.ts'
+import type { LargeBounds } from '../../replica/large-proposals.ts'
+import type { ReplicaSettings } from '../../replica/parts.ts'
+import { diskHistoryReader } from '../../store/history-reader.ts'
+import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../store/options.ts'
+import type { Disk } from '../../store/ports.ts'
+import type { Config } from '../config/config.ts'
+import { shareOf } from '../health/disk-space-rules.ts'
+import { memorySharesOf } from '../health/memory-rules.ts'
+
+/** Ticks in a heartbeat interval, at most: how finely an election wait is drawn, and how late an expiry may be noticed. */
+const TICKS_PER_HEARTBEAT_MAX = 5
+/** Bytes of applied log kept for slow followers, and of memory for them. */
+const LOG_BYTES_MAX = 64 * 1024 * 1024
+const INBOX_MESSAGES_MAX = 100_000
+/** What one turn draws the rows of, at some 10 us each, and what a restart may have to replay; see `ReplicaSettings`. */
+const UNFLUSHED_ENTRIES_MAX = 256
+const UNFLUSHED_BYTES_MAX = 1024 * 1024
+/** Bytes of commands that may wait in this member. */
+const REQUEST_BYTES_MAX = 256 * 1024 * 1024
+/**
+ * Large writes at a leader. 5 MB cost each member some 100 ms of its loop and 20 MB on its disk, and what comes meanwhile waits. With a rest of
+ * twice that time most small writes meet none.
+ */
+const LARGE: LargeBounds = {
+  smallBytesMax: 16 * 1024,
+  togetherBytesMax: 1024 * 1024,
+  heldBytesMax: 64 * 1024 * 1024,
+  restShare: 2,
+  restMsMax: 1000,
+}
+/** How long a removed member still gets the log: longer than its clients' last answers may take (`DRAIN_MS_MAX` in `member.ts`). */
+const FAREWELL_MS = 2000
+/** A request waits 5 s and two election timeouts (API page, 6.2). */
+const REQUEST_MS_BASE = 5000
+
+/** How long one unit of logical time is, milliseconds. A whole number: timers know no fractions of one. */
+export function tickMsOf({ heartbeatIntervalMs }: Config): number {
+  return Math.max(1, Math.floor(heartbeatIntervalMs / TICKS_PER_HEARTBEAT_MAX))
+}
+
+/** Settings of the replica and the core of member `id`, whose disk and memory are so large. */
+export function replicaSettings(config: Config, id: MemberId, diskBytes: number, memoryBytes: number): ReplicaSettings {
+  const shares = memorySharesOf(memoryBytes)
+  const tickMs = tickMsOf(config)
+  return {
+    raft: {
+      ...RAFT_DEFAULTS,
+      id,
+      heartbeatTicks: Math.round(config.heartbeatIntervalMs / tickMs),
+      electionTicks: Math.round(config.electionTimeoutMs / tickMs),
+      appliedBytesMax: Math.min(RAFT_DEFAULTS.appliedBytesMax, shares.turn),
+      uncommittedBytesMax: Math.min(RAFT_DEFAULTS.uncommittedBytesMax, shares.queue),
+      random: Math.random,
+    },
+    log: {
+      entriesMax: config.snapshotCount,
+      bytesMax: Math.min(LOG_BYTES_MAX, shares.log, shareOf(diskBytes, config.quotaBackendBytes)),
+    },
+    requestsMax: config.maxRequestsInFlight,
+    requestBytesMax: Math.min(REQUEST_BYTES_MAX, shares.queue),
+    large: LARGE,
+    requestMsMax: REQUEST_MS_BASE + 2 * config.electionTimeoutMs,
+    awayMsMax: config.electionTimeoutMs,
+    farewellMs: FAREWELL_MS,
+    inboxMax: INBOX_MESSAGES_MAX,
+    unflushedEntriesMax: UNFLUSHED_ENTRIES_MAX,
+    unflushedBytesMax: Math.min(UNFLUSHED_BYTES_MAX, shares.turn),
+  }
+}
+
+/** Settings of the store, which reads old events from `disk`. */
+export function storeSettings(config: Config, disk: Disk, diskBytes: number): StoreOptions {
+  const eventsBytesMax = Math.min(config.eventHistoryBytes, shareOf(diskBytes, config.quotaBackendBytes))
+  return {
+    history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: config.eventHistory, eventsBytesMax },
+    watchersMax: config.maxWatchers,
+    historyReader: diskHistoryReader(disk),
+  }
+}

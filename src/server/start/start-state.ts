@@ -1,0 +1,210 @@
+/**
+ * What a member starts from: the data directory's own rows, the data of an etcd, or a seat that it has to find first.
+ *
+ * Owns: the choice, and `--force-new-cluster`. Leaves to others: what rows mean (`replica/`, `store/`), founding or joining a cluster
+ * (`admission/`).
+ */
+import { AssertionError } from 'node:assert'
+import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
+import { restoreStore } from '../../disk/load-store.ts'
+import { isMember } from '../../raft/membership.ts'
+import { EntryKind, memberId } from '../../raft/types.ts'
+import { enroll, readApplication, type StartFlags, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
+import { removed } from '../../replica/admission/refusals.ts'
+import { initialMemberId } from '../../replica/bootstrap.ts'
+import { readRaftState } from '../../replica/driver.ts'
+import { refound } from '../../replica/force-new-cluster.ts'
+import { joining } from '../../replica/joining.ts'
+import { initialRows, type RaftState, REFOUNDED_KEY, refoundedRow, seatRows } from '../../replica/raft-rows.ts'
+import { loneRoster, type RosterData, UNNAMED } from '../../replica/roster.ts'
+import { StoreError } from '../../store/errors.ts'
+import type { StoreOptions } from '../../store/options.ts'
+import type { Disk } from '../../store/ports.ts'
+import { currentGenerationRow, FIRST_GENERATION } from '../../store/rows.ts'
+import type { StateMachine } from '../../store/state-machine.ts'
+import { resolveInitialCluster } from '../bootstrap/initial-cluster.ts'
+import { systemClock } from '../clock.ts'
+import { checkBootstrap } from '../config/bootstrap.ts'
+import { MemberError } from '../errors.ts'
+import { randomId, type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
+
+const LOST = 'this member has been part of a cluster, and its data are not in its data directory'
+
+/** Everything a member's parts start from. */
+export interface StartState {
+  readonly raft: RaftState
+  readonly store: StateMachine
+  readonly generation: number
+  readonly roster: RosterData
+}
+
+/** The same before the roster is certain. */
+type Read = Omit<StartState, 'roster'>
+
+/**
+ * Restores what `disk` holds; or waits until it has a seat, however long that takes, and writes its first rows.
+ *
+ * What a removed member holds is returned too, as long as its vote may be needed: it serves nobody with it.
+ *
+ * @param ifEmpty what it means when `disk` holds nothing. `lost`: this member has been part of a cluster, and must not begin anew.
+ * @throws MemberError, BootstrapError, DiscoveryError or StoreError, each with one sentence for the user.
+ */
+export async function startState(
+  disk: Disk,
+  options: StoreOptions,
+  parts: SearchParts,
+  ifEmpty: Unseated = { holds: 'nothing' },
+): Promise<StartState> {
+  const { config, log } = parts
+  const isNew = ifEmpty.holds === 'nothing'
+  // What etcd left is older than what is lost.
+  const raft = (await soundly(() => readRaftState(disk))) ?? (isNew ? await takenOver(disk, options, parts) : undefined)
+  if (raft === undefined) {
+    if (isNew) return seated(disk, await firstFlags(disk, parts), ifEmpty, options, parts)
+    const flags = startFlags(config)
+    if (flags.mayRejoin && seekerOf(flags, ifEmpty).otherUrls.length > 0)
+      return seated(disk, flags, ifEmpty, options, parts)
+    throw new MemberError('MUSTER_ALREADY_BOOTSTRAPPED', LOST)
+  }
+  if (config.discovery !== '' || config.discoverySrv !== '') {
+    log.warn({}, 'discovery is ignored: the data directory says which cluster this member belongs to')
+  }
+  const { stateMachine: store, generation } = await soundly(() => restoreStore(disk, options))
+  const state = { raft, store, generation }
+  if (store.members.isRemoved(raft.identity.memberId)) {
+    // Until the cluster has let it go it may be needed for one more vote (`cluster/removal.ts`).
+    const { code, sentence } = removed()
+    if (!isMember(raft.membership, raft.identity.memberId) || config.forceNewCluster)
+      throw new MemberError(code, sentence)
+  }
+  if (config.forceNewCluster) return refounded(disk, state, parts)
+  // The option was taken away: when it comes again, it is meant again.
+  if ((await disk.get(REFOUNDED_KEY)) !== undefined) await disk.write([{ type: 'del', key: REFOUNDED_KEY }], true)
+  if (raft.isRestored !== true) return withRoster(disk, state)
+  return seated(disk, startFlags(config), { holds: 'backup', restored: state }, options, parts)
+}
+
+/** The flags of a member that has never run, with the members that discovery names. */
+async function firstFlags(disk: Disk, { config: given, log }: SearchParts): Promise<StartFlags> {
+  const flags = startFlags(given)
+  const discovered = (await soundly(() => readApplication(disk)))?.discovered
+  if (discovered?.token === given.discovery) return { ...flags, ...discovered, isDiscovered: true }
+  const config = await resolveInitialCluster(given, (token) => initialMemberId(flags.peerUrls, token), { log })
+  checkBootstrap(config)
+  return { ...startFlags(config), isDiscovered: given.discovery !== '' && config.initialClusterState === 'new' }
+}
+
+async function seated(
+  disk: Disk,
+  flags: StartFlags,
+  directory: Unseated,
+  options: StoreOptions,
+  parts: SearchParts,
+): Promise<StartState> {
+  const search = new SeatSearch(parts)
+  try {
+    const found = await enroll(disk, flags, directory, options, search)
+    if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
+    const { raft, store, roster } = found
+    if (directory.holds === 'lost') {
+      parts.log.warn(
+        { member: raft.identity.memberId },
+        'this member has a new place in the cluster, and is sent all data anew',
+      )
+    }
+    return { raft, store, roster, generation: store.generation }
+  } finally {
+    await search.close()
+  }
+}
+
+/** Data of etcd or of an older release get the id of their disk here. The others remember it from the first handshake on. */
+async function withRoster(disk: Disk, state: Read): Promise<StartState> {
+  const { identity, roster: known } = state.raft
+  if (known !== undefined) return { ...state, roster: known }
+  const roster = loneRoster(UNNAMED, identity.memberId, randomId())
+  await disk.write(seatRows(identity, roster), true)
+  return { ...state, roster }
+}
+
+/** Rows that contradict each other are damage, too: each of them may be as it was written, and others be gone. */
+async function soundly<T>(read: () => Promise<T>): Promise<T> {
+  try {
+    return await read()
+  } catch (error) {
+    if (!(error instanceof AssertionError)) throw error
+    const damage = { file: 'db', what: error.message, missing: 'any keys, votes and acknowledgements may be missing' }
+    throw new StoreError('MUSTER_DATA_DAMAGED', `cannot use the data: ${error.message}`, { cause: error, damage })
+  }
+}
+
+/** What an etcd left in the data directory, as this member's own; undefined where there was none. */
+async function takenOver(
+  disk: Disk,
+  options: StoreOptions,
+  { config, log, tls, signal }: SearchParts,
+): Promise<RaftState | undefined> {
+  const { dataDir } = config
+  if (!holdsEtcd(dataDir)) return undefined
+  // Read on this one start only: most members never saw an etcd.
+  const { readToTakeOver, takeOver } = await import('../../disk/etcd/take-over.ts')
+  const data = await readToTakeOver(dataDir, config.leaveApi3Keys, config.walDir)
+  if (data.damagedSnapshot !== undefined) {
+    const file = data.damagedSnapshot
+    log.warn(
+      { file },
+      "etcd's newest snapshot is damaged, as a kill may leave it: its log has everything that is missing",
+    )
+  }
+  const isOfSeveral = data.voters.length > 1 && !config.forceNewCluster
+  const place = isOfSeveral
+    ? await (await import('./takeover-cluster.ts')).placeOf({ data, config, tls, log, signal })
+    : undefined
+  if (place === undefined) {
+    await takeOver(disk, dataDir, data)
+    const fields = { raftIndex: data.index, storeIndex: data.store.index }
+    log.info(fields, "took over etcd's data: its own files stay as they are")
+  } else {
+    await (await import('../../disk/etcd/takeover-file.ts')).writeNote(dataDir, data)
+    const { raft, store } = joining(place.clusterId, memberId(data.memberId), place.members, options)
+    await disk.write([...initialRows(raft), ...store.drainRows(), currentGenerationRow(FIRST_GENERATION)], true)
+    log.info({}, "another member took over this etcd cluster's data, and sends them: etcd's own files stay as they are")
+  }
+  return readRaftState(disk)
+}
+
+/** Whether this member is all of its cluster already, also when what its log holds is applied. */
+function isWhole({ raft, store }: Read): boolean {
+  const { membership, entries, identity } = raft
+  const { voters, learners } = membership
+  const isAlone = voters.length === 1 && voters[0] === identity.memberId && learners.length === 0
+  return isAlone && !entries.some(({ kind, index }) => kind === EntryKind.membership && index > store.appliedIndex)
+}
+
+/** Whether the others, if there were any, would look for this member there. */
+function isAt({ raft, store }: Read, peerUrls: readonly string[]): boolean {
+  const known = store.members.get(raft.identity.memberId)?.peerURLs ?? []
+  return known.toSorted().join() === peerUrls.toSorted().join()
+}
+
+async function refounded(disk: Disk, state: Read, { config, log }: SearchParts): Promise<StartState> {
+  const { raft, store, generation } = state
+  if (store.appliedIndex === 0) {
+    const why = 'it joined a cluster and was never sent the data. Use the data directory of another member'
+    throw new MemberError('MUSTER_NOTHING_TO_KEEP', `cannot make a new cluster of this member: ${why}`)
+  }
+  const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.href)
+  // Whoever leaves the option on gets one new cluster, and not one with each start.
+  if ((await disk.get(REFOUNDED_KEY)) !== undefined && isWhole(state) && isAt(state, peerUrls)) {
+    log.warn({}, '--force-new-cluster changes nothing: an earlier start has done what it says. Take the option away')
+    return withRoster(disk, state)
+  }
+  const { raft: alone, rows } = refound(raft, store, peerUrls, systemClock.wallMs())
+  const roster = loneRoster(randomId(), alone.identity.memberId, randomId())
+  await disk.write([...rows, refoundedRow(), ...seatRows(alone.identity, roster)], true)
+  log.warn(
+    { clusterId: alone.identity.clusterId, peerUrls },
+    'made a new cluster of this member alone, with all its keys. Take --force-new-cluster away, or the next start may do it again',
+  )
+  return { raft: alone, store, generation, roster }
+}

@@ -1,0 +1,95 @@
+/** A burst of writes waits for its turn, and is refused only when the store is full. */
+import { expect, test } from 'vitest'
+import { Alarms } from '../../../src/replica/alarms.ts'
+import { condition, type WriteAnswer } from '../../../src/replica/waiters.ts'
+import { WriteGate } from '../../../src/server/clients/write-gate.ts'
+import { MemoryWatch } from '../../../src/server/health/memory.ts'
+import type { Command } from '../../../src/store/command.ts'
+import { command, StoreRig } from '../../support/store-rig.ts'
+
+const KIB = 1024
+const VALUE = 'x'.repeat(4 * KIB)
+
+/** A member whose store may take 1 MiB. Its replica answers only when the test says so. */
+function gated(heldBytesMax = 8192 * KIB) {
+  const quiet = (): void => {}
+  const rig = new StoreRig()
+  const waiting: [Command, (answer: WriteAnswer) => void][] = []
+  const world = { nowMs: 0, isStopped: false }
+  const replica = {
+    ...{
+      store: rig.store,
+      commitIndex: 0,
+      alarms: new Alarms({ debug: quiet, info: quiet, warn: quiet, error: quiet }),
+    },
+    write: (asked: Command, done: (answer: WriteAnswer) => void): void => {
+      if (world.isStopped) done(condition('MUSTER_STOPPED'))
+      else waiting.push([asked, done])
+    },
+  }
+  const memory = new MemoryWatch({ memoryBytes: 8192 * KIB, replica, changed: quiet })
+  const gate = new WriteGate({
+    replica,
+    memory,
+    clock: { monotonicMs: () => world.nowMs },
+    heldBytesMax,
+    waitMsMax: 7000,
+  })
+  const answers: Record<string, number> = {}
+  const write = (asked: Command): void =>
+    gate.write(asked, (answer) => {
+      const name = 'condition' in answer ? answer.condition : 'applied'
+      answers[name] = (answers[name] ?? 0) + 1
+    })
+  const burst = (count: number, value = VALUE): void => {
+    for (let at = 0; at < count; at += 1) write(command.set(`/${at}`, value))
+  }
+  const answerAll = (answer?: WriteAnswer): void => {
+    for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) {
+      next[1](answer ?? (rig.apply(next[0]) as WriteAnswer))
+    }
+  }
+  return { rig, world, waiting, answers, write, burst, answerAll }
+}
+
+test('a burst goes on a few writes at a time, and fills the store to within one write of its limit', () => {
+  const { rig, waiting, answers, burst, answerAll } = gated()
+  burst(1000)
+  expect([waiting.length, answers]).toEqual([16, {}])
+  answerAll()
+  expect(answers).toEqual({ applied: 242, MUSTER_NO_MEMORY: 758 })
+  expect(rig.store.tree.bytes - 1024 * KIB).toBeLessThan(5 * KIB)
+})
+
+test('a delete does not wait behind the line', () => {
+  const { waiting, write, burst } = gated()
+  burst(100)
+  write(command.remove('/old'))
+  expect(waiting.at(-1)?.[0].kind).toBe('delete')
+})
+
+test('a full line refuses as overload, and has room again once it has moved', () => {
+  const { answers, burst, answerAll } = gated(42 * KIB)
+  burst(30)
+  answerAll()
+  expect(answers).toEqual({ applied: 26, MUSTER_OVERLOADED: 4 })
+  burst(46)
+  answerAll()
+  expect(answers).toEqual({ applied: 72, MUSTER_OVERLOADED: 4 })
+})
+
+test('writes that waited too long are not proposed any more', () => {
+  const { world, answers, burst, answerAll } = gated()
+  burst(100)
+  world.nowMs = 7000
+  answerAll(condition('MUSTER_TIMEOUT'))
+  expect(answers).toEqual({ MUSTER_TIMEOUT: 16, MUSTER_NO_LEADER: 84 })
+})
+
+test('a member that stops answers the longest line', () => {
+  const { world, answers, burst, answerAll } = gated()
+  burst(20_000, '')
+  world.isStopped = true
+  answerAll(condition('MUSTER_STOPPED'))
+  expect(answers).toEqual({ MUSTER_STOPPED: 20_000 })
+})

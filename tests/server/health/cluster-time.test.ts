@@ -1,0 +1,72 @@
+/** One date for all clients: the time of most members counts, whatever one clock says. */
+import { expect, test } from 'vitest'
+import { memberId } from '../../../src/raft/types.ts'
+import { Alarms } from '../../../src/replica/alarms.ts'
+import { ClusterTime } from '../../../src/server/health/cluster-time.ts'
+import { SILENT } from '../../replica/builders.ts'
+
+const HOUR_MS = 3_600_000
+const [B, C] = [memberId('b'), memberId('c')]
+
+/** A member whose own clock is off by `offMs`, at a true time that passes. */
+function memberAt(offMs: number) {
+  const clock = {
+    trueMs: 1e12,
+    offMs,
+    monotonicMs: () => clock.trueMs - 5e11,
+    wallMs: () => clock.trueMs + clock.offMs,
+  }
+  const alarms = new Alarms(SILENT)
+  return { clock, alarms, time: new ClusterTime(clock, alarms) }
+}
+
+test('a clock that is an hour off does not count, and its member says so', () => {
+  const { clock, alarms, time } = memberAt(HOUR_MS)
+  expect(time.aheadMs).toBe(0)
+  time.note(B, clock.trueMs + 20)
+  time.note(C, clock.trueMs)
+  expect(clock.wallMs() + time.aheadMs).toBe(clock.trueMs + 20)
+  expect(alarms.list()).toMatchObject([{ code: 'MUSTER_CLOCK_DIFFERS', isWarning: true }])
+  expect(alarms.list()[0]?.text).toContain('about 60 minutes ahead of')
+  // It is set right, and nobody has to ask the others again.
+  clock.offMs = 0
+  expect(time.aheadMs).toBe(0)
+  expect(alarms.list()).toEqual([])
+})
+
+test('those with the right time keep it, also while others are down', () => {
+  const { clock, alarms, time } = memberAt(0)
+  time.note(B, clock.trueMs + HOUR_MS)
+  time.note(C, clock.trueMs)
+  clock.trueMs += 10 * HOUR_MS
+  expect(time.aheadMs).toBe(0)
+  expect(alarms.list()).toEqual([])
+})
+
+test('a wrong clock does not count because its member answers first', () => {
+  const { clock, alarms, time } = memberAt(0)
+  time.keep(new Set([B, C]))
+  time.note(B, clock.trueMs + HOUR_MS)
+  expect(time.aheadMs).toBe(0)
+  expect(alarms.list()).toEqual([])
+  time.note(C, clock.trueMs + HOUR_MS)
+  expect(time.aheadMs).toBe(HOUR_MS)
+})
+
+test('of two members the later clock counts, on both', () => {
+  const early = memberAt(-HOUR_MS)
+  early.time.note(B, early.clock.trueMs)
+  const late = memberAt(0)
+  late.time.note(B, late.clock.trueMs - HOUR_MS)
+  expect([early.time.aheadMs, late.time.aheadMs]).toEqual([HOUR_MS, 0])
+  early.time.keep(new Set())
+  early.time.note(C, early.clock.wallMs())
+  expect(early.time.aheadMs).toBe(0)
+})
+
+test('differences below a second are nobody’s business', () => {
+  const { clock, time } = memberAt(900)
+  time.note(B, clock.trueMs)
+  time.note(C, clock.trueMs)
+  expect(time.aheadMs).toBe(0)
+})

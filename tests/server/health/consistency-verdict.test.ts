@@ -1,0 +1,54 @@
+/** Who is right, who is in doubt, and which verdict counts. */
+import { expect, test } from 'vitest'
+import type { Verdict } from '../../../src/peer/comparison.ts'
+import { memberId } from '../../../src/raft/types.ts'
+import { doubted, judge, sentenceOf, succeeding } from '../../../src/server/health/consistency-verdict.ts'
+
+/** Each letter is a member; equal digits are equal data: `a1 b1 c2`. */
+function verdictOf(text: string, index = 7): Verdict {
+  return judge(index, new Map(text.split(' ').map((each) => [memberId(each[0] as string), each.slice(1)])))
+}
+
+function ids(text: string): ReturnType<typeof memberId>[] {
+  return [...text].map((id) => memberId(id))
+}
+
+test.each([
+  ['a1 b1 c1', 'abc', ''],
+  ['a1 b1 c2', 'abc', 'c'],
+  ['a2 b1 c1', 'abc', 'a'],
+  ['a1 b2 c3', 'abc', 'abc'],
+  ['a1 b2', 'ab', 'ab'],
+  // One of three is not asked: two may still be the majority.
+  ['a1 b1', 'abc', ''],
+  ['a1 b2', 'abc', 'ab'],
+  ['a1 b1 c2', 'abcde', 'abc'],
+  ['a1 b1 c1 d2 e3', 'abcde', 'de'],
+  // d and e are learners: they are compared, and do not count.
+  ['a1 b2 d1 e1', 'abc', 'abde'],
+])('of %s, with the voters %s, in doubt are: %s', (digests, voters, expected) => {
+  expect([...doubted(verdictOf(digests), ids(voters))].sort().join('')).toBe(expected)
+})
+
+test.each([
+  ['nothing was known', undefined, 'a1 b1', 'now'],
+  ['all agreed before', 'a1 b1 c1', 'a1 b1 c2', 'now'],
+  ['the same is found again', 'a1 b1 c2', 'a3 b3 c4', 'before'],
+  ['all agree again', 'a1 b1 c2', 'a1 b1 c1', 'now'],
+  ['who differed is not asked', 'a1 b1 c2', 'a1 b1', 'before'],
+  ['who agreed is not asked', 'a1 b1 c2', 'a1 c1', 'now'],
+  ['somebody else differs', 'a1 b1 c2', 'a1 b2', 'now'],
+  ['who differed is no member any more', 'a1 b1 d2', 'a1 b1', 'now'],
+])('when %s', (_when, before, now, counts) => {
+  const verdicts = { before: before === undefined ? undefined : verdictOf(before, 5), now: verdictOf(now) }
+  const isMember = (id: string): boolean => id !== 'd'
+  const counting = succeeding(verdicts.before, verdicts.now, ids('abc'), isMember)
+  expect(counting).toBe(verdicts[counts as 'before' | 'now'])
+})
+
+test('the sentence names several, too', () => {
+  const text = sentenceOf(verdictOf('a1 b1 c1 d2 e3'), ids('abcde'), (id) => `m${id}`)
+  expect(text).toBe(
+    'md and me hold other data than ma and mb and mc at index 7 of the log: remove them one after the other from the cluster and add them again with an empty data directory',
+  )
+})

@@ -1,0 +1,64 @@
+/** When there is little room for the data, and what follows: the numbers, without a disk. */
+import { expect, test } from 'vitest'
+import type { RoomStage } from '../../../src/peer/vitals.ts'
+import { memberId } from '../../../src/raft/types.ts'
+import { boundOf, isFull, judgeSpace, shareOf } from '../../../src/server/health/disk-space-rules.ts'
+
+const MIB = 1024 * 1024
+const LARGE = 100_000 * MIB
+
+/** The stages of a disk that is filled up and emptied again, by the MiB that are free. */
+function stagesAt(diskMib: number, freeMib: readonly number[]): readonly RoomStage[] {
+  let before: RoomStage = 'ample'
+  return freeMib.map((free) => {
+    const measured = { freeBytes: free * MIB, diskBytes: diskMib * MIB, storeBytes: 0 }
+    before = judgeSpace(measured, 0, before).stage
+    return before
+  })
+}
+
+test('a disk goes through a warning before it is full, and a little more room is needed to leave a stage than to enter it', () => {
+  expect(stagesAt(100_000, [600, 500, 256, 300, 385, 700, 800])).toEqual([
+    ...['ample', 'low', 'full', 'full', 'low', 'low', 'ample'],
+  ])
+  expect(stagesAt(100_000, [60, 90, 97])).toEqual(['out', 'out', 'full'])
+  expect(stagesAt(64, [50, 40, 32, 35, 37])).toEqual(['ample', 'low', 'full', 'full', 'low'])
+})
+
+test('a quota bounds the store in the same way, whichever comes first', () => {
+  const disk = { freeBytes: LARGE, diskBytes: LARGE }
+  const judged = (storeMib: number, quotaMib: number) =>
+    judgeSpace({ ...disk, storeBytes: storeMib * MIB }, quotaMib * MIB, 'ample')
+  expect(judged(700, 1000)).toMatchObject({ stage: 'ample' })
+  expect(judged(900, 1000)).toMatchObject({ stage: 'low', bound: 'quota' })
+  expect(judged(1000, 1000)).toMatchObject({ stage: 'full', bound: 'quota', leftBytes: 0 })
+  // None, and one that would leave no room for anything.
+  expect([judged(1000, 0).stage, judged(1000, -1).stage, judged(10, 1).stage]).toEqual(['ample', 'ample', 'ample'])
+  const shortDisk = { freeBytes: 100 * MIB, diskBytes: LARGE, storeBytes: 900 * MIB }
+  expect(judgeSpace(shortDisk, 1000 * MIB, 'ample')).toMatchObject({ stage: 'full', bound: 'disk' })
+})
+
+test('the bound that is told is that at which writes are refused', () => {
+  const measured = { freeBytes: 1256 * MIB, diskBytes: LARGE, storeBytes: 500 * MIB }
+  expect(boundOf(measured, 0)).toBe(1500 * MIB)
+  expect(boundOf(measured, 800 * MIB)).toBe(800 * MIB)
+  expect(boundOf(measured, 9000 * MIB)).toBe(1500 * MIB)
+})
+
+test('history and log take a small part of a small disk', () => {
+  expect(shareOf(64 * MIB, 0)).toBe(4 * MIB)
+  expect(shareOf(LARGE, 160 * MIB)).toBe(10 * MIB)
+})
+
+test.for([
+  ['all have room', ['ample', 'low', 'low'], false],
+  ['one of three is full', ['ample', 'full', 'ample'], false],
+  ['one is full and another one is down', ['ample', 'full', undefined], true],
+  ['one is down', ['ample', 'ample', undefined], false],
+  ['two of three are full', ['full', 'out', 'ample'], true],
+  ['half of four are full', ['full', 'full', 'ample', 'ample'], true],
+  ['the only one is full', ['full'], true],
+] as const)('whether a cluster is full: %s', ([, stages, expected]) => {
+  const voters = stages.map((_, at) => memberId(`${at + 1}`))
+  expect(isFull(voters, (id) => stages[Number(id) - 1])).toBe(expected)
+})

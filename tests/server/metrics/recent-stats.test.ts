@@ -1,0 +1,88 @@
+/** An hour of figures in a ring: rates from counts, gaps, and clocks that jump. */
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { RecentStats } from '../../../src/server/metrics/recent-stats.ts'
+
+const START_MS = Date.UTC(2026, 10, 21, 17, 25)
+const HOUR_MS = 3_600_000
+
+let nowMs: number
+let requests: { reads: number; writes: number; timed: number; ms: number }
+let figures: RecentStats
+
+beforeEach(() => {
+  nowMs = START_MS
+  requests = { reads: 0, writes: 0, timed: 0, ms: 0 }
+  const sources = {
+    requests: () => ({ ...requests }),
+    dataBytes: () => 4096,
+    connections: () => 7,
+    watchers: () => 3,
+    pending: () => 2,
+  }
+  figures = new RecentStats(sources, () => nowMs)
+})
+afterEach(() => figures.end())
+
+/** Takes so many samples, at their times. */
+function samples(count: number): void {
+  for (let taken = 0; taken < count; taken += 1) {
+    nowMs += 5_000
+    figures.sample()
+  }
+}
+
+test('before the first sample nothing is told', () => {
+  expect(figures.now().memoryBytes).toBeNull()
+  for (const sinceMs of [0, -1, START_MS, Number.POSITIVE_INFINITY])
+    expect(figures.since(sinceMs).values.reads).toEqual([])
+})
+
+test('a sample has what happened since the one before', () => {
+  samples(1)
+  requests = { reads: 30, writes: 10, timed: 20, ms: 50 }
+  figures.synced(2)
+  figures.synced(4)
+  samples(1)
+  const now = figures.now()
+  expect(now).toMatchObject({ requestMs: 2.5, syncMs: 3, connections: 7, watchers: 3, pending: 2, dataBytes: 4096 })
+  expect((now.reads ?? 0) / (now.writes ?? 1)).toBeCloseTo(3, 2)
+  expect(now.memoryBytes).toBeGreaterThan(1e6)
+  samples(1)
+  expect(figures.now()).toMatchObject({ reads: 0, writes: 0, requestMs: null, syncs: 0, syncMs: null })
+})
+
+test('only what is after a time is told, and of a later time nothing', () => {
+  samples(10)
+  const { fromMs, everyMs, values } = figures.since(nowMs - 10_000)
+  expect({ fromMs, everyMs, count: values.connections.length }).toEqual({
+    fromMs: nowMs - 5_000,
+    everyMs: 5_000,
+    count: 2,
+  })
+  expect(figures.since(nowMs).values.connections).toEqual([])
+  expect(figures.since(Number.POSITIVE_INFINITY).values.connections).toEqual([])
+})
+
+test('the ring holds an hour, the latest samples of it', () => {
+  samples(1_000)
+  const { fromMs, values } = figures.since(0)
+  expect(values.connections).toEqual(new Array(720).fill(7))
+  expect(fromMs).toBe(nowMs - HOUR_MS + 5_000)
+})
+
+test('while the machine slept there are gaps, however long it was', () => {
+  samples(3)
+  nowMs += 20_000
+  samples(1)
+  expect(figures.since(0).values.connections).toEqual([7, 7, 7, null, null, null, null, 7])
+  nowMs += 10 * HOUR_MS
+  samples(1)
+  expect(figures.since(0).values.connections).toEqual([...new Array(719).fill(null), 7])
+})
+
+test('a clock that was set back begins anew', () => {
+  samples(5)
+  nowMs -= HOUR_MS
+  samples(2)
+  expect(figures.since(0)).toMatchObject({ fromMs: nowMs - 5_000, values: { connections: [7, 7] } })
+})

@@ -1,0 +1,96 @@
+/** A new password for root that was asked for in the data directory: taken on once, and only while it is fresh. */
+import { existsSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { REQUEST_FILE, REQUEST_MS_MAX, requestText } from '../../../src/auth/lost-password.ts'
+import { checkPassword } from '../../../src/auth/password.ts'
+import { LostPassword } from '../../../src/server/recovery/lost-password.ts'
+import { AuthRig } from '../../support/auth-rig.ts'
+import { eventually } from '../../support/eventually.ts'
+import { scratchDir } from '../../support/scratch.ts'
+
+const NOW_MS = 1_800_000_000_000
+
+let rig: AuthRig
+let directory: string
+let said: string[]
+/** What a majority says to reads and writes. */
+let isReachable: boolean
+beforeEach(async () => {
+  rig = new AuthRig()
+  directory = await scratchDir()
+  said = []
+  isReachable = true
+})
+
+function begin(): void {
+  const note = (_fields: object, sentence: string): void => void said.push(sentence)
+  const lost = new LostPassword({
+    directory,
+    member: {
+      store: rig.rig.store,
+      quorumRead: (done) => done(isReachable ? undefined : {}),
+      write: ({ puts }, done) => {
+        rig.put(...puts)
+        done({ ok: true })
+      },
+    },
+    clock: { wallMs: () => NOW_MS },
+    log: { debug: note, info: note, warn: note, error: note },
+  })
+  onTestFinished(() => lost.end())
+}
+
+const ask = async (text: string) => writeFile(join(directory, REQUEST_FILE), text)
+const taken = () => eventually('the file to be removed', () => !existsSync(join(directory, REQUEST_FILE)))
+const fits = (password: string) =>
+  new Promise((done) => checkPassword(Buffer.from(password), rig.records.user('root')?.hash ?? '', done))
+
+test('root gets it, keeps its roles, and the log tells it once', async () => {
+  rig.user('root', ['root', 'ops'])
+  rig.enable()
+  await ask(await requestText('new', NOW_MS - 1000))
+  begin()
+  await taken()
+  expect(await fits('new')).toBe(true)
+  expect(rig.records.user('root')?.roles).toEqual(['root', 'ops'])
+  expect(said).toEqual([
+    expect.stringMatching(/^root has a new password: somebody who may write to the data directory/),
+  ])
+})
+
+test('a root that was lost is made', async () => {
+  rig.enable()
+  await ask(await requestText('new', NOW_MS))
+  begin()
+  await taken()
+  expect(rig.records.user('root')?.roles).toEqual(['root'])
+})
+
+test('it waits for a majority, and says so once', async () => {
+  isReachable = false
+  rig.user('root')
+  begin()
+  await ask(await requestText('new', NOW_MS))
+  await eventually('a word on it', () => said.length > 0)
+  expect(said).toEqual([expect.stringContaining('once a majority of the members can be reached')])
+  expect(await fits('new')).toBe(false)
+  isReachable = true
+  await taken()
+  expect(await fits('new')).toBe(true)
+})
+
+test.each([
+  ['that nobody took on for an hour', () => requestText('old', NOW_MS - REQUEST_MS_MAX - 1)],
+  ['from the future', () => requestText('old', NOW_MS + REQUEST_MS_MAX + 1)],
+  ['that is damaged', async () => '{"hash":'],
+  ['without a hash', async () => JSON.stringify({ hash: 'plain', askedMs: NOW_MS })],
+])('a request %s is removed, and changes nothing', async (_, text) => {
+  rig.user('root')
+  await ask(await text())
+  begin()
+  await taken()
+  expect(rig.records.user('root')?.hash).toBe('hash of root')
+  expect(said).toEqual([expect.stringContaining('too old or damaged')])
+})

@@ -1,0 +1,145 @@
+/** A member that is alone and finds damage: it stops, or goes on with what can be read, if its owner says so. */
+import { cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { Database } from '../../../src/disk/database.ts'
+import { BLOCK_BYTES } from '../../../src/disk/ring/sectors.ts'
+import { type EmbeddedServer, startServer } from '../../../src/entry/server.ts'
+import { bootstrap } from '../../../src/replica/bootstrap.ts'
+import { initialRows } from '../../../src/replica/raft-rows.ts'
+import { hasDirectWrites } from '../../support/direct-writes.ts'
+import { randomFrom } from '../../support/fence-rig.ts'
+import { damageAtRandom } from '../../support/random-damage.ts'
+import { scratchDir } from '../../support/scratch.ts'
+
+const KEYS = 200
+const SEEDS = 12
+const FIRST_SEED = Number(process.env['DAMAGE_SEED'] ?? Math.floor(Math.random() * 1e9))
+
+interface Killed {
+  readonly dataDir: string
+  readonly clusterId: string
+}
+
+/** A data directory as a member leaves it that is killed after `KEYS` writes, half of them in a table. */
+async function killed(): Promise<Killed> {
+  const folder = await scratchDir()
+  const live = join(folder, 'live')
+  const dataDir = join(folder, 'killed')
+  for (const half of [0, 1]) {
+    await using server = await startServer({ dataDir: live })
+    const client = server.client()
+    for (let key = half; key < KEYS; key += 2) await client.set(`/d${key % 10}/${key}`, `value ${key}`)
+    if (half === 0) continue
+    await cp(live, dataDir, { recursive: true })
+    return { dataDir, clusterId: server.clusterId }
+  }
+  throw new Error('two halves were written')
+}
+
+async function startOn(dataDir: string, damagedData: 'stop' | 'use', forceNewCluster = false): Promise<EmbeddedServer> {
+  const server = await startServer({ dataDir, damagedData, forceNewCluster })
+  onTestFinished(() => server.stop())
+  return server
+}
+
+/** How many keys there are; none may have another value than it was given. */
+async function countKeys(server: EmbeddedServer): Promise<number> {
+  const { node } = await server.client().get('/', { recursive: true })
+  const leaves = (node.nodes ?? []).flatMap(({ nodes }) => nodes ?? [])
+  for (const { key, value } of leaves) expect(value).toBe(`value ${key?.split('/')[2]}`)
+  return leaves.length
+}
+
+/** Changes one bit among the last writes: in the ring, or in the journal on a system that has none. */
+async function damageLastWrites(dataDir: string): Promise<string> {
+  const names = await readdir(join(dataDir, 'db'))
+  const journal =
+    names
+      .filter((file) => file.endsWith('.log'))
+      .sort()
+      .at(-1) ?? ''
+  const hasRing = await hasDirectWrites()
+  const path = join(dataDir, 'db', hasRing ? 'RING' : journal)
+  const bytes = await readFile(path)
+  const at = hasRing ? (KEYS / 4) * BLOCK_BYTES : bytes.length >> 1
+  bytes[at] = (bytes[at] as number) ^ 4
+  await writeFile(path, bytes)
+  return path
+}
+
+test('one changed bit: it names the file and the way on, and then loses one write of all', async () => {
+  const { dataDir, clusterId } = await killed()
+  const path = await damageLastWrites(dataDir)
+  const before = await readdir(join(dataDir, 'db'))
+  const sentence = new RegExp(
+    `may be missing: ${path}: .*Restore a backup.*is no backup.* or start it with --damaged-data=use`,
+  )
+  await expect(startOn(dataDir, 'stop')).rejects.toMatchObject({
+    code: 'MUSTER_DATA_DAMAGED',
+    message: expect.stringMatching(sentence),
+  })
+  expect(await readdir(join(dataDir, 'db'))).toEqual(before)
+
+  const server = await startOn(dataDir, 'use')
+  expect(await countKeys(server)).toBeGreaterThanOrEqual(KEYS - 1)
+  expect(server.clusterId).not.toBe(clusterId)
+  await server.client().set('/d0/0', 'value 0')
+  await server.stop()
+  const [kept = ''] = await readdir(join(dataDir, 'damaged'))
+  expect(await readdir(join(dataDir, 'damaged', kept))).toEqual(before)
+  const again = await startOn(dataDir, 'stop')
+  expect(await countKeys(again)).toBeGreaterThanOrEqual(KEYS - 1)
+  expect(again.clusterId).toBe(server.clusterId)
+})
+
+test('a crash while the databases are exchanged is made good at the next start', async () => {
+  const { dataDir } = await killed()
+  await damageLastWrites(dataDir)
+  await (await startOn(dataDir, 'use')).stop()
+  const [kept = ''] = await readdir(join(dataDir, 'damaged'))
+  for (const isMoved of [false, true]) {
+    await mkdir(join(dataDir, 'salvaged'))
+    await rename(join(dataDir, 'db'), join(dataDir, 'salvaged', 'db'))
+    if (!isMoved) await cp(join(dataDir, 'damaged', kept), join(dataDir, 'db'), { recursive: true })
+    const server = await startOn(dataDir, 'stop')
+    expect(await countKeys(server)).toBeGreaterThanOrEqual(KEYS - 1)
+    await server.stop()
+  }
+})
+
+test('a database that is gone is not taken for a first start, unless the owner says so', async () => {
+  const { dataDir, clusterId } = await killed()
+  await rm(join(dataDir, 'db'), { recursive: true })
+  await expect(startOn(dataDir, 'stop')).rejects.toMatchObject({ code: 'MUSTER_ALREADY_BOOTSTRAPPED' })
+  const server = await startOn(dataDir, 'use')
+  expect(await countKeys(server)).toBe(0)
+  expect(server.clusterId).not.toBe(clusterId)
+})
+
+test('one of several is not made a cluster of its own by this, but by --force-new-cluster', async () => {
+  const dataDir = await scratchDir()
+  const names = ['default', 'b'].map((name, at) => ({ name, peerUrls: [`http://127.0.0.1:${at + 1}`] }))
+  const { raft, store } = bootstrap(names, 'default', 'test', {})
+  const disk = await Database.open(dataDir)
+  await disk.write([...initialRows(raft), ...store.drainRows()], true)
+  await disk.close()
+  await rm(join(dataDir, 'db', 'SYNCED'))
+  await expect(startOn(dataDir, 'use')).rejects.toThrow(/start it with --damaged-data=rejoin/)
+  const server = await startOn(dataDir, 'use', true)
+  expect(await server.client().members.list()).toHaveLength(1)
+})
+
+test(`random damage, ${SEEDS} times from DAMAGE_SEED=${FIRST_SEED}: all is there, or it says that something is missing; and nothing wrong is served`, async () => {
+  const { dataDir } = await killed()
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+    const copy = `${dataDir}-${seed}`
+    await cp(dataDir, copy, { recursive: true })
+    const what = await damageAtRandom(copy, randomFrom(seed))
+    const sound = await startOn(copy, 'stop').catch((error: { readonly code?: string }) => {
+      expect(error.code, what).toMatch(/^MUSTER_(DATA_DAMAGED|ALREADY_BOOTSTRAPPED)$/)
+    })
+    if (sound !== undefined) expect(await countKeys(sound), what).toBe(KEYS)
+    else await countKeys(await startOn(copy, 'use'))
+  }
+}, 120_000)

@@ -1,0 +1,127 @@
+/** A member whose start takes long: what probes and clients are told meanwhile, and that its port is never closed again before it serves. */
+import pino from 'pino'
+import { expect, onTestFinished, test } from 'vitest'
+import { serverConfig } from '../../../src/entry/server-settings.ts'
+import type { Config } from '../../../src/server/config/config.ts'
+import type { Member, MemberHome } from '../../../src/server/running.ts'
+import { startMember } from '../../../src/server/start/start-member.ts'
+import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
+import { scratchDir } from '../../support/scratch.ts'
+
+const LOG = pino({ level: 'silent' })
+
+/** Settings of two members that know each other. */
+async function twoConfigs(): Promise<readonly [Config, Config]> {
+  const folder = await scratchDir()
+  const names = ['m1', 'm2'] as const
+  const ports = [await freePort(), await freePort(), await freePort(), await freePort()] as const
+  const initialCluster = Object.fromEntries(names.map((name, at) => [name, `http://127.0.0.1:${ports[at]}`]))
+  const [first, second] = names.map((name, at) =>
+    serverConfig({ name, initialCluster }, `${folder}/${name}`, {
+      peer: ports[at] as number,
+      client: ports[at + 2] as number,
+    }),
+  )
+  return [first as Config, second as Config]
+}
+
+async function start(config: Config, home: MemberHome = {}): Promise<Member> {
+  const member = await startMember(config, LOG, { isEmbedded: true, ...home })
+  onTestFinished(() => member.stop({ handOver: false }))
+  return member
+}
+
+function urlOf({ advertiseClientUrls: [url] }: Config): string {
+  return new URL(String(url?.href)).origin
+}
+
+async function ask(url: string, init?: RequestInit): Promise<{ readonly status: number; readonly text: string }> {
+  const answer = await fetch(url, init)
+  return { status: answer.status, text: await answer.text() }
+}
+
+test('a long start answers that it loads, refuses keys as during an election, and serves at the same port in the end', async () => {
+  const [config, other] = await twoConfigs()
+  const url = urlOf(config)
+  const before = await Promise.all([start(config), start(other)])
+  await Promise.all(before.map(({ ready }) => ready))
+  const put = { method: 'PUT', body: new URLSearchParams({ value: 'v' }) }
+  expect((await ask(`${url}/v2/keys/k`, put)).status).toBe(201)
+  await Promise.all(before.map((member) => member.stop({ handOver: false })))
+
+  // Alone it has read its data, and waits.
+  const told: string[] = []
+  const member = await start(config, { longStartMs: 0, tell: (sentence) => told.push(sentence) })
+  await eventually('the port', () => ask(`${url}/version`))
+  expect(member.clientUrls).toEqual([])
+  const waits = /^waiting until it has caught up/
+  // Again and again, or a supervisor would end it.
+  await eventually('more words', () => told.filter((sentence) => waits.test(sentence)).length > 1)
+  expect(await ask(`${url}/version`)).toMatchObject({ status: 200, text: expect.stringContaining('"etcdserver"') })
+  expect(await ask(`${url}/health`)).toEqual({ status: 503, text: '{"health":"false","reason":"LOADING"}\n' })
+  expect(await ask(`${url}/metrics`)).toEqual({ status: 200, text: expect.stringMatching(/^muster_loading_ratio 1$/m) })
+  const { status, text } = await ask(`${url}/muster/v1/status`)
+  expect(status).toBe(503)
+  expect(JSON.parse(text)).toMatchObject({
+    ...{
+      member: { name: 'm1' },
+      role: 'loading',
+      loading: { phase: 'catchingUp', rows: expect.any(Number), share: 1 },
+    },
+  })
+  for (const init of [{}, put]) {
+    const refused = await ask(`${url}/v2/keys/k`, init)
+    expect(refused.status).toBe(500)
+    expect(JSON.parse(refused.text)).toMatchObject({ errorCode: 301, message: 'During Leader Election', index: 0 })
+  }
+
+  const late = await start(other)
+  let isReady = false
+  void member.ready.then(() => (isReady = true))
+  const statuses = new Set<number>()
+  // Each of these is a new connection: the early answers end theirs.
+  while (!isReady) statuses.add((await ask(`${url}/v2/keys/k`)).status)
+  expect([...statuses].filter((seen) => seen !== 200 && seen !== 500)).toEqual([])
+  expect((await ask(`${url}/v2/keys/k`)).text).toContain('"value":"v"')
+  expect(member.clientUrls).toEqual([url])
+  await late.ready
+})
+
+test('a start that takes long and is stopped closes its port', async () => {
+  const [config, other] = await twoConfigs()
+  const before = await Promise.all([start(config), start(other)])
+  await Promise.all(before.map(({ ready }) => ready))
+  await Promise.all(before.map((member) => member.stop({ handOver: false })))
+  const member = await start(config, { longStartMs: 0 })
+  await eventually('the port', () => ask(`${urlOf(config)}/version`))
+  await member.stop({ handOver: false })
+  await expect(ask(`${urlOf(config)}/version`)).rejects.toThrow()
+})
+
+test('a member that is stopped while it opens its ports leaves none open', async () => {
+  const [config] = await twoConfigs()
+  const alone = { ...config, initialCluster: config.initialCluster.slice(0, 1) }
+  let member: Member | undefined
+  await new Promise<void>((done) => {
+    const settings: Config = {
+      ...alone,
+      // Looked up last when clients' ports are about to be opened.
+      get listenMetricsUrls() {
+        if (member !== undefined) done(member.stop({ handOver: false }))
+        return []
+      },
+    }
+    void start(settings).then((started) => (member = started))
+  })
+  await expect(ask(`${urlOf(config)}/version`)).rejects.toThrow()
+})
+
+test('a start that takes no second opens its port when it serves: clients go on with another member at once', async () => {
+  const [config, other] = await twoConfigs()
+  const before = await Promise.all([start(config), start(other)])
+  await Promise.all(before.map(({ ready }) => ready))
+  await Promise.all(before.map((member) => member.stop({ handOver: false })))
+  await start(config, { longStartMs: Number.POSITIVE_INFINITY })
+  await expect(ask(`${urlOf(config)}/version`)).rejects.toThrow()
+})

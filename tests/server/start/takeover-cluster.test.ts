@@ -1,0 +1,45 @@
+/** A member with the data of etcd ends its wait for the others only when it writes no more promises. */
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { expect, test, vi } from 'vitest'
+import { readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
+import { writeNote } from '../../../src/disk/etcd/takeover-file.ts'
+import { serverConfig } from '../../../src/entry/server-settings.ts'
+import { askFounding, FoundingServer } from '../../../src/peer/founding.ts'
+import { memberId } from '../../../src/raft/types.ts'
+import { placeOf } from '../../../src/server/start/takeover-cluster.ts'
+import { add, dataDirOf, SELF, version } from '../../disk/etcd/written-log.ts'
+import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
+import { RecordedLog } from '../../support/peer-members.ts'
+
+vi.mock(import('../../../src/disk/etcd/takeover-file.ts'), { spy: true })
+
+test('a promise that is being written when the port closes is waited for: the caller writes the same file next', async () => {
+  const dataDir = await dataDirOf([add(SELF), version('3.4.0')])
+  const alone = await readEtcd(dataDir)
+  const data = { ...alone, voters: [...alone.voters, 'b2', 'c3'] }
+  const peer = await freePort()
+  const [log, over] = [new RecordedLog(), new AbortController()]
+  const config = serverConfig({}, dataDir, { peer, client: 1 })
+  const disk = Promise.withResolvers<void>()
+  vi.mocked(writeNote).mockReturnValueOnce(disk.promise)
+  const close = vi.spyOn(FoundingServer.prototype, 'close')
+  const ended = vi.fn()
+  const waiting = placeOf({ data, config, tls: undefined, log, signal: over.signal }).catch(ended)
+
+  const ballot = { round: 1, by: memberId('b2') }
+  const ask = (request?: { ballot: typeof ballot }) =>
+    askFounding(`http://127.0.0.1:${peer}`, request, undefined, 15_000).catch(() => undefined)
+  await eventually('it listens', async () => (await ask()) !== undefined)
+  const asking = ask({ ballot })
+  await eventually('it writes its promise', () => vi.mocked(writeNote).mock.calls.length === 1)
+  over.abort()
+  await asking
+  await close.mock.results[0]?.value
+  await nextTurn()
+  expect(ended).not.toHaveBeenCalled()
+
+  disk.resolve()
+  await waiting
+  expect(ended).toHaveBeenCalledWith(over.signal.reason)
+})
