@@ -2,7 +2,7 @@
  * Who is asking: from an `Authorization` header to a user.
  *
  * Owns: remembering verified logins, so that a password is hashed once and not on every request; checking one login once however
- * many requests bring it; the bounds. Leaves to others: what the user may (access), which requests are judged (http/guard.ts).
+ * many requests bring it; the bounds. Leaves to others: what the user may (access), which requests are judged (http/access/guard.ts).
  *
  * A login is remembered under a salted digest of the usual header for it, never the password itself, together with the hash it was
  * checked against: it counts as long as that is the user's hash. However a header spells it, it is one login; who spells it as all do

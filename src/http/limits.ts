@@ -23,15 +23,15 @@ export interface HttpLimits {
    */
   readonly keyBytesMax: number
   readonly keySegmentsMax: number
-  /** Open connections of all listeners together. One more is closed at once. `connections.ts`. */
+  /** Open connections of all listeners together. One more is closed at once. `connections/connection-limit.ts`. */
   readonly connectionsMax: number
-  /** Files that this process may have open. When a connection gets one of the last: a line in the log. `connections.ts`. */
+  /** Files that this process may have open. When a connection gets one of the last: a line in the log. `connections/connection-limit.ts`. */
   readonly openFilesMax: number
   /** The same as `connectionsMax` for all listeners that serve metrics only. */
   readonly metricsConnectionsMax: number
   /**
    * Requests that may wait on one connection for the answers to those before, beside what one more read brings. More: nothing is read
-   * from it until there are fewer; meanwhile it is not seen when the client goes away. `in-order.ts`.
+   * from it until there are fewer; meanwhile it is not seen when the client goes away. `connections/pipelining.ts`.
    */
   readonly pipelinedMax: number
   /** Watches waiting or streaming. One more: error 300. `keys/watch.ts`. */
@@ -40,12 +40,12 @@ export interface HttpLimits {
   readonly inFlightMax: number
   /**
    * Requests waiting for locks of 0.4. One more: error 300. Each that waits writes twice in its TTL, but no more than twice a second.
-   * `legacy/locks.ts`.
+   * `etcd/legacy/locks.ts`.
    */
   readonly locksMax: number
   /**
    * Listings being rendered at a time. One more: error 300. `keys/routes.ts`. And requests that wait for a digest; one more:
-   * 503. `status.ts`.
+   * 503. `muster/status.ts`.
    */
   readonly listingsMax: number
   /**
@@ -53,7 +53,7 @@ export interface HttpLimits {
    * `/v2/auth` and `/v2/members`. `auth/logins.ts`, which has bounds for one client address besides.
    */
   readonly passwordsWaitingMax: number
-  /** Exports being rendered at a time, and snapshots being sent. One more: 503. `export.ts`, `snapshot.ts`. */
+  /** Exports being rendered at a time, and snapshots being sent. One more: 503. `muster/export.ts`, `muster/snapshot.ts`. */
   readonly exportsMax: number
   /**
    * Bytes that may wait in this process for one slow stream. More: it gets the rest from the history, as it reads.
@@ -69,7 +69,7 @@ export interface HttpLimits {
   readonly requestMsMax: number
   /** Milliseconds between looks for requests that are too slow. `node:http`. */
   readonly slowLookMs: number
-  /** Milliseconds for which a client may leave an answer unread. Later: the connection closes. `send.ts`, `keys/listing.ts`. */
+  /** Milliseconds for which a client may leave an answer unread. Later: the connection closes. `response/send.ts`, `keys/listing.ts`. */
   readonly stallMsMax: number
   /** Milliseconds that all listings and digests together may hold the loop before others get a turn. `keys/slices.ts`. */
   readonly sliceMsMax: number

@@ -6,23 +6,23 @@
  */
 import type { Duplex } from 'node:stream'
 import { type Metrics, RequestMeter } from '../platform/metrics.ts'
-import type { ClusterPort } from './cluster-report.ts'
-import type { ConsoleMode } from './console.ts'
-import { Cors, type CorsOption } from './cors.ts'
-import type { EarlyServer } from './early.ts'
-import { frontListener, type Listener } from './front.ts'
-import { Guard } from './guard.ts'
-import { bindsEveryClient, onlyHosts } from './hosts.ts'
+import { Cors, type CorsOption } from './access/cors.ts'
+import { Guard } from './access/guard.ts'
+import { bindsEveryClient, onlyHosts } from './access/host-whitelist.ts'
+import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
+import type { LocalLogLevel } from './etcd/log-level.ts'
+import { registerMemberMetrics } from './etcd/metrics.ts'
+import { PlainKeys } from './fast-path/keys.ts'
 import { KeysRoutes } from './keys/routes.ts'
 import { Slices } from './keys/slices.ts'
-import { LateApp } from './late-app.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
-import { Listeners, type MakeSecureServer } from './listeners.ts'
-import type { LocalLogLevel } from './local-config.ts'
-import { registerMemberMetrics } from './member-metrics.ts'
-import { PlainKeys } from './plain/keys.ts'
+import type { LoadingServer } from './loading-server.ts'
+import type { ClusterPort } from './muster/cluster-report.ts'
+import type { ConsoleMode } from './muster/console.ts'
 import type { HttpLog, MemberPort } from './ports.ts'
-import { sendNotFound } from './send.ts'
+import { sendNotFound } from './response/send.ts'
+import { LazyApp } from './routing/lazy-app.ts'
+import { type Listener, requestListener } from './routing/request-listener.ts'
 
 export interface HttpServerOptions {
   readonly member: MemberPort
@@ -59,7 +59,7 @@ export class HttpServer {
   readonly answer: Listener
   readonly #limits: HttpLimits
   readonly #keys: KeysRoutes
-  readonly #app: LateApp
+  readonly #app: LazyApp
   readonly #listeners: Listeners
   /** Where only metrics and health are served. */
   readonly #metricsListeners: Listeners
@@ -76,7 +76,7 @@ export class HttpServer {
     const meter = options.metrics?.requests ?? new RequestMeter()
     this.#keys = new KeysRoutes(member, this.#limits, meter, slices, guard)
     if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.#keys.watchCount)
-    this.#app = new LateApp({
+    this.#app = new LazyApp({
       member,
       cors,
       guard,
@@ -91,7 +91,7 @@ export class HttpServer {
       closing: this.#end.signal,
       digestsMax: this.#limits.listingsMax,
     })
-    const front = frontListener(this.#keys, cors, this.#app.serve, () => this.#closing !== undefined)
+    const front = requestListener(this.#keys, cors, this.#app.serve, () => this.#closing !== undefined)
     this.answer = front
     const hosts = options.hostWhitelist ?? []
     const listener = onlyHosts(hosts, front, { ownNames: options.ownNames, cors })
@@ -127,7 +127,7 @@ export class HttpServer {
   }
 
   /** Goes on at the addresses where `early` has served so far. */
-  async takeOver(early: EarlyServer): Promise<void> {
+  async takeOver(early: LoadingServer): Promise<void> {
     this.#app.buildSoon()
     await this.#metricsListeners.takeOver(early.metrics)
     await this.#listeners.takeOver(early.clients)

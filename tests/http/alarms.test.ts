@@ -1,6 +1,6 @@
 /** What is wrong with a member's data shows wherever somebody looks: health, status, metrics. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { registerMemberMetrics } from '../../src/http/member-metrics.ts'
+import { registerMemberMetrics } from '../../src/http/etcd/metrics.ts'
 import { Metrics } from '../../src/platform/metrics.ts'
 import { type HttpMember, startHttp } from '../support/http-member.ts'
 

@@ -2,11 +2,11 @@
  * Every path that a member serves to clients, from the routes themselves: one that is added is among them at once.
  */
 import { createServer } from 'node:http'
-import { buildApp } from '../../src/http/app.ts'
-import { Cors } from '../../src/http/cors.ts'
-import { Guard } from '../../src/http/guard.ts'
+import { Cors } from '../../src/http/access/cors.ts'
+import { Guard } from '../../src/http/access/guard.ts'
 import { Slices } from '../../src/http/keys/slices.ts'
 import { HTTP_LIMITS } from '../../src/http/limits.ts'
+import { buildApp } from '../../src/http/routing/app.ts'
 import { FakeMember } from './fake-member.ts'
 
 /** Their paths, those of 0.4 too; parameters have a value. The key space comes first. */

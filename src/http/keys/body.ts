@@ -5,7 +5,7 @@
  * Leaves to others: what the body says (form, parse).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { failRequest, guarded } from '../failures.ts'
+import { failRequest, guarded } from '../response/internal-errors.ts'
 
 /** Bodies up to this are not counted against the total, and their requests wait for no others (large-work). Bytes. */
 export const SMALL_BYTES_MAX = 16 * 1024

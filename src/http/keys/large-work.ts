@@ -6,8 +6,8 @@
  * on its disk behind which all others wait: many at once would be a stall.
  */
 import type { ServerResponse } from 'node:http'
-import { guarded } from '../failures.ts'
 import type { HttpLimits } from '../limits.ts'
+import { guarded } from '../response/internal-errors.ts'
 import { type BodyBudget, SMALL_BYTES_MAX } from './body.ts'
 
 export type LargeWorkLimits = Pick<HttpLimits, 'largeBytesMax' | 'largeWaitMsMax'>

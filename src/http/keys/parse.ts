@@ -7,7 +7,7 @@
 import { ErrorCode } from '../../api.ts'
 import type { Command, PrevIndex, Ttl } from '../../store/command.ts'
 import { ownString } from '../../store/path.ts'
-import { emptyForm, type Form, readPairs } from '../form.ts'
+import { emptyForm, type Form, readPairs } from '../request/form.ts'
 
 export interface ReadRequest {
   readonly kind: 'read'

@@ -5,9 +5,9 @@
  * the text, and how many such answers there may be.
  */
 import type { ServerResponse } from 'node:http'
-import type { HeaderPairs } from '../cors.ts'
-import { failRequest } from '../failures.ts'
-import { closeIfUnread, LENGTH_BYTES_MAX, send, sendHead } from '../send.ts'
+import type { HeaderPairs } from '../access/cors.ts'
+import { failRequest } from '../response/internal-errors.ts'
+import { closeIfUnread, LENGTH_BYTES_MAX, send, sendHead } from '../response/send.ts'
 import type { Slices } from './slices.ts'
 
 /** Characters gathered before they are handed to the socket. */

@@ -9,9 +9,9 @@ import { ERRORS, ErrorCode } from '../../api.ts'
 import type { Event } from '../../store/event.ts'
 import type { Node } from '../../store/node.ts'
 import type { Failure } from '../../store/outcome.ts'
-import type { HeaderPairs } from '../cors.ts'
+import type { HeaderPairs } from '../access/cors.ts'
 import type { MemberPort, Refusal } from '../ports.ts'
-import { send, sendEarly } from '../send.ts'
+import { send, sendEarly } from '../response/send.ts'
 import { isShort, renderError, renderEvent, renderNode } from './json.ts'
 
 /** What clients of etcd read as the cause of error 300. They are told that the fate of a write is unknown by "timed out". */

@@ -11,14 +11,15 @@ import { ErrorCode } from '../../api.ts'
 import type { RequestMeter } from '../../platform/metrics.ts'
 import type { Node } from '../../store/node.ts'
 import { cleanPath } from '../../store/path.ts'
-import type { HeaderPairs } from '../cors.ts'
-import { failRequest, guarded } from '../failures.ts'
-import type { Guard, Verdict } from '../guard.ts'
+import type { HeaderPairs } from '../access/cors.ts'
+import type { Guard, Verdict } from '../access/guard.ts'
 import type { HttpLimits } from '../limits.ts'
-import { bodyType } from '../media-type.ts'
 import type { MemberPort, Refusal, WriteAnswer } from '../ports.ts'
-import { sendNotAllowed } from '../send.ts'
+import { bodyType } from '../request/media-type.ts'
+import { failRequest, guarded } from '../response/internal-errors.ts'
+import { sendNotAllowed } from '../response/send.ts'
 import { BodyBudget, type BodyFault, discardBody, readBody } from './body.ts'
+import { ConcurrencyLimit } from './concurrency-limit.ts'
 import { renderEventInPieces, renderFileInPieces } from './json.ts'
 import { exceededKeyLimit, withinValueLimit } from './key-limits.ts'
 import { LargeWork } from './large-work.ts'
@@ -33,7 +34,6 @@ import {
   type WriteRequest,
 } from './parse.ts'
 import { type Pieces, sendPieces } from './pieces.ts'
-import { Places } from './places.ts'
 import {
   eventAnswer,
   fileAnswer,
@@ -62,7 +62,7 @@ export interface KeysTarget {
 /** Serves the key space of one member. */
 export class KeysRoutes {
   /** For writes and quorum reads that wait for their answer. */
-  readonly inFlight: Places
+  readonly inFlight: ConcurrencyLimit
   readonly #watches: Watches
   readonly #member: MemberPort
   readonly #limits: HttpLimits
@@ -82,7 +82,7 @@ export class KeysRoutes {
     this.#watches = new Watches(member, limits)
     this.#budget = new BodyBudget(limits.bodiesBytesMax)
     this.#large = new LargeWork(limits, this.#budget)
-    this.inFlight = new Places(limits.inFlightMax)
+    this.inFlight = new ConcurrencyLimit(limits.inFlightMax)
     this.#slices = slices
     this.#guard = guard
   }

@@ -2,7 +2,7 @@
  * All that this member holds, as a snapshot file that is made while it is sent.
  *
  * Owns: which moment it shows, and its head. Members that are far behind are sent the same rows. Leaves to others: the file's format
- * (`disk/backup/format.ts`), who may have it (`http/snapshot.ts`).
+ * (`disk/backup/format.ts`), who may have it (`http/muster/snapshot.ts`).
  */
 import { setTimeout as rest } from 'node:timers/promises'
 import { writeSnapshot } from '../../disk/backup/format.ts'

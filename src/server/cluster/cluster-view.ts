@@ -4,7 +4,7 @@
  * Owns: rounds of questions. There is one at a time however many want to know, and what it found is shared for a moment. Also: what is told of
  * a member that does not answer, and the way of a hand-over to the leader. Leaves to others: what a member tells of itself (`member-report.ts`).
  */
-import type { ClusterPort, HandOverAnswer } from '../../http/cluster-report.ts'
+import type { ClusterPort, HandOverAnswer } from '../../http/muster/cluster-report.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
 import type { MemberReport, ReportPort } from '../../peer/report.ts'
 import { ReportClient, type Silence } from '../../peer/report-client.ts'

@@ -1,22 +1,22 @@
 /**
  * The web console on its own: for an etcd that has none, or for several clusters at once.
  *
- * Owns: which requests it takes, and from whom. Leaves to others: the pages (`http/console.ts`), one request on its way to a member
+ * Owns: which requests it takes, and from whom. Leaves to others: the pages (`http/muster/console.ts`), one request on its way to a member
  * (`upstream-cluster.ts`), who may do what: that is for the clusters to say.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { hostname, networkInterfaces } from 'node:os'
 import type { FastifyInstance } from 'fastify'
-import { consoleRoutes } from '../../http/console.ts'
-import { Cors } from '../../http/cors.ts'
-import type { Listener } from '../../http/front.ts'
-import { onlyHosts } from '../../http/hosts.ts'
+import { Cors } from '../../http/access/cors.ts'
+import { onlyHosts } from '../../http/access/host-whitelist.ts'
+import { Listeners } from '../../http/connections/listeners.ts'
 import { BodyBudget } from '../../http/keys/body.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
-import { Listeners } from '../../http/listeners.ts'
-import { pathRouter } from '../../http/path-router.ts'
+import { consoleRoutes } from '../../http/muster/console.ts'
 import type { HttpLog } from '../../http/ports.ts'
-import { send, sendEarly, sendNotFound } from '../../http/send.ts'
+import { send, sendEarly, sendNotFound } from '../../http/response/send.ts'
+import { pathRouter } from '../../http/routing/path-router.ts'
+import type { Listener } from '../../http/routing/request-listener.ts'
 import { collectBody } from '../proxy/body.ts'
 import { UpstreamCluster, type UpstreamTlsTexts } from './upstream-cluster.ts'
 

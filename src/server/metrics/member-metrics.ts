@@ -2,7 +2,7 @@
  * What a member tells of itself as metrics, beyond what its port knows.
  *
  * Owns: the names, and reading each value when somebody scrapes. Leaves to others: what etcd's rules and dashboards ask of the
- * port (`http/member-metrics.ts`), and damage on the disk (`health/scrub.ts`).
+ * port (`http/etcd/metrics.ts`), and damage on the disk (`health/scrub.ts`).
  */
 import { join } from 'node:path'
 import { lastSnapshotMs, NOTE_KEY } from '../../disk/backup/last-snapshot.ts'

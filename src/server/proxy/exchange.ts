@@ -9,7 +9,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
-import { send, sendMessage } from '../../http/send.ts'
+import { send, sendMessage } from '../../http/response/send.ts'
 import { requestHeaders, responseHeaders } from './headers.ts'
 
 /** A request body goes out in pieces of so many bytes, so that a member that takes none is noticed. */

@@ -2,17 +2,17 @@
  * A process that keeps no data and passes requests on to the members of a cluster. Source: API page, 14.
  *
  * Owns: what the proxy answers itself, its bounds, and putting its parts together. Leaves to others: one request
- * (`exchange.ts`), who the members are (`membership.ts`), leaving one that hangs (`failover.ts`), listening (`http/listeners.ts`).
+ * (`exchange.ts`), who the members are (`membership.ts`), leaving one that hangs (`failover.ts`), listening (`http/connections/listeners.ts`).
  */
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { Cors, type CorsOption } from '../../http/cors.ts'
-import { onlyHosts } from '../../http/hosts.ts'
+import { Cors, type CorsOption } from '../../http/access/cors.ts'
+import { onlyHosts } from '../../http/access/host-whitelist.ts'
+import { Listeners, type MakeSecureServer } from '../../http/connections/listeners.ts'
 import { BodyBudget } from '../../http/keys/body.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../http/limits.ts'
-import { Listeners, type MakeSecureServer } from '../../http/listeners.ts'
 import type { HttpLog } from '../../http/ports.ts'
-import { send, sendEarly, sendNotAllowed } from '../../http/send.ts'
+import { send, sendEarly, sendNotAllowed } from '../../http/response/send.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
 import { Endpoints } from './endpoints.ts'

@@ -1,7 +1,7 @@
 /**
  * A start that takes long, as others see it: supervisors, probes, whoever reads the log.
  *
- * Owns: when clients' ports are opened early, how far reading is, whom it is told. Leaves to others: the answers (`http/early.ts`), reading
+ * Owns: when clients' ports are opened early, how far reading is, whom it is told. Leaves to others: the answers (`http/loading-server.ts`), reading
  * (`disk/load-store.ts`), when clients are served.
  *
  * A start that is over soon opens its ports when it serves, and not before: most clients of etcd go on with the next member when a connection is
@@ -10,7 +10,7 @@
  */
 import { resolve } from 'node:path'
 import type { Database } from '../../disk/database.ts'
-import { EarlyServer, type Loading as Progress, type Stranded } from '../../http/early.ts'
+import { LoadingServer, type Loading as Progress, type Stranded } from '../../http/loading-server.ts'
 import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
 import { packageVersion } from '../../platform/package-version.ts'
@@ -46,7 +46,7 @@ export class Loading {
   #latest: { readonly disk: Pick<Database, 'shareBefore'>; readonly key: Buffer } | undefined
   #tells = 0
   #telling: NodeJS.Timeout | undefined
-  #opening: Promise<EarlyServer | undefined> | undefined
+  #opening: Promise<LoadingServer | undefined> | undefined
   #stranded: Stranded | undefined
   #isOver = false
 
@@ -123,9 +123,9 @@ export class Loading {
     })
   }
 
-  async #open(): Promise<EarlyServer> {
+  async #open(): Promise<LoadingServer> {
     const { config, log, share, tls } = this.#options
-    const early = new EarlyServer({
+    const early = new LoadingServer({
       log,
       limits: {
         openFilesMax: share.filesMax,

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { EarlyServer } from '../../../src/http/early.ts'
+import { LoadingServer } from '../../../src/http/loading-server.ts'
 import { HttpServer, type HttpServerOptions } from '../../../src/http/server.ts'
 import type { TlsConfig } from '../../../src/server/config/config.ts'
 import { TestAuthority } from '../../support/certificates.ts'
@@ -205,7 +205,7 @@ describe('one port for http and https', () => {
     const { certFile, keyFile } = await authority.writeSide(await scratchDir())
     const { side } = await openRig({ certFile, keyFile })
     const loading = { phase: 'reading', rows: 0, share: 0, sentence: 'loading' } as const
-    const early = new EarlyServer({
+    const early = new LoadingServer({
       ...{ log, limits: {}, hostWhitelist: [], makeSecureServer: side.createServer, name: 'a', version: '1.0.0' },
       loading: () => loading,
     })

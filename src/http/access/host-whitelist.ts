@@ -1,0 +1,89 @@
+/**
+ * Under which names clients may ask without TLS (`--host-whitelist` of etcd 3.4).
+ *
+ * Owns: the comparison and the refusal. It stops pages of a browser that make a name of theirs point at a member (DNS rebinding,
+ * CVE-2018-5702); such a page cannot have a certificate for the name, so TLS needs no list. Leaves to others: which requests are a
+ * browser's (`browsers.ts`).
+ */
+import type { IncomingMessage } from 'node:http'
+import { isIP } from 'node:net'
+import { hostname } from 'node:os'
+import type { TLSSocket } from 'node:tls'
+import { send } from '../response/send.ts'
+import type { Listener } from '../routing/request-listener.ts'
+import { isOfBrowser } from './browsers.ts'
+import type { Cors } from './cors.ts'
+
+const TYPE = ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']
+const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/
+
+/** What lets a browser in where there is no list. */
+export interface BrowserAccess {
+  /** What this server is called, beside addresses, `localhost` and the machine's name. */
+  readonly ownNames?: readonly string[] | undefined
+  /** A page that `--cors` allows needs no trick to get here, so it may use any name. */
+  readonly cors?: Cors
+}
+
+/**
+ * Lets requests through that name a host of the list. Without a list only browsers are checked, and only on loopback: whoever listens
+ * there counts on being out of a stranger's reach, while on a network nobody here can know all names that lead to it.
+ *
+ * @param hosts names as they stand, without ports; with `*`: any. Then `listener` itself comes back.
+ */
+export function onlyHosts(hosts: readonly string[], listener: Listener, forBrowsers: BrowserAccess = {}): Listener {
+  if (hosts.includes('*')) return listener
+  const refusalOf = hosts.length === 0 ? browsersByOwnNames(forBrowsers) : allByList(hosts)
+  return (request, response) => {
+    const refusal = (request.socket as TLSSocket).encrypted === true ? undefined : refusalOf(request)
+    if (refusal === undefined) listener(request, response)
+    else {
+      request.resume()
+      send(response, 421, [], TYPE, refusal)
+    }
+  }
+}
+
+/** Whether every client has to name a host of this list, and not browsers alone. */
+export function bindsEveryClient(hosts: readonly string[]): boolean {
+  return hosts.length > 0 && !hosts.includes('*')
+}
+
+/** What a request is refused with; undefined: it may pass. */
+type Rule = (request: IncomingMessage) => string | undefined
+
+function allByList(hosts: readonly string[]): Rule {
+  const allowed = new Set(hosts)
+  return (request) => {
+    const host = hostName(request)
+    if (allowed.has(host)) return undefined
+    return (
+      `\nThe Host header of this request names ${JSON.stringify(host)}, which --host-whitelist does not.\n` +
+      'Use TLS, or add the name to that option. It keeps web pages from reaching this server by way of their own DNS names.\n'
+    )
+  }
+}
+
+function browsersByOwnNames({ ownNames = [], cors }: BrowserAccess): Rule {
+  const own = new Set(['localhost', hostname(), ...ownNames].map(comparable))
+  return (request) => {
+    if (!isOfBrowser(request.headers) || !LOOPBACK.test(request.socket.localAddress ?? '')) return undefined
+    if (cors !== undefined && cors.pairs(request).length > 0) return undefined
+    const host = hostName(request)
+    const name = comparable(host)
+    // No DNS server has a say in where an address leads, or a name below `localhost` (RFC 6761).
+    if (own.has(name) || isIP(name) !== 0 || name.endsWith('.localhost')) return undefined
+    return (
+      `\nA browser asked for ${JSON.stringify(host)}, which is not a name of this server. A web page could do that to reach your data.\n` +
+      'Open it as localhost or by its IP address. If the name is yours, list it in --host-whitelist, with all other names that clients use.\n'
+    )
+  }
+}
+
+function hostName({ headers }: IncomingMessage): string {
+  return (headers.host ?? '').replace(/:[0-9]*$/, '').replace(/^\[(.*)\]$/, '$1')
+}
+
+function comparable(name: string): string {
+  return name.toLowerCase().replace(/\.$/, '')
+}

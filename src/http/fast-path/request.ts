@@ -1,0 +1,106 @@
+/**
+ * Plain requests, recognised in one packet.
+ *
+ * Owns: what clients of the key space send all day: a known method, a clean target, headers that change nothing, the whole body and nothing
+ * behind it. Leaves to `node:http` everything else. What is not recognised beyond doubt was not touched.
+ */
+import { ownString } from '../../store/path.ts'
+import { isBrowserAgent } from '../access/browsers.ts'
+import { SMALL_BYTES_MAX } from '../keys/body.ts'
+import { FORM } from '../request/media-type.ts'
+import { HOST } from '../request/protocol-checks.ts'
+import { keyIn, parseTarget } from '../request/target.ts'
+
+export interface PlainRequest {
+  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
+  /** What follows `/v2/keys`, decoded and clean: empty, or begins with `/`; one trailing slash may be there. */
+  readonly path: string
+  /** Raw, without `?`. */
+  readonly query: string
+  /** A form as Latin-1 text; empty where there is none. */
+  readonly body: string
+}
+
+/** Packets beyond this are not looked at. Bytes. */
+const PACKET_BYTES_MAX = SMALL_BYTES_MAX + 4096
+
+const REQUEST_LINE = /^(GET|PUT|POST|DELETE) (\/v2\/keys[!-~]*) HTTP\/1\.1\r\n/
+const HEADER = /^([A-Za-z0-9-]+): ([ -~]*)$/
+const LENGTH = /^(?:0|[1-9][0-9]{0,8})$/
+/** Nobody here looks at these: `authorization` counts while there are users, and then no request comes this way. */
+const WITHOUT_EFFECT = new Set(['accept', 'accept-encoding', 'authorization', 'cache-control'])
+
+/** What a head says that matters here. */
+interface Head {
+  readonly text: string
+  /** Of the body, which is a form where there is any. */
+  readonly bytes: number
+}
+
+/** Reads the packets of one connection. */
+export class PlainReader {
+  /** The last one: a client's requests mostly differ in their targets and bodies only. */
+  #head: Head | undefined
+
+  /** The request that `packet` is, or undefined: it is none, or not as plain as that. */
+  read(packet: Buffer): PlainRequest | undefined {
+    if (packet.length > PACKET_BYTES_MAX) return undefined
+    const text = packet.toString('latin1')
+    const line = REQUEST_LINE.exec(text)
+    if (line === null) return undefined
+    const headAt = line[0].length
+    const bodyAt = text.indexOf('\r\n\r\n', headAt - 2) + 4
+    if (bodyAt < 4) return undefined
+    const head = this.#headOf(text.slice(headAt, bodyAt))
+    if (head === undefined || bodyAt + head.bytes !== text.length) return undefined
+    const method = line[1] as PlainRequest['method']
+    if (head.bytes > 0 && method !== 'PUT' && method !== 'POST') return undefined
+    const target = parseTarget(line[2] as string)
+    const path = target.kind === 'path' ? keyIn(target.path) : undefined
+    if (target.kind !== 'path' || path === undefined) return undefined
+    return { method, path, query: target.query, body: head.bytes > 0 ? text.slice(bodyAt) : '' }
+  }
+
+  #headOf(text: string): Head | undefined {
+    if (this.#head?.text === text) return this.#head
+    const head = parseHead(text)
+    if (head !== undefined) this.#head = head
+    return head
+  }
+}
+
+function parseHead(text: string): Head | undefined {
+  let bytes = 0
+  let hasLength = false
+  let isForm = false
+  let hasHost = false
+  for (const line of text.slice(0, -4).split('\r\n')) {
+    const [, name = '', value = ''] = HEADER.exec(line) ?? []
+    switch (name.toLowerCase()) {
+      case 'host':
+        if (hasHost || !HOST.test(value)) return undefined
+        hasHost = true
+        break
+      case 'content-length':
+        if (hasLength || !LENGTH.test(value)) return undefined
+        hasLength = true
+        bytes = Number(value)
+        break
+      case 'content-type':
+        if (isForm || value !== FORM) return undefined
+        isForm = true
+        break
+      case 'connection':
+        if (value.toLowerCase() !== 'keep-alive') return undefined
+        break
+      case 'user-agent':
+        // A browser's Host has to be checked. Its other signs are headers that are not known here.
+        if (isBrowserAgent(value)) return undefined
+        break
+      default:
+        if (!WITHOUT_EFFECT.has(name.toLowerCase())) return undefined
+    }
+  }
+  if (!hasHost || (bytes > 0 && !isForm)) return undefined
+  return { text: ownString(text), bytes }
+}

@@ -1,0 +1,47 @@
+/** Changes that a page of another site asks for in a browser. The headers are those that browsers send. */
+import { expect, onTestFinished, test } from 'vitest'
+import type { CorsOption } from '../../../src/http/access/cors.ts'
+import { startHttp } from '../../support/http-member.ts'
+import { exchange, parseAnswer } from '../../support/raw-http.ts'
+
+async function statusOf(headers: readonly string[], method = 'POST', cors?: CorsOption): Promise<number> {
+  const http = await startHttp({ ownNames: ['db1.test'], ...(cors === undefined ? {} : { cors }) })
+  onTestFinished(() => http.close())
+  const lines = [
+    `${method} /v2/keys/a HTTP/1.1`,
+    'Host: db1.test:2379',
+    ...headers,
+    'Content-Type: application/x-www-form-urlencoded',
+    'Content-Length: 7',
+    'Connection: close',
+  ]
+  return parseAnswer(await exchange(http.port, `${lines.join('\r\n')}\r\n\r\nvalue=1`)).status
+}
+
+test.each([
+  ['over TLS and on this machine, another site', ['Sec-Fetch-Site: cross-site', 'Origin: https://other.test']],
+  ['another port or subdomain', ['Sec-Fetch-Site: same-site', 'Origin: https://db1.test:8080']],
+  ['in the clear, another site', ['Origin: http://other.test']],
+  ['in the clear, another port', ['Origin: http://db1.test:8080']],
+  ['a page without an origin, such as a file', ['Origin: null']],
+])('are refused: %s', async (_, headers) => {
+  expect(await statusOf(headers)).toBe(403)
+  expect(await statusOf(headers, 'PUT')).toBe(403)
+  expect(await statusOf(headers, 'DELETE')).toBe(403)
+})
+
+test.each([
+  ['a program, which says nothing', []],
+  ['the console', ['Sec-Fetch-Site: same-origin', 'Origin: http://db1.test:2379']],
+  ['the console, in the clear', ['Origin: http://db1.test:2379']],
+  ['the console behind a proxy that asks under another name', ['Origin: http://db.test', 'X-Forwarded-Host: db.test']],
+])('are made for %s', async (_, headers) => {
+  expect(await statusOf(headers)).toBe(201)
+})
+
+test('are made for sites that --cors has, and reading was never refused', async () => {
+  const headers = ['Sec-Fetch-Site: cross-site', 'Origin: https://other.test']
+  expect(await statusOf(headers, 'POST', ['https://other.test'])).toBe(201)
+  expect(await statusOf(headers, 'POST', ['https://third.test'])).toBe(403)
+  expect(await statusOf(headers, 'GET')).toBe(404)
+})

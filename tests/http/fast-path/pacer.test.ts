@@ -1,0 +1,33 @@
+/** One pass of the loop serves a bounded number of requests, and hardly any while clients connect. */
+import { setImmediate as nextPass } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { Pacer } from '../../../src/http/fast-path/pacer.ts'
+
+test('requests are served in their order: the first at once, then 64 in a pass, and 2 in one that accepted a connection', async () => {
+  const pacer = new Pacer()
+  const all = Array.from({ length: 100 }, (_, n) => n)
+  const served: number[] = []
+  for (const n of all) pacer.add({ proceed: () => void served.push(n) })
+  expect(served).toEqual([0])
+  pacer.accepted()
+  await nextPass()
+  expect(served).toHaveLength(3)
+  await nextPass()
+  expect(served).toHaveLength(67)
+  await nextPass()
+  expect(served).toEqual(all)
+})
+
+test('a client that asks again as soon as it is answered waits for the end of the pass', async () => {
+  const pacer = new Pacer()
+  let served = 0
+  const eager = {
+    proceed: (): void => {
+      if (++served < 3) pacer.add(eager)
+    },
+  }
+  pacer.add(eager)
+  expect(served).toBe(1)
+  await nextPass()
+  expect(served).toBeGreaterThan(1)
+})

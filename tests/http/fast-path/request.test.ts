@@ -1,0 +1,79 @@
+/** What counts as a plain request, and that everything a little out of the way does not. */
+import { expect, test } from 'vitest'
+import { PlainReader } from '../../../src/http/fast-path/request.ts'
+
+const HEAD = 'Host: a:1\r\nUser-Agent: curl/8\r\nAccept: */*\r\n'
+const FORM = 'Content-Type: application/x-www-form-urlencoded\r\n'
+
+function read(text: string): unknown {
+  return new PlainReader().read(Buffer.from(text, 'latin1'))
+}
+
+test.each([
+  [`GET /v2/keys/a?x=1 HTTP/1.1\r\n${HEAD}\r\n`, { method: 'GET', path: '/a', query: 'x=1', body: '' }],
+  [`GET /v2/keys HTTP/1.1\r\n${HEAD}\r\n`, { method: 'GET', path: '', query: '', body: '' }],
+  [
+    `GET /v2/keys/%61 HTTP/1.1\r\n${HEAD}Connection: Keep-Alive\r\n\r\n`,
+    { method: 'GET', path: '/a', query: '', body: '' },
+  ],
+  [
+    `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 7\r\n\r\nvalue=\xe9`,
+    { method: 'PUT', path: '/a', query: '', body: 'value=\xe9' },
+  ],
+  [`PUT /v2/keys/a?dir=true HTTP/1.1\r\n${HEAD}\r\n`, { method: 'PUT', path: '/a', query: 'dir=true', body: '' }],
+  [
+    `DELETE /v2/keys/a/ HTTP/1.1\r\n${HEAD}Content-Length: 0\r\n\r\n`,
+    { method: 'DELETE', path: '/a/', query: '', body: '' },
+  ],
+])('%j is plain', (text, request) => {
+  expect(read(text)).toEqual(request)
+})
+
+test.each([
+  ['another method', `HEAD /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['another version', `GET /v2/keys/a HTTP/1.0\r\n${HEAD}\r\n`],
+  ['another path', `GET /v2/keysa HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a path that has to be cleaned', `GET /v2/keys//a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a path that leads out', `GET /v2/keys/../members HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a byte that no target has', `GET /v2/keys/\xe9 HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a target in full', `GET http://a/v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['no host', 'GET /v2/keys/a HTTP/1.1\r\nAccept: */*\r\n\r\n'],
+  ['no headers', 'GET /v2/keys/a HTTP/1.1\r\n\r\n'],
+  ['two hosts', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Host: b\r\n\r\n`],
+  ['a host that is none', 'GET /v2/keys/a HTTP/1.1\r\nHost: a/b\r\n\r\n'],
+  ['a header that may mean something', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Origin: http://b\r\n\r\n`],
+  ['a header over two lines', `GET /v2/keys/a HTTP/1.1\r\n${HEAD} more\r\n\r\n`],
+  ['a header without a blank', 'GET /v2/keys/a HTTP/1.1\r\nHost:a\r\n\r\n'],
+  ['a blank before the colon', 'GET /v2/keys/a HTTP/1.1\r\nHost : a\r\n\r\n'],
+  ['line feeds alone', 'GET /v2/keys/a HTTP/1.1\nHost: a\n\n'],
+  ['an end of the connection', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: close\r\n\r\n`],
+  ['half a head', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}`],
+  ['half a body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 7\r\n\r\nvalue=`],
+  ['a second request', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\nGET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a body in chunks', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n`],
+  ['two lengths', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 1\r\nContent-Length: 1\r\n\r\na`],
+  ['a length that is none', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: +1\r\n\r\na`],
+  [
+    'a body that is no form',
+    `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Type: text/plain\r\nContent-Length: 1\r\n\r\na`,
+  ],
+  ['a body of no type', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Length: 1\r\n\r\na`],
+  ['a body that means nothing', `DELETE /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 1\r\n\r\na`],
+  [
+    'a client that waits to be asked',
+    `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Expect: 100-continue\r\nContent-Length: 1\r\n\r\na`,
+  ],
+  ['a large body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 30000\r\n\r\n${'a'.repeat(30_000)}`],
+])('%s is not', (_, text) => {
+  expect(read(text)).toBeUndefined()
+})
+
+test('a head that came before is known again, and no other is taken for it', () => {
+  const reader = new PlainReader()
+  const put = (length: number, body: string) =>
+    reader.read(Buffer.from(`PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: ${length}\r\n\r\n${body}`))
+  expect(put(7, 'value=a')?.body).toBe('value=a')
+  expect(put(7, 'value=b')?.body).toBe('value=b')
+  expect(put(7, 'value=bc')).toBeUndefined()
+  expect(put(8, 'value=bc')?.body).toBe('value=bc')
+})

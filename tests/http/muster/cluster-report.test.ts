@@ -1,0 +1,95 @@
+/** `/muster/v1/cluster` is for everybody, `/muster/v1/leader` for those who may change the members. */
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import type { HandOverAnswer } from '../../../src/http/muster/cluster-report.ts'
+import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
+import { exchange, parseAnswer } from '../../support/raw-http.ts'
+
+const JSON_TYPE = 'Content-Type: application/json'
+const PATH = '/muster/v1/leader'
+
+let http: HttpMember
+/** What was asked of the cluster. */
+let asked: unknown[]
+let answer: HandOverAnswer
+
+beforeEach(async () => {
+  asked = []
+  answer = { ok: true, leader: 'b' }
+  http = await startHttp({
+    cluster: {
+      look: async (sinceMs) => {
+        asked.push(sinceMs)
+        if (sinceMs === 13) throw new Error('this fails')
+        return { members: [] }
+      },
+      handOver: async (from) => {
+        asked.push(from)
+        return answer
+      },
+    },
+  })
+})
+afterEach(() => http.close())
+
+async function post(body: string, headers: readonly string[] = [JSON_TYPE]) {
+  return parseAnswer(await exchange(http.port, requestText('POST', PATH, body, headers)))
+}
+
+test('the cluster is told, with figures after the time that is asked for', async () => {
+  expect(await http.ask('GET', '/muster/v1/cluster')).toMatchObject({ status: 200, body: '{"members":[]}\n' })
+  expect((await http.ask('GET', '/muster/v1/cluster?since=1700')).status).toBe(200)
+  expect(asked).toEqual([Number.POSITIVE_INFINITY, 1700])
+  expect((await http.ask('GET', '/muster/v1/cluster?since=yesterday')).status).toBe(400)
+  expect((await http.ask('GET', '/muster/v1/cluster?since=13')).status).toBe(500)
+  expect(await http.ask('POST', '/muster/v1/cluster', '')).toMatchObject({ status: 405, headers: { allow: 'GET' } })
+})
+
+test('leadership is handed over, and who leads is told', async () => {
+  expect(await post('{}')).toMatchObject({ status: 200, body: '{"leader":"b"}\n' })
+  expect((await post('{"from":"a"}')).status).toBe(200)
+  expect(asked).toEqual([undefined, 'a'])
+})
+
+test.each([
+  ['noLeader', 503],
+  ['moved', 409],
+  ['nobody', 409],
+  ['silent', 503],
+  ['older', 501],
+] as const)('why it was not handed over is told: %s', async (reason, status) => {
+  answer = { ok: false, reason }
+  const { body, ...rest } = await post('{}')
+  expect(rest.status).toBe(status)
+  expect(JSON.parse(body).message).toMatch(/\w+ \w+/)
+})
+
+test.each(['', 'x', 'null', '[]', '"a"', '{"from":5}', '{"to":"b"}'])(
+  'a body that makes no sense: %s',
+  async (body) => {
+    expect((await post(body)).status).toBe(400)
+    expect(asked).toEqual([])
+  },
+)
+
+test('what a page of another site could send unasked is refused, and a long body', async () => {
+  expect((await post('{}', ['Content-Type: text/plain'])).status).toBe(415)
+  expect((await post(`{}${' '.repeat(1024)}`)).status).toBe(413)
+  expect(asked).toEqual([])
+})
+
+test('where users are on everybody may look, and only root may hand over', async () => {
+  const put = (path: string, body: string) => exchange(http.port, requestText('PUT', path, body, [JSON_TYPE]))
+  await put('/v2/auth/users/root', '{"user":"root","password":"p"}')
+  await put('/v2/auth/enable', '')
+  expect((await http.ask('GET', '/muster/v1/cluster')).status).toBe(200)
+  expect((await post('{}')).status).toBe(401)
+  const login = `Authorization: Basic ${Buffer.from('root:p').toString('base64')}`
+  expect((await post('{}', [JSON_TYPE, login])).status).toBe(200)
+})
+
+test('connections of clients are counted while they are open', async () => {
+  expect(http.server.connections).toBe(0)
+  const connection = await http.connect()
+  await connection.send(requestText('GET', '/version')).answer()
+  expect(http.server.connections).toBe(1)
+})

@@ -1,0 +1,69 @@
+/** `/muster/v1/snapshot` gives everything to those who may see everything, and nothing that is older than what was acknowledged. */
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { eventually } from '../../support/eventually.ts'
+import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
+import { exchange, parseAnswer } from '../../support/raw-http.ts'
+
+const PATH = '/muster/v1/snapshot'
+let http: HttpMember
+
+beforeEach(async () => {
+  http = await startHttp({ limits: { exportsMax: 1 } })
+})
+
+afterEach(() => http.close())
+
+test('the file comes as the member gives it, with its index', async () => {
+  await http.ask('PUT', '/v2/keys/a', 'value=v')
+  const { status, headers, body } = await http.ask('GET', PATH)
+  expect([status, body]).toEqual([200, 'a saved state'])
+  expect(headers).toMatchObject({
+    'content-type': 'application/octet-stream',
+    'x-etcd-index': String(http.member.store.storeIndex),
+  })
+})
+
+test('without a leader there is none, unless what this member has is asked for', async () => {
+  http.member.refusal = 'MUSTER_NO_LEADER'
+  expect(await http.ask('GET', PATH)).toMatchObject({ status: 500 })
+  expect(await http.ask('GET', `${PATH}?quorum=false`)).toMatchObject({ status: 200, body: 'a saved state' })
+})
+
+test('where users are on, only root may, also when they were switched on meanwhile', async () => {
+  await http.ask('PUT', '/v2/auth/users/root', '{"user":"root","password":"pw"}')
+  http.member.holds = true
+  const asked = http.ask('GET', PATH)
+  await eventually('the request to wait', async () => http.member.waiting === 1)
+  const [held] = http.member.held.splice(0)
+  http.member.holds = false
+  await http.ask('PUT', '/v2/auth/enable', '')
+  held?.()
+  expect(await asked).toMatchObject({ status: 401 })
+  expect(await http.ask('GET', PATH)).toMatchObject({ status: 401 })
+  const credentials = `Authorization: Basic ${Buffer.from('root:pw').toString('base64')}`
+  const raw = await exchange(http.port, requestText('GET', PATH, undefined, [credentials]))
+  expect(parseAnswer(raw).status).toBe(200)
+})
+
+test('more at a time than there may be are refused, and each makes room when it is over, also one that failed', async () => {
+  const { openSavedState } = http.member
+  http.member.openSavedState = () => Promise.reject(new Error('the disk is gone'))
+  expect(await http.ask('GET', PATH)).toMatchObject({ status: 500 })
+  let go = (): void => {}
+  http.member.openSavedState = async () => {
+    await new Promise<void>((done) => {
+      go = done
+    })
+    return openSavedState.call(http.member)
+  }
+  const first = http.ask('GET', PATH)
+  const second = await eventually('the second to be refused', async () => {
+    const answer = await Promise.race([http.ask('GET', PATH), first])
+    return answer.status === 503 && answer
+  })
+  expect(second.body).toContain('exportsMax')
+  go()
+  expect((await first).status).toBe(200)
+  http.member.openSavedState = openSavedState
+  expect((await http.ask('GET', PATH)).status).toBe(200)
+})
