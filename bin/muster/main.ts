@@ -2,65 +2,65 @@
  * The tool as a process: which words it has, and which file knows what to do for each.
  *
  * Owns: the table of commands, in the order in which help lists them. A file is read when its command is asked for, because starting is most
- * of what a short command costs. Leaves to others: how words are read (`dispatch.ts`), the commands themselves.
+ * of what a short command costs. Leaves to others: how words are read (`cli/dispatch.ts`), the commands themselves.
  */
 import process from 'node:process'
 import { Command } from 'commander'
-import { addGlobalOptions } from './connection.ts'
-import { type CommandFile, dispatch, withAllCommands } from './dispatch.ts'
+import { addGlobalOptions } from './cli/connection.ts'
+import { type CommandFile, dispatch, withAllCommands } from './cli/dispatch.ts'
 
 const FILES: readonly CommandFile[] = [
   {
     commands: ['get', 'set', 'mk', 'update', 'rm', 'ls', 'mkdir', 'setdir', 'updatedir', 'rmdir'],
-    add: async (program) => (await import('./etcdctl/keys.ts')).addKeyCommands(program),
+    add: async (program) => (await import('./keys/keys.ts')).addKeyCommands(program),
   },
   {
     commands: ['watch', 'exec-watch'],
-    add: async (program) => (await import('./etcdctl/watch.ts')).addWatchCommands(program),
+    add: async (program) => (await import('./keys/watch.ts')).addWatchCommands(program),
   },
-  { commands: ['status'], add: async (program) => (await import('./status.ts')).addStatus(program) },
+  { commands: ['status'], add: async (program) => (await import('./cluster/status.ts')).addStatus(program) },
   {
     commands: ['cluster-health'],
-    add: async (program) => (await import('./etcdctl/health.ts')).addClusterHealth(program),
+    add: async (program) => (await import('./cluster/cluster-health.ts')).addClusterHealth(program),
   },
   {
     commands: ['member'],
-    add: async (program) => (await import('./etcdctl/members.ts')).addMemberCommands(program),
+    add: async (program) => (await import('./cluster/members.ts')).addMemberCommands(program),
   },
-  { commands: ['user'], add: async (program) => (await import('./etcdctl/users.ts')).addUserCommands(program) },
+  { commands: ['user'], add: async (program) => (await import('./users/users.ts')).addUserCommands(program) },
   {
     commands: ['role', 'auth'],
-    add: async (program) => (await import('./etcdctl/roles.ts')).addRoleCommands(program),
+    add: async (program) => (await import('./users/roles.ts')).addRoleCommands(program),
   },
-  { commands: ['console'], add: async (program) => (await import('./console.ts')).addConsole(program) },
-  { commands: ['backup'], add: async (program) => (await import('./etcdctl/backup.ts')).addBackup(program) },
+  { commands: ['console'], add: async (program) => (await import('./cluster/console.ts')).addConsole(program) },
+  { commands: ['backup'], add: async (program) => (await import('./backups/backup.ts')).addBackup(program) },
   {
     commands: ['healthcheck', 'endpoint'],
-    add: async (program) => (await import('./healthcheck.ts')).addHealthcheck(program),
+    add: async (program) => (await import('./cluster/healthcheck.ts')).addHealthcheck(program),
   },
-  { commands: ['import'], add: async (program) => (await import('./import.ts')).addImport(program) },
-  { commands: ['render'], add: async (program) => (await import('./render.ts')).addRender(program) },
-  { commands: ['env'], add: async (program) => (await import('./env.ts')).addEnv(program) },
-  { commands: ['snapshot'], add: async (program) => (await import('./snapshot.ts')).addSnapshot(program) },
-  { commands: ['export'], add: async (program) => (await import('./export.ts')).addExport(program) },
-  { commands: ['register'], add: async (program) => (await import('./register.ts')).addRegister(program) },
+  { commands: ['import'], add: async (program) => (await import('./transfer/import.ts')).addImport(program) },
+  { commands: ['render'], add: async (program) => (await import('./render/render.ts')).addRender(program) },
+  { commands: ['env'], add: async (program) => (await import('./render/env.ts')).addEnv(program) },
+  { commands: ['snapshot'], add: async (program) => (await import('./backups/snapshot.ts')).addSnapshot(program) },
+  { commands: ['export'], add: async (program) => (await import('./transfer/export.ts')).addExport(program) },
+  { commands: ['register'], add: async (program) => (await import('./services/register.ts')).addRegister(program) },
   {
     commands: ['registrator'],
-    add: async (program) => (await import('./registrator.ts')).addRegistrator(program),
+    add: async (program) => (await import('./services/registrator.ts')).addRegistrator(program),
   },
-  { commands: ['discover'], add: async (program) => (await import('./discover.ts')).addDiscover(program) },
+  { commands: ['discover'], add: async (program) => (await import('./services/discover.ts')).addDiscover(program) },
   {
     commands: ['ambassador'],
-    add: async (program) => (await import('./ambassador.ts')).addAmbassador(program),
+    add: async (program) => (await import('./services/ambassador.ts')).addAmbassador(program),
   },
-  { commands: ['dns'], add: async (program) => (await import('./dns.ts')).addDns(program) },
-  { commands: ['agent'], add: async (program) => (await import('./agent.ts')).addAgent(program) },
-  { commands: ['lock'], add: async (program) => (await import('./lock.ts')).addLock(program) },
-  { commands: ['elect'], add: async (program) => (await import('./elect.ts')).addElect(program) },
+  { commands: ['dns'], add: async (program) => (await import('./services/dns.ts')).addDns(program) },
+  { commands: ['agent'], add: async (program) => (await import('./services/agent.ts')).addAgent(program) },
+  { commands: ['lock'], add: async (program) => (await import('./locks/lock.ts')).addLock(program) },
+  { commands: ['elect'], add: async (program) => (await import('./locks/elect.ts')).addElect(program) },
   {
     commands: ['completion'],
     add: async (program) =>
-      (await import('./completion.ts')).addCompletion(program, () => withAllCommands(makeProgram(), FILES)),
+      (await import('./completion/completion.ts')).addCompletion(program, () => withAllCommands(makeProgram(), FILES)),
   },
 ]
 

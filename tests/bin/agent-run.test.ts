@@ -1,8 +1,8 @@
 /** An agent that fails leaves nobody behind whom it has started. */
 import { type AddressInfo, createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { runAgent } from '../../bin/muster/agent-run.ts'
-import { type Beside, startBeside } from '../../bin/muster/beside.ts'
+import { type ChildCommand, startChildCommand } from '../../bin/muster/cli/child-command.ts'
+import { runAgent } from '../../bin/muster/services/agent-run.ts'
 import { settleAnnouncing } from '../../src/catalog/settings.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
@@ -10,9 +10,9 @@ import { deadPort } from '../support/tcp-proxy.ts'
 async function rig() {
   vi.stubEnv('MUSTER_RUNTIME_DIR', await scratchDir())
   onTestFinished(() => void vi.unstubAllEnvs())
-  const started: Beside[] = []
-  const beside = (): Beside => {
-    const command = startBeside(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], {})
+  const started: ChildCommand[] = []
+  const beside = (): ChildCommand => {
+    const command = startChildCommand(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], {})
     onTestFinished(() => command.kill('SIGKILL'))
     started.push(command)
     return command

@@ -1,7 +1,7 @@
 /** What `muster import` says of a run that failed, and that no key speaks for it. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Display } from '../../bin/muster/display.ts'
-import { leftBehind } from '../../bin/muster/import.ts'
+import { ProgressDisplay } from '../../bin/muster/cli/progress.ts'
+import { leftBehind } from '../../bin/muster/transfer/import.ts'
 import { newCounts } from '../../src/agents/transfer/progress.ts'
 
 test.each([
@@ -18,7 +18,7 @@ test('a name with a line feed in it makes no line of its own, such as the verdic
   const said: string[] = []
   const write = vi.spyOn(process.stdout, 'write').mockImplementation((text) => said.push(String(text)) > 0)
   onTestFinished(() => write.mockRestore())
-  const display = new Display(newCounts(), false)
+  const display = new ProgressDisplay(newCounts(), false)
   display.result({}, ['  missing: /a\nequal', '  missing: /b\x1b[2K\u2028equal'])
   display.end()
   expect(said).toEqual(['  missing: /a\\nequal\n', '  missing: /b\\u001b[2K\\u2028equal\n'])

@@ -13,10 +13,10 @@ import { Http } from '../../../src/client/http.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { ShortWire } from '../../../src/client/short-wire.ts'
 import { isPlain, refusalOf } from '../../../src/client/tls-failures.ts'
-import { type ConnectionWords, connectionOf } from '../connection.ts'
-import { PublishedUrls } from '../endpoints.ts'
+import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
+import { PublishedUrls } from '../cli/endpoints.ts'
+import { NotYet } from '../cluster/retry.ts'
 import { AskFailed, ClusterFailed, CommandFailed, INVALID_JSON, reported, STATUS } from './failures.ts'
-import { NotYet } from './patience.ts'
 
 const TIMEOUT_MS_DEFAULT = 2_000
 const TOTAL_TIMEOUT_MS_DEFAULT = 5_000
@@ -70,7 +70,7 @@ export class Cluster {
   readonly #published: PublishedUrls
   #endpoints: readonly string[]
 
-  private constructor(words: ConnectionWords, options: ClientOptions) {
+  private constructor(words: ConnectionFlags, options: ClientOptions) {
     this.options = options
     this.debug = words.debug === true
     this.#http = new Http({ ...options, retry: { attemptsMax: 1 } }, (settings) => new ShortWire(settings))
@@ -85,7 +85,7 @@ export class Cluster {
    * Finds the servers. @param sync Ask them for all their URLs, unless `--no-sync` forbids it.
    * @throws CommandFailed when the words name none, or none can be reached.
    */
-  static async open(words: ConnectionWords, sync = true): Promise<Cluster> {
+  static async open(words: ConnectionFlags, sync = true): Promise<Cluster> {
     let cluster: Cluster
     try {
       cluster = new Cluster(words, await connectionOf(words, process.stdout))

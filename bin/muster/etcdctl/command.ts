@@ -4,8 +4,8 @@
  * Owns: what all of them share. Leaves to others: what each does.
  */
 import type { Command } from 'commander'
-import { likeEtcdctl } from '../dispatch.ts'
-import { type Manners, withManners } from '../words.ts'
+import { type Manners, withManners } from '../cli/arguments.ts'
+import { likeEtcdctl } from '../cli/dispatch.ts'
 import { concluding } from './failures.ts'
 
 /**

@@ -1,0 +1,67 @@
+/**
+ * `muster backup`: etcdctl's command of that name copies the data of a member that runs into a directory, on which a new cluster of one can
+ * be started.
+ *
+ * Owns: meaning the same here, where the copy comes over the network. Leaves to others: the snapshot and the data directory (`src/disk/backup/`).
+ */
+import { mkdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import process from 'node:process'
+import type { Command } from 'commander'
+import { MusterClient } from '../../../src/client/client.ts'
+import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
+import { saveTo } from '../../../src/disk/backup/save.ts'
+import { holdsEtcd } from '../../../src/disk/etcd/etcd-folder.ts'
+import { loadConfig } from '../../../src/server/config/load.ts'
+import { connectionOf } from '../cli/connection.ts'
+import { acting, command, examples } from '../etcdctl/command.ts'
+import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
+
+interface BackupWords {
+  readonly dataDir?: string
+  readonly backupDir?: string
+}
+
+/** Adds the command. */
+export function addBackup(program: Command): void {
+  command(program, 'backup', 'make a data directory for a new cluster of one; muster snapshot does more')
+    .option('--data-dir <DIR>', 'taken and not used: the cluster is asked')
+    .option('--wal-dir <DIR>', '')
+    .option('--backup-dir <DIR>', 'the directory to make')
+    .option('--backup-wal-dir <DIR>', '')
+    .option('--with-v3', '')
+    .addHelpText('after', examples('backup --backup-dir /backups/today', 'snapshot save backup.snap'))
+    .action(acting(backUp))
+}
+
+async function backUp(made: Command): Promise<void> {
+  const { dataDir = '', backupDir = '' }: BackupWords = made.opts()
+  if (backupDir === '') throw wrong('--backup-dir is missing. To save a cluster to a file: muster snapshot save FILE')
+  if (dataDir !== '' && holdsEtcd(dataDir)) {
+    throw wrong(`${dataDir} is that of an etcd: copy it while etcd is stopped, or use muster export --from-data-dir`)
+  }
+  const loaded = loadConfig([`--data-dir=${backupDir}`], process.env)
+  if ('exit' in loaded) throw wrong(loaded.exit.stderr?.split('\n', 1)[0] ?? '')
+  const { name, initialAdvertisePeerUrls, initialClusterToken: token } = loaded.config
+  const client = new MusterClient(await connectionOf(made.optsWithGlobals()))
+  // Where there is room for the result there is room for this.
+  const file = join(backupDir, '.snapshot')
+  try {
+    await mkdir(backupDir, { recursive: true, mode: 0o700 })
+    const { signal } = new AbortController()
+    const { bytes } = await client.openBackup({ signal })
+    await saveTo({ file, bytes, signal, onBytes: () => {} })
+    const members = [{ name, peerUrls: initialAdvertisePeerUrls.map(({ href }) => href) }]
+    await restore({ file, dataDir: backupDir, members, name, token, indexAhead: INDEX_AHEAD })
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    throw wrong(error.message)
+  } finally {
+    await client.close()
+    await rm(file, { force: true })
+  }
+}
+
+function wrong(why: string): CommandFailed {
+  return new CommandFailed(STATUS.wrong, `Error:  ${why}`)
+}

@@ -1,0 +1,259 @@
+/**
+ * `muster snapshot save`: once, or on a schedule for as long as it runs.
+ *
+ * Owns: its words, when the next one is due, how many are kept, telling the cluster that there is one, what is printed meanwhile. Leaves to
+ * others: the file (`src/disk/backup/save.ts`), pipes (`src/disk/backup/pipe.ts`).
+ */
+import { existsSync, statSync } from 'node:fs'
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import process from 'node:process'
+import { setTimeout as wait } from 'node:timers/promises'
+import { type Command, InvalidArgumentError } from 'commander'
+import { MusterClient } from '../../../src/client/client.ts'
+import { ApiError } from '../../../src/client/errors.ts'
+import { TIMER_MS_MAX } from '../../../src/client/options.ts'
+import { type Contents, summarize } from '../../../src/disk/backup/contents.ts'
+import { newestMs, prune, setFormersAside, snapshotName } from '../../../src/disk/backup/folder.ts'
+import { NOTE_KEY, type SnapshotNote } from '../../../src/disk/backup/last-snapshot.ts'
+import { deliver, type Outlet, openOutlet } from '../../../src/disk/backup/pipe.ts'
+import { saveTo } from '../../../src/disk/backup/save.ts'
+import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
+import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
+import { EXIT, failureText, say } from '../cli/exit.ts'
+import { timeMs } from '../cli/go-values.ts'
+import { group } from '../cli/progress.ts'
+import { bytesText } from './snapshot-text.ts'
+
+/** After a failure the next attempt comes so soon, or when the next snapshot is due if that is sooner. Milliseconds. */
+const RETRY_MS = 60_000
+/** How long the cluster may take to note that there is a snapshot: nobody waits for it. Milliseconds. */
+const TELL_MS_MAX = 30_000
+/** How often progress is shown on a terminal, and elsewhere. Milliseconds. */
+const TERMINAL_MS = 200
+const LINES_MS = 5_000
+
+/** What members answer when they cannot make certain that they have everything. */
+const RAFT_INTERNAL = 300
+
+interface SaveWords extends ConnectionFlags {
+  readonly every?: number
+  readonly keep?: number
+  readonly local?: boolean
+  readonly json?: boolean
+}
+
+const HELP = `
+Any member gives it, and serves on meanwhile. Where users are on, it takes root. The file appears under its name once it is whole and
+was read back. In a folder it is named after the time: muster-2026-11-21T17-25-00Z.snap.
+
+With - it goes to standard output, and the outcome to standard error. Named pipes and devices are written as they are. Their reader
+gets the last bytes only after the snapshot was checked.
+
+--keep never removes the last snapshot of a former cluster: when the cluster was founded again or its index went back, that file is
+renamed to *.former.snap.
+
+With --every it runs until it is stopped, tries again a minute after a failure, and begins where an earlier run left off. The
+metric muster_last_snapshot_timestamp_seconds of every member tells when the last one was taken.
+
+Examples:
+  muster snapshot save backup.snap
+  muster snapshot save /backups --every 1h --keep 24
+  muster snapshot save - | gpg --encrypt --recipient ops >backup.snap.gpg
+  muster snapshot save --username root:secret --endpoints https://10.0.0.1:2379 backup.snap`
+
+/** Adds the command. */
+export function addSave(snapshot: Command): void {
+  const command = snapshot
+    .command('save')
+    .description('write everything that a cluster holds to a file')
+    .argument('<FILE>', 'a file, a folder or a pipe; - for standard output')
+    .option('--every <DURATION>', 'save to a folder again and again, e.g. 1h', everyMs)
+    .option('--keep <N>', 'how many the folder keeps; older ones are removed', wholeNumber(1, 100_000))
+    .option('--local', 'take what the member has, though no leader answers: when a majority is lost')
+    .option('--json', 'the outcome as JSON')
+    .addHelpText('after', HELP)
+    .action(async (file: string) => {
+      const words: SaveWords = command.optsWithGlobals()
+      process.exitCode = await run(file, words)
+    })
+}
+
+function everyMs(text: string): number {
+  const ms = timeMs(text)
+  if (ms >= 1000 && ms <= TIMER_MS_MAX) return ms
+  throw new InvalidArgumentError('expected 1s to 596h')
+}
+
+async function run(place: string, words: SaveWords): Promise<number> {
+  const over = new AbortController()
+  const stop = (): void => over.abort(new Error('interrupted'))
+  let client: MusterClient | undefined
+  try {
+    if (isStream(place)) {
+      const wrong = wrongForStream(place, words)
+      if (wrong !== undefined) {
+        say(wrong)
+        return EXIT.wrongWords
+      }
+      // Signals end it at once: there is nothing to clean up, and a write to a pipe that nobody reads cannot be called back.
+      client = new MusterClient(await connectionOf(words))
+      await saveToStream(client, place, words, over.signal)
+      return EXIT.done
+    }
+    process.on('SIGINT', stop).on('SIGTERM', stop)
+    client = new MusterClient(await connectionOf(words))
+    const isFolder =
+      words.every !== undefined || words.keep !== undefined || isThereFolder(place) || place.endsWith('/')
+    if (isFolder) await mkdir(place, { recursive: true, mode: 0o700 })
+    if (words.every !== undefined) {
+      await repeat(client, place, words.every, words, over.signal)
+      return EXIT.done
+    }
+    await saveOnce(client, isFolder ? join(place, snapshotName(Date.now())) : place, words, over.signal)
+    if (isFolder) await tidy(place, words)
+    return EXIT.done
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    say(over.signal.aborted ? 'interrupted: no file was written' : sentenceOf(error))
+    return over.signal.aborted ? EXIT.interrupted : EXIT.failed
+  } finally {
+    process.off('SIGINT', stop).off('SIGTERM', stop)
+    await client?.close()
+  }
+}
+
+function wrongForStream(place: string, { every, keep }: SaveWords): string | undefined {
+  if (every !== undefined || keep !== undefined) return `--every and --keep need a folder, and ${place} is not one`
+  if (!isStandardOutput(place) || process.stdout.isTTY !== true) return undefined
+  return 'a snapshot is binary, and standard output is a terminal: pipe it into a program, or name a file'
+}
+
+function isThereFolder(place: string): boolean {
+  return existsSync(place) && statSync(place).isDirectory()
+}
+
+/** Until the signal. A container that is started again and again does not push old snapshots out by new ones. */
+async function repeat(
+  client: MusterClient,
+  folder: string,
+  everyMs: number,
+  words: SaveWords,
+  signal: AbortSignal,
+): Promise<void> {
+  let pauseMs = Math.min(everyMs, Math.max(0, (await newestMs(folder)) + everyMs - Date.now()))
+  while (await rested(pauseMs, signal)) {
+    const beganMs = Date.now()
+    try {
+      await saveOnce(client, join(folder, snapshotName(beganMs)), words, signal)
+      await tidy(folder, words)
+      pauseMs = Math.max(0, everyMs - (Date.now() - beganMs))
+    } catch (error) {
+      if (signal.aborted) return
+      if (!(error instanceof Error)) throw error
+      pauseMs = Math.min(RETRY_MS, everyMs)
+      say(`no snapshot was saved, the next attempt is in ${Math.ceil(pauseMs / 1000)} s: ${sentenceOf(error)}`)
+    }
+  }
+}
+
+/** False when the signal came. */
+async function rested(ms: number, signal: AbortSignal): Promise<boolean> {
+  await wait(ms, undefined, { signal }).catch(() => {})
+  return !signal.aborted
+}
+
+async function tidy(folder: string, { keep, json }: SaveWords): Promise<void> {
+  if (keep === undefined) return
+  for (const { name, why } of await setFormersAside(folder)) {
+    say(
+      `${why}: kept ${join(folder, name)}, the last snapshot before that. If the cluster has lost its data, restore this file ` +
+        'and not the newest. --keep never removes it: delete it when you no longer need it',
+    )
+  }
+  const gone = await prune(folder, keep, Date.now())
+  if (gone.length > 0 && json !== true) say(`removed ${gone.join(', ')}`)
+}
+
+async function saveToStream(client: MusterClient, place: string, words: SaveWords, signal: AbortSignal): Promise<void> {
+  // Before the member is asked: it would not wait long for a pipe to find its reader.
+  const outlet = await openOutlet(place)
+  try {
+    await saveOnce(client, place, words, signal, outlet)
+  } finally {
+    await outlet.close()
+  }
+}
+
+/** @param outlet where the bytes go, if `file` is not to be made. */
+async function saveOnce(
+  client: MusterClient,
+  file: string,
+  words: SaveWords,
+  signal: AbortSignal,
+  outlet?: Outlet,
+): Promise<void> {
+  const { clusterId, bytes } = await client.openBackup({ signal, isLocal: words.local === true })
+  const progress = new Progress(words.json === true)
+  let contents: Contents
+  try {
+    const onBytes = (more: number): void => progress.add(more)
+    contents = await (outlet === undefined
+      ? saveTo({ file, bytes, signal, onBytes })
+      : deliver({ outlet, bytes, onBytes }))
+  } finally {
+    progress.end()
+  }
+  const { head } = contents
+  const summary = summarize(contents.store)
+  const out = isStandardOutput(file) ? process.stderr : process.stdout
+  if (words.json === true) out.write(`${JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })}\n`)
+  else {
+    const text = `${group(summary.keys)} keys at index ${head.index}, ${bytesText(contents.bytes)}, digest ${summary.digest}`
+    out.write(`${file}: ${text}\n`)
+  }
+  if (words.local === true) return
+  const note: SnapshotNote = { clusterId, takenAt: head.takenAt, index: head.index }
+  await client.set(NOTE_KEY, JSON.stringify(note), { signal, timeoutMs: TELL_MS_MAX }).catch((error: unknown) => {
+    if (!(error instanceof Error)) throw error
+    say(`the snapshot is whole, but the cluster could not be told, and its metrics know of none: ${failureText(error)}`)
+  })
+}
+
+function sentenceOf(error: Error): string {
+  if (error instanceof ApiError && error.status === 404) {
+    return 'this server gives no snapshots: it is an etcd, or an older muster. muster export writes its keys'
+  }
+  if (error instanceof ApiError && error.status === 401) return 'only root may save a snapshot: give --username root'
+  if (error instanceof ApiError && error.code === RAFT_INTERNAL) {
+    return `no leader answers (${error.message}); with --local a member gives what it has, which may lack the latest changes`
+  }
+  return failureText(error)
+}
+
+/** How far it is: a line that rewrites itself on a terminal, one now and then elsewhere. */
+class Progress {
+  readonly #isTerminal = process.stderr.isTTY === true
+  readonly #timer: NodeJS.Timeout | undefined
+  #bytes = 0
+  #isChecking = false
+
+  constructor(isQuiet: boolean) {
+    if (!isQuiet) this.#timer = setInterval(() => this.#show(), this.#isTerminal ? TERMINAL_MS : LINES_MS)
+  }
+
+  add(bytes: number): void {
+    this.#bytes += bytes
+    this.#isChecking = bytes === 0
+  }
+
+  end(): void {
+    clearInterval(this.#timer)
+    if (this.#isTerminal) process.stderr.write('\r\x1b[K')
+  }
+
+  #show(): void {
+    const text = `${this.#isChecking ? 'checking' : 'saving'} ${bytesText(this.#bytes)}`
+    process.stderr.write(this.#isTerminal ? `\r\x1b[K${text}` : `${text}\n`)
+  }
+}

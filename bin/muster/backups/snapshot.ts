@@ -1,0 +1,209 @@
+/**
+ * `muster snapshot`: everything that a cluster holds as a file, and a new cluster from it.
+ *
+ * Owns: the words of its commands, and what they print. Leaves to others: saving, also on a schedule (`snapshot-save.ts`), the file and
+ * the data directory (`src/disk/backup/`).
+ */
+import process from 'node:process'
+import type { Command } from 'commander'
+import { childrenOf, nodesOf, readContents, type SavedNode, summarize } from '../../../src/disk/backup/contents.ts'
+import type { SnapshotHead } from '../../../src/disk/backup/format.ts'
+import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
+import { printable } from '../../../src/platform/printable.ts'
+import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
+import type { Config } from '../../../src/server/config/config.ts'
+import { loadConfig } from '../../../src/server/config/load.ts'
+import { OPTIONS } from '../../../src/server/config/options.ts'
+import { keyPath, wholeNumber } from '../cli/connection.ts'
+import { failureText, say } from '../cli/exit.ts'
+import { group } from '../cli/progress.ts'
+import { addSave } from './snapshot-save.ts'
+import { ago, bytesText } from './snapshot-text.ts'
+
+const HELP = `
+A snapshot is one file with everything at one index: keys, hidden ones too, their indexes and times to live, users, roles, and
+whether users are on. Its passwords are hashes, but keep it as you keep passwords. See docs/backup.md.
+
+Examples:
+  muster snapshot save backup.snap
+  muster snapshot save /backups --every 1h --keep 24
+  muster snapshot status backup.snap
+  muster snapshot show backup.snap /services
+  muster import backup.snap --prefix /services
+  muster snapshot restore backup.snap --data-dir /var/lib/muster`
+
+const FILE_HELP = 'a file or a pipe; - reads standard input'
+
+/** The options of a member that say what it is called and who the others are: those of etcdctl's command, too. */
+const MEMBER_OPTIONS = [
+  ['data-dir', 'DIR', 'the data directory to make; it must hold nothing'],
+  ['name', 'NAME', 'which member it is for'],
+  ['initial-cluster', 'NAME=URL,…', 'all members of the new cluster with their peer URLs (default: this one alone)'],
+  ['initial-cluster-token', 'TOKEN', 'another one for each cluster that is restored from the same file'],
+  ['initial-advertise-peer-urls', 'URLS', 'where the others reach this member'],
+] as const
+
+/** Adds the commands. */
+export function addSnapshot(program: Command): void {
+  const snapshot = program
+    .command('snapshot')
+    .description('save everything of a cluster to a file, look into it, found a new cluster from it')
+    .addHelpText('after', HELP)
+  addSave(snapshot)
+  snapshot
+    .command('status')
+    .description('read a snapshot to its end: whether it is whole, and what is in it')
+    .argument('<FILE>', FILE_HELP)
+    .option('--json', 'as JSON')
+    .action((file: string, { json = false }: { readonly json?: boolean }) => ending(() => status(file, json)))
+  snapshot
+    .command('show')
+    .description('print a key of a snapshot, or what is in a directory')
+    .argument('<FILE>', FILE_HELP)
+    .argument('[PATH]', 'a key or a directory', keyPath, '/')
+    .option('-r, --recursive', 'also what is in its directories')
+    .option('--json', 'each node as a line of JSON, with values, indexes and times to live')
+    .action((file: string, path: string, words: ShowWords) => ending(() => show(file, path, words)))
+  const restoring = snapshot
+    .command('restore')
+    .description('make the data directory of a member of a new cluster')
+    .argument('<FILE>', FILE_HELP)
+    .option(
+      '--index-ahead <N>',
+      'how far the index goes on, so that none that a client has seen comes again; 0: not at all',
+      wholeNumber(0, 2 ** 40),
+      INDEX_AHEAD,
+    )
+    .option('--json', 'the outcome as JSON')
+  for (const [name, value, help] of MEMBER_OPTIONS) restoring.option(`--${name} <${value}>`, help)
+  restoring
+    .addHelpText('after', RESTORE_HELP)
+    .action((file: string, words: RestoreWords) => ending(() => restoreMember(file, words)))
+}
+
+async function ending(work: () => Promise<void>): Promise<void> {
+  try {
+    await work()
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    say(failureText(error))
+    process.exitCode = 1
+  }
+}
+
+async function status(file: string, json: boolean): Promise<void> {
+  const { head, store, fileDigest, bytes } = await readContents(file)
+  const summary = summarize(store)
+  if (json) {
+    print(JSON.stringify({ ...head, ...summary, fileDigest, bytes }))
+    return
+  }
+  const { keys, directories, withTtl, users, roles, auth, digest } = summary
+  const lines = [
+    ['whole', `yes, ${bytesText(bytes)}`],
+    ['index', String(head.index)],
+    ['taken', takenText(head)],
+    ['from', `member ${head.member} of cluster ${head.clusterId}`],
+    ['keys', `${group(keys)}; directories: ${group(directories)}; with a time to live: ${group(withTtl)}`],
+    ['users', `${group(users)}; roles: ${group(roles)}; users are ${auth ? 'on' : 'off'}`],
+    ['digest', digest],
+  ]
+  for (const [name = '', text] of lines) print(`${name.padEnd(8)}${text}`)
+}
+
+function takenText({ takenAt }: SnapshotHead): string {
+  return `${takenAt}, ${ago(Date.now() - Date.parse(takenAt))}`
+}
+
+interface ShowWords {
+  readonly recursive?: boolean
+  readonly json?: boolean
+}
+
+async function show(file: string, path: string, { recursive = false, json = false }: ShowWords): Promise<void> {
+  const { store, head } = await readContents(file)
+  const node = store.tree.find(path)
+  if (node === undefined) throw new RangeError(`${file} has nothing at ${path}`)
+  const line = (each: SavedNode): string => (json ? jsonOf(each, head) : each.dir ? `${each.key}/` : each.key)
+  if (!node.dir) {
+    print(json ? jsonOf(node, head) : (node.value ?? ''), false)
+    return
+  }
+  for (const each of recursive ? nodesOf(node) : childrenOf(node)) print(line(each))
+}
+
+function jsonOf(
+  { key, dir, value, createdIndex, modifiedIndex, deadlineMs }: SavedNode,
+  { clockMs }: SnapshotHead,
+): string {
+  // What was left when the snapshot was taken.
+  const ttl = deadlineMs === 0 ? undefined : Math.max(0, Math.ceil((deadlineMs - clockMs) / 1000))
+  return JSON.stringify({ key, dir, value, ttl, createdIndex, modifiedIndex })
+}
+
+interface RestoreWords {
+  readonly indexAhead: number
+  readonly json?: boolean
+}
+
+const RESTORE_HELP = `
+Without these options it takes what musterd would: MUSTER_NAME, MUSTER_DATA_DIR, MUSTER_INITIAL_CLUSTER and so on, or their ETCD_
+twins. For several members run it once for each, with the same file and the same --initial-cluster; then start them all.
+Without --initial-advertise-peer-urls the member is listed at http://localhost:2380, which other machines cannot reach.
+
+Examples:
+  muster snapshot restore backup.snap --data-dir /var/lib/muster
+  muster snapshot restore backup.snap --name m1 --data-dir /var/lib/muster --initial-advertise-peer-urls http://10.0.0.1:2380 \\
+    --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380`
+
+async function restoreMember(file: string, words: RestoreWords): Promise<void> {
+  const loaded = loadConfig(memberWords(words), process.env)
+  if ('exit' in loaded) throw new RangeError(loaded.exit.stderr?.split('\n', 1)[0]?.replace(/^musterd: /, '') ?? '')
+  const { config } = loaded
+  checkBootstrap(config)
+  const { name, dataDir, initialClusterToken: token } = config
+  const members = config.initialCluster.map((member) => ({
+    name: member.name,
+    peerUrls: member.peerUrls.map(({ href }) => href),
+  }))
+  const restored = await restore({ file, dataDir, members, name, token, indexAhead: words.indexAhead })
+  const { clusterId, memberId, contents } = restored
+  const { keys, digest } = summarize(contents.store)
+  const { storeIndex } = contents.store
+  sayIfListedAtDefault(config.initialAdvertisePeerUrls, restored.memberId)
+  if (words.json === true) {
+    print(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex }))
+    return
+  }
+  print(
+    `${dataDir}: ${group(keys)} keys of ${takenText(contents.head)}, for member ${name} of the new cluster ${clusterId}`,
+  )
+  print(`The index goes on at ${storeIndex}; digest ${digest}`)
+  const others = members.filter((member) => member.name !== name).map((member) => member.name)
+  if (others.length > 0) print(`Restore the same file for ${others.join(' and ')} too, then start them all.`)
+}
+
+/** Options of a later start do not change what the data say, and nothing fails until another machine needs this member. */
+function sayIfListedAtDefault(peerUrls: Config['initialAdvertisePeerUrls'], memberId: string): void {
+  const { fallback } = OPTIONS.initialAdvertisePeerUrls
+  if (!peerUrls.every(({ href }) => href === fallback)) return
+  say(
+    `this member is listed at the default peer URL ${fallback}, where members and proxies on other machines cannot reach it. ` +
+      'If they need to, restore into an empty directory again with --initial-advertise-peer-urls http://HOST:2380, ' +
+      `or start the member and run: muster member update ${memberId} http://HOST:2380`,
+  )
+}
+
+/** The options that were given, as words for a member. */
+function memberWords(words: object): readonly string[] {
+  const given = words as Readonly<Record<string, string | undefined>>
+  return MEMBER_OPTIONS.flatMap(([flag]) => {
+    const value = given[flag.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase())]
+    return value === undefined ? [] : [`--${flag}=${value}`]
+  })
+}
+
+/** @param isSentence Values are printed as they are, as `muster get` does. */
+function print(text: string, isSentence = true): void {
+  process.stdout.write(`${isSentence ? printable(text) : text}\n`)
+}

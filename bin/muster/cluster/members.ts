@@ -1,0 +1,194 @@
+/**
+ * `muster member`: who is in the cluster, and changing it, as etcdctl does it.
+ *
+ * Owns: the commands, their words and sentences. `promote` and `--wait` are muster's own.
+ */
+import type { Command } from 'commander'
+import type { ConnectionFlags } from '../cli/connection.ts'
+import { Cluster, type Member, parseJson } from '../etcdctl/cluster.ts'
+import { acting, command, examples, group } from '../etcdctl/command.ts'
+import { AskFailed, CommandFailed, plain, STATUS } from '../etcdctl/failures.ts'
+import { pathUrl } from '../etcdctl/go-url.ts'
+import { printLine } from '../etcdctl/print.ts'
+import { NotYet, retrying, type WaitFlags, withWait } from './retry.ts'
+
+/** Adds the commands. */
+export function addMemberCommands(program: Command): void {
+  const member = group(program, 'member', 'members of the cluster: list, add, promote, remove, update')
+  command(member, 'list', 'list the members').addHelpText('after', examples('member list')).action(acting(list))
+  withWait(command(member, 'add', 'add a member, which is started afterwards', '<name> <peerURL>'))
+    .addHelpText(
+      'after',
+      examples('member add m4 http://10.0.0.4:2380', 'member add --wait 2m m5 http://10.0.0.5:2380'),
+    )
+    .action(acting(add))
+  withWait(command(member, 'promote', 'say whether a member votes, or wait until it does', '<memberID>'))
+    .addHelpText('after', examples('member promote --wait 5m a8266ecf031671f3'))
+    .action(acting(promote))
+  withWait(command(member, 'remove', 'remove a member, for good', '<memberID>'))
+    .addHelpText('after', examples('member remove a8266ecf031671f3'))
+    .action(acting(remove))
+  command(member, 'update', 'give a member other peer URLs', '<memberID> <peerURLs>')
+    .addHelpText('after', examples('member update a8266ecf031671f3 http://10.0.0.9:2380'))
+    .action(acting(update))
+}
+
+async function list(made: Command): Promise<void> {
+  if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
+  await using cluster = await openFor(made)
+  const members = await membersOf(cluster)
+  const leader = await leaderOf(cluster)
+  for (const { id, name, peerURLs, clientURLs } of members) {
+    if (name === '') printLine(`${id}[unstarted]: peerURLs=${peerURLs.join(',')}`)
+    else {
+      const urls = `peerURLs=${peerURLs.join(',')} clientURLs=${clientURLs.join(',')}`
+      printLine(`${id}: name=${name} ${urls} isLeader=${id === leader.id}`)
+    }
+  }
+}
+
+async function add(made: Command): Promise<void> {
+  const [name = '', url = ''] = made.args
+  if (made.args.length !== 2) throw new CommandFailed(STATUS.wrong, 'Provide a name and a single member peerURL')
+  await using cluster = await openFor(made)
+  const peerURLs = [checkedPeerUrl(url)]
+  const added = await change(cluster, 'POST', '', [201, 409], { body: { peerURLs }, ...made.opts<WaitFlags>() })
+  if (added.status !== 201) throw new CommandFailed(STATUS.wrong, messageIn(added.text))
+  const { id } = parseJson(added.text) as Member
+  printLine(`Added member named ${name} with ID ${id} to cluster`)
+  const named = (await membersOf(cluster)).flatMap((member) =>
+    member.peerURLs.map((peerUrl) => `${member.id === id ? name : member.name}=${peerUrl}`),
+  )
+  printLine('', `ETCD_NAME=${JSON.stringify(name)}`)
+  printLine(`ETCD_INITIAL_CLUSTER=${JSON.stringify(named.join(','))}`)
+  printLine('ETCD_INITIAL_CLUSTER_STATE="existing"')
+}
+
+/** Nobody gives a vote by hand: muster's members get theirs once they have caught up, etcd's have it at once. */
+async function promote(made: Command): Promise<void> {
+  const [id = ''] = made.args
+  if (made.args.length !== 1) throw new CommandFailed(STATUS.wrong, 'Provide a single member ID')
+  await using cluster = await openFor(made)
+  try {
+    await retrying(made.opts<WaitFlags>(), async () => {
+      const member = (await cluster.members()).find((each) => each.id === id)
+      if (member === undefined) throw new AskFailed(`Couldn't find a member in the cluster with an ID of ${id}.`)
+      const { status, text } = await cluster.ask({ method: 'GET', target: '/muster/v1/status' })
+      const { learners = [] } = status === 200 ? (parseJson(text) as { readonly learners?: readonly string[] }) : {}
+      if (!learners.includes(id)) return
+      const lack = member.name === '' ? 'has not been started' : 'has not caught up'
+      throw new NotYet(`member ${id} does not vote yet: it ${lack}`)
+    })
+  } catch (error) {
+    throw plain(error)
+  }
+  printLine(`Member ${id} votes`)
+}
+
+async function remove(made: Command): Promise<void> {
+  const [id = ''] = made.args
+  if (made.args.length !== 1) throw new CommandFailed(STATUS.wrong, 'Provide a single member ID')
+  await using cluster = await openFor(made)
+  const members = await membersOf(cluster, 'Error while verifying ID against known members: ')
+  const hints = members
+    .filter(({ name }) => name === id)
+    .map((member) => {
+      const line = `Found a member named ${member.name}; if this is correct, please use its ID, eg:`
+      return `${line}\n\tmuster member remove ${member.id}\n`
+    })
+  if (!members.some((member) => member.id === id)) {
+    throw new CommandFailed(STATUS.wrong, ...hints, `Couldn't find a member in the cluster with an ID of ${id}.`)
+  }
+  const before = `Received an error trying to remove member ${id}: `
+  await change(cluster, 'DELETE', id, [204, 410], { before, ...made.opts<WaitFlags>() })
+  printLine(`Removed member ${id} from cluster`)
+}
+
+async function update(made: Command): Promise<void> {
+  const [id = '', urls = ''] = made.args
+  if (made.args.length !== 2) {
+    const sentence = 'Provide an ID and a list of comma separated peerURL'
+    throw new CommandFailed(STATUS.wrong, `${sentence} (0xabcd http://example.com,http://example1.com)`)
+  }
+  await using cluster = await openFor(made)
+  const peerURLs = urls.split(',').map(checkedPeerUrl).sort()
+  const { status, text } = await change(cluster, 'PUT', id, [204, 404, 409], { body: { peerURLs } })
+  if (status !== 204) throw new CommandFailed(STATUS.wrong, messageIn(text))
+  printLine(`Updated member with ID ${id} in cluster`)
+}
+
+function openFor(made: Command): Promise<Cluster> {
+  return Cluster.open(made.optsWithGlobals<ConnectionFlags>())
+}
+
+async function membersOf(cluster: Cluster, before = ''): Promise<readonly Member[]> {
+  try {
+    return await cluster.members()
+  } catch (error) {
+    throw plain(error, before)
+  }
+}
+
+async function leaderOf(cluster: Cluster): Promise<Member> {
+  try {
+    const { status, text } = await cluster.ask({ method: 'GET', target: '/v2/members/leader' })
+    if (status !== 200) throw new AskFailed(`unexpected status code ${status}`)
+    return parseJson(text) as Member
+  } catch (error) {
+    throw plain(error, 'Failed to get leader:  ')
+  }
+}
+
+interface ChangeWords extends WaitFlags {
+  /** Sent as JSON. */
+  readonly body?: object
+  /** Stands before the sentence of a failure. */
+  readonly before?: string
+}
+
+/** @param accepted Statuses with an answer; others are an error. */
+async function change(
+  cluster: Cluster,
+  method: 'POST' | 'PUT' | 'DELETE',
+  id: string,
+  accepted: readonly number[],
+  { body, before = '', ...words }: ChangeWords,
+): Promise<{ readonly status: number; readonly text: string }> {
+  try {
+    const json = body === undefined ? {} : { body: JSON.stringify(body), json: true }
+    const reply = await retrying(words, () => cluster.ask({ method, target: pathUrl('members', id), ...json }))
+    if (!accepted.includes(reply.status)) throw new AskFailed(`unexpected status code ${reply.status}`)
+    return reply
+  } catch (error) {
+    throw plain(error, before)
+  }
+}
+
+/** The sentence in an answer of the members' and users' APIs. @throws AskFailed when there is none. */
+export function messageIn(text: string): string {
+  return (parseJson(text) as { readonly message?: string } | null)?.message ?? ''
+}
+
+/** A URL that a member may have for others. @throws CommandFailed on anything else. */
+function checkedPeerUrl(text: string): string {
+  const url = text.trim()
+  const [, scheme = '', host = '', rest = ''] = /^(?:([a-z][\w+.-]*):)?(?:\/\/([^/?#]*))?(.*)$/is.exec(url) ?? []
+  const [port] = /:[^:\]]*$/.exec(host) ?? [':']
+  if (!/^:\d*$/.test(port)) {
+    throw new CommandFailed(
+      STATUS.wrong,
+      `parse ${JSON.stringify(url)}: invalid port ${JSON.stringify(port)} after host`,
+    )
+  }
+  if (host.includes(' ')) {
+    throw new CommandFailed(STATUS.wrong, `parse ${JSON.stringify(url)}: invalid character " " in host name`)
+  }
+  if (!/^(https?|unixs?)$/.test(scheme)) {
+    throw new CommandFailed(STATUS.wrong, `URL scheme must be http, https, unix, or unixs: ${url}`)
+  }
+  if (!/^(\[[^\]]*\]|[^:[\]]*):[^:]*$/.test(host)) {
+    throw new CommandFailed(STATUS.wrong, `URL address does not have the form "host:port": ${url}`)
+  }
+  if (rest.startsWith('/')) throw new CommandFailed(STATUS.wrong, `URL must not contain a path: ${url}`)
+  return url
+}

@@ -1,0 +1,268 @@
+/**
+ * `muster status`: how every member is, by its own account.
+ *
+ * Owns: whom to ask what, what counts as an alarm, exit status. Leaves to others: the table (status-table).
+ *
+ * Works in part against etcd, which tells less: no term without a key, no memory of a member that hides its metrics.
+ */
+import process from 'node:process'
+import type { Command } from 'commander'
+import { ClusterClient } from '../../../src/client/cluster-client.ts'
+import { ClientError } from '../../../src/client/errors.ts'
+import { ShortWire } from '../../../src/client/short-wire.ts'
+import type { Status } from '../../../src/client/status.ts'
+import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
+import { PublishedUrls } from '../cli/endpoints.ts'
+import { failureText, say } from '../cli/exit.ts'
+import { examples } from '../etcdctl/command.ts'
+import { NOT_ASKED, renderStatus } from './status-table.ts'
+
+/** A follower that is behind by more is reported: what is under way between asking one member and the next is less. */
+const LAG_MAX = 5_000
+const TIMEOUT_MS_DEFAULT = 2_000
+
+/** Exit statuses, as those of `muster cluster-health`. */
+const EXIT = { well: 0, wrong: 1, noConnection: 2, unwell: 5 } as const
+
+/** Nobody could be asked. */
+const UNASKED: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUSTER_CLIENT_TIMEOUT'])
+
+/** One member. */
+export interface MemberReport {
+  readonly id: string
+  readonly name: string
+  readonly peerURLs: readonly string[]
+  readonly clientURLs: readonly string[]
+  /** By its own account; undefined: it could not be asked. */
+  readonly status: Status | undefined
+  /** Indexes behind the farthest member; undefined: not known. */
+  readonly lag: number | undefined
+  readonly healthy: boolean
+  /** It does not vote yet, as the leader tells, or any member where that one cannot be asked. */
+  readonly learner: boolean
+  /** Bytes of the process; undefined: not told. */
+  readonly memoryBytes: number | undefined
+  /** Bytes on disk; undefined: not told. */
+  readonly storageBytes: number | undefined
+  /** What is wrong with it; empty: nothing. */
+  readonly problem: string
+}
+
+/** The cluster. */
+export interface ClusterReport {
+  readonly healthy: boolean
+  readonly clusterId: string
+  /** Id of the leader that most members follow; undefined: none. */
+  readonly leader: string | undefined
+  readonly term: number
+  readonly storeIndex: number
+  readonly members: readonly MemberReport[]
+  /** A sentence for everything that is not as it should be. */
+  readonly alarms: readonly string[]
+}
+
+interface StatusWords extends ConnectionFlags {
+  readonly json?: boolean
+}
+
+const HELP = `
+LAG is the number of raft entries by which a member is behind the most advanced one. MEMORY is that of its process, DISK the
+size of its data. A learner has not caught up yet and does not vote.
+
+Exit status: 0: all is well; 5: there is a problem, which the lines below the table name; 2: no member answers; 1: any other
+error.
+${examples('status', 'status --endpoints http://10.0.0.1:2379 --json', 'status >/dev/null || page-somebody')}`
+
+/** Adds the command. */
+export function addStatus(program: Command): void {
+  const command = program
+    .command('status')
+    .description(
+      'show members, leader, term, indexes, lag, memory and alarms; the exit status says whether all is well',
+    )
+    .option('--json', 'print one line of JSON; the same as -o json')
+    .addHelpText('after', HELP)
+    .action(async () => {
+      process.exitCode = await run(command.optsWithGlobals())
+    })
+}
+
+async function run(words: StatusWords): Promise<number> {
+  try {
+    const options = { timeoutMs: TIMEOUT_MS_DEFAULT, ...(await connectionOf(words)), retry: { attemptsMax: 3 } }
+    await using client = new ClusterClient(options, (settings) => new ShortWire(settings))
+    const report = await reportOn(client, words.sync === false ? undefined : new PublishedUrls(client.endpoints))
+    const asJson = words.json === true || words.output === 'json'
+    process.stdout.write(asJson ? `${JSON.stringify(report)}\n` : renderStatus(report))
+    return report.healthy ? EXIT.well : EXIT.unwell
+  } catch (error) {
+    if (!(error instanceof Error) || error instanceof TypeError) throw error
+    say(failureText(error))
+    return error instanceof ClientError && UNASKED.has(error.code) ? EXIT.noConnection : EXIT.wrong
+  }
+}
+
+/** @param published Undefined: only the endpoints that were given are asked. */
+async function reportOn(client: ClusterClient, published: PublishedUrls | undefined): Promise<ClusterReport> {
+  const given = client.endpoints
+  const members = await client.members.list()
+  const first =
+    published === undefined
+      ? members.map((member) => silent(member, NOT_ASKED))
+      : await Promise.all(members.map((member) => askMember(client, published, member)))
+  const asked = first.every(({ status }) => status !== undefined) ? first : await askGiven(client, given, first)
+  const farthest = Math.max(0, ...asked.map(({ status }) => status?.raftIndex ?? 0))
+  const reports = asked.map((member) => {
+    const index = member.status?.raftIndex ?? 0
+    const lag = index === 0 ? undefined : farthest - index
+    const isBehind = member.problem === '' && lag !== undefined && lag > LAG_MAX
+    return isBehind ? { ...member, lag, problem: `is ${lag} entries behind` } : { ...member, lag }
+  })
+  const alive = reports.flatMap(({ status }) => (status === undefined ? [] : [status]))
+  const leader = mostCommon(alive.map((status) => status.leader))
+  const teller = alive.find(({ member }) => member.id === leader) ?? alive[0]
+  const alarms = alarmsOf(reports, alive, leader)
+  return {
+    healthy: alarms.length === 0,
+    clusterId: alive.map(({ clusterId }) => clusterId).find((id) => id !== '') ?? '',
+    leader,
+    term: Math.max(0, ...alive.map(({ term }) => term)),
+    storeIndex: Math.max(0, ...alive.map(({ storeIndex }) => storeIndex)),
+    members: reports.map((report) => ({ ...report, learner: teller?.learners.includes(report.id) === true })),
+    alarms,
+  }
+}
+
+type Asked = Omit<MemberReport, 'lag' | 'learner'>
+
+interface Listed {
+  readonly id: string
+  readonly name: string
+  readonly peerURLs: readonly string[]
+  readonly clientURLs: readonly string[]
+}
+
+/** Asks a member at the first of its URLs where it answers. */
+async function askMember(client: ClusterClient, published: PublishedUrls, member: Listed): Promise<Asked> {
+  let problem = member.name === '' ? 'was added and has not started' : 'publishes no client URL'
+  for (const endpoint of member.clientURLs) {
+    if (!published.mayAsk(endpoint)) {
+      problem = `cannot be asked: it publishes ${endpoint}, and the endpoints given are https`
+      continue
+    }
+    try {
+      return await lookAt(client, member, await client.status({ endpoint }))
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      problem = `cannot be asked: ${error.message}`
+    }
+  }
+  return silent(member, problem)
+}
+
+/** Members that were not to be had at what they publish may be behind the endpoints that were given: a port of a container, a tunnel. */
+async function askGiven(
+  client: ClusterClient,
+  given: readonly string[],
+  members: readonly Asked[],
+): Promise<readonly Asked[]> {
+  const found = new Map<string, Status>()
+  const ask = async (endpoint: string): Promise<void> => {
+    try {
+      const status = await client.status({ endpoint })
+      found.set(status.member.id, status)
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+    }
+  }
+  await Promise.all(given.map(ask))
+  return Promise.all(
+    members.map((member) => {
+      const status = member.status === undefined ? found.get(member.id) : undefined
+      return status === undefined ? member : lookAt(client, member, status)
+    }),
+  )
+}
+
+async function lookAt(
+  client: ClusterClient,
+  { id, name, peerURLs, clientURLs }: Listed,
+  status: Status,
+): Promise<Asked> {
+  const { endpoint } = status
+  const [healthy, sizes] = await Promise.all([isHealthy(client, endpoint), sizesOf(client, endpoint)])
+  const storageBytes = status.dataBytes ?? sizes.storageBytes
+  const own = { id, name, peerURLs, clientURLs, status, healthy, ...sizes, storageBytes }
+  return { ...own, problem: problemOf(status, healthy) }
+}
+
+/** One of whom nothing is known but what the others list. */
+function silent({ id, name, peerURLs, clientURLs }: Listed, problem: string): Asked {
+  const unknown = { status: undefined, healthy: false, memoryBytes: undefined, storageBytes: undefined }
+  return { id, name, peerURLs, clientURLs, ...unknown, problem }
+}
+
+function problemOf({ alarms }: Status, healthy: boolean): string {
+  if (alarms.length > 0) return `raises an alarm: ${alarms.join('; ')}`
+  return healthy ? '' : 'says that it is not healthy'
+}
+
+async function isHealthy(client: ClusterClient, endpoint: string): Promise<boolean> {
+  try {
+    const { status, text } = await client.request('GET', '/health', { endpoint })
+    return status === 200 && /"health":\s*"?true"?/.test(text)
+  } catch (error) {
+    if (error instanceof ClientError) return false
+    throw error
+  }
+}
+
+async function sizesOf(
+  client: ClusterClient,
+  endpoint: string,
+): Promise<{ readonly memoryBytes: number | undefined; readonly storageBytes: number | undefined }> {
+  try {
+    const { text } = await client.request('GET', '/metrics', { endpoint })
+    const memoryBytes = metric(text, 'process_resident_memory_bytes')
+    return { memoryBytes, storageBytes: metric(text, 'etcd_mvcc_db_total_size_in_bytes') }
+  } catch (error) {
+    if (error instanceof ClientError) return { memoryBytes: undefined, storageBytes: undefined }
+    throw error
+  }
+}
+
+function metric(text: string, name: string): number | undefined {
+  const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]
+  return value === undefined || value.toLowerCase() === 'nan' ? undefined : Number(value)
+}
+
+function alarmsOf(all: readonly Asked[], alive: readonly Status[], leader: string | undefined): readonly string[] {
+  const members = all.filter(({ problem }) => problem !== NOT_ASKED)
+  const alarms = members
+    .filter(({ problem }) => problem !== '')
+    .map(({ id, name, problem }) => `member ${name === '' ? id : name} ${problem}`)
+  // Of members that could not be asked nothing is said.
+  if (alive.length === 0) alarms.push('no member could be asked, so it is not known whether there is a leader')
+  else if (leader === undefined) {
+    const isAll = alive.length === all.length
+    alarms.push(
+      isAll
+        ? 'no member knows a leader: writes fail until one is elected'
+        : 'no member that was asked knows a leader: writes to these fail until one is elected',
+    )
+  } else if (alive.some((status) => status.leader !== leader)) alarms.push('members follow different leaders, or none')
+  if (alive.length > 0 && alive.length * 2 <= members.length) {
+    alarms.push(`only ${alive.length} of ${members.length} members can be asked: there may be no majority`)
+  }
+  if (new Set(alive.map(({ clusterId }) => clusterId).filter((id) => id !== '')).size > 1) {
+    alarms.push('members of different clusters answer: look at their URLs')
+  }
+  if (new Set(alive.map(({ version }) => version)).size > 1) alarms.push('members run different versions')
+  return alarms
+}
+
+function mostCommon(leaders: readonly (string | undefined)[]): string | undefined {
+  const counts = new Map<string, number>()
+  for (const leader of leaders) if (leader !== undefined) counts.set(leader, (counts.get(leader) ?? 0) + 1)
+  return [...counts].sort(([, one], [, other]) => other - one)[0]?.[0]
+}

@@ -1,0 +1,108 @@
+/**
+ * `muster lock NAME -- COMMAND…`: runs a command under a lock, on one machine of many at a time.
+ *
+ * Owns: its words, waiting. Leaves to others: the lock (`src/client/coordination/`), the command's life (held-command).
+ */
+import process from 'node:process'
+import type { Command } from 'commander'
+import { MusterClient } from '../../../src/client/client.ts'
+import { acquireLock, type Lock } from '../../../src/client/coordination/lock.ts'
+import { ClientError } from '../../../src/client/errors.ts'
+import { TIMER_MS_MAX } from '../../../src/client/options.ts'
+import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
+import { failureText, say } from '../cli/exit.ts'
+import { timeMs } from '../cli/go-values.ts'
+import { failed, HELD_EXIT, HELD_HELP, pathOf, Waiting } from './held-command.ts'
+
+interface LockWords extends ConnectionFlags {
+  /** Seconds. */
+  readonly ttl: number
+  /** Milliseconds. */
+  readonly wait?: number
+  readonly quiet?: boolean
+}
+
+const HELP = `
+Whoever asks first gets the lock first. The command finds MUSTER_LOCK_NAME, MUSTER_LOCK_KEY and MUSTER_LOCK_FENCE in its
+environment. If the lock is lost, the command gets TERM, and KILL after a tenth of the TTL.
+
+After a machine has slept or a process was paused, a command may run on for a moment although somebody else has the lock.
+To be safe, send MUSTER_LOCK_FENCE with each of its writes, and let the receiver refuse numbers lower than the highest
+it has seen. The number grows from holder to holder.
+${HELD_HELP}
+
+Examples:
+  muster lock nightly -- ./backup.sh
+  muster lock --wait 0s /jobs/mail -- ./send.sh || echo "somebody else does it"
+  muster lock --ttl 60 migrate -- sh -c 'migrate --token $MUSTER_LOCK_FENCE'`
+
+/** Adds the command. */
+export function addLock(program: Command): void {
+  program
+    .command('lock')
+    .description('run a command while holding a lock, so on one machine at a time')
+    .argument('<NAME>', 'name of the lock, a path such as /jobs/mail')
+    .argument('<COMMAND...>', 'the command to run, after --')
+    .option('--ttl <SECONDS>', 'how long the lock stays taken if this process dies', wholeNumber(1, 86_400), 10)
+    .option('--wait <DURATION>', 'give up after this time; 0s: at once (default: never)', timeMs)
+    .option('-q, --quiet', 'print nothing while waiting')
+    .addHelpText('after', HELP)
+    .action(async (name: string, command: readonly string[], _words: object, self: Command) => {
+      process.exitCode = await run(pathOf(name), command, self.optsWithGlobals())
+    })
+}
+
+async function run(path: string, command: readonly string[], words: LockWords): Promise<number> {
+  const waiting = new Waiting()
+  try {
+    await using client = new MusterClient(await connectionOf(words))
+    const lock = await acquire(client, path, words, waiting.signal)
+    if (lock === undefined) {
+      say(`the lock "${path}" could not be had in time`)
+      return HELD_EXIT.notInTime
+    }
+    const env = { MUSTER_LOCK_NAME: path, MUSTER_LOCK_FENCE: `${lock.fence}`, MUSTER_LOCK_KEY: lock.key }
+    const status = await waiting.run({ signal: lock.signal, ttl: words.ttl, command, env })
+    if (status === HELD_EXIT.lost && lock.signal.aborted) {
+      say(`the lock "${path}" was lost, the command was ended: ${failureText(lock.signal.reason)}`)
+    }
+    await lock.unlock()
+    return status
+  } catch (error) {
+    return failed(error, 'lock', path)
+  } finally {
+    waiting.end()
+  }
+}
+
+/** Undefined: not in time. @throws ClientError when the cluster cannot be asked at first; the signal's reason. */
+async function acquire(
+  client: MusterClient,
+  path: string,
+  { ttl, wait, quiet = false }: LockWords,
+  interrupted: AbortSignal,
+): Promise<Lock | undefined> {
+  const late = new AbortController()
+  const timer =
+    wait === undefined || wait === 0 ? undefined : setTimeout(() => late.abort(), Math.min(wait, TIMER_MS_MAX))
+  const signal = AbortSignal.any([interrupted, late.signal])
+  let waits = false
+  const onWait = (holder: string): void => {
+    if (!waits && !quiet) say(`the lock "${path}" is held by ${holder || 'somebody'}${wait === 0 ? '' : ': waiting'}`)
+    waits = true
+    if (wait === 0) late.abort()
+  }
+  try {
+    for (;;) {
+      try {
+        return await acquireLock(client, path, { ttl, signal, onWait })
+      } catch (error) {
+        if (late.signal.aborted && !interrupted.aborted) return undefined
+        // Whoever has waited once waits on: the cluster will come back.
+        if (!waits || !(error instanceof ClientError) || !error.retriable) throw error
+      }
+    }
+  } finally {
+    clearTimeout(timer)
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * `muster env`: runs a command with keys as its environment, and tells it of changes.
+ *
+ * Owns: its words, help, signals, exit status. Leaves to others: the work (`src/agents/render/`).
+ */
+import process from 'node:process'
+import { type Command, Option } from 'commander'
+import type { Wait } from '../../../src/agents/render/duration.ts'
+import { EnvRunner } from '../../../src/agents/render/env-runner.ts'
+import { reasonOf } from '../../../src/agents/render/errors.ts'
+import { readOnce } from '../../../src/agents/render/feed.ts'
+import { Follower } from '../../../src/agents/render/follower.ts'
+import { StoreHealth } from '../../../src/agents/render/store-health.ts'
+import { Supervised } from '../../../src/agents/render/supervised.ts'
+import type { RenderLog } from '../../../src/agents/render/template-job.ts'
+import { MusterClient } from '../../../src/client/client.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { withManners } from '../cli/arguments.ts'
+import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
+import { failureText, say } from '../cli/exit.ts'
+import { killOptions, signalOf, waitOf } from './render-flags.ts'
+
+interface EnvWords extends ConnectionFlags {
+  readonly onetime?: boolean
+  readonly signal?: NodeJS.Signals
+  readonly restart?: boolean
+  readonly pristine?: boolean
+  readonly upcase: boolean
+  readonly wait: Wait
+  readonly killSignal: NodeJS.Signals
+  readonly killTimeout: number
+}
+
+const WAIT_DEFAULT: Wait = { minMs: 1_000, maxMs: 10_000 }
+/** Signals that the command gets when we get them. */
+const FORWARDED: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH']
+
+const HELP = `
+With PREFIX /app, the key /app/db/url becomes the variable DB_URL: letters become capitals, and other characters except
+digits become _. If two keys give the same name, the one that sorts last is used.
+
+COMMAND is restarted when keys change, or gets --signal and reads them itself. While the store is unreachable, nothing
+changes.
+
+Signals: TERM and INT stop COMMAND and exit. HUP, QUIT, USR1, USR2 and WINCH are passed on.
+Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended it; 126 or 127 if it cannot be started;
+1 if the keys cannot be read (--onetime).
+
+Examples:
+  muster env /app -- node server.js
+  muster env --signal HUP /config/web -- ./web
+  muster env --onetime --pristine /app -- env`
+
+/** Adds the command. */
+export function addEnv(program: Command): void {
+  const command = program
+    .command('env')
+    .description('run a program with keys as its environment, and restart it when they change')
+    .argument('<PREFIX>', 'directory or key')
+    .argument('<COMMAND...>', 'program to run; after --')
+  const options = [
+    new Option('--onetime', 'do not follow later changes'),
+    new Option('--signal <SIGNAL>', 'after a change, send this signal instead of restarting').argParser(signalOf),
+    new Option('--restart', 'restart COMMAND after a change (default, unless --signal is given)'),
+    new Option('--pristine', 'pass only the keys, no other variables'),
+    new Option('--no-upcase', 'do not change letters to capitals'),
+    new Option('--wait <MIN[:MAX]>', 'how long to wait for further changes, and at most')
+      .argParser(waitOf)
+      .default(WAIT_DEFAULT, '1s:10s'),
+    ...killOptions(),
+  ]
+  for (const option of options) command.addOption(option)
+  withManners(command, { takesDashes: true })
+    .addHelpText('after', HELP)
+    .action(async (prefix: string, argv: readonly string[], _options: object, self: Command) => {
+      process.exitCode = await begin(self.optsWithGlobals(), prefix, argv)
+    })
+}
+
+async function begin(words: EnvWords, prefix: string, argv: readonly string[]): Promise<number> {
+  const { log, flush } = createLog({
+    level: 'info',
+    format: 'pretty',
+    descriptor: 2,
+    colours: process.stderr.isTTY === true,
+  })
+  try {
+    return await run(words, keyPath(prefix), argv, log)
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    say(failureText(error))
+    return 1
+  } finally {
+    await flush()
+  }
+}
+
+async function run(words: EnvWords, prefix: string, argv: readonly string[], log: RenderLog): Promise<number> {
+  const [name = '', ...args] = argv
+  const command = new Supervised({ command: name, args, killSignal: words.killSignal, killMs: words.killTimeout })
+  const runner = new EnvRunner({
+    rules: { prefix, upcase: words.upcase },
+    wait: words.wait,
+    signal: words.restart === true ? undefined : words.signal,
+    env: words.pristine === true ? {} : process.env,
+    command,
+    log,
+  })
+  const over = new AbortController()
+  const pass = (signal: NodeJS.Signals): void => {
+    try {
+      command.signal(signal)
+    } catch (error) {
+      log.warn({ signal }, reasonOf(error))
+    }
+  }
+  const end = (): void => {
+    // Asked twice, it does not wait for the command.
+    if (over.signal.aborted) pass('SIGKILL')
+    over.abort()
+    void command.end()
+  }
+  process.on('SIGINT', end).on('SIGTERM', end)
+  for (const signal of FORWARDED) process.on(signal, pass)
+  const store = new StoreHealth(log)
+  await using client = new MusterClient({ ...(await connectionOf(words)), hooks: store.hooks })
+  if (words.onetime === true) {
+    runner.start(await readOnce(client, prefix, over.signal))
+    return command.done
+  }
+  const follower = new Follower(client, log)
+  const status = await runner.follow(follower.feed(prefix))
+  await follower.close()
+  return status
+}

@@ -1,0 +1,268 @@
+/**
+ * What `muster render` is told: its words, before them confd's settings file and variables.
+ *
+ * Owns: confd's flags, which of words, variables and file counts, and how they name the cluster. Leaves to others: the work.
+ */
+import { resolveSrv } from 'node:dns/promises'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import process from 'node:process'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { parseListen } from '../../../src/agents/ambassador/settings.ts'
+import { DURATION_MAX, DURATION_MS_MAX, parseWait, type Wait } from '../../../src/agents/render/duration.ts'
+import { reasonOf } from '../../../src/agents/render/errors.ts'
+import { parseSignal } from '../../../src/agents/render/fields.ts'
+import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
+import type { StatusAddress } from '../../../src/agents/render/status-server.ts'
+import { type ConnectionFlags, wholeNumber } from '../cli/connection.ts'
+import { ourVariable } from '../cli/endpoints.ts'
+import { timeMs } from '../cli/go-values.ts'
+
+const CONFDIR_DEFAULT = '/etc/confd'
+const CONFIG_FILE_DEFAULT = '/etc/confd/confd.toml'
+const INTERVAL_S_DEFAULT = 600
+/** confd's names, also those of its early versions. */
+const LEVELS: Readonly<Record<string, string>> = {
+  ...{ panic: 'fatal', fatal: 'fatal', error: 'error', warn: 'warn', warning: 'warn', notice: 'info', info: 'info' },
+  ...{ debug: 'debug', trace: 'debug' },
+}
+
+/** confd's flags for its other backends and for PGP. */
+const MEANINGLESS = [
+  ...['app-id', 'auth-token', 'auth-type', 'file', 'filter', 'path', 'role-id', 'secret-id', 'secret-keyring'],
+  ...['separator', 'table', 'user-id'],
+]
+
+/** What commander makes of the words. */
+export interface RenderFlags extends ConnectionFlags {
+  readonly backend?: string
+  readonly confdir?: string
+  readonly configFile?: string
+  readonly interval?: number
+  readonly keepStageFile?: boolean
+  readonly logLevel?: string
+  readonly node?: readonly string[]
+  readonly noop?: boolean
+  readonly onetime?: boolean
+  readonly prefix?: string
+  readonly scheme?: string
+  readonly srvDomain?: string
+  readonly srvRecord?: string
+  readonly syncOnly?: boolean
+  readonly watch?: boolean
+  readonly basicAuth?: boolean
+  readonly password?: string
+  readonly clientCaKeys?: string
+  readonly clientCakeys?: string
+  readonly clientCert?: string
+  readonly clientKey?: string
+  readonly clientInsecure?: boolean
+  readonly quiet?: boolean
+  readonly verbose?: boolean
+  readonly wait?: Wait
+  readonly statusAddr?: StatusAddress
+  readonly reloadSignal?: NodeJS.Signals
+  readonly restart?: boolean
+  readonly killSignal: NodeJS.Signals
+  readonly killTimeout: number
+}
+
+/** Everything decided. */
+export interface RenderSettings {
+  readonly connection: ConnectionFlags
+  readonly confdir: string
+  readonly prefix: string
+  readonly mode: 'once' | 'every' | 'follow'
+  readonly intervalMs: number
+  readonly noop: boolean
+  readonly syncOnly: boolean
+  readonly keepStageFile: boolean
+  /** Servers may show any certificate. */
+  readonly isInsecure: boolean
+  readonly logLevel: string
+  /** What words and settings file say that does not count, or should be known, a sentence each. */
+  readonly warnings: readonly string[]
+}
+
+/** Adds the options of confd, and ours. */
+export function addRenderOptions(command: Command): Command {
+  const options = [
+    new Option('--confdir <DIR>', `directory with conf.d and templates (default: ${CONFDIR_DEFAULT})`),
+    new Option(
+      '--config-file <FILE>',
+      `settings file of confd (default: confd.toml in --confdir, otherwise ${CONFIG_FILE_DEFAULT})`,
+    ),
+    new Option('--onetime', 'write all files once and exit; status 1 if one could not be written'),
+    new Option('--noop', 'change nothing, but log what would change'),
+    new Option('--watch', 'update files after each change (default, unless --interval is given)'),
+    new Option('--interval <SECONDS>', 'update files at this interval instead').argParser(
+      wholeNumber(1, INTERVAL_S_MAX),
+    ),
+    new Option('--prefix <PATH>', 'put in front of all keys, instead of the prefixes in the resources'),
+    new Option('--node <URL>', 'server; may be repeated; the same as --endpoints').argParser(collect),
+    new Option('--wait <MIN[:MAX]>', 'how long to wait for further changes, and at most (default: 20ms:1s)').argParser(
+      waitOf,
+    ),
+    new Option(
+      '--status-addr <[HOST]:PORT>',
+      'serve /status, /metrics and /health; :PORT is for this machine only',
+    ).argParser(addressOf),
+    new Option('--reload-signal <SIGNAL>', 'signal that COMMAND gets after a change (default: HUP)').argParser(
+      signalOf,
+    ),
+    new Option('--restart', 'restart COMMAND after a change instead'),
+    ...killOptions(),
+    new Option('--sync-only', 'write files without check_cmd and without reloading'),
+    new Option('--keep-stage-file', 'keep the temporary file next to the written one'),
+    new Option('--log-level <LEVEL>', 'error, warn, info or debug (default: info)'),
+    new Option('--quiet', 'the same as --log-level error').hideHelp(),
+    new Option('--verbose', 'the same as --log-level info').hideHelp(),
+    new Option('--client-ca-keys <FILE>', 'the same as --cacert').hideHelp(),
+    new Option('--client-cakeys <FILE>', 'the same as --cacert').hideHelp(),
+    new Option('--client-cert <FILE>', 'the same as --cert').hideHelp(),
+    new Option('--client-key <FILE>', 'the same as --key').hideHelp(),
+    new Option('--client-insecure', 'accept any server certificate').hideHelp(),
+    new Option('--password <PASSWORD>', 'password for --username; safer in confd.toml'),
+    new Option('--basic-auth', 'has no effect: --username is enough').hideHelp(),
+    new Option('--backend <NAME>', 'only etcd').hideHelp(),
+    new Option('--scheme <SCHEME>', 'http or https, for servers found with --srv-domain').hideHelp(),
+    new Option('--srv-domain <DOMAIN>', 'find the servers through the record _etcd._tcp.DOMAIN').hideHelp(),
+    new Option('--srv-record <NAME>', 'find the servers through this SRV record').hideHelp(),
+  ]
+  for (const option of options) command.addOption(option)
+  for (const name of MEANINGLESS) command.addOption(new Option(`--${name} <VALUE>`, 'has no effect').hideHelp())
+  return command
+}
+
+/** How a command that lives with its files or keys is ended. */
+export function killOptions(): readonly Option[] {
+  return [
+    new Option('--kill-signal <SIGNAL>', 'signal that stops COMMAND').argParser(signalOf).default('SIGTERM', 'TERM'),
+    new Option('--kill-timeout <DURATION>', 'when to kill COMMAND if it does not stop')
+      .argParser(boundedMs)
+      .default(10_000, '10s'),
+  ]
+}
+
+function boundedMs(text: string): number {
+  const ms = timeMs(text)
+  if (ms <= DURATION_MS_MAX) return ms
+  throw new InvalidArgumentError(`expected a duration from 0 to ${DURATION_MAX}`)
+}
+
+/** By the rule of all the tool's addresses: without a host it is for this machine only. */
+function addressOf(text: string): StatusAddress {
+  try {
+    return parseListen(text)
+  } catch (error) {
+    throw new InvalidArgumentError(reasonOf(error))
+  }
+}
+
+export function waitOf(text: string): Wait {
+  const wait = parseWait(text)
+  if (wait === undefined)
+    throw new InvalidArgumentError(`expected a duration, or two like 2s:10s, up to ${DURATION_MAX}`)
+  return wait
+}
+
+export function signalOf(text: string): NodeJS.Signals {
+  const signal = parseSignal(text)
+  if (signal === undefined) throw new InvalidArgumentError('expected a signal like HUP')
+  return signal
+}
+
+function collect(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, text]
+}
+
+/** Decides: words first, then the file, then variables. @throws RenderError; Error when words make no sense. */
+export async function settingsOf(words: RenderFlags): Promise<RenderSettings> {
+  const path = settingsPath(words)
+  const file = readConfdSettings(path, process.env)
+  const backend = words.backend ?? file.backend ?? 'etcd'
+  if (backend !== 'etcd') throw new Error(`the backend ${backend} is not supported: only etcd, with the v2 API`)
+  const seconds = words.interval ?? file.interval
+  const watches = words.watch ?? file.watch ?? seconds === undefined
+  return {
+    connection: await connectionWords(words, file),
+    confdir: words.confdir ?? file.confdir ?? CONFDIR_DEFAULT,
+    prefix: words.prefix ?? file.prefix ?? '',
+    mode: words.onetime === true ? 'once' : watches ? 'follow' : 'every',
+    intervalMs: (seconds ?? INTERVAL_S_DEFAULT) * 1000,
+    noop: words.noop ?? file.noop ?? false,
+    syncOnly: words.syncOnly ?? file.syncOnly ?? false,
+    keepStageFile: words.keepStageFile ?? false,
+    isInsecure: words.clientInsecure ?? file.clientInsecure ?? false,
+    logLevel: levelOf(words, file),
+    warnings: warningsOn(words, file, path),
+  }
+}
+
+/** confd has its settings in one place, whatever its directory is. Beside the templates they have been found by muster from the start. */
+function settingsPath({ configFile, confdir }: RenderFlags): string {
+  if (configFile !== undefined) return configFile
+  const beside = join(confdir ?? CONFDIR_DEFAULT, 'confd.toml')
+  return existsSync(beside) ? beside : CONFIG_FILE_DEFAULT
+}
+
+function warningsOn(words: RenderFlags, file: ConfdSettings, path: string): readonly string[] {
+  const warnings: string[] = []
+  if (words.configFile !== undefined && !existsSync(path)) warnings.push(`the settings file ${path} does not exist`)
+  if (file.unknown.length > 0) warnings.push(`${path} has settings without effect: ${file.unknown.join(', ')}`)
+  // confd 0.16 takes the file's, against its own documentation, so somebody may have got used to that.
+  for (const name of ['prefix', 'confdir', 'noop', 'interval'] as const) {
+    const [word, setting] = [words[name], file[name]]
+    if (word !== undefined && setting !== undefined && word !== setting)
+      warnings.push(`--${name} ${word} is used, not ${name} = ${JSON.stringify(setting)} in ${path}`)
+  }
+  const given = MEANINGLESS.filter((name) => new Option(`--${name} <VALUE>`).attributeName() in words)
+  if (given.length > 0) warnings.push(`no effect: --${given.join(', --')}`)
+  if (words.clientInsecure ?? file.clientInsecure)
+    warnings.push('client-insecure: server certificates are not checked, so anybody can pretend to be a server')
+  return warnings
+}
+
+/** The words that say which cluster, where confd's say something. */
+async function connectionWords(words: RenderFlags, file: ConfdSettings): Promise<ConnectionFlags> {
+  const nodes = await nodesOf(words, file)
+  const caFile = words.clientCaKeys ?? words.clientCakeys ?? words.caFile ?? file.clientCaKeys
+  const certFile = words.clientCert ?? words.certFile ?? file.clientCert
+  const keyFile = words.clientKey ?? words.keyFile ?? file.clientKey
+  const user = words.username ?? file.username
+  const password = words.password ?? file.password
+  return {
+    ...words,
+    ...(nodes.length === 0 ? {} : { endpoints: nodes.join(',') }),
+    ...(caFile === undefined ? {} : { caFile }),
+    ...(certFile === undefined ? {} : { certFile }),
+    ...(keyFile === undefined ? {} : { keyFile }),
+    ...(user === undefined
+      ? {}
+      : { username: password === undefined || user.includes(':') ? user : `${user}:${password}` }),
+  }
+}
+
+/** Empty: nothing of confd's says which servers. */
+async function nodesOf(words: RenderFlags, file: ConfdSettings): Promise<readonly string[]> {
+  if (words.node !== undefined) return words.node
+  if (words.endpoints !== undefined || words.endpoint !== undefined || words.peers !== undefined) return []
+  const domain = words.srvDomain ?? file.srvDomain
+  const record = words.srvRecord ?? file.srvRecord ?? (domain === undefined ? undefined : `_etcd._tcp.${domain}`)
+  if (record !== undefined) {
+    const scheme = words.scheme ?? file.scheme ?? 'http'
+    const found = await resolveSrv(record)
+    return found.map(({ name, port }) => `${scheme}://${name.replace(/\.$/, '')}:${port}`)
+  }
+  return ourVariable('ENDPOINTS') === undefined ? file.nodes : []
+}
+
+function levelOf({ logLevel, quiet, verbose, debug }: RenderFlags, file: ConfdSettings): string {
+  if (logLevel === undefined && debug === true) return 'debug'
+  if (logLevel === undefined && quiet === true) return 'error'
+  if (logLevel === undefined && verbose === true) return 'info'
+  const level = logLevel ?? file.logLevel ?? 'info'
+  const known = LEVELS[level.toLowerCase()]
+  if (known !== undefined) return known
+  throw new Error(`unknown log level ${level}: expected error, warn, info or debug`)
+}

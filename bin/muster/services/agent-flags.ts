@@ -1,0 +1,104 @@
+/**
+ * The words that `muster register` and `muster registrator` share.
+ *
+ * Owns: their options, and where agents of this user have their sockets.
+ */
+import { tmpdir, userInfo } from 'node:os'
+import { join } from 'node:path'
+import { type Command, Option } from 'commander'
+import { parseLayouts } from '../../../src/catalog/layouts/keys.ts'
+import type { LayoutName } from '../../../src/catalog/layouts/layout.ts'
+import { type AnnounceSettings, settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { type ConnectionFlags, wholeNumber } from '../cli/connection.ts'
+import { ourVariable, variable } from '../cli/endpoints.ts'
+import { spanMs } from '../cli/go-values.ts'
+
+export const RESYNC_S_DEFAULT = 60
+const SHUTDOWN_MS_DEFAULT = 5_000
+const DAY_S = 86_400
+
+export interface AgentFlags extends ConnectionFlags {
+  readonly ttl?: number
+  readonly ttlRefresh?: number
+  readonly resync: number
+  readonly layout?: string
+  readonly prefix?: string
+  readonly domain?: string
+  readonly hostname?: string
+  /** Milliseconds. */
+  readonly shutdownTimeout: number
+  readonly deregisterOnExit: boolean
+  readonly statusFile?: string
+  readonly metricsAddr?: string
+  readonly logFormat?: string
+  readonly once?: boolean
+  readonly dryRun?: boolean
+}
+
+/** Adds them. @param seconds reads times that somebody else settles */
+export function addAgentOptions(command: Command, seconds?: (text: string) => number): Command {
+  return command
+    .option(
+      '--ttl <SECONDS>',
+      'lifetime of an announcement; at least three times --ttl-refresh (default: 30)',
+      seconds ?? wholeNumber(1, DAY_S),
+    )
+    .option(
+      '--ttl-refresh <SECONDS>',
+      'how often it is renewed (default: a third of --ttl)',
+      seconds ?? wholeNumber(1, DAY_S),
+    )
+    .option(
+      '--resync <SECONDS>',
+      'how often the keys are compared with the store; 0: never',
+      seconds ?? wholeNumber(0, DAY_S),
+      RESYNC_S_DEFAULT,
+    )
+    .option(
+      '--layout <NAMES>',
+      'which keys to write, separated by commas: registrator, json, skydns2, skydns2-plain, backends, vulcand, traefik1 (default: registrator)',
+    )
+    .option('--prefix <PATH>', 'directory of the services (default: /services)')
+    .option('--domain <DOMAIN>', 'domain for skydns2 (default: skydns.local)')
+    .option('--hostname <NAME>', "host name to use in ids (default: this machine's)")
+    .addOption(
+      new Option('--shutdown-timeout <DURATION>', 'how long removing the keys may take')
+        .argParser(spanMs)
+        .default(SHUTDOWN_MS_DEFAULT, '5s'),
+    )
+    .option('--no-deregister-on-exit', 'on exit, leave the keys to their TTL, so that a new agent can take over')
+    .option('--status-file <FILE>', 'write the status to this file, as JSON')
+    .option('--metrics-addr <ADDR>', 'serve /metrics and /status at this address, for example :9180')
+    .option('--log-format <FORMAT>', 'pretty or json')
+    .option('--once', 'announce once and exit; the TTL removes the keys')
+    .option('--dry-run', 'print the keys instead of writing them')
+}
+
+/** @param layouts instead of the default one. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
+export function announcingOf(
+  words: AgentFlags,
+  {
+    layouts,
+    prefix,
+    domain,
+  }: { layouts?: readonly LayoutName[]; prefix?: string | undefined; domain?: string | undefined } = {},
+): AnnounceSettings {
+  const { ttl, ttlRefresh, resync } = words
+  const chosen = words.layout === undefined ? layouts : parseLayouts(words.layout)
+  const place = { prefix: words.prefix ?? prefix, domain: words.domain ?? domain }
+  return settleAnnouncing({
+    resync,
+    ...(ttl === undefined ? {} : { ttl }),
+    ...(ttlRefresh === undefined ? {} : { refresh: ttlRefresh }),
+    ...(chosen === undefined ? {} : { layouts: chosen }),
+    ...(place.prefix === undefined ? {} : { prefix: place.prefix }),
+    ...(place.domain === undefined ? {} : { domain: place.domain }),
+  })
+}
+
+/** Where agents of this user listen: a folder of the session's where there is one, which nobody else can write to. */
+export function runtimeFolder(): string {
+  const session = variable('XDG_RUNTIME_DIR')
+  const own = session === undefined ? join(tmpdir(), `muster-${userInfo().uid}`) : join(session, 'muster')
+  return ourVariable('RUNTIME_DIR') ?? own
+}

@@ -1,0 +1,78 @@
+/**
+ * `muster agent`: tells the agents of this machine to drain, to compare, and asks what they know.
+ *
+ * Owns: its words and output. Leaves to others: finding the agents (`src/agents/register/control-client.ts`).
+ */
+import process from 'node:process'
+import type { Command } from 'commander'
+import { drainAt, reportsOf, resyncAll } from '../../../src/agents/register/control-client.ts'
+import { RegisterError } from '../../../src/catalog/errors.ts'
+import { say } from '../cli/exit.ts'
+import { runtimeFolder } from './agent-flags.ts'
+
+const HELP = `
+Agents are the muster register and muster registrator processes that run as this user. Their sockets are in
+$MUSTER_RUNTIME_DIR, otherwise in $XDG_RUNTIME_DIR/muster, otherwise in /tmp/muster-UID.
+
+Examples:
+  muster agent status
+  muster agent drain web
+  muster agent drain web host1:web:8080
+  muster agent undrain web`
+
+/** Adds the commands. */
+export function addAgent(program: Command): void {
+  const agent = program
+    .command('agent')
+    .description("take this machine's services out of use, or show their status")
+    .addHelpText('after', HELP)
+  for (const verb of ['drain', 'undrain'] as const) {
+    agent
+      .command(verb)
+      .description(
+        verb === 'drain' ? 'take an instance out of service, without stopping it' : 'put an instance back into service',
+      )
+      .argument('<NAME>', 'name of the service')
+      .argument('[ID]', 'id or HOST:PORT, if several instances run here')
+      .action((name: string, id: string | undefined) => ending(() => drain(name, id, verb === 'drain')))
+  }
+  agent
+    .command('resync')
+    .description('compare all keys with the store now')
+    .action(() =>
+      ending(async () => {
+        process.stdout.write(`${await resyncAll(runtimeFolder())} agents were told\n`)
+        return 0
+      }),
+    )
+  agent
+    .command('status')
+    .description('print the status of all agents as JSON, even while the store is unreachable')
+    .action(() =>
+      ending(async () => {
+        const agents = (await reportsOf(runtimeFolder())).map(({ report }) => report)
+        process.stdout.write(`${JSON.stringify({ agents }, undefined, 2)}\n`)
+        return agents.length === 0 ? 1 : 0
+      }),
+    )
+}
+
+async function drain(name: string, id: string | undefined, drained: boolean): Promise<number> {
+  const { status, body } = await drainAt(runtimeFolder(), name, id, drained)
+  if (status === 200) {
+    process.stdout.write(`${body['id']}: ${body['status']}\n`)
+    return 0
+  }
+  say(body.message ?? `status ${status}`)
+  return 1
+}
+
+async function ending(work: () => Promise<number>): Promise<void> {
+  try {
+    process.exitCode = await work()
+  } catch (error) {
+    if (!(error instanceof RegisterError)) throw error
+    say(`${error.message} (${error.code})`)
+    process.exitCode = 1
+  }
+}

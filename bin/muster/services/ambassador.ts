@@ -1,0 +1,152 @@
+/**
+ * `muster ambassador`: fixed addresses in front of services whose instances come and go.
+ *
+ * Owns: its words, signals, exit status. Leaves to others: serving (`src/agents/ambassador/`).
+ */
+import process from 'node:process'
+import { type Command, Option } from 'commander'
+import { Ambassador } from '../../../src/agents/ambassador/ambassador.ts'
+import { type Balance, parseDoors, parseListen, settleServing } from '../../../src/agents/ambassador/settings.ts'
+import { StatusServer } from '../../../src/agents/ambassador/status-server.ts'
+import type { RegisterLog } from '../../../src/agents/register/ports.ts'
+import { formatAddress } from '../../../src/catalog/names.ts'
+import { MusterClient } from '../../../src/client/client.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
+import { sayWhyItEnds } from '../cli/exit.ts'
+import { spanMs } from '../cli/go-values.ts'
+import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
+
+interface AmbassadorWords extends ConnectionFlags, LookupFlags {
+  readonly listen?: string
+  readonly balance?: Balance
+  /** Milliseconds, and so the other times. */
+  readonly connectTimeout?: number
+  readonly wait?: number
+  readonly drainTimeout?: number
+  readonly shutdownTimeout: number
+  readonly maxConnections?: number
+  readonly statusAddr?: string
+  readonly logFormat?: string
+}
+
+const SHUTDOWN_MS_DEFAULT = 10_000
+const CONNECTIONS_MAX = 1_000_000
+
+const HELP = `
+ADDRESS is HOST:PORT. :PORT accepts connections from this machine only, 0.0.0.0:PORT from everywhere.
+
+If an instance refuses a connection, the next one gets it. If there is none, the connection waits. Connections to an
+instance that is removed continue for --drain-timeout. While the store is unreachable, the last known instances are used.
+
+TERM and INT: accept no new connections, and exit when the others have ended, at the latest after --shutdown-timeout.
+A second signal exits at once.
+
+Examples:
+  muster ambassador db --listen :5432
+  muster ambassador web=127.0.0.1:8080 db=:5432 --status-addr :9130
+  muster ambassador web --listen 0.0.0.0:80 --balance least --drain-timeout 5m`
+
+/** Adds the command. */
+export function addAmbassador(program: Command): void {
+  const command = program
+    .command('ambassador')
+    .description('one fixed address that leads to the healthy instances of a service (TCP)')
+    .argument('<NAME...>', 'a service, with --listen; or several as NAME=ADDRESS')
+    .option('--listen <ADDRESS>', 'address that clients connect to')
+    .addOption(
+      new Option(
+        '--balance <HOW>',
+        'in turn, or to the instance with the fewest connections (default: round-robin)',
+      ).choices(['round-robin', 'least'] satisfies Balance[]),
+    )
+    .option(
+      '--connect-timeout <DURATION>',
+      'how long an instance may take to accept a connection (default: 2s)',
+      spanMs,
+    )
+    .option('--wait <DURATION>', 'how long a connection waits for an instance (default: 3s)', spanMs)
+    .option(
+      '--drain-timeout <DURATION>',
+      'how long connections to a removed instance may continue (default: 1m)',
+      spanMs,
+    )
+    .addOption(
+      new Option('--shutdown-timeout <DURATION>', 'how long connections may continue after TERM or INT')
+        .argParser(spanMs)
+        .default(SHUTDOWN_MS_DEFAULT, '10s'),
+    )
+    .option(
+      '--max-connections <N>',
+      'connections to each service; further ones are closed at once (default: 4096)',
+      wholeNumber(1, CONNECTIONS_MAX),
+    )
+    .option('--status-addr <ADDRESS>', 'serve /status, /metrics and /health at this address')
+    .option('--log-format <FORMAT>', 'pretty or json')
+  addLookupOptions(command)
+    .addHelpText('after', HELP)
+    .action(async (names: readonly string[], _options: object, self: Command) => {
+      process.exitCode = await run(names, self.optsWithGlobals())
+    })
+}
+
+async function run(names: readonly string[], words: AmbassadorWords): Promise<number> {
+  const { log, flush } = createLog({
+    level: words.debug === true ? 'debug' : 'info',
+    format: words.logFormat === 'json' ? 'json' : 'pretty',
+    descriptor: 2,
+    colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
+  })
+  try {
+    await serve(names, words, log)
+    return 0
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    await sayWhyItEnds(error, words.logFormat)
+    return 1
+  } finally {
+    await flush()
+  }
+}
+
+async function serve(names: readonly string[], words: AmbassadorWords, log: RegisterLog): Promise<void> {
+  const look = lookupOf(words)
+  const { listen, statusAddr } = words
+  // A name alone is one door, at --listen; more of them would need more addresses.
+  const [only = ''] = names
+  const doors = parseDoors(listen === undefined ? names : names.length === 1 ? [`${only}=${listen}`] : [], look)
+  const serving = settleServing({
+    balance: words.balance,
+    connectMs: words.connectTimeout,
+    waitMs: words.wait,
+    drainMs: words.drainTimeout,
+    connectionsMax: words.maxConnections,
+  })
+  const statusAt = statusAddr === undefined ? undefined : parseListen(statusAddr)
+  await using client = new MusterClient(await connectionOf(words))
+  const ambassador = new Ambassador(doors, { client, look, serving, log })
+  const told = Promise.withResolvers<void>()
+  let isTold = false
+  const stop = (): void => {
+    if (isTold) ambassador.reset()
+    isTold = true
+    told.resolve()
+  }
+  process.on('SIGINT', stop).on('SIGTERM', stop)
+  let report: StatusServer | undefined
+  try {
+    await ambassador.open()
+    report = statusAt === undefined ? undefined : await StatusServer.open(statusAt, ambassador)
+    for (const { settings, address } of ambassador.doors) {
+      const at = formatAddress({ host: address.address, port: address.port })
+      log.info({ service: settings.service, address: at }, 'listening')
+    }
+    if (report !== undefined) log.info({ port: report.address.port }, 'serving the status')
+    await told.promise
+    log.info({}, 'stopping: no new connections are accepted')
+  } finally {
+    await ambassador.close(isTold ? words.shutdownTimeout : 0)
+    await report?.close()
+    process.off('SIGINT', stop).off('SIGTERM', stop)
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * `muster dns`: registered services as names, for programs that know no other way to find them.
+ *
+ * Owns: its words, signals, exit status. Leaves to others: serving (`src/agents/dns/`).
+ */
+import process from 'node:process'
+import type { Command } from 'commander'
+import { DnsServer } from '../../../src/agents/dns/server.ts'
+import { settleDns } from '../../../src/agents/dns/settings.ts'
+import type { RegisterLog } from '../../../src/agents/register/ports.ts'
+import { formatAddress } from '../../../src/catalog/names.ts'
+import { MusterClient } from '../../../src/client/client.ts'
+import { createLog } from '../../../src/platform/log.ts'
+import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
+import { failureText, say } from '../cli/exit.ts'
+import { spanMs } from '../cli/go-values.ts'
+
+interface DnsWords extends ConnectionFlags {
+  readonly listen?: string
+  readonly domain?: string
+  readonly datacenter?: string
+  readonly forward?: string
+  /** Milliseconds. */
+  readonly ttl?: number
+  readonly prefix?: string
+  readonly logFormat?: string
+}
+
+const HELP = `
+Names, for a service "web" with an instance of the tag "v2":
+  web.service.muster       A, AAAA: addresses of instances that are passing; SRV: ports, priorities, weights; TXT
+  v2.web.service.muster    those with the tag; or one instance, by its id
+  _web._tcp.service.muster SRV as of RFC 2782
+Records under /skydns are served as SkyDNS 2 serves them. While no server of the cluster answers, names are answered
+from what is known. Other names are refused, or with --forward passed on for clients of private networks.
+
+Examples:
+  muster dns
+  muster dns --listen 127.0.0.1:5353 --domain muster,consul --forward 10.0.0.2
+  dig -p 5353 @127.0.0.1 web.service.muster SRV`
+
+/** Adds the command. */
+export function addDns(program: Command): void {
+  program
+    .command('dns')
+    .description('registered services by DNS, for programs that only know host names')
+    .option('--listen <ADDRESSES>', 'where to answer, over UDP and TCP, with commas (default: 127.0.0.1:53)')
+    .option('--domain <DOMAINS>', 'domains to serve, with commas, as consul or skydns.local (default: muster)')
+    .option('--datacenter <NAME>', 'what may stand between "service" and the domain (default: dc1)')
+    .option('--forward <SERVERS>', 'who is asked about other names, with commas (default: nobody)')
+    .option('--ttl <DURATION>', 'for how long others may remember an answer (default: 5s)', spanMs)
+    .option('--prefix <PATH>', 'directory of the services (default: /services)')
+    .option('--log-format <FORMAT>', 'pretty or json')
+    .addHelpText('after', HELP)
+    .action(async (_options: object, self: Command) => {
+      process.exitCode = await run(self.optsWithGlobals())
+    })
+}
+
+async function run(words: DnsWords): Promise<number> {
+  const { log, flush } = createLog({
+    level: words.debug === true ? 'debug' : 'info',
+    format: words.logFormat === 'json' ? 'json' : 'pretty',
+    descriptor: 2,
+    colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
+  })
+  try {
+    await serve(words, log)
+    return 0
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    say(failureText(error))
+    return 1
+  } finally {
+    await flush()
+  }
+}
+
+async function serve(words: DnsWords, log: RegisterLog): Promise<void> {
+  const settings = settleDns({ ...words, ttlMs: words.ttl })
+  await using client = new MusterClient(await connectionOf(words))
+  const told = Promise.withResolvers<void>()
+  const stop = (): void => told.resolve()
+  process.on('SIGINT', stop).on('SIGTERM', stop)
+  try {
+    const server = await DnsServer.open(settings, client, log)
+    const { domains } = settings
+    for (const address of server.addresses) log.info({ address: formatAddress(address), domains }, 'answering')
+    await told.promise
+    await server.close()
+  } finally {
+    process.off('SIGINT', stop).off('SIGTERM', stop)
+  }
+}

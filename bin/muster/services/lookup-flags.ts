@@ -1,0 +1,37 @@
+/**
+ * The words that say where services are announced, for `muster discover` and `muster ambassador`.
+ *
+ * Owns: their options.
+ */
+import { type Command, Option } from 'commander'
+import type { LookOptions, ReadableLayout } from '../../../src/catalog/instance-list.ts'
+
+export interface LookupFlags {
+  readonly layout?: ReadableLayout
+  readonly prefix?: string
+  readonly domain?: string
+}
+
+/** Adds them. */
+export function addLookupOptions(command: Command): Command {
+  return command
+    .addOption(
+      new Option('--layout <NAME>', 'how services are stored (default: registrator, which also reads json)').choices([
+        'registrator',
+        'json',
+        'skydns2',
+        'skydns2-plain',
+      ] satisfies ReadableLayout[]),
+    )
+    .option('--prefix <PATH>', 'directory of the services (default: /services)')
+    .option('--domain <DOMAIN>', 'domain for skydns2 (default: skydns.local)')
+}
+
+/** Where the words say to look. */
+export function lookupOf({ layout, prefix, domain }: LookupFlags): LookOptions {
+  return {
+    ...(layout === undefined ? {} : { layout }),
+    ...(prefix === undefined ? {} : { prefix }),
+    ...(domain === undefined ? {} : { domain }),
+  }
+}

@@ -1,0 +1,216 @@
+/**
+ * `muster register`: announces a service of this machine, or a file of them, beside a command or alone.
+ *
+ * Owns: its words and what they describe. Leaves to others: the life of the agent (`agent-run.ts`), the announcing (`src/agents/register/`).
+ */
+import process from 'node:process'
+import { type Command, InvalidArgumentError } from 'commander'
+import { type CheckOptions, checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
+import { type Service, settleService } from '../../../src/agents/register/service.ts'
+import { readServices } from '../../../src/agents/register/services-file.ts'
+import { RegisterError } from '../../../src/catalog/errors.ts'
+import { keysOf } from '../../../src/catalog/layouts/keys.ts'
+import { formatAddress } from '../../../src/catalog/names.ts'
+import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
+import { withManners } from '../cli/arguments.ts'
+import { startChildCommand } from '../cli/child-command.ts'
+import { connectionOf, wholeNumber } from '../cli/connection.ts'
+import { sayWhyItEnds } from '../cli/exit.ts'
+import { spanMs } from '../cli/go-values.ts'
+import { type AgentFlags, addAgentOptions, announcingOf } from './agent-flags.ts'
+import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
+import { FileServices } from './file-services.ts'
+
+interface RegisterWords extends AgentFlags {
+  readonly port?: number
+  readonly host?: string
+  readonly ip?: string
+  readonly id?: string
+  readonly proto?: string
+  readonly tags?: string
+  readonly attr?: Readonly<Record<string, string>>
+  readonly weight?: number
+  readonly priority?: number
+  readonly check?: string
+  /** Milliseconds, and so the other times of the check. */
+  readonly checkInterval?: number
+  readonly checkTimeout?: number
+  readonly rise?: number
+  readonly fall?: number
+  readonly initialStatus?: string
+  readonly deregisterAfter?: number
+  readonly file?: string
+  readonly linger: number
+}
+
+const HELP = `
+With a COMMAND, the address is removed from the store before the command is stopped, and the exit status is that of
+the command. TERM and INT stop both. Other signals are passed on, but with --file, HUP reads the file again.
+Without a COMMAND, HUP reads --file again, USR1 compares with the store, and USR2 logs the status.
+
+CHECK is http://…, /path, tcp, tcp://HOST:PORT or cmd:COMMAND.
+
+To take the service out of use without stopping it: muster agent drain NAME
+
+Examples:
+  muster register web --port 8080 --check /health -- node server.js
+  muster register db --port 5432 --host 10.0.0.7 --tags primary,eu --check tcp
+  muster register --file services.yaml
+  muster register web --port 8080 --layout registrator,skydns2 --domain cluster.local`
+
+const COUNT_MAX = 1_000
+const WEIGHT_MAX = 65_535
+
+/** Adds the command. */
+export function addRegister(program: Command): void {
+  const command = program
+    .command('register')
+    .description('announce a service of this machine while it is healthy')
+    .argument('[NAME]', 'name of the service')
+    .argument('[COMMAND...]', 'program to run and announce; after --')
+    .option('--port <PORT>', 'port of the service', wholeNumber(1, 65_535))
+    .option('--host <ADDRESS>', "address that clients connect to (default: this machine's first address)")
+    .option('--ip <ADDRESS>', 'the same as --host')
+    .option('--id <ID>', 'unique within the service (default: HOSTNAME:NAME:PORT)')
+    .option('--proto <tcp|udp>', 'protocol of the port (default: tcp)')
+    .option('--tags <TAGS>', 'tags, separated by commas')
+    .option('--attr <KEY=VALUE>', 'metadata; may be repeated', collectPair)
+    .option('--weight <N>', 'share of the load (default: 100)', wholeNumber(0, WEIGHT_MAX))
+    .option(
+      '--priority <N>',
+      'instances with the lowest priority are used first (default: 10)',
+      wholeNumber(0, WEIGHT_MAX),
+    )
+    .option('--check <CHECK>', 'how to check that it is healthy')
+    .option('--check-interval <DURATION>', 'time between checks (default: 10s)', spanMs)
+    .option('--check-timeout <DURATION>', 'how long one check may take (default: 5s)', spanMs)
+    .option('--rise <N>', 'successes in a row that make it passing (default: 1)', wholeNumber(1, COUNT_MAX))
+    .option('--fall <N>', 'failures in a row that make it critical (default: 2)', wholeNumber(1, COUNT_MAX))
+    .option('--initial-status <STATUS>', 'status before the first check: passing or critical (default: critical)')
+    .option('--deregister-after <DURATION>', 'remove its record too after it was critical for this long', spanMs)
+    .option('--file <FILE>', 'announce the services in this file: YAML, TOML or JSON')
+    .option('--linger <DURATION>', 'how long to wait between removing the address and stopping the command', spanMs, 0)
+  withManners(addAgentOptions(command), { takesDashes: false })
+    .addHelpText('after', HELP)
+    .action(async (name: string | undefined, rest: readonly string[], _words: object, self: Command) => {
+      const words: RegisterWords = self.optsWithGlobals()
+      if (words.file === undefined && (name === undefined || words.port === undefined)) {
+        self.error('error: expected a NAME with --port, or --file')
+      }
+      if (words.once === true && (rest.length > 0 || (words.file !== undefined && name !== undefined)))
+        self.error('error: --once cannot run a COMMAND')
+      process.exitCode = await run(name ?? '', rest, words)
+    })
+}
+
+async function run(name: string, rest: readonly string[], words: RegisterWords): Promise<number> {
+  try {
+    const settings = announcingOf(words)
+    const { file } = words
+    const command = file === undefined || name === '' ? rest : [name, ...rest]
+    const read = (): Promise<readonly Service[]> =>
+      file === undefined
+        ? Promise.resolve([settleService(serviceOf(name, words), settings.ttl, words.hostname)])
+        : readServices(file, settings.ttl, words.hostname)
+    // Mistakes are told before anything is started.
+    const services = await read()
+    if (words.dryRun === true) {
+      printKeys(services, settings)
+      return 0
+    }
+    const [program, ...args] = command
+    return await runAgent({
+      words,
+      settings,
+      connection: await connectionOf(words),
+      feed: (parts) => fileFeed(parts, services, file === undefined ? undefined : read),
+      beside: program === undefined ? undefined : () => startChildCommand(program, args, besideEnvironment(services)),
+      lingerMs: words.linger,
+    })
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    await sayWhyItEnds(error, words.logFormat)
+    return 1
+  }
+}
+
+/** @param read reads the file again; undefined: there is none. */
+function fileFeed(
+  { agent, log }: AgentParts,
+  services: readonly Service[],
+  read: (() => Promise<readonly Service[]>) | undefined,
+): Feed {
+  const listed = new FileServices(agent, log)
+  return {
+    begin: async () => listed.replace(services),
+    reload: read === undefined ? undefined : () => void listed.reload(read),
+    resync: () => {},
+    end: async () => listed.end(),
+    release: async () => {},
+  }
+}
+
+function serviceOf(name: string, words: RegisterWords): Parameters<typeof settleService>[0] {
+  const { port = 0, host = words.ip, id, proto, tags, attr, weight, priority } = words
+  if (proto !== undefined && proto !== 'tcp' && proto !== 'udp') {
+    throw new RegisterError('MUSTER_REGISTER_BAD_INSTANCE', `--proto is "${proto}": expected tcp or udp`)
+  }
+  const check = checkOf(words)
+  return {
+    ...{ name, port },
+    ...(host === undefined ? {} : { host }),
+    ...(id === undefined ? {} : { id }),
+    ...(proto === undefined ? {} : { proto }),
+    ...(tags === undefined ? {} : { tags: tags.split(',').filter((tag) => tag !== '') }),
+    ...(attr === undefined ? {} : { attrs: attr }),
+    ...(weight === undefined ? {} : { weight }),
+    ...(priority === undefined ? {} : { priority }),
+    ...(check === undefined ? {} : { check }),
+  }
+}
+
+function checkOf(words: RegisterWords): CheckOptions | undefined {
+  const { check, checkInterval, checkTimeout, rise, fall, initialStatus, deregisterAfter } = words
+  if (check === undefined) return undefined
+  if (initialStatus !== undefined && initialStatus !== 'passing' && initialStatus !== 'critical') {
+    throw new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', '--initial-status must be passing or critical')
+  }
+  return {
+    ...checkOptionsOf(check),
+    ...(checkInterval === undefined ? {} : { interval: checkInterval / 1000 }),
+    ...(checkTimeout === undefined ? {} : { timeout: checkTimeout / 1000 }),
+    ...(rise === undefined ? {} : { rise }),
+    ...(fall === undefined ? {} : { fall }),
+    ...(initialStatus === undefined ? {} : { initialStatus }),
+    ...(deregisterAfter === undefined ? {} : { deregisterAfter: deregisterAfter / 1000 }),
+  }
+}
+
+/** Prints path, value and TTL of every key, in the order of writing. */
+export function printKeys(services: readonly Service[], settings: AnnounceSettings): void {
+  for (const { instance, exposedPort } of services) {
+    for (const { path, value, kind } of keysOf(instance, settings.layouts, { ...settings, exposedPort })) {
+      const ttl = kind === 'shared' || kind === 'inside' ? '' : ` ttl=${settings.ttl}`
+      process.stdout.write(`${path}${ttl}${value === '' ? '' : ` ${value}`}\n`)
+    }
+  }
+}
+
+/** What the command is told of the one service that it is. */
+function besideEnvironment(services: readonly Service[]): NodeJS.ProcessEnv {
+  const [only] = services
+  if (only === undefined || services.length > 1) return {}
+  const { name, id, port } = only.instance
+  return {
+    MUSTER_SERVICE_NAME: name,
+    MUSTER_SERVICE_ID: id,
+    MUSTER_SERVICE_PORT: String(port),
+    MUSTER_SERVICE_ADDRESS: formatAddress(only.instance),
+  }
+}
+
+function collectPair(text: string, before: Readonly<Record<string, string>> = {}): Readonly<Record<string, string>> {
+  const at = text.indexOf('=')
+  if (at < 1) throw new InvalidArgumentError('Expected KEY=VALUE.')
+  return { ...before, [text.slice(0, at)]: text.slice(at + 1) }
+}

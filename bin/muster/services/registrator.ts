@@ -1,0 +1,311 @@
+/**
+ * `muster registrator`: announces the services of this machine's containers. Takes the old registrator's words and URIs.
+ *
+ * Owns: its words and what follows from them. Leaves to others: following the containers (`src/agents/registrator/`), the life of the
+ * agent (`agent-run.ts`).
+ */
+import { hostname } from 'node:os'
+import process from 'node:process'
+import { type Command, InvalidArgumentError } from 'commander'
+import { checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
+import { SILENT } from '../../../src/agents/register/ports.ts'
+import { ownAddress, ownAddress6, type Service } from '../../../src/agents/register/service.ts'
+import { readServices } from '../../../src/agents/register/services-file.ts'
+import type { Engine } from '../../../src/agents/registrator/engine.ts'
+import { Nonsense } from '../../../src/agents/registrator/engine-json.ts'
+import { Follower } from '../../../src/agents/registrator/follower.ts'
+import { HostLock } from '../../../src/agents/registrator/host-lock.ts'
+import { inspectContainer } from '../../../src/agents/registrator/inspect.ts'
+import type { ContainerRules } from '../../../src/agents/registrator/metadata.ts'
+import { parseRegistry, type Registry } from '../../../src/agents/registrator/registry-uri.ts'
+import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
+import { RegisterError } from '../../../src/catalog/errors.ts'
+import { parseAddress } from '../../../src/catalog/names.ts'
+import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
+import type { ClientOptions } from '../../../src/client/options.ts'
+import { parseSwitch } from '../../../src/server/config/switch.ts'
+import { connectionOf } from '../cli/connection.ts'
+import { say, sayWhyItEnds } from '../cli/exit.ts'
+import { integer, spanMs } from '../cli/go-values.ts'
+import { type AgentFlags, addAgentOptions, announcingOf, RESYNC_S_DEFAULT } from './agent-flags.ts'
+import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
+import { type EngineFlags, engineOf } from './engine-flags.ts'
+import { FileServices } from './file-services.ts'
+import { printKeys } from './register.ts'
+import { safeTtls } from './registrator-ttls.ts'
+
+interface RegistratorWords extends AgentFlags, EngineFlags {
+  readonly ip?: string
+  readonly internal?: boolean
+  readonly explicit?: boolean
+  readonly useIpFromLabel?: string
+  readonly tags?: string
+  readonly deregister: 'always' | 'on-success'
+  readonly cleanup: boolean
+  readonly initialStatus: 'passing' | 'critical'
+  readonly checkDefault?: string
+  readonly allowCmdChecks?: boolean
+  /** Milliseconds. */
+  readonly deregisterAfter?: number
+  readonly file?: string
+}
+
+const PREFIX_BEFORE = '/services'
+
+const HELP = `
+REGISTRY is etcd://HOST:PORT,HOST:PORT/PREFIX, etcds://… for TLS, or skydns2://HOST:PORT/DOMAIN. Without a PREFIX,
+services are stored at the root. Instead of REGISTRY you can give --endpoints, --prefix and --layout.
+
+Labels or environment variables of a container describe its services: SERVICE_NAME, SERVICE_ID, SERVICE_TAGS,
+SERVICE_IGNORE, SERVICE_<KEY>, and SERVICE_<PORT>_<KEY> for one port. Checks are SERVICE_CHECK_HTTP, _HTTPS, _TCP and
+_CMD, with _INTERVAL, _TIMEOUT, _RISE, _FALL, _INITIAL_STATUS and _DEREGISTER_AFTER. With no check set, the image's
+HEALTHCHECK is used, then --check-default.
+
+Signals: TERM and INT exit and leave the entries to their TTL, so that a restart removes nobody. HUP reads --file
+again, USR1 compares with the containers and the store, and USR2 logs the status.
+
+Examples:
+  muster registrator etcd://10.0.0.1:2379,10.0.0.2:2379/services
+  muster registrator -ip 10.0.0.5 -internal -ttl 60 -ttl-refresh 20 etcd://10.0.0.1:2379/services
+  muster registrator --podman --endpoints https://10.0.0.1:2379 --cacert ca.pem`
+
+/** Adds the command. */
+export function addRegistrator(program: Command): void {
+  const command = program
+    .command('registrator')
+    .description("announce the services of this machine's containers")
+    .argument('[REGISTRY]', 'etcd://HOST:PORT/PREFIX, etcds://…, skydns2://HOST:PORT/DOMAIN')
+    .option(
+      '--ip <ADDRESS>',
+      'address of published ports (default: the one they are bound to, or that of this machine)',
+    )
+    .option('--internal', "announce the containers' own addresses and ports instead of the published ones")
+    .option('--explicit', 'announce only containers with a SERVICE_NAME')
+    .option('--useIpFromLabel <LABEL>', 'take the address from this label of the container')
+    .option('--tags <TAGS>', 'tags for every service, separated by commas')
+    .option(
+      '--deregister <WHEN>',
+      'when to remove a stopped container: always, or on-success, which keeps failed ones as critical',
+      whenOf,
+      'always',
+    )
+    .option('--cleanup [BOOL]', 'remove stale entries of this host', switchOf, true)
+    .option('--deregister-on-exit', 'remove all entries on exit instead of leaving them to their TTL')
+    .option('--retry-attempts <N>', 'accepted without effect: it never stops trying')
+    .option('--retry-interval <MS>', 'accepted without effect: pauses grow from 100 ms to 5 s')
+    .option('--docker <SOCKET>', "Docker's socket (default: DOCKER_HOST, /var/run/docker.sock, /tmp/docker.sock)")
+    .option('--podman [SOCKET]', 'follow Podman instead (default: /run/podman/podman.sock)')
+    .option(
+      '--initial-status <STATUS>',
+      'status before the first result of a HEALTHCHECK: passing or critical',
+      statusOf,
+      'passing',
+    )
+    .option('--check-default <CHECK>', 'check for services that have none: tcp, or /path')
+    .option(
+      '--deregister-after <DURATION>',
+      'remove the record of a service after it was critical for this long, unless its check says otherwise',
+      spanMs,
+    )
+    .option('--file <FILE>', 'announce the services in this file too: YAML, TOML or JSON')
+    .option('--allow-cmd-checks', 'run the commands that containers give in SERVICE_CHECK_CMD, on this machine')
+  addAgentOptions(command, integer)
+    .addHelpText('after', HELP)
+    .action(async (registry: string | undefined, _words: object, self: Command) => {
+      process.exitCode = await run(registry, self.optsWithGlobals())
+    })
+}
+
+async function run(registryText: string | undefined, given: RegistratorWords): Promise<number> {
+  try {
+    const registry = registryText === undefined ? undefined : parseRegistry(registryText)
+    const { notes: changed, ...times } = safeTtls(given, RESYNC_S_DEFAULT)
+    const notes = [...changed]
+    const words = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
+    const settings = { ...announcingOf(words, placeOf(registry)), former: formerPlaceOf(registry, words) }
+    const engine = engineOf(words)
+    const rules = rulesOf(words)
+    if (rules.ip !== (words.ip ?? ''))
+      notes.push(`-ip ${words.ip} has a port, but each service has its own port: using ${rules.ip}`)
+    // Mistakes are told before anything is started.
+    const read = (): Promise<readonly Service[]> => servicesIn(words.file, rules, settings)
+    const services = await read()
+    if (words.dryRun === true) {
+      for (const note of notes) say(note)
+      return await dryRun(engine, rules, services, settings)
+    }
+    return await runAgent({
+      words,
+      settings,
+      connection: await connectionTo(registry, words),
+      feed: (parts) => engineFeed(parts, { engine, rules, words, settings, services, read, notes }),
+      beside: undefined,
+      lingerMs: 0,
+      takesOver: true,
+    })
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    await sayWhyItEnds(error, given.logFormat)
+    return 1
+  }
+}
+
+function placeOf(registry: Registry | undefined): Parameters<typeof announcingOf>[1] {
+  if (registry === undefined) return {}
+  return { layouts: [registry.layout], prefix: registry.prefix, domain: registry.domain }
+}
+
+/** Where releases up to 0.1.0 announced for the same registry. */
+function formerPlaceOf(
+  registry: Registry | undefined,
+  words: RegistratorWords,
+): NonNullable<AnnounceSettings['former']> {
+  return {
+    ...(registry?.prefix === '/' && words.prefix === undefined ? { prefix: PREFIX_BEFORE } : {}),
+    ...(registry?.layout === 'skydns2-plain' && words.layout === undefined ? { layouts: ['skydns2' as const] } : {}),
+  }
+}
+
+/** The registry's servers count before variables, and explicit options before both. */
+async function connectionTo(registry: Registry | undefined, words: RegistratorWords): Promise<ClientOptions> {
+  const named = words.endpoints ?? words.endpoint ?? words.peers
+  if (registry === undefined || registry.endpoints.length === 0 || named !== undefined) return connectionOf(words)
+  return connectionOf({ ...words, endpoints: registry.endpoints.join(',') })
+}
+
+/** Services that are described in a file, as this registrator's own. */
+async function servicesIn(
+  file: string | undefined,
+  { hostName, deregisterAfter }: ContainerRules,
+  { ttl }: AnnounceSettings,
+): Promise<readonly Service[]> {
+  const read = file === undefined ? [] : await readServices(file, ttl, hostName)
+  return read.map((service) => ({
+    ...service,
+    instance: { ...service.instance, agent: hostName },
+    check: service.check && {
+      ...service.check,
+      deregisterAfterMs: service.check.deregisterAfterMs ?? (deregisterAfter && deregisterAfter * 1000),
+    },
+  }))
+}
+
+interface EngineFeed {
+  readonly engine: Engine
+  readonly rules: ContainerRules
+  readonly words: RegistratorWords
+  readonly settings: AnnounceSettings
+  /** Those of the file. */
+  readonly services: readonly Service[]
+  /** Reads the file again. */
+  readonly read: () => Promise<readonly Service[]>
+  /** What is taken otherwise than it was said. */
+  readonly notes: readonly string[]
+}
+
+function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed): Feed {
+  const { engine, rules, words, settings, services, read, notes } = feed
+  for (const note of notes) log.warn({}, note)
+  const { hostName } = rules
+  const { prefix, ttl, resyncMs } = settings
+  const ownership = new HostLock({ store, prefix, hostName, ttl, log })
+  const listed = new FileServices(agent, log)
+  let hasCleaned = false
+  const clean = async (): Promise<void> => {
+    // At the root that reads the whole store. Whatever this agent writes has a TTL.
+    if (hasCleaned && prefix === '/') return
+    try {
+      if (!(await ownership.isOurs(signal))) return
+      await removeStale({ store, prefix, hostName, agent, log }, signal)
+      hasCleaned = true
+    } catch (error) {
+      if (!signal.aborted)
+        log.warn({ err: error }, 'cannot look for stale entries: trying again at the next comparison')
+    }
+  }
+  const follower = new Follower({
+    ...{ engine, agent, rules, ttl, deregister: words.deregister, relistMs: resyncMs, log },
+    onListed: words.cleanup ? clean : async () => {},
+  })
+  /** Before the name is ours nothing may be announced; a file that changes meanwhile is read again then. */
+  let state: 'waiting' | 'changed' | 'begun' = 'waiting'
+  const reload = (): void => {
+    if (state === 'begun') void listed.reload(read)
+    else state = 'changed'
+  }
+  return {
+    begin: async () => {
+      await ownership.claim(signal)
+      listed.replace(services)
+      if (state === 'changed') await listed.reload(read)
+      state = 'begun'
+      await follower.start()
+    },
+    reload: words.file === undefined ? undefined : reload,
+    resync: () => follower.relist(),
+    end: async () => {
+      listed.end()
+      await follower.close()
+    },
+    // Not before all is removed: a successor writes the same values, which would be taken for ours and removed.
+    release: () => ownership.close(),
+  }
+}
+
+function rulesOf(words: RegistratorWords): ContainerRules {
+  return {
+    hostName: words.hostname ?? hostname(),
+    // Each service has a port of its own.
+    ip: parseAddress(words.ip ?? '')?.host ?? words.ip ?? '',
+    ownAddress: ownAddress(),
+    ownAddress6: ownAddress6(),
+    internal: words.internal === true,
+    explicit: words.explicit === true,
+    ipLabel: words.useIpFromLabel ?? '',
+    tags: words.tags ?? '',
+    initialStatus: words.initialStatus,
+    checkDefault: words.checkDefault === undefined ? undefined : checkOptionsOf(words.checkDefault),
+    deregisterAfter: words.deregisterAfter === undefined ? undefined : words.deregisterAfter / 1000,
+    allowsCommands: words.allowCmdChecks === true,
+  }
+}
+
+async function dryRun(
+  engine: Engine,
+  rules: ContainerRules,
+  services: readonly Service[],
+  settings: AnnounceSettings,
+): Promise<number> {
+  const { signal } = new AbortController()
+  const look = { rules, ttl: settings.ttl, log: SILENT }
+  printKeys(services, settings)
+  const { containers, nonsense } = await engine.list(signal)
+  const missing = nonsense === undefined ? [] : [`some of the list: ${nonsense.message}`]
+  for (const [id, runs] of containers) {
+    try {
+      const looked = runs ? await inspectContainer(engine, id, look, signal) : undefined
+      printKeys(looked?.services ?? [], settings)
+    } catch (error) {
+      if (!(error instanceof RegisterError && error.cause instanceof Nonsense)) throw error
+      missing.push(`container ${id}: ${error.cause.message}`)
+    }
+  }
+  for (const what of missing) say(`left out: ${what}`)
+  return missing.length === 0 ? 0 : 1
+}
+
+function whenOf(text: string): 'always' | 'on-success' {
+  if (text === 'always' || text === 'on-success') return text
+  throw new InvalidArgumentError('Expected always or on-success.')
+}
+
+function statusOf(text: string): 'passing' | 'critical' {
+  if (text === 'passing' || text === 'critical') return text
+  throw new InvalidArgumentError('Expected passing or critical.')
+}
+
+function switchOf(text: string): boolean {
+  const on = parseSwitch(text)
+  if (on === undefined) throw new InvalidArgumentError('Expected true or false.')
+  return on
+}

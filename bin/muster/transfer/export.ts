@@ -1,0 +1,167 @@
+/**
+ * `muster export`: writes the keys of a cluster as JSON lines.
+ *
+ * Owns: its words, the file that is there only when it is whole, exit status. Leaves to others: the work (`src/agents/transfer/`).
+ */
+import { open, rename, rm } from 'node:fs/promises'
+import process from 'node:process'
+import { finished } from 'node:stream/promises'
+import type { Command } from 'commander'
+import { exportTree } from '../../../src/agents/transfer/export.ts'
+import { HiddenPlaces, WELL_KNOWN } from '../../../src/agents/transfer/hidden.ts'
+import { searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
+import { LiveTree, listsHidden, requireThere } from '../../../src/agents/transfer/live-tree.ts'
+import { newCounts } from '../../../src/agents/transfer/progress.ts'
+import { Retry } from '../../../src/agents/transfer/retry.ts'
+import { PathMap, type Tree } from '../../../src/agents/transfer/tree.ts'
+import { MusterClient } from '../../../src/client/client.ts'
+import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
+import { type ConnectionFlags, connectionOf, keyPath, wholeNumber } from '../cli/connection.ts'
+import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
+import { group, ProgressDisplay } from '../cli/progress.ts'
+import { isAuthEnabled } from './auth-enabled.ts'
+
+interface ExportWords {
+  readonly fromDataDir?: string
+  readonly walDir?: string
+  readonly fromSnapshot?: string
+  readonly prefix: string
+  readonly hidden?: readonly string[]
+  readonly output?: string
+  readonly patience: number
+  readonly json?: boolean
+}
+
+const HELP = `
+One line a node (path, dir, value, ttl), after a line that says what follows and before one with their number
+and digest, so that a file that was cut is noticed. From muster it is the tree at one moment; from etcd each hidden
+place is read by itself, a little later. Hidden keys of etcd are found as by muster import: see its --help.
+
+Users, roles and whether users are on are NOT in it, nor are indexes. For a backup use muster snapshot save, which takes everything.
+
+Examples:
+  muster export -o keys.jsonl
+  muster export --endpoints http://10.0.0.1:2379 --prefix /services | gzip >services.jsonl.gz
+  muster export --from-data-dir /var/lib/etcd -o etcd.jsonl
+  muster export --from-snapshot backup.snap --prefix /services
+${EXIT_HELP}`
+
+/** Adds the command. */
+export function addExport(program: Command): void {
+  const command = program
+    .command('export')
+    .description('write the keys of an etcd or muster as JSON lines')
+    .option('--prefix <PATH>', 'only this directory or key', keyPath, '/')
+    .option('--hidden <PATH>', 'a hidden place of an etcd; may be repeated', collect)
+    .option('--from-data-dir <DIR>', 'the data directory of an etcd that was stopped; asks no server')
+    .option('--wal-dir <DIR>', 'with --from-data-dir: where that etcd kept its log, if it ran with --wal-dir')
+    .option('--from-snapshot <FILE>', 'what muster snapshot save wrote, - for standard input; asks no server')
+    .option('-o, --output <FILE>', 'where to write; standard output otherwise')
+    .option('--patience <SECONDS>', 'how long a server that does not answer is waited for', wholeNumber(0, 86_400), 30)
+    .option('--json', 'progress and outcome as JSON lines; only with --output')
+    .addHelpText('after', HELP)
+    .action(async (words: ExportWords) => {
+      if (words.fromDataDir !== undefined && words.fromSnapshot !== undefined) {
+        command.error('error: give either --from-data-dir or --from-snapshot')
+      }
+      if (words.json === true && isStandardOutput(words.output ?? '-')) command.error('error: --json needs --output')
+      process.exitCode = await run(words, command.optsWithGlobals())
+    })
+}
+
+function collect(path: string, before: readonly string[] = []): readonly string[] {
+  return [...before, keyPath(path)]
+}
+
+async function run(words: ExportWords, connection: ConnectionFlags): Promise<number> {
+  const { prefix } = words
+  const output = words.output === undefined || isStandardOutput(words.output) ? undefined : words.output
+  const counts = newCounts()
+  const display = new ProgressDisplay(counts, words.json === true)
+  const { signal, end } = interruptible(display, undefined, false)
+  let unfinished: string | undefined
+  let client: MusterClient | undefined
+  // The disk may say no at any time; nobody would listen between two waits.
+  const disk = new AbortController()
+  try {
+    // It may ask for a password, and end there: nothing is made before.
+    const isLive = words.fromDataDir === undefined && words.fromSnapshot === undefined
+    if (isLive) client = new MusterClient(await connectionOf(connection))
+    // A rename would put a file in the place of a pipe or a device.
+    if (output !== undefined && !isStream(output)) unfinished = `${output}.part`
+    const file = output === undefined ? undefined : await open(unfinished ?? output, 'w', 0o600)
+    const out = file === undefined ? process.stdout : file.createWriteStream()
+    if (file !== undefined) out.on('error', (error) => disk.abort(error))
+    const both = AbortSignal.any([signal, disk.signal])
+    const { source, hidden, auth } =
+      client === undefined ? await fileOf(words, display) : await clusterOf(client, words, display, signal, both)
+    const written = await exportTree({ source, prefix, hidden, auth, out, report: display, counts, signal: both })
+    if (output !== undefined) {
+      out.end()
+      await finished(out)
+      if (unfinished !== undefined) await rename(unfinished, output)
+      display.result(written, [`${output}: ${group(written.nodes)} nodes at index ${written.index}`])
+    }
+    if (auth) {
+      display.say('users and roles are not in an export: a cluster made from it needs no login.')
+      display.say('muster snapshot save takes everything.')
+    }
+    return EXIT.done
+  } catch (error) {
+    if (unfinished !== undefined) await rm(unfinished, { force: true })
+    return fail(
+      display,
+      disk.signal.aborted ? disk.signal.reason : error,
+      signal,
+      'Nothing was written that could be taken for whole.',
+    )
+  } finally {
+    end()
+    display.end()
+    await client?.close()
+  }
+}
+
+/** Where keys come from, and whether it shows all hidden ones. */
+interface Source {
+  readonly source: Tree
+  readonly hidden: boolean
+  /** Whether users are on there. */
+  readonly auth: boolean
+}
+
+async function clusterOf(
+  client: MusterClient,
+  words: ExportWords,
+  display: ProgressDisplay,
+  signal: AbortSignal,
+  both: AbortSignal,
+): Promise<Source> {
+  const { prefix } = words
+  await client.position({ signal })
+  await requireThere(client, prefix, { signal })
+  const hidden = await listsHidden(client, { signal })
+  const patience = new Retry('source', words.patience * 1000, signal, (error) => display.note('waiting', error.message))
+  const places = new HiddenPlaces([...WELL_KNOWN, ...(words.hidden ?? [])], prefix)
+  if (!hidden)
+    await searchHidden({ source: client, path: prefix, patience, hidden: places, report: display, signal: both })
+  const paths = new PathMap(prefix, prefix)
+  return {
+    source: new LiveTree({ client, paths, side: 'source', listsHidden: hidden, hidden: places, patience }),
+    hidden,
+    auth: await isAuthEnabled(client, signal),
+  }
+}
+
+/** Few ever read one, so what reads it is loaded then. */
+async function fileOf(
+  { fromDataDir = '', fromSnapshot, prefix, walDir }: ExportWords,
+  display: ProgressDisplay,
+): Promise<Source> {
+  if (fromSnapshot !== undefined) {
+    const { openSnapshotTree } = await import('./snapshot-tree.ts')
+    return { ...(await openSnapshotTree(fromSnapshot, prefix)), hidden: true }
+  }
+  const { openEtcdData } = await import('./etcd-data.ts')
+  return { source: await openEtcdData(fromDataDir, prefix, display, walDir), hidden: true, auth: false }
+}
