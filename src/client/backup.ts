@@ -5,7 +5,7 @@
  */
 import type { Http } from './http.ts'
 import type { CallOptions } from './keys.ts'
-import { cutOr } from './listed.ts'
+import { cutOr } from './listing-stream.ts'
 
 export interface BackupOptions extends CallOptions {
   /** Take what the server has, though no leader confirms that it is the latest: for a cluster that has lost its majority. */

@@ -8,6 +8,7 @@ import type { Writable } from 'node:stream'
 import { encodeJson, parseJson } from './answer-json.ts'
 import { type BackupOptions, type OpenBackup, openBackup } from './backup.ts'
 import type { Carrier } from './carrier.ts'
+import { EndpointSync } from './endpoint-sync.ts'
 import { type Exported, exportTo } from './export.ts'
 import { errorOf } from './failures.ts'
 import { Http } from './http.ts'
@@ -16,7 +17,6 @@ import { Members } from './members.ts'
 import type { ClientOptions, Settings } from './options.ts'
 import { Prefix } from './prefix.ts'
 import { type Status, statusOf } from './status.ts'
-import { EndpointSync } from './sync.ts'
 
 export interface RequestOptions extends CallOptions {
   /** Sent as JSON. */

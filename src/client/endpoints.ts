@@ -2,7 +2,7 @@
  * Which server to ask now.
  *
  * Owns: the list, the one in use, which ones failed lately and for how long they are tried last. Leaves to others: noticing
- * failures (http), asking for the members (sync).
+ * failures (http), asking for the members (endpoint-sync).
  *
  * All requests go to one server until it fails: connections are few, and a client reads what it wrote.
  */

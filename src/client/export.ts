@@ -9,7 +9,7 @@ import type { OpenAnswer } from './carrier.ts'
 import { ApiError } from './errors.ts'
 import type { Http } from './http.ts'
 import type { CallOptions } from './keys.ts'
-import { cutOr } from './listed.ts'
+import { cutOr } from './listing-stream.ts'
 
 /** What was copied. */
 export interface Exported {

@@ -12,7 +12,7 @@ import { type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { Endpoints } from './endpoints.ts'
 import { ApiError, ClientError } from './errors.ts'
 import { asClientError, closedError, errorOf } from './failures.ts'
-import { LeaderLook } from './leader-look.ts'
+import { LeaderCheck } from './leader-check.ts'
 import { type ClientOptions, checkMs, type Settings, settingsOf } from './options.ts'
 
 export interface Ask {
@@ -62,7 +62,7 @@ export class Http {
   readonly endpoints: Endpoints
   readonly settings: Settings
   /** Where polls wait. */
-  readonly leaderLook: LeaderLook
+  readonly leaderLook: LeaderCheck
   readonly #wire: Carrier
   readonly #over = new AbortController()
   #requests = 0
@@ -72,7 +72,7 @@ export class Http {
   constructor(options: ClientOptions, makeWire: (settings: Settings) => Carrier) {
     this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random')
     this.settings = settingsOf(options)
-    this.leaderLook = new LeaderLook(this, this.settings.leaderLookMs)
+    this.leaderLook = new LeaderCheck(this, this.settings.leaderLookMs)
     this.#wire = makeWire(this.settings)
   }
 
@@ -152,7 +152,7 @@ export class Http {
     }
   }
 
-  /** See `LookingHttp`. Servers before 2.0 do not say. */
+  /** See `LeaderCheckPort`. Servers before 2.0 do not say. */
   async hasLeader(endpoint: string): Promise<boolean> {
     const { status } = await this.ask({
       ...{ method: 'GET', target: '/v2/members/leader', endpoint },

@@ -2,7 +2,7 @@
  * Keys: reading, writing, comparing, listing, watching.
  *
  * Owns: one method per thing that can be asked of a key, its path and its parameters. Leaves to others: connections and
- * fail-over (http), large listings (listing), watches that resume (watch), views that follow (follow).
+ * fail-over (http), large listings (listing-parser), watches that resume (watch), views that follow (follow).
  *
  * Names are etcdctl's and the API's; `create` is the API's creation in order.
  */
@@ -13,8 +13,8 @@ import { errorOf } from './failures.ts'
 import { type FollowOptions, followTree, type View } from './follow.ts'
 import type { Position } from './history.ts'
 import type { Answer, Http } from './http.ts'
-import { type Listing, nodesOf } from './listed.ts'
-import type { ListedNode } from './listing.ts'
+import type { ListedNode } from './listing-parser.ts'
+import { type Listing, nodesOf } from './listing-stream.ts'
 import { type EventJson, parseEvent } from './node.ts'
 import { type Polled, type PollOptions, pollOnce } from './poll.ts'
 import type { Prefix } from './prefix.ts'

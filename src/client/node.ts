@@ -1,7 +1,7 @@
 /**
  * Nodes and events as the v2 API shows them.
  *
- * Owns: the shapes and the check of what a server sent. Leaves to others: large listings, which are never held whole (listing).
+ * Owns: the shapes and the check of what a server sent. Leaves to others: large listings, which are never held whole (listing-parser).
  */
 import type { Action } from '../api.ts'
 import { ClientError } from './errors.ts'

@@ -14,8 +14,8 @@ import { type Position, type Verdict, WatchedHistory } from './history.ts'
 import type { Http } from './http.ts'
 import type { EventJson } from './node.ts'
 import { checkMs } from './options.ts'
-import { Pace } from './pace.ts'
 import { POLL_MS_DEFAULT, type PolledThere, pollOnce } from './poll.ts'
+import { PollTimeout } from './poll-timeout.ts'
 import type { Prefix } from './prefix.ts'
 import { keyTarget } from './target.ts'
 
@@ -60,7 +60,7 @@ export async function* watchKey(
 ): AsyncGenerator<Watched, void, void> {
   const { recursive = false, pollMs: pollMsMax = POLL_MS_DEFAULT, after, signal, onContact } = options
   checkMs('pollMs', pollMsMax)
-  const pace = new Pace(pollMsMax)
+  const pace = new PollTimeout(pollMsMax)
   const full = cleaned(prefix.full(path))
   const isOver = (): boolean => signal?.aborted === true || http.over.aborted
   const history = new WatchedHistory(after ?? { index: 0, clusterId: '' })

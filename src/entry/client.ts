@@ -45,8 +45,8 @@ export type {
   RefreshOptions,
   WriteOptions,
 } from '../client/keys.ts'
-export type { Listing } from '../client/listed.ts'
-export type { ListedNode } from '../client/listing.ts'
+export type { ListedNode } from '../client/listing-parser.ts'
+export type { Listing } from '../client/listing-stream.ts'
 export type { Member, Members } from '../client/members.ts'
 export type { EventJson, NodeJson } from '../client/node.ts'
 export type {

@@ -10,7 +10,7 @@ import { closedError } from '../failures.ts'
 import type { Position } from '../history.ts'
 import { CoordinationError } from './errors.ts'
 import { Keeper } from './keeper.ts'
-import { type Place, type Placed, type QueueClient, queueDirectory, readPlaces, takePlace } from './queue.ts'
+import { type Place, type Placed, type QueueClient, queueDirectory, readQueue, takePlace } from './queue.ts'
 import type { Session, SessionOptions } from './session.ts'
 
 const DELAY_MS_MIN = 100
@@ -116,7 +116,7 @@ export class Election {
 
   /** Who leads now, read linearizably; undefined: nobody. @throws ClientError; the signal's reason. */
   async leader(signal?: AbortSignal): Promise<Leader | undefined> {
-    const { places } = await readPlaces(this.#client, this.#directory, signal)
+    const { places } = await readQueue(this.#client, this.#directory, signal)
     return leaderIn(places)
   }
 
@@ -125,7 +125,7 @@ export class Election {
     let told: number | undefined
     for (let failures = 0; !isAborted(signal); ) {
       try {
-        const { at, places } = await readPlaces(this.#client, this.#directory, signal)
+        const { at, places } = await readQueue(this.#client, this.#directory, signal)
         failures = 0
         const leader = leaderIn(places)
         if ((leader?.fence ?? 0) !== told) yield leader

@@ -43,7 +43,7 @@ export interface Placed {
 }
 
 /** A queue at one moment. */
-export interface Places {
+export interface QueueEntries {
   /** That moment. */
   readonly at: Position
   /** The first one first. */
@@ -63,11 +63,11 @@ export function queueDirectory(kind: 'lock' | 'election', path: string): string 
 }
 
 /** The queue now, read linearizably. Empty when nobody stands there. @throws ClientError; the signal's reason. */
-export async function readPlaces(
+export async function readQueue(
   client: Pick<Keys, 'get'>,
   directory: string,
   signal: AbortSignal | undefined,
-): Promise<Places> {
+): Promise<QueueEntries> {
   try {
     const { node, index, clusterId } = await client.get(directory, { quorum: true, signal })
     const places: Placed[] = []
@@ -130,7 +130,7 @@ export class Place {
     const over = signal === undefined ? this.signal : AbortSignal.any([this.signal, signal])
     for (let failures = 0, waits = false; ; ) {
       try {
-        const { at: position, places } = await readPlaces(this.#client, this.#directory, over)
+        const { at: position, places } = await readQueue(this.#client, this.#directory, over)
         const at = places.findIndex((place) => place.number === this.number)
         if (at < 0) throw this.#lost()
         if (at === 0) {
@@ -271,14 +271,14 @@ async function findById(
   id: string,
   signal: AbortSignal | undefined,
 ): Promise<Placed | undefined> {
-  const { places } = await readPlaces(client, directory, signal)
+  const { places } = await readQueue(client, directory, signal)
   return places.find((place) => place.id === id)
 }
 
 /** Removes all places with that random value. Never rejects: what stays goes when its TTL ends. */
 async function removeById(client: QueueClient, directory: string, id: string): Promise<void> {
   try {
-    const { places } = await readPlaces(client, directory, AbortSignal.timeout(LOOK_MS_MAX))
+    const { places } = await readQueue(client, directory, AbortSignal.timeout(LOOK_MS_MAX))
     await Promise.all(places.filter((place) => place.id === id).map(({ path }) => removePlace(client, path)))
   } catch {
     // Without an answer there is nothing more to be done about it.

@@ -3,7 +3,7 @@ import { hostname } from 'node:os'
 import { describe, expect, test } from 'vitest'
 import type { MusterClient } from '../../../src/client/client.ts'
 import { acquireLock, type Lock } from '../../../src/client/coordination/lock.ts'
-import { type QueueClient, queueDirectory, readPlaces } from '../../../src/client/coordination/queue.ts'
+import { type QueueClient, queueDirectory, readQueue } from '../../../src/client/coordination/queue.ts'
 import { openSession } from '../../../src/client/coordination/session.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -11,7 +11,7 @@ import { describeOnStores } from '../../support/store-servers.ts'
 
 /** How many stand in the queue of a lock. */
 async function queued(client: MusterClient, path: string): Promise<number> {
-  return (await readPlaces(client, queueDirectory('lock', path), undefined)).places.length
+  return (await readQueue(client, queueDirectory('lock', path), undefined)).places.length
 }
 
 describeOnStores('a lock', (server) => {

@@ -1,7 +1,7 @@
 /** A listing is cut into nodes wherever the pieces of its text end. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type ListedNode, ListingParser } from '../../src/client/listing.ts'
+import { type ListedNode, ListingParser } from '../../src/client/listing-parser.ts'
 
 function parse(text: string, cuts: readonly number[] = []): { nodes: ListedNode[]; complete: boolean } {
   const bytes = Buffer.from(text)

@@ -18,7 +18,7 @@ const AGAIN = 0.4
 const JITTER = 0.2
 
 /** What is asked of the client. */
-export interface LookingHttp {
+export interface LeaderCheckPort {
   readonly endpoints: Pick<Endpoints, 'isLeaderless' | 'ledOrNot'>
   /** Whether a server knows of a leader; true when it does not say. Rejects when it does not answer. */
   hasLeader(endpoint: string): Promise<boolean>
@@ -47,13 +47,13 @@ interface Place {
 }
 
 /** Looks at servers for all polls of one client. */
-export class LeaderLook {
-  readonly #http: LookingHttp
+export class LeaderCheck {
+  readonly #http: LeaderCheckPort
   readonly #lookMs: number
   readonly #places = new Map<string, Place>()
 
   /** @param lookMs Between two looks; 0: never. */
-  constructor(http: LookingHttp, lookMs: number) {
+  constructor(http: LeaderCheckPort, lookMs: number) {
     this.#http = http
     this.#lookMs = lookMs
   }

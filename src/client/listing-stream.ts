@@ -1,13 +1,13 @@
 /**
  * A listing that is under way.
  *
- * Owns: reading the body into nodes, and telling one that was cut. Leaves to others: the grammar (listing).
+ * Owns: reading the body into nodes, and telling one that was cut. Leaves to others: the grammar (listing-parser).
  */
 import type { OpenAnswer } from './carrier.ts'
 import { ClientError } from './errors.ts'
 import { asClientError } from './failures.ts'
 import type { Http } from './http.ts'
-import { type ListedNode, ListingParser } from './listing.ts'
+import { type ListedNode, ListingParser } from './listing-parser.ts'
 import type { Prefix } from './prefix.ts'
 
 /** A subtree at one moment. */

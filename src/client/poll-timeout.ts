@@ -12,7 +12,7 @@ const POLL_MS_MIN = 1_000
 const EVENTS_PER_POLL = 500
 
 /** The pace of one watch. */
-export class Pace {
+export class PollTimeout {
   readonly #pollMsMax: number
   #pollMs: number
   #index = 0

@@ -1,10 +1,10 @@
 /** How long polls wait, so that the history of a busy server is not lost. */
 import { expect, test } from 'vitest'
-import { Pace } from '../../src/client/pace.ts'
+import { PollTimeout } from '../../src/client/poll-timeout.ts'
 
 /** Polls that each last as long as they may, on a store that goes so fast; their lengths in seconds. */
 function lengths(eventsPerS: number, polls: number, pollMsMax = 30_000): readonly number[] {
-  const pace = new Pace(pollMsMax)
+  const pace = new PollTimeout(pollMsMax)
   const all: number[] = []
   for (let nowMs = 5_000; all.length < polls; nowMs += pace.pollMs) {
     all.push(pace.pollMs / 1000)
@@ -32,7 +32,7 @@ test('polls are never so short that they become a burden, nor longer than they m
 })
 
 test('a server that was left behind counts as quiet', () => {
-  const pace = new Pace(30_000)
+  const pace = new PollTimeout(30_000)
   pace.polled(1_000, 1_000)
   pace.polled(10, 2_000)
   expect(pace.pollMs).toBe(2_000)
