@@ -10,7 +10,7 @@ import type { ProcessLog } from '../../src/platform/log.ts'
 import { printable, printableStack } from '../../src/platform/printable.ts'
 import type { ServiceManager } from '../../src/platform/supervisor/systemd-notify.ts'
 import type { Config } from '../../src/server/config/config.ts'
-import type { Running } from '../../src/server/server.ts'
+import type { Running } from '../../src/server/running.ts'
 import { keepPausesShort } from './short-pauses.ts'
 
 /** How long a stop may take before the process ends anyway. Supervisors commonly kill after 10 s. */

@@ -4,7 +4,9 @@
  * Owns: what a pattern covers (API page, 10.5). Pure.
  */
 import assert from 'node:assert'
-import type { Patterns } from './records.ts'
+
+/** Patterns of keys. Null: never given; clients see the difference from an empty list. */
+export type Patterns = readonly string[] | null
 
 const STAR = 42
 

@@ -5,16 +5,13 @@
  * until something changes. Leaves to others: what a user may (access), what a request makes of a record (users, roles).
  */
 import type { AuthPut } from '../store/command.ts'
-import { PatternSet } from './patterns.ts'
+import { PatternSet, type Patterns } from './patterns.ts'
 import type { AuthSource } from './ports.ts'
 
 /** The user that must exist before auth is enabled, and the role that may everything. */
 export const ROOT = 'root'
 /** The role of requests without credentials. */
 export const GUEST = 'guest'
-
-/** Patterns of keys. Null: never given; clients see the difference from an empty list. */
-export type Patterns = readonly string[] | null
 
 /** What a role may, as JSON shows it. */
 export interface Permissions {

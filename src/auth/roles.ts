@@ -4,7 +4,8 @@
  * Owns: the tables of section 10.4 of the API page, in etcd's order of checks. Leaves to others: JSON, replication.
  */
 import { change, type Decision, RECORDS_MAX, type Refused, refuse, refuseAnother, refuseLate } from './decision.ts'
-import { type AuthRecords, type Patterns, type Permissions, putRole, ROOT, type Role, sortedNames } from './records.ts'
+import type { Patterns } from './patterns.ts'
+import { type AuthRecords, type Permissions, putRole, ROOT, type Role, sortedNames } from './records.ts'
 
 /** The body of a PUT, decoded. Undefined: not given. */
 export interface RoleInput {

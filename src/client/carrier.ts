@@ -7,7 +7,30 @@
 import type { Readable } from 'node:stream'
 import type { Endpoints } from './endpoints.ts'
 import { ClientError } from './errors.ts'
-import type { Ask } from './http.ts'
+
+export interface Ask {
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
+  /** Path and query. */
+  readonly target: string
+  /** A form, encoded; or the body of the type that `contentType` names. */
+  readonly form?: string | undefined
+  readonly contentType?: string
+  readonly signal?: AbortSignal | undefined
+  /** Instead of the client's. */
+  readonly timeoutMs?: number | undefined
+  /** For the body alone, likewise; 0: no limit, the caller has one. */
+  readonly bodyTimeoutMs?: number
+  /** May be sent again though it may have been applied. Reads always may. */
+  readonly repeatable?: boolean
+  /** Instead of the client's `retry.attemptsMax`. */
+  readonly attemptsMax?: number | undefined
+  /** Ask this server and no other. */
+  readonly endpoint?: string | undefined
+  /** On a connection of its own, apart from those for short requests. */
+  readonly waits?: boolean
+  /** An answer of 5xx is an answer like any other. */
+  readonly anyStatus?: boolean
+}
 
 /** Bytes of an answer that is taken as a whole: a value of 10 MiB, twice, with every character escaped. */
 export const ANSWER_BYTES_MAX = 128 * 1024 * 1024

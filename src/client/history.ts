@@ -11,7 +11,7 @@
  */
 import { ClientError } from './errors.ts'
 import type { Http } from './http.ts'
-import type { PolledThere } from './poll.ts'
+import type { EventJson } from './node.ts'
 import { keyTarget } from './target.ts'
 
 /** Where a cluster stands. */
@@ -62,7 +62,12 @@ export class WatchedHistory {
    *
    * @throws ClientError that asking again may change: a majority does not answer; the signal's reason.
    */
-  async judge(polled: PolledThere, http: Http, path: string, signal: AbortSignal | undefined): Promise<Verdict> {
+  async judge(
+    polled: Position & { readonly event: EventJson | undefined },
+    http: Http,
+    path: string,
+    signal: AbortSignal | undefined,
+  ): Promise<Verdict> {
     if (this.#isOther(polled)) return { kind: 'gone', now: polled }
     if (polled.event !== undefined || !isShort(polled.index, this.#index)) return { kind: 'same' }
     try {

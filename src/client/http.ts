@@ -8,36 +8,12 @@
  * else is ever sent twice.
  */
 import { delayAfter, pause } from '../platform/backoff.ts'
-import { type Carrier, type OpenAnswer, readAll } from './carrier.ts'
+import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { Endpoints } from './endpoints.ts'
 import { ApiError, ClientError } from './errors.ts'
 import { asClientError, closedError, errorOf } from './failures.ts'
 import { LeaderCheck } from './leader-check.ts'
 import { type ClientOptions, checkMs, type Settings, settingsOf } from './options.ts'
-
-export interface Ask {
-  readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
-  /** Path and query. */
-  readonly target: string
-  /** A form, encoded; or the body of the type that `contentType` names. */
-  readonly form?: string | undefined
-  readonly contentType?: string
-  readonly signal?: AbortSignal | undefined
-  /** Instead of the client's. */
-  readonly timeoutMs?: number | undefined
-  /** For the body alone, likewise; 0: no limit, the caller has one. */
-  readonly bodyTimeoutMs?: number
-  /** May be sent again though it may have been applied. Reads always may. */
-  readonly repeatable?: boolean
-  /** Instead of the client's `retry.attemptsMax`. */
-  readonly attemptsMax?: number | undefined
-  /** Ask this server and no other. */
-  readonly endpoint?: string | undefined
-  /** On a connection of its own, apart from those for short requests. */
-  readonly waits?: boolean
-  /** An answer of 5xx is an answer like any other. */
-  readonly anyStatus?: boolean
-}
 
 export interface Answer {
   readonly status: number

@@ -6,9 +6,9 @@
  */
 import type { Agent, IncomingMessage } from 'node:http'
 import process from 'node:process'
+import type { Ask } from './carrier.ts'
 import { type AnswerBody, type Carrier, type OpenAnswer, openAnswer, type RawHead } from './carrier.ts'
 import type { Endpoints } from './endpoints.ts'
-import type { Ask } from './http.ts'
 import { type ClientTls, CONNECT_MS_MAX, type Settings } from './options.ts'
 import { refusalOf } from './tls-failures.ts'
 

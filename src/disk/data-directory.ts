@@ -11,30 +11,13 @@ import { StoreError } from '../store/errors.ts'
 import { FORMAT_KEY, FORMAT_VERSION, type Row } from '../store/rows.ts'
 import { ANY_KEY, dataDamaged, fileUnreadable, isLocked, LAST_WRITES, openFailed } from './errors.ts'
 import { MIGRATED_KEY, migrate } from './formats/migration.ts'
+import type { LevelDb } from './level-types.ts'
 import { COUNT_KEY, countIn, LevelWriter } from './level-writer.ts'
 import { mend } from './leveldb/repair.ts'
 import { type CheckedFiles, checkFiles, type Place } from './leveldb/verify.ts'
 import { checkRing, readReplay } from './ring/replay.ts'
 import { RingFile } from './ring/ring-file.ts'
 import { MARK_FILE, type Noted, readMark, SyncMark } from './sync-mark.ts'
-
-/** With what the types of `level` leave out, since browsers lack it. */
-export type LevelDb = Level<Buffer, Buffer> & {
-  approximateSize(from: Buffer, to: Buffer): Promise<number>
-  compactRange(from: Buffer, to: Buffer): Promise<void>
-  /** The inner half of `batch`. The outer half copies and encodes every row, and our rows are buffers already. */
-  _batch(rows: readonly Row[], options: { readonly sync: boolean }): Promise<void>
-  _chainedBatch(): LevelBatch
-}
-
-/** The inner half of a chained batch. Unlike the outer half, it can be used again after it was written. */
-export interface LevelBatch {
-  _put(key: Buffer, value: Buffer): void
-  _del(key: Buffer): void
-  _write(options: { readonly sync: boolean }): Promise<void>
-  _clear(): void
-  close(): Promise<void>
-}
 
 /** Where LevelDB's files are in the data directory. */
 const FOLDER = 'db'

@@ -7,8 +7,8 @@
 import { setImmediate as inNextPass } from 'node:timers/promises'
 import type { DiskEntry, DiskView, EntriesOptions } from '../store/ports.ts'
 import { keyAfter } from '../store/rows.ts'
-import type { LevelDb } from './data-directory.ts'
 import { diskFailed } from './errors.ts'
+import type { LevelDb } from './level-types.ts'
 import { unsealOrFail } from './row-checksum.ts'
 
 const ENTRIES_BYTES_DEFAULT = 1024 * 1024

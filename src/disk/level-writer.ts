@@ -7,8 +7,8 @@
  * Rows gather in the binding's memory. As buffers they would outlive V8's young generation, which made full collections twice as frequent.
  */
 import { type Row, Section } from '../store/rows.ts'
-import type { LevelBatch, LevelDb } from './data-directory.ts'
 import { diskFailed } from './errors.ts'
+import type { LevelBatch, LevelDb } from './level-types.ts'
 import { seal, unseal } from './row-checksum.ts'
 
 /** Where the count of writes stands, which goes with each batch. */

@@ -7,13 +7,8 @@ import type { RequestListener, Server, ServerOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
-import type { SeatAnswer, SeatWish } from '../replica/admission/seeker.ts'
 import type { Clock, Log, PeerEvents } from '../replica/ports.ts'
 import type { RosterData } from '../replica/roster.ts'
-import type { ComparisonPort } from './comparison.ts'
-import type { Membership } from './handshake.ts'
-import type { RejoinAnswer, RejoinWish } from './rejoin.ts'
-import type { PeerTransport } from './transport.ts'
 
 /** Who we are; compared in every handshake. */
 export interface PeerIdentity {
@@ -138,21 +133,4 @@ export interface ListedMember {
   readonly name: string
   readonly peerURLs: readonly string[]
   readonly clientURLs: readonly string[]
-}
-
-export interface PeerServerOptions extends PeerOptions, Membership {
-  /** Counts what is received, and dials members that dialled us. */
-  readonly transport: PeerTransport
-  readonly snapshotSink: SnapshotSink
-  /** Without it data are compared with nobody. */
-  readonly comparisons?: ComparisonPort
-  members(): readonly ListedMember[]
-  /** How far this member has applied the log. */
-  appliedIndex(): number
-  /** Gives a seat to a disk that has none. Never rejects. */
-  seat?(wish: SeatWish): Promise<SeatAnswer>
-  /** The same for a member of an older release whose data are damaged. Never rejects. */
-  rejoin(wish: RejoinWish): Promise<RejoinAnswer>
-  /** Body of GET `/version`, JSON text. */
-  version(): string
 }

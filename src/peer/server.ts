@@ -11,10 +11,13 @@ import type { AddressInfo, Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { type FastifyInstance, type FastifyReply, fastify } from 'fastify'
 import type { MemberId } from '../raft/types.ts'
+import type { SeatAnswer, SeatWish } from '../replica/admission/seeker.ts'
 import { decodeFrame } from './codec.ts'
+import type { ComparisonPort } from './comparison.ts'
 import { serveComparisons } from './comparison.ts'
 import { PeerError } from './errors.ts'
 import { APPLIED_HEADER, FOUNDING_PATH } from './founding.ts'
+import type { Membership } from './handshake.ts'
 import {
   checkGreeting,
   consentHeaders,
@@ -28,7 +31,8 @@ import {
   STREAM_PROTOCOL,
 } from './handshake.ts'
 import { CLUSTER_HEADER, listingBody } from './listing.ts'
-import type { PeerServerOptions } from './options.ts'
+import type { ListedMember, PeerOptions, SnapshotSink } from './options.ts'
+import type { RejoinWish } from './rejoin.ts'
 import { PLACE_HEADER, REJOIN_PATH, type RejoinAnswer, readWish } from './rejoin.ts'
 import { type ReportPort, serveReports } from './report.ts'
 import { rosterHeaders } from './roster-header.ts'
@@ -36,7 +40,25 @@ import { serveSeats } from './seat.ts'
 import { SnapshotReceiver } from './snapshot-receive.ts'
 import { Stream } from './stream.ts'
 import { ThrottledLog } from './throttled-log.ts'
+import type { PeerTransport } from './transport.ts'
 import { serveVitals, type VitalsPort } from './vitals.ts'
+
+export interface PeerServerOptions extends PeerOptions, Membership {
+  /** Counts what is received, and dials members that dialled us. */
+  readonly transport: PeerTransport
+  readonly snapshotSink: SnapshotSink
+  /** Without it data are compared with nobody. */
+  readonly comparisons?: ComparisonPort
+  members(): readonly ListedMember[]
+  /** How far this member has applied the log. */
+  appliedIndex(): number
+  /** Gives a seat to a disk that has none. Never rejects. */
+  seat?(wish: SeatWish): Promise<SeatAnswer>
+  /** The same for a member of an older release whose data are damaged. Never rejects. */
+  rejoin(wish: RejoinWish): Promise<RejoinAnswer>
+  /** Body of GET `/version`, JSON text. */
+  version(): string
+}
 
 /** What a URL leaves out. */
 const DEFAULT_PORTS: Readonly<Record<string, number>> = { 'http:': 80, 'https:': 443 }

@@ -1,5 +1,5 @@
 /**
- * A running member, as whoever started it sees it.
+ * A running member or proxy, as whoever started it sees it.
  *
  * Owns: the shapes. Leaves to `member.ts` how one is put together.
  */
@@ -7,6 +7,18 @@ import type { Duplex } from 'node:stream'
 import type { Room } from '../disk/usage.ts'
 import type { ComparisonPace } from './health/consistency-check.ts'
 import type { SkippedTime } from './skipped-time.ts'
+
+/** What runs in this process. */
+export interface Running {
+  /** Resolves once clients are served. Rejects when this process cannot listen for them. */
+  readonly ready: Promise<void>
+  /** Resolves when it has stopped: with the error that ended it, or undefined after `stop`. */
+  readonly finished: Promise<Error | undefined>
+  /** Safe to call twice. */
+  stop(): Promise<void>
+  /** What it is and where it serves, for people. Call when it is ready. */
+  describe(): string
+}
 
 /** A running member. */
 export interface Member {

@@ -13,20 +13,8 @@ import { StoreError } from '../store/errors.ts'
 import { DiscoveryError } from './bootstrap/errors.ts'
 import type { Config } from './config/config.ts'
 import { isProxyDirectory } from './proxy/cluster-file.ts'
-import type { MemberHome } from './running.ts'
+import type { MemberHome, Running } from './running.ts'
 import { startMember } from './start/start-member.ts'
-
-/** What runs in this process. */
-export interface Running {
-  /** Resolves once clients are served. Rejects when this process cannot listen for them. */
-  readonly ready: Promise<void>
-  /** Resolves when it has stopped: with the error that ended it, or undefined after `stop`. */
-  readonly finished: Promise<Error | undefined>
-  /** Safe to call twice. */
-  stop(): Promise<void>
-  /** What it is and where it serves, for people. Call when it is ready. */
-  describe(): string
-}
 
 /**
  * Starts what options and data say.

@@ -8,8 +8,6 @@
  * hash is taken is filed under its name.
  */
 import assert from 'node:assert'
-import type { Node } from './node.ts'
-import type { PackedFiles } from './packed-files.ts'
 import { ownString } from './path.ts'
 
 const SLASH = 47
@@ -22,14 +20,22 @@ export function seedNames(seed: number): void {
   nextSeed = seed | 0
 }
 
-export class Children {
+/** Children that are still bytes (`packed-files.ts`). Each is handed out once. */
+export interface Packed<Child> {
+  readonly size: number
+  take(name: string): Child | undefined
+  takeNext(): Child | undefined
+}
+
+/** `Child` is always `Node`. It is a parameter because a node holds its children, so `node.ts` imports this file. */
+export class Children<Child extends { readonly key: string; readonly dir: boolean }> {
   /** Children that listings leave out. */
   hiddenCount = 0
   /** Names of the child directories. Undefined: there are none. */
   directories: Set<string> | undefined = undefined
   /** Files that a start left as bytes. Each becomes a node when it is first asked for. */
-  packed: PackedFiles | undefined = undefined
-  readonly #nodes = new Map<number | string, Node>()
+  packed: Packed<Child> | undefined = undefined
+  readonly #nodes = new Map<number | string, Child>()
   readonly #seed = nextSeed
   /** Where the name begins in the key of each child. */
   #nameAt = 0
@@ -40,7 +46,7 @@ export class Children {
     return this.#nodes.size + (this.packed?.size ?? 0)
   }
 
-  get(name: string): Node | undefined {
+  get(name: string): Child | undefined {
     this.#unpackNamed(name)
     const hash = hashName(name, this.#seed)
     const node = this.#nodes.get(hash)
@@ -52,13 +58,13 @@ export class Children {
     return this.get(name) !== undefined
   }
 
-  values(): MapIterator<Node> {
+  values(): MapIterator<Child> {
     this.unpack(Number.POSITIVE_INFINITY)
     return this.#nodes.values()
   }
 
   /** The children that listings show. */
-  visible(): Node[] {
+  visible(): Child[] {
     const nodes = Array.from(this.values())
     return this.hiddenCount === 0 ? nodes : nodes.filter(({ key }) => key.charCodeAt(this.#nameAt) !== UNDERSCORE)
   }
@@ -67,12 +73,12 @@ export class Children {
     for (const [name] of this) yield name
   }
 
-  *[Symbol.iterator](): Generator<readonly [name: string, node: Node], void, void> {
+  *[Symbol.iterator](): Generator<readonly [name: string, node: Child], void, void> {
     for (const node of this.values()) yield [node.key.slice(this.#nameAt), node]
   }
 
   /** Puts a child in place, new or over the one of that name. Its key ends with `name`. A directory is never replaced by a file. */
-  hang(name: string, node: Node): void {
+  hang(name: string, node: Child): void {
     this.#unpackNamed(name)
     this.#file(name, node)
   }
@@ -108,7 +114,7 @@ export class Children {
     if (node !== undefined) this.#file(name, node)
   }
 
-  #file(name: string, node: Node): void {
+  #file(name: string, node: Child): void {
     this.#nameAt = node.key.length - name.length
     assert(node.key.charCodeAt(this.#nameAt - 1) === SLASH, 'the key of a child ends with its name')
     const before = this.#nodes.size
@@ -138,7 +144,7 @@ export class Children {
     else this.#shared.delete(hash)
   }
 
-  #isNamed({ key }: Node, name: string): boolean {
+  #isNamed({ key }: Child, name: string): boolean {
     return key.length === this.#nameAt + name.length && key.endsWith(name)
   }
 }

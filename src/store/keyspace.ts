@@ -49,7 +49,7 @@ export class Keyspace {
   /** Contents of removed directories, from the last to the first to be swept. */
   readonly #orphaned: Iterator<Node>[] = []
   /** Directories in which a start left files packed (`packer.ts`). */
-  readonly #packed: Children[]
+  readonly #packed: Children<Node>[]
   readonly #tally: Tally
   #storeIndex: number
 
@@ -57,7 +57,7 @@ export class Keyspace {
   readonly due = new ExpiryHeap()
 
   /** An empty tree at a store index. @param tally Packed files count themselves in it. */
-  constructor(storeIndex = 0, packed: Children[] = [], tally: Tally = { bytes: 0 }) {
+  constructor(storeIndex = 0, packed: Children<Node>[] = [], tally: Tally = { bytes: 0 }) {
     this.#tally = tally
     this.#packed = packed
     this.#storeIndex = storeIndex
@@ -101,7 +101,7 @@ export class Keyspace {
     for (;;) {
       const slash = path.indexOf('/', start)
       const name = slash === -1 ? path.slice(start) : path.slice(start, slash)
-      const child: Node | undefined = (directory.children as Children).get(name)
+      const child: Node | undefined = (directory.children as Children<Node>).get(name)
       if (slash === -1 || child === undefined || child.children === undefined) {
         cursor.directory = directory
         cursor.node = slash === -1 ? child : undefined
@@ -214,7 +214,7 @@ export class Keyspace {
     const known = siblings !== undefined && siblings.path.length === slash && key.startsWith(siblings.path)
     const found = known ? siblings : this.#siblingsOf(key, slash)
     if (found === undefined || node.createdIndex < found.directory.createdIndex) return undefined
-    const children = found.directory.children as Children
+    const children = found.directory.children as Children<Node>
     const name = key.slice(slash + 1)
     if (children.has(name)) return undefined
     children.hang(name, node)

@@ -26,7 +26,7 @@ export interface Node {
   /** Wall time shown as `expiration`, milliseconds since 1970. Means nothing when `deadlineMs` is 0. */
   readonly expirationMs: number
   /** By name. Undefined for a file, and for nothing else. Shared by all records of one directory. */
-  readonly children: Children | undefined
+  readonly children: Children<Node> | undefined
   /** Position in the expiry heap, which owns this field; -1: not there. */
   dueSlot: number
 }
@@ -73,7 +73,7 @@ export function makeDirectory(
   index: number,
   deadlineMs: number,
   expirationMs: number,
-  children: Children,
+  children: Children<Node>,
 ): Node {
   return {
     key,

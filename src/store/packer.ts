@@ -7,6 +7,7 @@
 import type { Children } from './children.ts'
 import type { Tally } from './footprint.ts'
 import type { Siblings } from './keyspace.ts'
+import type { Node } from './node.ts'
 import { PackedFiles, Packing } from './packed-files.ts'
 import type { RowBlock } from './row-block.ts'
 import { createdIndexOfPermanentFile, Section, sectionKey } from './rows.ts'
@@ -27,7 +28,7 @@ const UNDERSCORE = 95
 
 export class Packer {
   /** The directories that have packed files. */
-  readonly directories: Children[] = []
+  readonly directories: Children<Node>[] = []
   /** For the tree that these files belong to. */
   readonly tally: Tally = { bytes: 0 }
   readonly #bytesMax: number
@@ -68,13 +69,15 @@ export class Packer {
       directory.createdIndex,
     )
     if (plainTo === from) return from
-    const children = directory.children as Children
-    if (children.packed === undefined) {
+    const children = directory.children as Children<Node>
+    let packed = children.packed as PackedFiles | undefined
+    if (packed === undefined) {
       this.#packing ??= new Packing(this.#bytesMax, this.tally)
-      children.packed = new PackedFiles(this.#packing, `${path}/`)
+      packed = new PackedFiles(this.#packing, `${path}/`)
+      children.packed = packed
       this.directories.push(children)
     }
-    const left = children.packed.add(rows, from, plainTo, this.#prefix.length)
+    const left = packed.add(rows, from, plainTo, this.#prefix.length)
     this.#filesLeft = left < plainTo ? 0 : this.#filesLeft - (left - from)
     return left
   }

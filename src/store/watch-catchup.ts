@@ -13,7 +13,7 @@ import { StoreError } from './errors.ts'
 import { type Event, eventBytes, matchesPast } from './event.ts'
 import type { HistoryReader } from './history-reader.ts'
 import { Passes } from './passes.ts'
-import type { LiveWatcher, WatchEnd, WatchSource } from './watch.ts'
+import type { LiveWatcher, WatchEnd, WatchSource } from './watcher.ts'
 
 /** Events that a sink gets between two questions whether it is ready. */
 const PIECE_EVENTS_MAX = 64

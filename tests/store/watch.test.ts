@@ -3,7 +3,7 @@ import { Children } from '../../src/store/children.ts'
 import { makeEvent } from '../../src/store/event.ts'
 import { History } from '../../src/store/history.ts'
 import { Keyspace } from '../../src/store/keyspace.ts'
-import { makeDirectory, makeFile, viewNode, viewRemoved } from '../../src/store/node.ts'
+import { makeDirectory, makeFile, type Node, viewNode, viewRemoved } from '../../src/store/node.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
 import { WatchHub } from '../../src/store/watch.ts'
 import { liveBytes } from '../support/live-bytes.ts'
@@ -159,7 +159,7 @@ describe('removing a directory', () => {
     const hub = new WatchHub({ storeIndex: 1, generation: 1, history, tree: new Keyspace() }, {})
     let removed = makeFile('/a', 'v', 1, 1, 0, 0)
     for (let level = 0; level < depth; level += 1) {
-      const children = new Children()
+      const children = new Children<Node>()
       children.hang('a', removed)
       removed = makeDirectory(level + 1 < depth ? '/a' : '/d', 1, 0, 0, children)
     }

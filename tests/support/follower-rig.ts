@@ -4,8 +4,8 @@
  * Owns: putting them together, closing them. Asserts nothing.
  */
 import { onTestFinished } from 'vitest'
+import { SILENT } from '../../src/agents/log.ts'
 import { Agent } from '../../src/agents/register/agent.ts'
-import { SILENT } from '../../src/agents/register/ports.ts'
 import { Engine } from '../../src/agents/registrator/engine.ts'
 import { Follower, type FollowOptions } from '../../src/agents/registrator/follower.ts'
 import type { ContainerRules } from '../../src/agents/registrator/metadata.ts'

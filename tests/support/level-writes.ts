@@ -1,7 +1,7 @@
 /** Stands between a database and LevelDB, whichever of its two kinds of batch it writes. */
 import { Level } from 'level'
 import { onTestFinished, vi } from 'vitest'
-import type { LevelBatch, LevelDb } from '../../src/disk/data-directory.ts'
+import type { LevelBatch, LevelDb } from '../../src/disk/level-types.ts'
 
 /** `around` gets every write from now on until the test ends, except through chained batches that were made before. */
 export function aroundLevelWrites(around: (write: () => Promise<void>, sync: boolean) => Promise<void>): void {

@@ -5,12 +5,11 @@ import {
   PEER_LIMITS,
   type PeerIdentity,
   type PeerLimits,
-  type PeerServerOptions,
   type PeerTls,
   type SnapshotSink,
   type SnapshotSource,
 } from '../../src/peer/options.ts'
-import { PeerServer } from '../../src/peer/server.ts'
+import { PeerServer, type PeerServerOptions } from '../../src/peer/server.ts'
 import { PeerTransport } from '../../src/peer/transport.ts'
 import type { InstallSnapshot, Message, Propose } from '../../src/raft/message.ts'
 import type { Entry, MemberId } from '../../src/raft/types.ts'

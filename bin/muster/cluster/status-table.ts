@@ -7,7 +7,7 @@ import process from 'node:process'
 import { styleText } from 'node:util'
 import { printable } from '../../../src/platform/printable.ts'
 import { group } from '../cli/progress.ts'
-import type { ClusterReport, MemberReport } from './status.ts'
+import type { ClusterReport, MemberReport } from './status-report.ts'
 
 /** The problem of members behind none of the endpoints that were given, with `--no-sync`. It is no alarm. */
 export const NOT_ASKED = 'was not asked'

@@ -15,6 +15,7 @@ import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { PublishedUrls } from '../cli/endpoints.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { examples } from '../etcdctl/command.ts'
+import type { ClusterReport, MemberReport } from './status-report.ts'
 import { NOT_ASKED, renderStatus } from './status-table.ts'
 
 /** A follower that is behind by more is reported: what is under way between asking one member and the next is less. */
@@ -26,40 +27,6 @@ const EXIT = { well: 0, wrong: 1, noConnection: 2, unwell: 5 } as const
 
 /** Nobody could be asked. */
 const UNASKED: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUSTER_CLIENT_TIMEOUT'])
-
-/** One member. */
-export interface MemberReport {
-  readonly id: string
-  readonly name: string
-  readonly peerURLs: readonly string[]
-  readonly clientURLs: readonly string[]
-  /** By its own account; undefined: it could not be asked. */
-  readonly status: Status | undefined
-  /** Indexes behind the farthest member; undefined: not known. */
-  readonly lag: number | undefined
-  readonly healthy: boolean
-  /** It does not vote yet, as the leader tells, or any member where that one cannot be asked. */
-  readonly learner: boolean
-  /** Bytes of the process; undefined: not told. */
-  readonly memoryBytes: number | undefined
-  /** Bytes on disk; undefined: not told. */
-  readonly storageBytes: number | undefined
-  /** What is wrong with it; empty: nothing. */
-  readonly problem: string
-}
-
-/** The cluster. */
-export interface ClusterReport {
-  readonly healthy: boolean
-  readonly clusterId: string
-  /** Id of the leader that most members follow; undefined: none. */
-  readonly leader: string | undefined
-  readonly term: number
-  readonly storeIndex: number
-  readonly members: readonly MemberReport[]
-  /** A sentence for everything that is not as it should be. */
-  readonly alarms: readonly string[]
-}
 
 interface StatusWords extends ConnectionFlags {
   readonly json?: boolean

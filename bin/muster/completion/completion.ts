@@ -6,30 +6,7 @@
 import process from 'node:process'
 import { Argument, type Command, type Option } from 'commander'
 import { examples } from '../etcdctl/command.ts'
-import { SCRIPTS } from './scripts.ts'
-
-/** One command, or the program itself, whose path is empty. */
-export interface CompletedCommand {
-  /** For example `member list`. */
-  readonly path: string
-  readonly description: string
-  readonly commands: readonly Named[]
-  readonly options: readonly CompletedOption[]
-}
-
-export interface Named {
-  readonly name: string
-  readonly description: string
-}
-
-export interface CompletedOption {
-  /** With their dashes; the short one first. */
-  readonly names: readonly string[]
-  readonly description: string
-  readonly value: 'none' | 'any' | 'file' | 'format'
-  /** Those that it takes, with blanks; empty for all but a format. */
-  readonly formats: string
-}
+import { type CompletedCommand, type CompletedOption, SCRIPTS } from './scripts.ts'
 
 const HELP = `
 Bash:  source <(muster completion bash)                       in ~/.bashrc

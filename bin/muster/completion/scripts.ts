@@ -3,7 +3,29 @@
  *
  * Owns: the three languages. Leaves to others: which words there are (completion).
  */
-import type { CompletedCommand, CompletedOption } from './completion.ts'
+
+/** One command, or the program itself, whose path is empty. */
+export interface CompletedCommand {
+  /** For example `member list`. */
+  readonly path: string
+  readonly description: string
+  readonly commands: readonly Named[]
+  readonly options: readonly CompletedOption[]
+}
+
+export interface Named {
+  readonly name: string
+  readonly description: string
+}
+
+export interface CompletedOption {
+  /** With their dashes; the short one first. */
+  readonly names: readonly string[]
+  readonly description: string
+  readonly value: 'none' | 'any' | 'file' | 'format'
+  /** Those that it takes, with blanks; empty for all but a format. */
+  readonly formats: string
+}
 
 /** A script by shell. `name` is what the tool is called there. */
 export const SCRIPTS = { bash, zsh, fish } as const

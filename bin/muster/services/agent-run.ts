@@ -6,10 +6,11 @@
  */
 import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
+import type { AgentLog } from '../../../src/agents/log.ts'
 import { Agent, STORE_REQUESTS_MAX } from '../../../src/agents/register/agent.ts'
 import { clientStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
 import { Control } from '../../../src/agents/register/control.ts'
-import type { KeyStore, RegisterLog } from '../../../src/agents/register/ports.ts'
+import type { KeyStore } from '../../../src/agents/register/ports.ts'
 import { StatusFile } from '../../../src/agents/register/status-file.ts'
 import { StatusServer } from '../../../src/agents/register/status-server.ts'
 import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
@@ -37,7 +38,7 @@ export interface Feed {
 export interface AgentParts {
   readonly agent: Agent
   readonly store: KeyStore
-  readonly log: RegisterLog
+  readonly log: AgentLog
   /** Aborted when the process is told to end. */
   readonly signal: AbortSignal
 }

@@ -8,7 +8,7 @@ import { type Command, Option } from 'commander'
 import { Ambassador } from '../../../src/agents/ambassador/ambassador.ts'
 import { type Balance, parseDoors, parseListen, settleServing } from '../../../src/agents/ambassador/settings.ts'
 import { StatusServer } from '../../../src/agents/ambassador/status-server.ts'
-import type { RegisterLog } from '../../../src/agents/register/ports.ts'
+import type { AgentLog } from '../../../src/agents/log.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { createLog } from '../../../src/platform/log.ts'
@@ -109,7 +109,7 @@ async function run(names: readonly string[], words: AmbassadorWords): Promise<nu
   }
 }
 
-async function serve(names: readonly string[], words: AmbassadorWords, log: RegisterLog): Promise<void> {
+async function serve(names: readonly string[], words: AmbassadorWords, log: AgentLog): Promise<void> {
   const look = lookupOf(words)
   const { listen, statusAddr } = words
   // A name alone is one door, at --listen; more of them would need more addresses.

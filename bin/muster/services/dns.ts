@@ -7,7 +7,7 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { settleDns } from '../../../src/agents/dns/settings.ts'
-import type { RegisterLog } from '../../../src/agents/register/ports.ts'
+import type { AgentLog } from '../../../src/agents/log.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { createLog } from '../../../src/platform/log.ts'
@@ -76,7 +76,7 @@ async function run(words: DnsWords): Promise<number> {
   }
 }
 
-async function serve(words: DnsWords, log: RegisterLog): Promise<void> {
+async function serve(words: DnsWords, log: AgentLog): Promise<void> {
   const settings = settleDns({ ...words, ttlMs: words.ttl })
   await using client = new MusterClient(await connectionOf(words))
   const told = Promise.withResolvers<void>()

@@ -3,17 +3,17 @@
  *
  * Owns: what of the agent's is the file's, reading it again. Leaves to others: what stands in it (`src/agents/register/services-file.ts`).
  */
+import type { AgentLog } from '../../../src/agents/log.ts'
 import type { Agent } from '../../../src/agents/register/agent.ts'
-import type { RegisterLog } from '../../../src/agents/register/ports.ts'
 import { keyOfInstance, type Service } from '../../../src/agents/register/service.ts'
 
 export class FileServices {
   readonly #agent: Agent
-  readonly #log: RegisterLog
+  readonly #log: AgentLog
   #keys: readonly string[] = []
   #isOver = false
 
-  constructor(agent: Agent, log: RegisterLog) {
+  constructor(agent: Agent, log: AgentLog) {
     this.#agent = agent
     this.#log = log
   }

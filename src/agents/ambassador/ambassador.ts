@@ -8,8 +8,8 @@ import { setTimeout as wait } from 'node:timers/promises'
 import { discover } from '../../catalog/discover.ts'
 import type { LookOptions } from '../../catalog/instance-list.ts'
 import type { Keys } from '../../client/keys.ts'
+import type { AgentLog } from '../log.ts'
 import { backOffMs } from '../register/alarm.ts'
-import type { RegisterLog } from '../register/ports.ts'
 import { Listener } from './listener.ts'
 import type { DoorSettings, ServingSettings } from './settings.ts'
 
@@ -20,7 +20,7 @@ export interface AmbassadorParts {
   readonly client: Keys
   readonly look: LookOptions
   readonly serving: ServingSettings
-  readonly log: RegisterLog
+  readonly log: AgentLog
 }
 
 export class Ambassador {
@@ -82,7 +82,7 @@ export class Ambassador {
   }
 }
 
-function say(log: RegisterLog, service: string, isStale: boolean): void {
+function say(log: AgentLog, service: string, isStale: boolean): void {
   if (isStale) log.warn({ service }, 'no server answers: using the last known instances')
   else log.info({ service }, 'a server answers again')
 }

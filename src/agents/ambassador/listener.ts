@@ -6,7 +6,7 @@
  */
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
 import type { InstanceList } from '../../catalog/discover.ts'
-import type { RegisterLog } from '../register/ports.ts'
+import type { AgentLog } from '../log.ts'
 import { type Backend, Pool } from './pool.ts'
 import { breakOff, connectTo, Relay } from './relay.ts'
 import { AmbassadorError, type DoorSettings, type ServingSettings } from './settings.ts'
@@ -42,7 +42,7 @@ export class Listener {
   /** Undefined until the store was read. */
   list: InstanceList | undefined
   readonly #serving: ServingSettings
-  readonly #log: RegisterLog
+  readonly #log: AgentLog
   readonly #server: Server
   readonly #consumers = new Set<Socket>()
   readonly #relays = new Map<Relay, Backend>()
@@ -51,7 +51,7 @@ export class Listener {
   readonly #waiting = new Set<() => void>()
   #emptied: (() => void) | undefined
 
-  constructor(settings: DoorSettings, serving: ServingSettings, log: RegisterLog) {
+  constructor(settings: DoorSettings, serving: ServingSettings, log: AgentLog) {
     this.settings = settings
     this.#serving = serving
     this.#log = log

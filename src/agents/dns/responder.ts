@@ -4,7 +4,7 @@
  * Owns: who is told what: names of ours for everybody, other names only for our own networks, and how large an answer may be. Whatever
  * arrives, this never throws. Leaves to others: sockets (`server.ts`), records (`zone.ts`).
  */
-import type { RegisterLog } from '../register/ports.ts'
+import type { AgentLog } from '../log.ts'
 import { isOfOwnNetworks } from './client-address.ts'
 import type { Forwarder } from './forward.ts'
 import { type Question, RCODE, type Refusal, readQuestion } from './question.ts'
@@ -18,7 +18,7 @@ const TCP_BYTES_MAX = 65_535
 export interface ResponderOptions {
   readonly zone: Zone
   readonly forwarder: Forwarder
-  readonly log: RegisterLog
+  readonly log: AgentLog
 }
 
 export class Responder {

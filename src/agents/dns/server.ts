@@ -4,7 +4,7 @@
  * Owns: what is connected to what, the order of start and end. Leaves to others: everything else (`DESIGN.md`).
  */
 import type { Keys } from '../../client/keys.ts'
-import type { RegisterLog } from '../register/ports.ts'
+import type { AgentLog } from '../log.ts'
 import { FORWARDED_MAX, Forwarder } from './forward.ts'
 import { HiddenDirectories } from './hidden.ts'
 import { HiddenSkydns } from './hidden-skydns.ts'
@@ -51,7 +51,7 @@ export class DnsServer {
    * Listens at once. Until the store was read, names of ours are answered by SERVFAIL, upon which clients ask again.
    * @throws DnsError `MUSTER_DNS_LISTEN`
    */
-  static async open(settings: DnsSettings, client: Keys, log: RegisterLog): Promise<DnsServer> {
+  static async open(settings: DnsSettings, client: Keys, log: AgentLog): Promise<DnsServer> {
     const over = new AbortController()
     const { signal } = over
     const { prefix, ttl, forward } = settings

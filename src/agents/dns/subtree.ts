@@ -6,7 +6,7 @@
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Keys } from '../../client/keys.ts'
-import type { RegisterLog } from '../register/ports.ts'
+import type { AgentLog } from '../log.ts'
 import { type Change, type Folder, KeyTree } from './key-tree.ts'
 
 /** How long a refusal stands before the store is asked again. Milliseconds. */
@@ -15,7 +15,7 @@ const REFUSED = 'names below this directory stay as they were: log in as a user 
 
 export interface SubtreeOptions {
   readonly client: Keys
-  readonly log: RegisterLog
+  readonly log: AgentLog
   readonly signal: AbortSignal
   /** Undefined: anything may have changed. */
   readonly onChange: (changes: readonly Change[] | undefined) => void

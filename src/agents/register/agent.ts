@@ -7,10 +7,12 @@
 import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress } from '../../catalog/names.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
-import { Announcement, type AnnouncementStatus, type Surroundings } from './announcement.ts'
+import type { AgentLog } from '../log.ts'
+import { Announcement, type AnnouncementStatus } from './announcement.ts'
 import type { CheckResult } from './checks/check.ts'
+import type { AgentContext } from './context.ts'
 import { OutageLog } from './outage-log.ts'
-import type { KeyStore, RegisterLog } from './ports.ts'
+import type { KeyStore } from './ports.ts'
 import { Semaphore } from './semaphore.ts'
 import { keyOfInstance, type Service } from './service.ts'
 
@@ -28,7 +30,7 @@ const DRAINS_MAX = 10_000
 export interface AgentOptions {
   readonly store: KeyStore
   readonly settings: RegistrationSettings
-  readonly log: RegisterLog
+  readonly log: AgentLog
   /** How long removing may take, of one instance or of all at the end. Milliseconds. */
   readonly shutdownMs: number
   /** Nothing is announced before its check has looked once. */
@@ -38,7 +40,7 @@ export interface AgentOptions {
 }
 
 export class Agent {
-  readonly #around: Surroundings
+  readonly #around: AgentContext
   readonly #shutdownMs: number
   readonly #wanted = new Map<string, Service>()
   readonly #live = new Map<string, Announcement>()

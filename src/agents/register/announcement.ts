@@ -6,34 +6,13 @@
  */
 import { keysOf } from '../../catalog/layouts/keys.ts'
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
-import type { RegistrationSettings } from '../../catalog/settings.ts'
 import type { CheckResult } from './checks/check.ts'
 import { Checker } from './checks/checker.ts'
+import type { AgentContext } from './context.ts'
 import { LegacyKeys } from './legacy-keys.ts'
-import type { OutageLog } from './outage-log.ts'
-import type { KeyStore, RegisterLog } from './ports.ts'
 import { wasHealthyBefore } from './previous-registration.ts'
 import { Registration, type StoreState } from './registration.ts'
-import type { Semaphore } from './semaphore.ts'
 import { describeInstance, type Service } from './service.ts'
-
-/** What announcements of one agent share. */
-export interface Surroundings {
-  readonly store: KeyStore
-  readonly settings: RegistrationSettings
-  /** Requests to the store at a time. */
-  readonly storeGate: Semaphore
-  readonly reach: OutageLog
-  /** Checks at a time. */
-  readonly checkGate: Semaphore
-  readonly log: RegisterLog
-  /** Nothing is announced before its check has looked once. */
-  readonly looksFirst?: boolean
-  /** What an earlier agent left as well stays so until a check says otherwise. */
-  readonly takesOver?: boolean
-  /** Whether the same agent announces an instance. @param key see `keyOfInstance` */
-  readonly isAnnounced?: (key: string) => boolean
-}
 
 /** What is known of an announcement now, whether or not the store can be asked. */
 export interface AnnouncementStatus {
@@ -55,7 +34,7 @@ export interface AnnouncementStatus {
 }
 
 export class Announcement {
-  readonly #around: Surroundings
+  readonly #around: AgentContext
   readonly #registration: Registration
   readonly #former: LegacyKeys | undefined
   #service: Service
@@ -78,7 +57,7 @@ export class Announcement {
    * @param drained whether new connections are kept away from the beginning
    * @param told its health, where somebody else has found that already
    */
-  constructor(service: Service, around: Surroundings, drained = false, told?: CheckResult) {
+  constructor(service: Service, around: AgentContext, drained = false, told?: CheckResult) {
     this.#around = around
     this.#service = service
     this.#health = told?.status ?? service.initialStatus

@@ -11,8 +11,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { join } from 'node:path'
 import process from 'node:process'
 import { RegisterError } from '../../catalog/errors.ts'
+import type { AgentLog } from '../log.ts'
 import type { Agent } from './agent.ts'
-import type { RegisterLog } from './ports.ts'
 
 /** Whoever asks for a drain is told after so long that it is not in the store yet. Milliseconds. */
 export const DRAIN_WAIT_MS = 5_000
@@ -48,7 +48,7 @@ export class Control {
   static async open(
     folder: string,
     agent: Agent,
-    log: RegisterLog,
+    log: AgentLog,
     waitMs: number = DRAIN_WAIT_MS,
   ): Promise<Control | undefined> {
     const path = join(folder, `agent-${process.pid}.sock`)

@@ -9,7 +9,7 @@ import { parseRecord, type ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { ClientError } from '../../client/errors.ts'
 import { Alarm, backOffMs } from './alarm.ts'
-import type { Surroundings } from './announcement.ts'
+import type { AgentContext } from './context.ts'
 import { Registration } from './registration.ts'
 import { keyOfInstance, type Service } from './service.ts'
 
@@ -17,7 +17,7 @@ const BACK_OFF_MS_MAX = 5_000
 const REMOVE_MS_MAX = 5_000
 
 export class LegacyKeys {
-  readonly #around: Surroundings
+  readonly #around: AgentContext
   readonly #settings: RegistrationSettings
   readonly #names: Service['former']
   /** See `keyOfInstance`. */
@@ -34,7 +34,7 @@ export class LegacyKeys {
 
   private constructor(
     service: Service,
-    around: Surroundings,
+    around: AgentContext,
     settings: RegistrationSettings,
     keys: readonly PlacedKey[],
   ) {
@@ -48,7 +48,7 @@ export class LegacyKeys {
   }
 
   /** Undefined where the keys are the same. */
-  static of(service: Service, around: Surroundings): LegacyKeys | undefined {
+  static of(service: Service, around: AgentContext): LegacyKeys | undefined {
     const { instance, former, exposedPort } = service
     const settings = { ...around.settings, ...around.settings.former }
     const now = new Set(

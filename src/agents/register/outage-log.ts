@@ -4,7 +4,7 @@
  * Owns: the lines in the log. Hundreds of instances notice an outage within a second, and each would say so.
  */
 import { ApiError } from '../../client/errors.ts'
-import type { RegisterLog } from './ports.ts'
+import type { AgentLog } from '../log.ts'
 
 /** An outage is over when nothing has failed for so long: while one server hangs and others answer, both happen at once. Milliseconds. */
 const QUIET_MS = 2_000
@@ -17,12 +17,12 @@ export function isRefusal(error: unknown): error is ApiError {
 }
 
 export class OutageLog {
-  readonly #log: RegisterLog
+  readonly #log: AgentLog
   readonly #refused = new Set<string>()
   #isAway = false
   #failedAtMs = 0
 
-  constructor(log: RegisterLog) {
+  constructor(log: AgentLog) {
     this.#log = log
   }
 

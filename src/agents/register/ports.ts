@@ -1,9 +1,3 @@
-/**
- * What registering needs from outside: a store of keys, and somebody who listens.
- *
- * Owns: the two interfaces. `client-store.ts` gives the store over the client; tests give one that fails as they please.
- */
-
 /** A key as read. */
 export interface StoredKey {
   /** Empty for a directory. */
@@ -43,13 +37,3 @@ export interface KeyStore {
    */
   list(directory: string, max: number, signal: AbortSignal): Promise<ReadonlyMap<string, string | undefined>>
 }
-
-/** Where registering tells what it does. As pino's loggers. */
-export interface RegisterLog {
-  debug(fields: object, message: string): void
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-}
-
-/** Tells nobody. */
-export const SILENT: RegisterLog = { debug() {}, info() {}, warn() {} }

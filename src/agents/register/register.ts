@@ -7,10 +7,10 @@ import { type AnnounceOptions, settleAnnouncing } from '../../catalog/settings.t
 import { ApiError } from '../../client/errors.ts'
 import { closedError } from '../../client/failures.ts'
 import type { Keys } from '../../client/keys.ts'
+import { type AgentLog, SILENT } from '../log.ts'
 import { Announcement, type AnnouncementStatus } from './announcement.ts'
 import { clientStore, type KeysClient, requestTimeoutMs } from './client-store.ts'
 import { OutageLog } from './outage-log.ts'
-import { type RegisterLog, SILENT } from './ports.ts'
 import { Semaphore } from './semaphore.ts'
 import { type ServiceOptions, settleService } from './service.ts'
 
@@ -18,7 +18,7 @@ export interface RegisterOptions extends ServiceOptions, AnnounceOptions {
   /** Gives up while the first announcement is under way; has no meaning afterwards. */
   readonly signal?: AbortSignal
   /** As pino's; silent when missing. */
-  readonly logger?: RegisterLog
+  readonly logger?: AgentLog
 }
 
 /** A service that is announced until it is closed. */
@@ -130,7 +130,7 @@ async function untilEnded(
 class WatchedReach extends OutageLog {
   readonly #refused = Promise.withResolvers<never>()
 
-  constructor(log: RegisterLog) {
+  constructor(log: AgentLog) {
     super(log)
     // Once announced it is waited through like any failure, and nobody listens.
     this.#refused.promise.catch(() => undefined)

@@ -12,10 +12,11 @@ import type { LayoutName } from '../../catalog/layouts/layout.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { ClientError } from '../../client/errors.ts'
+import type { AgentLog } from '../log.ts'
 import { Alarm, backOffMs } from './alarm.ts'
 import { KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
-import type { BeatenKey, KeyStore, RegisterLog } from './ports.ts'
+import type { BeatenKey, KeyStore } from './ports.ts'
 import type { Semaphore } from './semaphore.ts'
 
 /**
@@ -45,7 +46,7 @@ export class Registration {
   readonly #gate: Semaphore
   readonly #reach: OutageLog
   readonly #whose: KeyOwner
-  readonly #log: RegisterLog
+  readonly #log: AgentLog
   readonly #alarm = new Alarm()
   readonly #over = new AbortController()
   /** In the order in which they were written. */
@@ -70,7 +71,7 @@ export class Registration {
   #refreshes = true
   #running: Promise<void> | undefined
 
-  constructor(store: KeyStore, settings: RegistrationSettings, gate: Semaphore, reach: OutageLog, log: RegisterLog) {
+  constructor(store: KeyStore, settings: RegistrationSettings, gate: Semaphore, reach: OutageLog, log: AgentLog) {
     this.#store = store
     this.#settings = settings
     this.#gate = gate

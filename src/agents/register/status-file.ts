@@ -5,20 +5,20 @@
  * because of the store. What counts in seconds is left out, so that the file is written only when something happened.
  */
 import { rename, writeFile } from 'node:fs/promises'
+import type { AgentLog } from '../log.ts'
 import type { Agent } from './agent.ts'
-import type { RegisterLog } from './ports.ts'
 
 const LOOK_MS = 500
 
 export class StatusFile {
   readonly #path: string
   readonly #agent: Agent
-  readonly #log: RegisterLog
+  readonly #log: AgentLog
   readonly #timer: NodeJS.Timeout
   #written = ''
   #writing: Promise<void> | undefined
 
-  constructor(path: string, agent: Agent, log: RegisterLog) {
+  constructor(path: string, agent: Agent, log: AgentLog) {
     this.#path = path
     this.#agent = agent
     this.#log = log

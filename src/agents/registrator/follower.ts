@@ -8,9 +8,9 @@
  * While the engine is away everything stays announced: containers live on without it, and an empty list would be a lie.
  */
 import { RegisterError } from '../../catalog/errors.ts'
+import { SILENT } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
 import { Alarm, backOffMs } from '../register/alarm.ts'
-import { SILENT } from '../register/ports.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { type Container, type EngineEvent, healthOf, isRunning } from './container.ts'
 import type { Engine } from './engine.ts'

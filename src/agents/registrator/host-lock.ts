@@ -10,8 +10,9 @@
 import { randomUUID } from 'node:crypto'
 import { RegisterError } from '../../catalog/errors.ts'
 import { ClientError } from '../../client/errors.ts'
+import type { AgentLog } from '../log.ts'
 import { Alarm, backOffMs } from '../register/alarm.ts'
-import type { KeyStore, RegisterLog } from '../register/ports.ts'
+import type { KeyStore } from '../register/ports.ts'
 
 export interface HostLockOptions {
   readonly store: KeyStore
@@ -20,7 +21,7 @@ export interface HostLockOptions {
   readonly hostName: string
   /** That of the entries. Whole seconds. */
   readonly ttl: number
-  readonly log: RegisterLog
+  readonly log: AgentLog
 }
 
 /** The old key is looked at so often while it may be that of a dead one. Milliseconds. */

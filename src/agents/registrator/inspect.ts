@@ -5,7 +5,7 @@
  * a line in the log: it must not end the agent of all the others. Leaves to others: answers that are nonsense as such (`engine-json.ts`).
  */
 import { RegisterError } from '../../catalog/errors.ts'
-import type { RegisterLog } from '../register/ports.ts'
+import type { AgentLog } from '../log.ts'
 import { type Service, settleService } from '../register/service.ts'
 import { type Container, isRunning } from './container.ts'
 import type { Engine } from './engine.ts'
@@ -22,7 +22,7 @@ export interface InspectRules {
   /** Whole seconds. */
   readonly ttl: number
   /** For what is left out. */
-  readonly log: RegisterLog
+  readonly log: AgentLog
 }
 
 /** Undefined: there is no such container. @throws RegisterError `MUSTER_REGISTER_ENGINE`; the signal's reason. */

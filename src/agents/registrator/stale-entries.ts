@@ -10,8 +10,9 @@
 import { META_NAME } from '../../catalog/layouts/services.ts'
 import { parseAddress } from '../../catalog/names.ts'
 import { parseRecord } from '../../catalog/record.ts'
+import type { AgentLog } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
-import type { KeyStore, RegisterLog } from '../register/ports.ts'
+import type { KeyStore } from '../register/ports.ts'
 
 /** Entries that are looked at; of more the rest is left to its TTL. */
 const ENTRIES_MAX = 200_000
@@ -22,7 +23,7 @@ export interface StaleOptions {
   readonly prefix: string
   readonly hostName: string
   readonly agent: Agent
-  readonly log: RegisterLog
+  readonly log: AgentLog
 }
 
 interface Entry {

@@ -5,7 +5,7 @@
  * also says that the format is 2: an older release refuses from then on. Leaves to others: everything else in the directory.
  */
 import { FORMAT_KEY, FORMAT_VERSION, keyAfter, Section } from '../../store/rows.ts'
-import type { LevelDb } from '../data-directory.ts'
+import type { LevelDb } from '../level-types.ts'
 import { seal } from '../row-checksum.ts'
 
 /** The last key that has its checksum, while others have none. */

@@ -4,7 +4,8 @@
  * Owns: how Go decodes a body (names of fields in any case, null for nothing, what follows the first value is not looked at), and
  * the order of fields going out. Leaves to others: what is done with them (auth/).
  */
-import type { AuthRecords, Patterns, Permissions, Role, User } from '../../auth/records.ts'
+import type { Patterns } from '../../auth/patterns.ts'
+import type { AuthRecords, Permissions, Role, User } from '../../auth/records.ts'
 import type { RoleInput } from '../../auth/roles.ts'
 import type { UserInput } from '../../auth/users.ts'
 import { jsonString } from '../keys/json.ts'

@@ -6,7 +6,7 @@
  */
 import type { ServerResponse } from 'node:http'
 import { ErrorCode } from '../../api.ts'
-import type { Watcher } from '../../store/watch.ts'
+import type { Watcher } from '../../store/watcher.ts'
 import type { HeaderPairs } from '../access/cors.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'

@@ -8,7 +8,7 @@ import { Forwarder } from '../../../src/agents/dns/forward.ts'
 import { Responder } from '../../../src/agents/dns/responder.ts'
 import { settleDns } from '../../../src/agents/dns/settings.ts'
 import type { Zone } from '../../../src/agents/dns/zone.ts'
-import { SILENT } from '../../../src/agents/register/ports.ts'
+import { SILENT } from '../../../src/agents/log.ts'
 import { askUdp, questionPacket, startDnsRig } from '../../support/dns-rig.ts'
 import { startDns } from '../../support/dns-server.ts'
 

@@ -7,7 +7,7 @@ import { recordBytes } from '../../../src/agents/dns/record.ts'
 import { RecordSet } from '../../../src/agents/dns/record-set.ts'
 import { Responder } from '../../../src/agents/dns/responder.ts'
 import type { Zone } from '../../../src/agents/dns/zone.ts'
-import { SILENT } from '../../../src/agents/register/ports.ts'
+import { SILENT } from '../../../src/agents/log.ts'
 import { askUdp, overTcp, overUdp, questionPacket, startDnsRig } from '../../support/dns-rig.ts'
 
 /** A service with so many instances. */

@@ -1,7 +1,7 @@
 /** Keys of releases up to 0.1.0, which tidied names: kept up for one TTL beside the right ones. */
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
-import { SILENT } from '../../../src/agents/register/ports.ts'
 import { type ServiceOptions, settleService } from '../../../src/agents/register/service.ts'
 import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
 import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'

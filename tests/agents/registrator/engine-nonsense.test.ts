@@ -1,7 +1,7 @@
 /** An engine, or a proxy before it, that says nonsense: whatever it is, it costs no more than the container that it is about. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { SILENT } from '../../../src/agents/register/ports.ts'
+import { SILENT } from '../../../src/agents/log.ts'
 import { eventually } from '../../support/eventually.ts'
 import { followerRig, WEB } from '../../support/follower-rig.ts'
 

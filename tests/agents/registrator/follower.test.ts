@@ -1,6 +1,6 @@
 /** Containers that come and go, and an engine that goes away. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { SILENT } from '../../../src/agents/register/ports.ts'
+import { SILENT } from '../../../src/agents/log.ts'
 import { eventually } from '../../support/eventually.ts'
 import { followerRig, WEB } from '../../support/follower-rig.ts'
 

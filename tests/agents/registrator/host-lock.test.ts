@@ -1,7 +1,8 @@
 /** One registrator under each host name, and what an earlier one left behind. */
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { type AgentLog, SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
-import { type KeyStore, type RegisterLog, SILENT } from '../../../src/agents/register/ports.ts'
+import type { KeyStore } from '../../../src/agents/register/ports.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
 import { HostLock } from '../../../src/agents/registrator/host-lock.ts'
 import { removeStale } from '../../../src/agents/registrator/stale-entries.ts'
@@ -15,7 +16,7 @@ const never = new AbortController().signal
 const AWAY = new ClientError('MUSTER_CLIENT_UNREACHABLE', 'away', { definite: true, retriable: true })
 const KEY = '/services/_agents/h1'
 
-function owner(store: FakeKeyStore, ttl = 1, log: RegisterLog = SILENT): HostLock {
+function owner(store: FakeKeyStore, ttl = 1, log: AgentLog = SILENT): HostLock {
   const ownership = new HostLock({ store, prefix: '/services', hostName: 'h1', ttl, log })
   onTestFinished(() => ownership.close())
   return ownership

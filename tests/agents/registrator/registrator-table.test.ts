@@ -4,8 +4,8 @@
  * Each row is a container on an engine that the test plays, the words of a command line, and every address that stands in the store then.
  */
 import { describe, expect, test } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
-import { SILENT } from '../../../src/agents/register/ports.ts'
 import type { Container } from '../../../src/agents/registrator/container.ts'
 import type { ContainerRules } from '../../../src/agents/registrator/metadata.ts'
 import { parseRegistry } from '../../../src/agents/registrator/registry-uri.ts'

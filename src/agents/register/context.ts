@@ -1,0 +1,24 @@
+/** The store, the settings and the bounds that all instances of one agent use. Types only. */
+import type { RegistrationSettings } from '../../catalog/settings.ts'
+import type { AgentLog } from '../log.ts'
+import type { OutageLog } from './outage-log.ts'
+import type { KeyStore } from './ports.ts'
+import type { Semaphore } from './semaphore.ts'
+
+/** What announcements of one agent share. */
+export interface AgentContext {
+  readonly store: KeyStore
+  readonly settings: RegistrationSettings
+  /** Requests to the store at a time. */
+  readonly storeGate: Semaphore
+  readonly reach: OutageLog
+  /** Checks at a time. */
+  readonly checkGate: Semaphore
+  readonly log: AgentLog
+  /** Nothing is announced before its check has looked once. */
+  readonly looksFirst?: boolean
+  /** What an earlier agent left as well stays so until a check says otherwise. */
+  readonly takesOver?: boolean
+  /** Whether the same agent announces an instance. @param key see `keyOfInstance` */
+  readonly isAnnounced?: (key: string) => boolean
+}
