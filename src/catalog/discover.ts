@@ -7,9 +7,9 @@
  * A list is only ever replaced by what a server said. When none can be asked the last one stays, marked as stale: to take
  * everybody out because the store is away would be the worst that a tool of this kind can do.
  */
-import { setTimeout as wait } from 'node:timers/promises'
 import { Alarm } from '../agents/register/alarm.ts'
 import { isNothingThere, type Keys } from '../client/keys.ts'
+import { pause } from '../platform/backoff.ts'
 import { idIn, instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
 import { parseAddress } from './names.ts'
 import type { ServiceInstance } from './record.ts'
@@ -87,7 +87,7 @@ export async function* discover(
     while (true) {
       await alarm.sleepUntil(performance.now() + SLEEP_MS)
       // The first list is waited for; later ones come in bursts.
-      if (told !== undefined) await wait(TOGETHER_MS, undefined, { signal: both }).catch(() => {})
+      if (told !== undefined) await pause(TOGETHER_MS, both)
       const failed = sides.find((side) => side.failure !== undefined)
       if (failed !== undefined) throw failed.failure
       if (sides.some((side) => side.isOver)) return

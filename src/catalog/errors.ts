@@ -3,6 +3,7 @@
  *
  * Owns: the codes, which are API, and the class that carries them. Leaves to others: failures of the store (`ClientError`).
  */
+import { CodedError } from '../platform/coded-error.ts'
 
 /** Every code of a RegisterError. Never reused. */
 export type RegisterErrorCode =
@@ -19,12 +20,6 @@ export type RegisterErrorCode =
   /** The container engine cannot be asked. */
   | 'MUSTER_REGISTER_ENGINE'
 
-export class RegisterError extends Error {
+export class RegisterError extends CodedError<RegisterErrorCode> {
   override readonly name = 'RegisterError'
-  readonly code: RegisterErrorCode
-
-  constructor(code: RegisterErrorCode, message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.code = code
-  }
 }

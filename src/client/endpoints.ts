@@ -6,6 +6,7 @@
  *
  * All requests go to one server until it fails: connections are few, and a client reads what it wrote.
  */
+import { doubledMs } from '../platform/backoff.ts'
 
 /** A server that failed once is tried last for so long; twice as long each further time. Milliseconds. */
 const AWAY_MS_MIN = 1_000
@@ -101,9 +102,8 @@ export class Endpoints {
   failed(url: string): void {
     const endpoint = this.#find(url)
     if (endpoint === undefined) return
-    const awayMs = Math.min(AWAY_MS_MAX, AWAY_MS_MIN * 2 ** Math.min(endpoint.failures, 16))
     endpoint.failures += 1
-    endpoint.awayUntilMs = performance.now() + awayMs
+    endpoint.awayUntilMs = performance.now() + doubledMs(endpoint.failures, AWAY_MS_MAX, AWAY_MS_MIN)
     if (endpoint === this.#current) this.#current = this.#find(this.pick([url])) ?? endpoint
   }
 

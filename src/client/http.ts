@@ -7,7 +7,7 @@
  * A request is sent again when it surely was not applied, or when `repeatable` says that a second time does no harm. Nothing
  * else is ever sent twice.
  */
-import { delayAfter, pause } from '../platform/backoff.ts'
+import { backoffMs, pause } from '../platform/backoff.ts'
 import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { Endpoints } from './endpoints.ts'
 import { ApiError, ClientError } from './errors.ts'
@@ -89,7 +89,7 @@ export class Http {
   /** Rests before a retry, and tells the hook. Ends early when the signal aborts or the client is closed. */
   async rest(ask: Pick<Ask, 'method' | 'target' | 'signal'>, failures: number, error: ClientError): Promise<void> {
     const { retry, hooks } = this.settings
-    const delayMs = delayAfter(failures, retry.delayMsMin, retry.delayMsMax)
+    const delayMs = backoffMs(failures, retry.delayMsMax, retry.delayMsMin)
     const { method, target } = ask
     const { current } = this.endpoints
     if (hooks.retry !== undefined) {

@@ -4,7 +4,7 @@
  * Owns: `/v2/members`, and `/v2/machines` of servers that have no other; waiting for a vote. Leaves to others: requests and fail-over (http).
  */
 import type { MemberJson } from '../api.ts'
-import { delayAfter, pause } from '../platform/backoff.ts'
+import { backoffMs, pause } from '../platform/backoff.ts'
 import { encodeJson, type JsonAnswer, parseJson } from './answer-json.ts'
 import { ApiError, ClientError } from './errors.ts'
 import { errorOf } from './failures.ts'
@@ -63,7 +63,7 @@ export class Members {
       // The same server: another may not have heard of the member yet, and would list it nowhere.
       const { learners } = await statusOf(this.#http, { ...options, endpoint })
       if (!learners.includes(id)) return
-      await pause(delayAfter(looks, PROMOTION_MS_MIN, PROMOTION_MS_MAX), options.signal, this.#http.over)
+      await pause(backoffMs(looks, PROMOTION_MS_MAX, PROMOTION_MS_MIN), options.signal, this.#http.over)
       const interruption = this.#http.interruption(options.signal)
       if (interruption !== undefined) throw interruption.reason
     }

@@ -3,6 +3,7 @@
  *
  * Owns: the catalogue. Leaves to others: who drops which connection for it.
  */
+import { CodedError } from '../platform/coded-error.ts'
 
 /** Codes seen in logs, in `RemoteStatus.lastFailure` and in the JSON of a refusal. Stable; the wording is not. */
 export type PeerErrorCode =
@@ -46,24 +47,18 @@ export type PeerErrorCode =
   | 'MUSTER_PEER_CLOSED'
 
 /** A condition of the peer layer. */
-export class PeerError extends Error {
-  readonly code: PeerErrorCode
-
-  constructor(code: PeerErrorCode, message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.name = 'PeerError'
-    this.code = code
-  }
+export class PeerError extends CodedError<PeerErrorCode> {
+  override readonly name: string = 'PeerError'
 }
 
 /** A received message does not have the shape of `raft/message.ts`. */
 export class BadMessageError extends PeerError {
+  override readonly name = 'BadMessageError'
   /** The first field found wrong, for example `append.prevIndex`. */
   readonly field: string
 
   constructor(field: string, found: unknown, want: string) {
     super('MUSTER_PEER_BAD_MESSAGE', `cannot use ${field} ${show(found)}: want ${want}`)
-    this.name = 'BadMessageError'
     this.field = field
   }
 }

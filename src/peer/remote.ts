@@ -7,6 +7,7 @@
  * A *round* tries each URL once, beginning with the one that answered last. Rounds follow each other with back-off; only
  * the round after the end of a settled stream starts at once.
  */
+import { doubledMs } from '../platform/backoff.ts'
 import { Durations, ROUND_TRIP_BOUNDS_S } from '../platform/metrics.ts'
 import type { Message, Propose } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
@@ -288,8 +289,8 @@ export class Remote {
 
   #waitForRound(): void {
     const { limits, random } = this.#options
-    const fullMs = Math.min(limits.backoffMsMax, limits.backoffMsMin * 2 ** Math.min(this.#failedRounds, 30))
     this.#failedRounds++
+    const fullMs = doubledMs(this.#failedRounds, limits.backoffMsMax, limits.backoffMsMin)
     this.#timer = setTimeout(
       () => {
         this.#timer = undefined

@@ -1,4 +1,6 @@
-/** A rest that ends early when somebody says so, and leaves no timer behind. */
+/** Waiting before a retry: for how long, and a pause that a signal ends early without leaving a timer behind. */
+
+const BACKOFF_MS_MIN = 100
 
 /** Resolves after so many milliseconds, or when one of the signals aborts. Never rejects. */
 export function pause(ms: number, ...signals: readonly (AbortSignal | undefined)[]): Promise<void> {
@@ -17,8 +19,12 @@ export function pause(ms: number, ...signals: readonly (AbortSignal | undefined)
   })
 }
 
-/** The pause before the attempt after `failures`: twice as long each time, shortened by up to a half at random. */
-export function delayAfter(failures: number, delayMsMin: number, delayMsMax: number): number {
-  const ms = Math.min(delayMsMax, delayMsMin * 2 ** Math.min(failures - 1, 30))
-  return ms * (0.5 + Math.random() / 2)
+/** `minMs` after the first failure, twice as long after each further one, and never more than `maxMs`. */
+export function doubledMs(failures: number, maxMs: number, minMs: number): number {
+  return Math.min(maxMs, minMs * 2 ** Math.min(failures - 1, 30))
+}
+
+/** The same, shortened by up to a half at random, so that those who failed together do not retry together. */
+export function backoffMs(failures: number, maxMs: number, minMs = BACKOFF_MS_MIN): number {
+  return doubledMs(failures, maxMs, minMs) * (0.5 + Math.random() / 2)
 }

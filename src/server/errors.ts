@@ -3,6 +3,7 @@
  *
  * Owns: the codes, which are API, and the class that carries them. Messages are one sentence for the user.
  */
+import { CodedError } from '../platform/coded-error.ts'
 
 /** Every code of a MemberError. Never reused. */
 export type MemberErrorCode =
@@ -23,12 +24,6 @@ export type MemberErrorCode =
   /** The cluster removed this member. */
   | 'MUSTER_MEMBER_REMOVED'
 
-export class MemberError extends Error {
+export class MemberError extends CodedError<MemberErrorCode> {
   override readonly name = 'MemberError'
-  readonly code: MemberErrorCode
-
-  constructor(code: MemberErrorCode, message: string, options?: { readonly cause?: unknown }) {
-    super(message, options)
-    this.code = code
-  }
 }

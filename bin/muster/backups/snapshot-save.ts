@@ -8,7 +8,6 @@ import { existsSync, statSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
-import { setTimeout as wait } from 'node:timers/promises'
 import { type Command, InvalidArgumentError } from 'commander'
 import { MusterClient } from '../../../src/client/client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
@@ -19,6 +18,7 @@ import { NOTE_KEY, type SnapshotNote } from '../../../src/disk/backup/last-snaps
 import { deliver, type Outlet, openOutlet } from '../../../src/disk/backup/pipe.ts'
 import { saveTo } from '../../../src/disk/backup/save.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
+import { pause } from '../../../src/platform/backoff.ts'
 import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
 import { EXIT, failureText, say } from '../cli/exit.ts'
 import { timeMs } from '../cli/go-values.ts'
@@ -159,7 +159,7 @@ async function repeat(
 
 /** False when the signal came. */
 async function rested(ms: number, signal: AbortSignal): Promise<boolean> {
-  await wait(ms, undefined, { signal }).catch(() => {})
+  await pause(ms, signal)
   return !signal.aborted
 }
 

@@ -5,7 +5,6 @@
  * told to end. Leaves to others: which services (`register.ts`, `registrator.ts`).
  */
 import process from 'node:process'
-import { setTimeout as wait } from 'node:timers/promises'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { Agent, STORE_REQUESTS_MAX } from '../../../src/agents/register/agent.ts'
 import { clientStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
@@ -16,6 +15,7 @@ import { StatusServer } from '../../../src/agents/register/status-server.ts'
 import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
+import { pause } from '../../../src/platform/backoff.ts'
 import { createLog } from '../../../src/platform/log.ts'
 import type { ChildCommand } from '../cli/child-command.ts'
 import { type AgentFlags, runtimeFolder } from './agent-flags.ts'
@@ -166,11 +166,7 @@ async function endCommand(
     })
   }
   const over = new AbortController()
-  await Promise.race([
-    wait(lingerMs, undefined, { signal: over.signal }).catch(() => {}),
-    again.promise,
-    running.exited,
-  ])
+  await Promise.race([pause(lingerMs, over.signal), again.promise, running.exited])
   over.abort()
   // Ctrl-C on a terminal has reached the command already; a second one would be taken for impatience.
   if (signal !== 'SIGINT' || process.stdin.isTTY !== true) running.kill(signal)

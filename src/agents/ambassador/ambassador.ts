@@ -4,12 +4,11 @@
  * Owns: opening them, feeding each with its service's lists for ever, their end. Leaves to others: one door (`listener.ts`), finding
  * instances (`catalog/discover.ts`).
  */
-import { setTimeout as wait } from 'node:timers/promises'
 import { discover } from '../../catalog/discover.ts'
 import type { LookOptions } from '../../catalog/instance-list.ts'
 import type { Keys } from '../../client/keys.ts'
+import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
-import { backOffMs } from '../register/alarm.ts'
 import { Listener } from './listener.ts'
 import type { DoorSettings, ServingSettings } from './settings.ts'
 
@@ -77,7 +76,7 @@ export class Ambassador {
         log.warn({ err: error, service }, 'cannot look for instances: using the last known ones')
         if (door.list !== undefined) door.list = { ...door.list, stale: true }
       }
-      await wait(backOffMs(failures, PAUSE_MS_MAX), undefined, { signal }).catch(() => {})
+      await pause(backoffMs(failures, PAUSE_MS_MAX), signal)
     }
   }
 }

@@ -7,7 +7,7 @@
 import assert from 'node:assert'
 import { formatAddress } from '../../catalog/names.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
-import { backOffMs } from '../register/alarm.ts'
+import { backoffMs } from '../../platform/backoff.ts'
 import type { Balance } from './settings.ts'
 
 /** One instance at one address. The same object for as long as it is listed or has connections. */
@@ -101,7 +101,7 @@ export class Pool {
   failed(backend: Backend, nowMs: number, before: number): void {
     backend.failed += 1
     backend.failuresInRow = Math.max(before, backend.failuresInRow) + 1
-    backend.restUntilMs = nowMs + backOffMs(backend.failuresInRow, this.#restMsMax)
+    backend.restUntilMs = nowMs + backoffMs(backend.failuresInRow, this.#restMsMax)
   }
 
   /** A connection of it is over. */

@@ -4,6 +4,7 @@
  * Owns: defaults, reading `NAME=ADDR`, what is refused before anything is opened.
  */
 import { type LookOptions, placeOf } from '../../catalog/instance-list.ts'
+import { CodedError } from '../../platform/coded-error.ts'
 
 /** Every code of an AmbassadorError. Never reused. */
 export type AmbassadorErrorCode =
@@ -12,14 +13,8 @@ export type AmbassadorErrorCode =
   /** An address cannot be listened at. */
   | 'MUSTER_AMBASSADOR_LISTEN'
 
-export class AmbassadorError extends Error {
+export class AmbassadorError extends CodedError<AmbassadorErrorCode> {
   override readonly name = 'AmbassadorError'
-  readonly code: AmbassadorErrorCode
-
-  constructor(code: AmbassadorErrorCode, message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.code = code
-  }
 }
 
 /** Where to listen. */

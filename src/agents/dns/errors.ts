@@ -3,6 +3,7 @@
  *
  * Owns: the codes, which are API, and the class that carries them. Leaves to others: failures of the store (`ClientError`).
  */
+import { CodedError } from '../../platform/coded-error.ts'
 
 /** Every code of a DnsError. Never reused. */
 export type DnsErrorCode =
@@ -11,12 +12,6 @@ export type DnsErrorCode =
   /** An address cannot be listened at. */
   | 'MUSTER_DNS_LISTEN'
 
-export class DnsError extends Error {
+export class DnsError extends CodedError<DnsErrorCode> {
   override readonly name = 'DnsError'
-  readonly code: DnsErrorCode
-
-  constructor(code: DnsErrorCode, message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.code = code
-  }
 }

@@ -4,8 +4,8 @@
  * Owns: going on whatever happens: what is known stands while no server can be asked, and a refusal is asked about again, since rights
  * come back. Leaves to others: fail-over and lost events (the client), what the keys mean.
  */
-import { setTimeout as wait } from 'node:timers/promises'
 import type { Keys } from '../../client/keys.ts'
+import { pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
 import { type Change, type Folder, KeyTree } from './key-tree.ts'
 
@@ -58,7 +58,7 @@ export class Subtree {
         this.#reason = reason
         this.isKnown = true
       }
-      await wait(REFUSED_MS, undefined, { signal }).catch(() => {})
+      await pause(REFUSED_MS, signal)
     }
   }
 

@@ -1,10 +1,8 @@
 /**
- * Waiting that can be cut short, and the pauses after failures.
+ * Waiting that can be cut short.
  *
- * Owns: one alarm clock for one loop; how long to back off. Leaves to others: what is done on waking.
+ * Owns: one alarm clock for one loop. Leaves to others: what is done on waking.
  */
-
-const PAUSE_MS_MIN = 100
 
 /** The alarm clock of one loop. */
 export class Alarm {
@@ -33,10 +31,4 @@ export class Alarm {
     if (this.#wake === undefined) this.#poked = true
     else this.#wake()
   }
-}
-
-/** How long to wait after so many failures in a row: doubled each time, bounded, and never the same for two. Milliseconds. */
-export function backOffMs(failures: number, maxMs: number): number {
-  const fullMs = Math.min(maxMs, PAUSE_MS_MIN * 2 ** Math.min(failures - 1, 20))
-  return fullMs * (0.5 + Math.random() / 2)
 }

@@ -8,7 +8,8 @@ import { keysOf, type PlacedKey } from '../../catalog/layouts/keys.ts'
 import { parseRecord, type ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { ClientError } from '../../client/errors.ts'
-import { Alarm, backOffMs } from './alarm.ts'
+import { backoffMs } from '../../platform/backoff.ts'
+import { Alarm } from './alarm.ts'
 import type { AgentContext } from './context.ts'
 import { Registration } from './registration.ts'
 import { keyOfInstance, type Service } from './service.ts'
@@ -106,7 +107,7 @@ export class LegacyKeys {
         // Whoever may not read there had no keys there.
         if (!error.retriable) return false
         failures++
-        await this.#alarm.sleepUntil(performance.now() + backOffMs(failures, BACK_OFF_MS_MAX))
+        await this.#alarm.sleepUntil(performance.now() + backoffMs(failures, BACK_OFF_MS_MAX))
       }
     }
     return false

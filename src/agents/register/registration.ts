@@ -12,8 +12,9 @@ import type { LayoutName } from '../../catalog/layouts/layout.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { ClientError } from '../../client/errors.ts'
+import { backoffMs } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
-import { Alarm, backOffMs } from './alarm.ts'
+import { Alarm } from './alarm.ts'
 import { KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
 import type { BeatenKey, KeyStore } from './ports.ts'
@@ -154,7 +155,7 @@ export class Registration {
         this.#error = error as Error
       }
       if (this.#held.size === 0) break
-      await new Alarm().sleepUntil(Math.min(deadlineMs, performance.now() + backOffMs(tries, 500)))
+      await new Alarm().sleepUntil(Math.min(deadlineMs, performance.now() + backoffMs(tries, 500)))
     }
     return [...this.#held.values()].every(({ key }) => key.kind === 'shared' || key.kind === 'common')
   }
@@ -396,6 +397,6 @@ export class Registration {
     this.#reach.failed(error)
     this.#state = isRefusal(error) ? 'refused' : 'away'
     this.#error = error
-    return backOffMs(this.#failures, Math.min(BACK_OFF_MS_MAX, this.#settings.refreshMs / 2))
+    return backoffMs(this.#failures, Math.min(BACK_OFF_MS_MAX, this.#settings.refreshMs / 2))
   }
 }

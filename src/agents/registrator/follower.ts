@@ -8,9 +8,10 @@
  * While the engine is away everything stays announced: containers live on without it, and an empty list would be a lie.
  */
 import { RegisterError } from '../../catalog/errors.ts'
+import { backoffMs } from '../../platform/backoff.ts'
 import { SILENT } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
-import { Alarm, backOffMs } from '../register/alarm.ts'
+import { Alarm } from '../register/alarm.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { type Container, type EngineEvent, healthOf, isRunning } from './container.ts'
 import type { Engine } from './engine.ts'
@@ -113,7 +114,7 @@ export class Follower {
         signal.removeEventListener('abort', end)
       }
       failures++
-      const untilMs = performance.now() + backOffMs(failures, BACK_OFF_MS_MAX)
+      const untilMs = performance.now() + backoffMs(failures, BACK_OFF_MS_MAX)
       // Nothing else sleeps by this alarm now. Closing cuts it short: what is announced has to be taken out within a second.
       while (!signal.aborted && performance.now() < untilMs) await this.#alarm.sleepUntil(untilMs)
     }

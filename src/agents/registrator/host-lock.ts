@@ -10,8 +10,9 @@
 import { randomUUID } from 'node:crypto'
 import { RegisterError } from '../../catalog/errors.ts'
 import { ClientError } from '../../client/errors.ts'
+import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
-import { Alarm, backOffMs } from '../register/alarm.ts'
+import { Alarm } from '../register/alarm.ts'
 import type { KeyStore } from '../register/ports.ts'
 
 export interface HostLockOptions {
@@ -89,7 +90,7 @@ export class HostLock {
         failures++
         // Its time does not run while nobody can refresh.
         deadlineMs = undefined
-        await pause(backOffMs(failures, BACK_OFF_MS_MAX), signal)
+        await pause(backoffMs(failures, BACK_OFF_MS_MAX), signal)
       }
     }
     this.#isHeld = true
@@ -113,7 +114,7 @@ export class HostLock {
     const refreshMs = (this.#ttl * 1000) / PARTS
     let failures = 0
     while (!signal.aborted) {
-      const pauseMs = failures === 0 ? refreshMs : backOffMs(failures, refreshMs / 2)
+      const pauseMs = failures === 0 ? refreshMs : backoffMs(failures, refreshMs / 2)
       await this.#alarm.sleepUntil(performance.now() + pauseMs)
       if (signal.aborted) return
       try {
@@ -149,12 +150,4 @@ function ttlIn(held: string, otherwise: number): number {
   } catch {
     return otherwise
   }
-}
-
-async function pause(ms: number, signal: AbortSignal): Promise<void> {
-  const alarm = new Alarm()
-  const wake = (): void => alarm.poke()
-  signal.addEventListener('abort', wake, { once: true })
-  await alarm.sleepUntil(performance.now() + ms)
-  signal.removeEventListener('abort', wake)
 }

@@ -4,7 +4,7 @@
  * Owns: once, every so often, or at each change; reading the directory again; what is said of it. Leaves to others: one template (template-job),
  * the store (follower), signals and words (the command).
  */
-import { setTimeout as wait } from 'node:timers/promises'
+import { pause } from '../../platform/backoff.ts'
 import { Backoff } from './backoff.ts'
 import type { BrokenResource, ResourceDirectory } from './directory.ts'
 import { reasonOf } from './errors.ts'
@@ -156,7 +156,7 @@ export class Agent {
   async #nap(ms: number, signal: AbortSignal): Promise<void> {
     const over = new AbortController()
     this.#wake = () => over.abort()
-    await wait(ms, undefined, { signal: AbortSignal.any([signal, over.signal]) }).catch(() => undefined)
+    await pause(ms, signal, over.signal)
   }
 
   async #followAll(resources: readonly TemplateResource[]): Promise<void> {

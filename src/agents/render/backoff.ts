@@ -1,22 +1,22 @@
 /**
  * How long to wait after failures: a second, then ever longer, up to a minute, never quite the same.
  */
+import { doubledMs } from '../../platform/backoff.ts'
 
 const MS_MIN = 1_000
 const MS_MAX = 60_000
 
 export class Backoff {
-  #ms = MS_MIN
+  #failures = 0
 
   /** Milliseconds to wait after one more failure. */
   next(): number {
-    const ms = this.#ms * (0.75 + Math.random() / 2)
-    this.#ms = Math.min(this.#ms * 2, MS_MAX)
-    return ms
+    this.#failures += 1
+    return doubledMs(this.#failures, MS_MAX, MS_MIN) * (0.75 + Math.random() / 2)
   }
 
   /** It has succeeded. */
   reset(): void {
-    this.#ms = MS_MIN
+    this.#failures = 0
   }
 }

@@ -3,6 +3,7 @@
  *
  * Owns: the error and its codes, which are API. The wording may change.
  */
+import { CodedError } from '../../platform/coded-error.ts'
 
 export type RenderErrorCode =
   /** A template resource or settings file cannot be read, or says something that makes no sense. */
@@ -18,14 +19,8 @@ export type RenderErrorCode =
   /** The keys make no environment that a process can have. */
   | 'MUSTER_RENDER_ENVIRONMENT'
 
-export class RenderError extends Error {
-  readonly code: RenderErrorCode
-
-  constructor(code: RenderErrorCode, message: string, cause?: unknown) {
-    super(message, cause === undefined ? {} : { cause })
-    this.name = 'RenderError'
-    this.code = code
-  }
+export class RenderError extends CodedError<RenderErrorCode> {
+  override readonly name = 'RenderError'
 }
 
 /** Where a parser of TOML stopped, to go behind the name of the file. Empty for other errors. */

@@ -4,7 +4,7 @@
  * Owns: the feeds and their loops, and the word of events that were lost. A path that cannot be followed (nobody may read it) is
  * tried again, ever more seldom.
  */
-import { setTimeout as wait } from 'node:timers/promises'
+import { pause } from '../../platform/backoff.ts'
 import { Backoff } from './backoff.ts'
 import { Feed, type FeedSource } from './feed.ts'
 import type { RenderLog } from './template-job.ts'
@@ -83,7 +83,7 @@ export class Follower {
         if (!signal.aborted) feed.fail(error)
       }
       if (signal.aborted) return
-      await wait(backoff.next(), undefined, { signal }).catch(() => undefined)
+      await pause(backoff.next(), signal)
     }
   }
 }

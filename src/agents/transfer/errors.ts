@@ -1,19 +1,16 @@
 /**
  * What can stop a transfer, beside the errors of the client.
  */
+import { CodedError } from '../../platform/coded-error.ts'
+
+type TransferErrorCode =
+  | 'MUSTER_EXPORT_DAMAGED'
+  | 'MUSTER_EXPORT_NEWER'
+  | 'MUSTER_TRANSFER_NOTHING_THERE'
+  | 'MUSTER_TRANSFER_SOURCE_GONE'
+  | 'MUSTER_TRANSFER_TARGET_GONE'
 
 /** A transfer cannot go on. `code` is stable, the message is not. */
-export class TransferError extends Error {
+export class TransferError extends CodedError<TransferErrorCode> {
   override readonly name = 'TransferError'
-  readonly code:
-    | 'MUSTER_EXPORT_DAMAGED'
-    | 'MUSTER_EXPORT_NEWER'
-    | 'MUSTER_TRANSFER_NOTHING_THERE'
-    | 'MUSTER_TRANSFER_SOURCE_GONE'
-    | 'MUSTER_TRANSFER_TARGET_GONE'
-
-  constructor(code: TransferError['code'], message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.code = code
-  }
 }

@@ -10,10 +10,10 @@
  *
  * Owns: which polls go out, the order of events, each once. Leaves to others: keeping events (event-queue).
  */
-import { setTimeout as wait } from 'node:timers/promises'
 import { ApiError } from '../../client/errors.ts'
 import type { EventJson } from '../../client/node.ts'
 import type { Polled, PollOptions } from '../../client/poll.ts'
+import { pause } from '../../platform/backoff.ts'
 import type { EventQueue } from './event-queue.ts'
 import type { Retry } from './retry.ts'
 
@@ -108,7 +108,7 @@ export class Feed {
     if (event === undefined) {
       this.#next = Math.max(this.#next, polled.index + 1)
       this.#head = Math.max(this.#head, polled.index)
-      if (polled.closed) await wait(CLOSED_PAUSE_MS, undefined, { signal }).catch(() => undefined)
+      if (polled.closed) await pause(CLOSED_PAUSE_MS, signal)
       return false
     }
     const index = event.node.modifiedIndex ?? 0

@@ -6,6 +6,7 @@
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { ApiError, ClientError } from '../../client/errors.ts'
+import { doubledMs } from '../../platform/backoff.ts'
 import { TransferError } from './errors.ts'
 
 const PAUSE_MS_MIN = 50
@@ -35,7 +36,7 @@ export class Retry {
    */
   async ask<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const endMs = performance.now() + this.#msMax
-    for (let pauseMs = PAUSE_MS_MIN; ; pauseMs = Math.min(pauseMs * 2, PAUSE_MS_MAX)) {
+    for (let failures = 1; ; failures += 1) {
       this.#signal.throwIfAborted()
       try {
         return await call(this.#signal)
@@ -46,6 +47,7 @@ export class Retry {
         if (performance.now() > endMs) throw this.#gone(error)
         this.#onWait(error)
       }
+      const pauseMs = doubledMs(failures, PAUSE_MS_MAX, PAUSE_MS_MIN)
       await wait(pauseMs * (0.5 + Math.random()), undefined, { signal: this.#signal })
     }
   }

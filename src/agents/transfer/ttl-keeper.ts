@@ -8,7 +8,7 @@
  * removes a key says so first (`track`, `forget`), and then waits for a refresh under way (`settled`). Leaves to others: keys
  * that are set anew or removed (apply, copy).
  */
-import { setTimeout as wait } from 'node:timers/promises'
+import { pause } from '../../platform/backoff.ts'
 import type { TreeNode } from './tree.ts'
 import { WorkerPool } from './worker-pool.ts'
 
@@ -108,7 +108,7 @@ export class TtlKeeper {
           if (signal.aborted) break
           await lanes.add(() => this.#look(path, kept, port, signal))
         }
-        await wait(LOOK_MS, undefined, { signal }).catch(() => undefined)
+        await pause(LOOK_MS, signal)
       }
     } catch (error) {
       if (!signal.aborted) throw error

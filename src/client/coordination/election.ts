@@ -4,7 +4,7 @@
  * Owns: campaigning again and again, doing work while leading, watching who leads. Leaves to others: the queue (queue), when a
  * leader is no longer one (session). What is said of locks and pauses of a process (lock) holds here too.
  */
-import { delayAfter, pause } from '../../platform/backoff.ts'
+import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ClientError } from '../errors.ts'
 import { closedError } from '../failures.ts'
 import type { Position } from '../history.ts'
@@ -89,7 +89,7 @@ export class Election {
         const isLost = error instanceof CoordinationError && !isFull && options.session?.signal.aborted !== true
         if (!isLost && !(error instanceof ClientError && error.retriable)) throw error
         failures += 1
-        await pause(delayAfter(failures, DELAY_MS_MIN, DELAY_MS_MAX), signal)
+        await pause(backoffMs(failures, DELAY_MS_MAX, DELAY_MS_MIN), signal)
       }
     }
   }
@@ -135,7 +135,7 @@ export class Election {
         if (isAborted(signal)) return
         if (!(error instanceof ClientError) || !error.retriable) throw error
         failures += 1
-        await pause(delayAfter(failures, DELAY_MS_MIN, DELAY_MS_MAX), signal)
+        await pause(backoffMs(failures, DELAY_MS_MAX, DELAY_MS_MIN), signal)
       }
     }
   }

@@ -3,6 +3,7 @@
  *
  * They are the `reason` of signals, and what waiting calls reject with.
  */
+import { CodedError } from '../../platform/coded-error.ts'
 
 export type CoordinationErrorCode =
   | 'MUSTER_SESSION_LOST'
@@ -21,17 +22,15 @@ const FATES: Readonly<Record<CoordinationErrorCode, { readonly definite: boolean
 }
 
 /** Whoever gets one holds nothing any more, as far as this process can tell. */
-export class CoordinationError extends Error {
+export class CoordinationError extends CodedError<CoordinationErrorCode> {
   override readonly name = 'CoordinationError'
-  readonly code: CoordinationErrorCode
   /** False: the store may still keep for us what was held, until its TTL ends. True: a server said that it is gone, or we gave it up. */
   readonly definite: boolean
   /** Whether the same call, with the same session where one was given, may succeed later. */
   readonly retriable: boolean
 
   constructor(code: CoordinationErrorCode, message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.code = code
+    super(code, message, cause)
     this.definite = FATES[code].definite
     this.retriable = FATES[code].retriable
   }

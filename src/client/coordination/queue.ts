@@ -10,7 +10,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
-import { delayAfter, pause } from '../../platform/backoff.ts'
+import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import type { Position } from '../history.ts'
 import type { Keys } from '../keys.ts'
@@ -152,7 +152,7 @@ export class Place {
         over.throwIfAborted()
         if (!(error instanceof ClientError) || !error.retriable) throw error
         failures += 1
-        await pause(delayAfter(failures, DELAY_MS_MIN, DELAY_MS_MAX), over)
+        await pause(backoffMs(failures, DELAY_MS_MAX, DELAY_MS_MIN), over)
       }
     }
   }
@@ -255,7 +255,7 @@ async function makePlace(
       if (!(error instanceof ClientError && error.definite)) taking.mayStand = true
       signal.throwIfAborted()
       if (!(error instanceof ClientError) || error.definite || !error.retriable || takings >= TAKINGS_MAX) throw error
-      await pause(delayAfter(takings, DELAY_MS_MIN, DELAY_MS_MAX), signal)
+      await pause(backoffMs(takings, DELAY_MS_MAX, DELAY_MS_MIN), signal)
       const found = await findById(client, directory, id, signal)
       // Nobody knows which of the requests made it: its TTL is counted from the first.
       if (found !== undefined) {

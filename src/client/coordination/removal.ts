@@ -4,7 +4,7 @@
  * Owns: patience with a cluster that is between two leaders, and its end; the empty directory that would stay behind. A key that is
  * left goes when its TTL ends.
  */
-import { delayAfter, pause } from '../../platform/backoff.ts'
+import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import type { Keys } from '../keys.ts'
 
@@ -41,7 +41,7 @@ export async function removeOwn(client: Pick<Keys, 'delete'>, path: string): Pro
       return true
     } catch (error) {
       if (!(error instanceof ClientError) || !error.retriable) return error instanceof ApiError
-      await pause(delayAfter(failures, DELAY_MS_MIN, DELAY_MS_MAX), giveUp)
+      await pause(backoffMs(failures, DELAY_MS_MAX, DELAY_MS_MIN), giveUp)
     }
   }
   return false

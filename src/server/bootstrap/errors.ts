@@ -4,6 +4,7 @@
  * Owns: the codes, which are API, and the class that carries them. Messages are one sentence for the user; where etcd has
  * one, it is part of ours, since people search for those.
  */
+import { CodedError } from '../../platform/coded-error.ts'
 import type { InitialMember } from '../config/config.ts'
 
 /** Every code of a DiscoveryError. Never reused. */
@@ -17,15 +18,13 @@ export type DiscoveryErrorCode =
   /** The SRV records of the domain make no cluster that this member is in. */
   | 'MUSTER_DISCOVERY_SRV'
 
-export class DiscoveryError extends Error {
+export class DiscoveryError extends CodedError<DiscoveryErrorCode> {
   override readonly name = 'DiscoveryError'
-  readonly code: DiscoveryErrorCode
   /** The members of the cluster that is full; empty for other codes. */
   readonly members: readonly InitialMember[]
 
   constructor(code: DiscoveryErrorCode, message: string, members: readonly InitialMember[] = [], cause?: unknown) {
-    super(message, { cause })
-    this.code = code
+    super(code, message, cause)
     this.members = members
   }
 }

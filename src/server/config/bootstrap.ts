@@ -4,19 +4,14 @@
  * Owns: the agreement of `--name`, `--initial-advertise-peer-urls` and `--initial-cluster`. Kept apart from `checks.ts`
  * because a member with data ignores these options, whatever they say (API page, 12.4).
  */
+import { CodedError } from '../../platform/coded-error.ts'
 import type { Config, Endpoint } from './config.ts'
 
 export type BootstrapCode = 'MUSTER_NAME_NOT_IN_CLUSTER' | 'MUSTER_PEER_URLS_MISMATCH' | 'MUSTER_PEER_URL_DUPLICATE'
 
 /** The options of a first start contradict each other. */
-export class BootstrapError extends Error {
+export class BootstrapError extends CodedError<BootstrapCode> {
   override readonly name = 'BootstrapError'
-  readonly code: BootstrapCode
-
-  constructor(code: BootstrapCode, message: string) {
-    super(message)
-    this.code = code
-  }
 }
 
 /** Call before the first start of a member without data. Throws a BootstrapError with one sentence. */

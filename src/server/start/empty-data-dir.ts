@@ -40,5 +40,5 @@ export async function checkSimilarFolders(directory: string): Promise<void> {
 export function withFolder(error: unknown, directory: string): unknown {
   if (!(error instanceof MemberError) || error.code !== 'MUSTER_JOIN_FAILED') return error
   const sentence = `${error.message}. The cluster was asked because "${directory}" holds no data: if this member has run before, the path of its data directory is wrong`
-  return new MemberError(error.code, sentence, { cause: error })
+  return new MemberError(error.code, sentence, error)
 }

@@ -64,5 +64,5 @@ function listenError(url: ListenEndpoint, error: unknown): Error {
             : error instanceof Error
               ? error.message
               : String(error)
-  return new MemberError('MUSTER_LISTEN_FAILED', `cannot listen at ${url.href}: ${why}`, { cause: error })
+  return new MemberError('MUSTER_LISTEN_FAILED', `cannot listen at ${url.href}: ${why}`, error)
 }

@@ -153,7 +153,7 @@ function stopped(loss: StoreError | MemberError, directory: string, isOfSeveral:
   const sentence = `${whatIsWrong(loss, directory)}. Nothing was changed. ${way}`
   return loss instanceof StoreError
     ? new StoreError(loss.code, sentence, { cause: loss, damage: loss.damage })
-    : new MemberError(loss.code, sentence, { cause: loss })
+    : new MemberError(loss.code, sentence, loss)
 }
 
 function whatIsWrong(loss: StoreError | MemberError, directory: string): string {

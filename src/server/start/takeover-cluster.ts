@@ -165,7 +165,7 @@ class Founding {
     } catch (error) {
       if (!(error instanceof RangeError)) throw error
       const sentence = `cannot take over etcd's data: ${error.message}; see docs/errors.md`
-      throw new TakeoverError('MUSTER_ETCD_DATA_UNSUITABLE', sentence, { cause: error })
+      throw new TakeoverError('MUSTER_ETCD_DATA_UNSUITABLE', sentence, error)
     }
   }
 

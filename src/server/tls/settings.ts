@@ -4,6 +4,7 @@
  * Owns: the names of the flags behind settings, and which of them exclude each other. Leaves to others: the shape of the settings
  * (`config/`), reading the files (`certificates.ts`).
  */
+import { CodedError } from '../../platform/coded-error.ts'
 import type { Endpoint, TlsConfig } from '../config/config.ts'
 
 /** Addresses that only this machine reaches, as URLs write them. */
@@ -55,14 +56,8 @@ export type TlsErrorCode =
   | 'MUSTER_TLS_SETTINGS'
 
 /** A condition of TLS; the message is one sentence that names the file and the reason. */
-export class TlsError extends Error {
-  readonly code: TlsErrorCode
-
-  constructor(code: TlsErrorCode, message: string, cause?: unknown) {
-    super(message, cause === undefined ? undefined : { cause })
-    this.name = 'TlsError'
-    this.code = code
-  }
+export class TlsError extends CodedError<TlsErrorCode> {
+  override readonly name = 'TlsError'
 }
 
 /** The flag behind a setting, with its dashes. */
