@@ -36,7 +36,7 @@ export async function startMember(config: Config, log: Logger, home: MemberHome 
     })
     const { startOn } = await import('../member.ts')
     loading.catchUp()
-    return await startOn(data, config, log, await tls(), share, home, loading)
+    return await startOn(data, { config, log, tls: await tls(), share, home }, loading)
   } catch (error) {
     await loading.close()
     await data?.disk.close()

@@ -1,0 +1,28 @@
+/** Builds the member as the HTTP layer sees it (`member-port.ts`), with the gate for writes in front of the replica. */
+import type { Metrics } from '../../platform/metrics.ts'
+import { systemClock } from '../clock.ts'
+import { MemberChanges } from '../cluster/member-changes.ts'
+import type { Replication } from '../cluster/replication.ts'
+import type { MemberContext } from '../context.ts'
+import type { Health } from '../health/health.ts'
+import { openSavedState } from './backup-stream.ts'
+import type { EndingMemberPort } from './member-port.ts'
+import { memberPort } from './member-port.ts'
+import { WriteGate } from './write-gate.ts'
+
+export function buildMemberPort(
+  { config, log, clock, clusterId, usage, version }: MemberContext,
+  { replica, settings, driver, transport }: Replication,
+  { memory, time }: Health,
+  metrics: Metrics,
+): EndingMemberPort {
+  const { name, strictReconfigCheck: isStrict } = config
+  const { requestBytesMax: heldBytesMax, requestMsMax: waitMsMax } = settings
+  return memberPort({
+    ...{ replica, transport, clock, clusterId, name, time, data: usage },
+    metricsText: () => metrics.text(),
+    writes: new WriteGate({ replica, memory, clock, heldBytesMax, waitMsMax }),
+    openSavedState: () => openSavedState({ driver, replica, clock, clusterId, name, version }),
+    memberChanges: new MemberChanges({ replica, transport, log, clock: systemClock, isStrict }),
+  })
+}

@@ -1,0 +1,48 @@
+/** Builds the server for clients from the member's options and bounds. */
+import { join } from 'node:path'
+import { HTTP_LIMITS } from '../../http/limits.ts'
+import type { MemberPort } from '../../http/ports.ts'
+import { HttpServer } from '../../http/server.ts'
+import type { Metrics } from '../../platform/metrics.ts'
+import { packageFolder } from '../../platform/package-version.ts'
+import type { ClusterView } from '../cluster/cluster-view.ts'
+import type { MemberContext } from '../context.ts'
+import { memorySharesOf } from '../health/memory-rules.ts'
+import { advertisedHosts } from '../start/listen.ts'
+
+export function buildHttpServer(
+  { config, log, tls, share, version, memoryBytes }: MemberContext,
+  member: MemberPort,
+  cluster: ClusterView,
+  metrics: Metrics,
+): HttpServer {
+  return new HttpServer({
+    metrics,
+    version,
+    cluster,
+    member,
+    log,
+    setLogLevel: (level) => {
+      log.level = level
+      log.info({ level }, 'the level of the log was changed')
+    },
+    console: { mode: config.console, folder: join(packageFolder(), 'dist', 'console') },
+    legacyEndpoints: config.legacyEndpoints,
+    hostWhitelist: config.hostWhitelist,
+    ownNames: advertisedHosts(config),
+    limits: {
+      bodyBytesMax: config.maxRequestBytes,
+      bodiesBytesMax: Math.min(HTTP_LIMITS.bodiesBytesMax, memorySharesOf(memoryBytes).queue),
+      valueBytesMax: config.maxValueBytes,
+      openFilesMax: share.filesMax,
+      connectionsMax: share.clientConnections,
+      metricsConnectionsMax: share.metricsConnections,
+      watchersMax: config.maxWatchers,
+      inFlightMax: config.maxRequestsInFlight,
+    },
+    ...(tls.client === undefined
+      ? {}
+      : { makeSecureServer: tls.client.createServer, clientCertAuth: config.clientTls.clientCertAuth }),
+    ...(config.cors.length === 0 ? {} : { cors: config.cors.includes('*') ? ('*' as const) : config.cors }),
+  })
+}

@@ -1,0 +1,54 @@
+/** Builds the checks that a member makes with the others, and starts and stops them together. */
+import type { Database } from '../../disk/database.ts'
+import { roomOf } from '../../disk/usage.ts'
+import { correctDate } from '../../http/response/date.ts'
+import type { PeerIdentity } from '../../peer/options.ts'
+import type { PeerTransport } from '../../peer/transport.ts'
+import type { Replica } from '../../replica/replica.ts'
+import { systemClock } from '../clock.ts'
+import type { MemberContext } from '../context.ts'
+import { ClusterTime } from './cluster-time.ts'
+import { COMPARISON_PACE, ConsistencyCheck } from './consistency-check.ts'
+import { SpaceWatch } from './disk-space.ts'
+import { MemoryWatch } from './memory.ts'
+import { PeerVitals } from './peer-vitals.ts'
+
+interface Checked {
+  readonly replica: Replica
+  readonly transport: PeerTransport
+  readonly peerOptions: { readonly identity: PeerIdentity }
+}
+
+export class Health {
+  readonly space: SpaceWatch
+  readonly memory: MemoryWatch
+  readonly time: ClusterTime
+  readonly consistency: ConsistencyCheck
+  readonly vitals: PeerVitals
+
+  constructor(context: MemberContext, disk: Database, { replica, transport, peerOptions }: Checked) {
+    const { config, log, home, memoryBytes } = context
+    const { comparisonPace: pace = COMPARISON_PACE, room = () => roomOf(config.dataDir) } = home
+    const withOthers = { replica, identity: peerOptions.identity, tls: context.tls.peer, clock: systemClock }
+    const changed = (): void => void this.vitals.ask()
+    this.space = new SpaceWatch({ disk, room, replica, log, quotaBytes: config.quotaBackendBytes, changed })
+    this.memory = new MemoryWatch({ memoryBytes, replica, changed })
+    this.time = new ClusterTime(systemClock, replica.alarms, correctDate)
+    this.consistency = new ConsistencyCheck({ ...withOthers, transport, log, pace })
+    this.vitals = new PeerVitals({ ...withOthers, space: this.space, memory: this.memory, time: this.time })
+  }
+
+  begin(): void {
+    this.consistency.begin()
+    this.space.begin()
+    this.memory.begin()
+    this.vitals.begin()
+  }
+
+  end(): void {
+    this.consistency.end()
+    this.space.end()
+    this.memory.end()
+    this.vitals.end()
+  }
+}
