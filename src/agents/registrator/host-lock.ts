@@ -12,7 +12,7 @@ import { RegisterError } from '../../catalog/errors.ts'
 import { ClientError } from '../../client/errors.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
-import { Alarm } from '../register/alarm.ts'
+import { Alarm } from '../../platform/alarm.ts'
 import type { KeyStore } from '../register/ports.ts'
 
 export interface HostLockOptions {

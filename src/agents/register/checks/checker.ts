@@ -3,7 +3,7 @@
  *
  * Owns: the loop, the time limit of each look, looking more often until the first success. Leaves to others: one look, counting.
  */
-import { Alarm } from '../alarm.ts'
+import { Alarm } from '../../../platform/alarm.ts'
 import type { Semaphore } from '../semaphore.ts'
 import type { Check, CheckResult, CheckTarget } from './check.ts'
 import { checkCommand } from './command-check.ts'
