@@ -38,7 +38,7 @@ export class Http {
   readonly endpoints: Endpoints
   readonly settings: Settings
   /** Where polls wait. */
-  readonly leaderLook: LeaderCheck
+  readonly leaderCheck: LeaderCheck
   readonly #wire: Carrier
   readonly #over = new AbortController()
   #requests = 0
@@ -48,7 +48,7 @@ export class Http {
   constructor(options: ClientOptions, makeWire: (settings: Settings) => Carrier) {
     this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random')
     this.settings = settingsOf(options)
-    this.leaderLook = new LeaderCheck(this, this.settings.leaderLookMs)
+    this.leaderCheck = new LeaderCheck(this, this.settings.leaderLookMs)
     this.#wire = makeWire(this.settings)
   }
 

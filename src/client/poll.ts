@@ -67,7 +67,7 @@ export async function pollOnce(http: Http, path: string, options: PollOptions): 
       body.on('error', () => {}).destroy()
       return { index, event: undefined, closed: false, clusterId }
     }
-    endLook = http.leaderLook.begin(endpoint, {
+    endLook = http.leaderCheck.begin(endpoint, {
       left: (error) => {
         left = error
         end()

@@ -60,7 +60,7 @@ export async function* watchKey(
 ): AsyncGenerator<Watched, void, void> {
   const { recursive = false, pollMs: pollMsMax = POLL_MS_DEFAULT, after, signal, onContact } = options
   checkMs('pollMs', pollMsMax)
-  const pace = new PollTimeout(pollMsMax)
+  const pollTimeout = new PollTimeout(pollMsMax)
   const full = cleaned(prefix.full(path))
   const isOver = (): boolean => signal?.aborted === true || http.over.aborted
   const history = new WatchedHistory(after ?? { index: 0, clusterId: '' })
@@ -80,11 +80,11 @@ export async function* watchKey(
         next = now.index + 1
       }
       const knownIndex = lags ? 0 : history.index
-      const asked = { recursive, waitIndex: next, pollMs: pace.pollMs, knownIndex, signal, onWaiting }
+      const asked = { recursive, waitIndex: next, pollMs: pollTimeout.pollMs, knownIndex, signal, onWaiting }
       polled = await pollOnce(http, full, asked)
       verdict = await history.judge(polled, http, full, signal)
       lags = verdict.kind === 'lags'
-      pace.polled(polled.index, beganMs)
+      pollTimeout.polled(polled.index, beganMs)
     } catch (error) {
       if (isOver()) return
       if (!(error instanceof ClientError)) throw error

@@ -51,7 +51,7 @@ export class Replica implements PeerEvents {
   readonly #requests: Requests
   /** Who is in the cluster; to be read. */
   readonly members: Members
-  readonly #stewardship: LearnerPromotion
+  readonly #promotion: LearnerPromotion
   readonly #expirer = new Expirer()
   readonly #contradictions: Contradictions
   readonly #keeper: LogRetention
@@ -94,7 +94,7 @@ export class Replica implements PeerEvents {
     this.#waiters = waiters
     const changes = this.#changes
     this.#requests = new Requests({ ...parts, id, waiters, changes, waitMsMax: settings.requestMsMax })
-    this.#stewardship = new LearnerPromotion({ roundMs: settings.awayMsMax, farewellMs: settings.farewellMs })
+    this.#promotion = new LearnerPromotion({ roundMs: settings.awayMsMax, farewellMs: settings.farewellMs })
     const members = new Members({ ...parts, id, raft: this.#raft, stats: this.stats })
     this.members = members
     this.#keeper = keeper
@@ -261,9 +261,9 @@ export class Replica implements PeerEvents {
 
   /** Gives leadership to the follower that is closest behind. Returns whether a hand-over is under way. */
   handOver(): boolean {
-    const heir = successorOf(this.#raft.status())
-    if (heir === undefined || !this.#raft.transferLeadership(heir)) return false
-    this.#log.info({ to: heir }, 'handing leadership over')
+    const successor = successorOf(this.#raft.status())
+    if (successor === undefined || !this.#raft.transferLeadership(successor)) return false
+    this.#log.info({ to: successor }, 'handing leadership over')
     this.#wakeUp()
     return true
   }
@@ -332,7 +332,7 @@ export class Replica implements PeerEvents {
     this.members.noteLost(this.#raft.lostVoter)
     this.#contradictions.note(this.#raft.contradiction)
     if (this.members.membership.learners.length > 0) {
-      this.#stewardship.tend(this.#raft, this.#store.members, this.#time.beganMs, this.#requests.changeProposer.number)
+      this.#promotion.tend(this.#raft, this.#store.members, this.#time.beganMs, this.#requests.changeProposer.number)
     }
   }
 

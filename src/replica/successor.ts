@@ -9,10 +9,10 @@ import type { MemberId } from '../raft/types.ts'
 /** The voter that was heard of lately and is closest behind this leader; undefined on others, and when there is none. */
 export function successorOf(status: RaftStatus): MemberId | undefined {
   if (status.role !== 'leader') return undefined
-  let heir: FollowerStatus | undefined
+  let successor: FollowerStatus | undefined
   for (const follower of status.progress) {
     if (!follower.recentActive || !status.membership.voters.includes(follower.id)) continue
-    if (heir === undefined || follower.matchIndex > heir.matchIndex) heir = follower
+    if (successor === undefined || follower.matchIndex > successor.matchIndex) successor = follower
   }
-  return heir?.id
+  return successor?.id
 }

@@ -20,7 +20,7 @@ async function rig() {
   const run = async (metricsAddr: string | undefined, begin: () => Promise<void>) => {
     const words = { resync: 60, shutdownTimeout: 100, deregisterOnExit: true, logFormat: 'json' }
     return runAgent({
-      words: metricsAddr === undefined ? words : { ...words, metricsAddr },
+      flags: metricsAddr === undefined ? words : { ...words, metricsAddr },
       settings: settleAnnouncing({}),
       connection: { endpoints: [`http://127.0.0.1:${await deadPort()}`] },
       feed: () => ({ begin, reload: undefined, resync: () => {}, end: async () => {}, release: async () => {} }),

@@ -10,7 +10,7 @@ import { connect } from 'node:net'
 import { type DecodedPacket, decode, encode, type RecordType } from 'dns-packet'
 import { onTestFinished } from 'vitest'
 import { DnsServer } from '../../src/agents/dns/server.ts'
-import { type DnsWords, settleDns } from '../../src/agents/dns/settings.ts'
+import { type DnsFlags, settleDns } from '../../src/agents/dns/settings.ts'
 import { SILENT } from '../../src/agents/log.ts'
 import { keysOf } from '../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../src/catalog/layouts/layout.ts'
@@ -32,7 +32,7 @@ export interface DnsRig extends StoreWire {
 }
 
 /** A server of names over a wire that can be cut. */
-export async function startDnsRig(words: DnsWords = {}): Promise<DnsRig> {
+export async function startDnsRig(words: DnsFlags = {}): Promise<DnsRig> {
   const wire = await startStoreWire()
   const server = await DnsServer.open(settleDns({ listen: '127.0.0.1:0', ...words }), wire.client, SILENT)
   onTestFinished(() => server.close())

@@ -33,10 +33,10 @@ export async function startTransferRig(paths = new PathMap('/', '/')): Promise<T
     await client.close()
     await http.close()
   })
-  const patience = new Retry('target', 1_000, over.signal, () => undefined)
+  const retry = new Retry('target', 1_000, over.signal, () => undefined)
   const hidden = new HiddenPlaces([], '/')
-  const targetTree = new LiveTree({ client, paths, side: 'target', listsHidden: true, hidden, patience })
-  const target = new Target(client, patience)
+  const targetTree = new LiveTree({ client, paths, side: 'target', listsHidden: true, hidden, retry })
+  const target = new Target(client, retry)
   const show = async (): Promise<readonly string[]> => {
     const shown: string[] = []
     const { nodes } = await client.list('/', { hidden: true })
@@ -65,7 +65,7 @@ export function importOptions(
     concurrency: 4,
     patienceMs: 500,
     quietMs: 50,
-    steering: new CutOver('now'),
+    cutOver: new CutOver('now'),
     report: { phase: () => undefined, note: () => undefined },
     signal: over.signal,
     ...options,

@@ -17,7 +17,7 @@ import { connectionOf } from '../cli/connection.ts'
 import { acting, command, examples } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 
-interface BackupWords {
+interface BackupFlags {
   readonly dataDir?: string
   readonly backupDir?: string
 }
@@ -35,7 +35,7 @@ export function addBackup(program: Command): void {
 }
 
 async function backUp(made: Command): Promise<void> {
-  const { dataDir = '', backupDir = '' }: BackupWords = made.opts()
+  const { dataDir = '', backupDir = '' }: BackupFlags = made.opts()
   if (backupDir === '') throw wrong('--backup-dir is missing. To save a cluster to a file: muster snapshot save FILE')
   if (dataDir !== '' && holdsEtcd(dataDir)) {
     throw wrong(`${dataDir} is that of an etcd: copy it while etcd is stopped, or use muster export --from-data-dir`)

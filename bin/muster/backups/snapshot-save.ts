@@ -13,7 +13,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { TIMER_MS_MAX } from '../../../src/client/options.ts'
 import { type Contents, summarize } from '../../../src/disk/backup/contents.ts'
-import { newestMs, prune, setFormersAside, snapshotName } from '../../../src/disk/backup/folder.ts'
+import { keepEarlierClusters, newestMs, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
 import { NOTE_KEY, type SnapshotNote } from '../../../src/disk/backup/last-snapshot.ts'
 import { deliver, type Outlet, openOutlet } from '../../../src/disk/backup/pipe.ts'
 import { saveTo } from '../../../src/disk/backup/save.ts'
@@ -36,7 +36,7 @@ const LINES_MS = 5_000
 /** What members answer when they cannot make certain that they have everything. */
 const RAFT_INTERNAL = 300
 
-interface SaveWords extends ConnectionFlags {
+interface SaveFlags extends ConnectionFlags {
   readonly every?: number
   readonly keep?: number
   readonly local?: boolean
@@ -74,8 +74,8 @@ export function addSave(snapshot: Command): void {
     .option('--json', 'the outcome as JSON')
     .addHelpText('after', HELP)
     .action(async (file: string) => {
-      const words: SaveWords = command.optsWithGlobals()
-      process.exitCode = await run(file, words)
+      const flags: SaveFlags = command.optsWithGlobals()
+      process.exitCode = await run(file, flags)
     })
 }
 
@@ -85,33 +85,33 @@ function everyMs(text: string): number {
   throw new InvalidArgumentError('expected 1s to 596h')
 }
 
-async function run(place: string, words: SaveWords): Promise<number> {
+async function run(place: string, flags: SaveFlags): Promise<number> {
   const over = new AbortController()
   const stop = (): void => over.abort(new Error('interrupted'))
   let client: MusterClient | undefined
   try {
     if (isStream(place)) {
-      const wrong = wrongForStream(place, words)
+      const wrong = wrongForStream(place, flags)
       if (wrong !== undefined) {
         say(wrong)
         return EXIT.wrongWords
       }
       // Signals end it at once: there is nothing to clean up, and a write to a pipe that nobody reads cannot be called back.
-      client = new MusterClient(await connectionOf(words))
-      await saveToStream(client, place, words, over.signal)
+      client = new MusterClient(await connectionOf(flags))
+      await saveToStream(client, place, flags, over.signal)
       return EXIT.done
     }
     process.on('SIGINT', stop).on('SIGTERM', stop)
-    client = new MusterClient(await connectionOf(words))
+    client = new MusterClient(await connectionOf(flags))
     const isFolder =
-      words.every !== undefined || words.keep !== undefined || isThereFolder(place) || place.endsWith('/')
+      flags.every !== undefined || flags.keep !== undefined || isThereFolder(place) || place.endsWith('/')
     if (isFolder) await mkdir(place, { recursive: true, mode: 0o700 })
-    if (words.every !== undefined) {
-      await repeat(client, place, words.every, words, over.signal)
+    if (flags.every !== undefined) {
+      await repeat(client, place, flags.every, flags, over.signal)
       return EXIT.done
     }
-    await saveOnce(client, isFolder ? join(place, snapshotName(Date.now())) : place, words, over.signal)
-    if (isFolder) await tidy(place, words)
+    await saveOnce(client, isFolder ? join(place, snapshotName(Date.now())) : place, flags, over.signal)
+    if (isFolder) await tidy(place, flags)
     return EXIT.done
   } catch (error) {
     if (!(error instanceof Error)) throw error
@@ -123,7 +123,7 @@ async function run(place: string, words: SaveWords): Promise<number> {
   }
 }
 
-function wrongForStream(place: string, { every, keep }: SaveWords): string | undefined {
+function wrongForStream(place: string, { every, keep }: SaveFlags): string | undefined {
   if (every !== undefined || keep !== undefined) return `--every and --keep need a folder, and ${place} is not one`
   if (!isStandardOutput(place) || process.stdout.isTTY !== true) return undefined
   return 'a snapshot is binary, and standard output is a terminal: pipe it into a program, or name a file'
@@ -138,15 +138,15 @@ async function repeat(
   client: MusterClient,
   folder: string,
   everyMs: number,
-  words: SaveWords,
+  flags: SaveFlags,
   signal: AbortSignal,
 ): Promise<void> {
   let pauseMs = Math.min(everyMs, Math.max(0, (await newestMs(folder)) + everyMs - Date.now()))
   while (await rested(pauseMs, signal)) {
     const beganMs = Date.now()
     try {
-      await saveOnce(client, join(folder, snapshotName(beganMs)), words, signal)
-      await tidy(folder, words)
+      await saveOnce(client, join(folder, snapshotName(beganMs)), flags, signal)
+      await tidy(folder, flags)
       pauseMs = Math.max(0, everyMs - (Date.now() - beganMs))
     } catch (error) {
       if (signal.aborted) return
@@ -163,9 +163,9 @@ async function rested(ms: number, signal: AbortSignal): Promise<boolean> {
   return !signal.aborted
 }
 
-async function tidy(folder: string, { keep, json }: SaveWords): Promise<void> {
+async function tidy(folder: string, { keep, json }: SaveFlags): Promise<void> {
   if (keep === undefined) return
-  for (const { name, why } of await setFormersAside(folder)) {
+  for (const { name, why } of await keepEarlierClusters(folder)) {
     say(
       `${why}: kept ${join(folder, name)}, the last snapshot before that. If the cluster has lost its data, restore this file ` +
         'and not the newest. --keep never removes it: delete it when you no longer need it',
@@ -175,11 +175,11 @@ async function tidy(folder: string, { keep, json }: SaveWords): Promise<void> {
   if (gone.length > 0 && json !== true) say(`removed ${gone.join(', ')}`)
 }
 
-async function saveToStream(client: MusterClient, place: string, words: SaveWords, signal: AbortSignal): Promise<void> {
+async function saveToStream(client: MusterClient, place: string, flags: SaveFlags, signal: AbortSignal): Promise<void> {
   // Before the member is asked: it would not wait long for a pipe to find its reader.
   const outlet = await openOutlet(place)
   try {
-    await saveOnce(client, place, words, signal, outlet)
+    await saveOnce(client, place, flags, signal, outlet)
   } finally {
     await outlet.close()
   }
@@ -189,12 +189,12 @@ async function saveToStream(client: MusterClient, place: string, words: SaveWord
 async function saveOnce(
   client: MusterClient,
   file: string,
-  words: SaveWords,
+  flags: SaveFlags,
   signal: AbortSignal,
   outlet?: Outlet,
 ): Promise<void> {
-  const { clusterId, bytes } = await client.openBackup({ signal, isLocal: words.local === true })
-  const progress = new Progress(words.json === true)
+  const { clusterId, bytes } = await client.openBackup({ signal, isLocal: flags.local === true })
+  const progress = new Progress(flags.json === true)
   let contents: Contents
   try {
     const onBytes = (more: number): void => progress.add(more)
@@ -207,12 +207,12 @@ async function saveOnce(
   const { head } = contents
   const summary = summarize(contents.store)
   const out = isStandardOutput(file) ? process.stderr : process.stdout
-  if (words.json === true) out.write(`${JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })}\n`)
+  if (flags.json === true) out.write(`${JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })}\n`)
   else {
     const text = `${group(summary.keys)} keys at index ${head.index}, ${bytesText(contents.bytes)}, digest ${summary.digest}`
     out.write(`${file}: ${text}\n`)
   }
-  if (words.local === true) return
+  if (flags.local === true) return
   const note: SnapshotNote = { clusterId, takenAt: head.takenAt, index: head.index }
   await client.set(NOTE_KEY, JSON.stringify(note), { signal, timeoutMs: TELL_MS_MAX }).catch((error: unknown) => {
     if (!(error instanceof Error)) throw error

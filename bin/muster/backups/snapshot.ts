@@ -63,7 +63,7 @@ export function addSnapshot(program: Command): void {
     .argument('[PATH]', 'a key or a directory', keyPath, '/')
     .option('-r, --recursive', 'also what is in its directories')
     .option('--json', 'each node as a line of JSON, with values, indexes and times to live')
-    .action((file: string, path: string, words: ShowWords) => ending(() => show(file, path, words)))
+    .action((file: string, path: string, flags: ShowFlags) => ending(() => show(file, path, flags)))
   const restoring = snapshot
     .command('restore')
     .description('make the data directory of a member of a new cluster')
@@ -78,7 +78,7 @@ export function addSnapshot(program: Command): void {
   for (const [name, value, help] of MEMBER_OPTIONS) restoring.option(`--${name} <${value}>`, help)
   restoring
     .addHelpText('after', RESTORE_HELP)
-    .action((file: string, words: RestoreWords) => ending(() => restoreMember(file, words)))
+    .action((file: string, flags: RestoreFlags) => ending(() => restoreMember(file, flags)))
 }
 
 async function ending(work: () => Promise<void>): Promise<void> {
@@ -115,12 +115,12 @@ function takenText({ takenAt }: SnapshotHead): string {
   return `${takenAt}, ${ago(Date.now() - Date.parse(takenAt))}`
 }
 
-interface ShowWords {
+interface ShowFlags {
   readonly recursive?: boolean
   readonly json?: boolean
 }
 
-async function show(file: string, path: string, { recursive = false, json = false }: ShowWords): Promise<void> {
+async function show(file: string, path: string, { recursive = false, json = false }: ShowFlags): Promise<void> {
   const { store, head } = await readContents(file)
   const node = store.tree.find(path)
   if (node === undefined) throw new RangeError(`${file} has nothing at ${path}`)
@@ -141,7 +141,7 @@ function jsonOf(
   return JSON.stringify({ key, dir, value, ttl, createdIndex, modifiedIndex })
 }
 
-interface RestoreWords {
+interface RestoreFlags {
   readonly indexAhead: number
   readonly json?: boolean
 }
@@ -156,8 +156,8 @@ Examples:
   muster snapshot restore backup.snap --name m1 --data-dir /var/lib/muster --initial-advertise-peer-urls http://10.0.0.1:2380 \\
     --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380`
 
-async function restoreMember(file: string, words: RestoreWords): Promise<void> {
-  const loaded = loadConfig(memberWords(words), process.env)
+async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
+  const loaded = loadConfig(memberWords(flags), process.env)
   if ('exit' in loaded) throw new RangeError(loaded.exit.stderr?.split('\n', 1)[0]?.replace(/^musterd: /, '') ?? '')
   const { config } = loaded
   checkBootstrap(config)
@@ -166,12 +166,12 @@ async function restoreMember(file: string, words: RestoreWords): Promise<void> {
     name: member.name,
     peerUrls: member.peerUrls.map(({ href }) => href),
   }))
-  const restored = await restore({ file, dataDir, members, name, token, indexAhead: words.indexAhead })
+  const restored = await restore({ file, dataDir, members, name, token, indexAhead: flags.indexAhead })
   const { clusterId, memberId, contents } = restored
   const { keys, digest } = summarize(contents.store)
   const { storeIndex } = contents.store
   sayIfListedAtDefault(config.initialAdvertisePeerUrls, restored.memberId)
-  if (words.json === true) {
+  if (flags.json === true) {
     print(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex }))
     return
   }
@@ -195,8 +195,8 @@ function sayIfListedAtDefault(peerUrls: Config['initialAdvertisePeerUrls'], memb
 }
 
 /** The options that were given, as words for a member. */
-function memberWords(words: object): readonly string[] {
-  const given = words as Readonly<Record<string, string | undefined>>
+function memberWords(flags: object): readonly string[] {
+  const given = flags as Readonly<Record<string, string | undefined>>
   return MEMBER_OPTIONS.flatMap(([flag]) => {
     const value = given[flag.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase())]
     return value === undefined ? [] : [`--${flag}=${value}`]

@@ -76,20 +76,20 @@ export function addGlobalOptions(program: Command): Command {
  * @throws RangeError when a file cannot be read or DNS knows no server.
  */
 export async function connectionOf(
-  words: ConnectionFlags,
+  flags: ConnectionFlags,
   prompted: NodeJS.WriteStream = process.stderr,
 ): Promise<ClientOptions> {
-  const { endpoints, servername } = await serversOf(words)
-  const auth = await loginOf(words, prompted)
+  const { endpoints, servername } = await serversOf(flags)
+  const auth = await loginOf(flags, prompted)
   const tls = {
-    ...readTls(tlsFilesOf(words)),
+    ...readTls(tlsFilesOf(flags)),
     ...(servername === undefined ? {} : { servername }),
   }
   return {
     endpoints,
     tls,
     ...(auth === undefined ? {} : { auth }),
-    ...(words.timeout === undefined || words.timeout === 0 ? {} : { timeoutMs: timerMs(words.timeout) }),
+    ...(flags.timeout === undefined || flags.timeout === 0 ? {} : { timeoutMs: timerMs(flags.timeout) }),
   }
 }
 
@@ -99,18 +99,18 @@ function timerMs(ms: number): number {
 }
 
 /** The files that words or variables name. */
-export function tlsFilesOf(words: ConnectionFlags): TlsFiles {
+export function tlsFilesOf(flags: ConnectionFlags): TlsFiles {
   return {
-    caFile: words.caFile || (ourVariable('CACERT') ?? variable('ETCDCTL_CA_FILE', 'ETCDCTL_CACERT')),
-    certFile: words.certFile || (ourVariable('CERT') ?? variable('ETCDCTL_CERT_FILE', 'ETCDCTL_CERT')),
-    keyFile: words.keyFile || (ourVariable('KEY') ?? variable('ETCDCTL_KEY_FILE', 'ETCDCTL_KEY')),
+    caFile: flags.caFile || (ourVariable('CACERT') ?? variable('ETCDCTL_CA_FILE', 'ETCDCTL_CACERT')),
+    certFile: flags.certFile || (ourVariable('CERT') ?? variable('ETCDCTL_CERT_FILE', 'ETCDCTL_CERT')),
+    keyFile: flags.keyFile || (ourVariable('KEY') ?? variable('ETCDCTL_KEY_FILE', 'ETCDCTL_KEY')),
   }
 }
 
 /** The same for a second cluster, of which variables say nothing. @throws RangeError when a file cannot be read. */
-export async function otherConnectionOf(words: OtherClusterFlags, endpoints: string): Promise<ClientOptions> {
-  const auth = words.fromUsername === undefined ? undefined : await withPassword(words.fromUsername, process.stderr)
-  const tls = readTls({ caFile: words.fromCaFile, certFile: words.fromCertFile, keyFile: words.fromKeyFile })
+export async function otherConnectionOf(flags: OtherClusterFlags, endpoints: string): Promise<ClientOptions> {
+  const auth = flags.fromUsername === undefined ? undefined : await withPassword(flags.fromUsername, process.stderr)
+  const tls = readTls({ caFile: flags.fromCaFile, certFile: flags.fromCertFile, keyFile: flags.fromKeyFile })
   return { endpoints: listOf(endpoints), tls, ...(auth === undefined ? {} : { auth }) }
 }
 
@@ -148,8 +148,8 @@ export function keyPath(text: string): string {
 }
 
 /** `USER:PASSWORD`; undefined: nobody logs in. */
-async function loginOf(words: ConnectionFlags, prompted: NodeJS.WriteStream): Promise<string | undefined> {
-  const given = words.username || words.user || (ourVariable('USERNAME') ?? variable('ETCDCTL_USERNAME'))
+async function loginOf(flags: ConnectionFlags, prompted: NodeJS.WriteStream): Promise<string | undefined> {
+  const given = flags.username || flags.user || (ourVariable('USERNAME') ?? variable('ETCDCTL_USERNAME'))
   if (given !== undefined) return withPassword(given, prompted)
   // The later etcdctl has the password in a variable of its own.
   const user = variable('ETCDCTL_USER')

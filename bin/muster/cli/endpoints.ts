@@ -45,11 +45,11 @@ export function areServersInVariables(): boolean {
 }
 
 /** Asks words, variables and DNS, in this order. @throws RangeError when DNS knows no server of a domain. */
-export async function serversOf(words: EndpointFlags): Promise<Servers> {
-  const domain = words.discoverySrv || variable('ETCDCTL_DISCOVERY_SRV')
-  const insecure = words.insecureDiscovery === true || variable('ETCDCTL_INSECURE_DISCOVERY') !== undefined
+export async function serversOf(flags: EndpointFlags): Promise<Servers> {
+  const domain = flags.discoverySrv || variable('ETCDCTL_DISCOVERY_SRV')
+  const insecure = flags.insecureDiscovery === true || variable('ETCDCTL_INSECURE_DISCOVERY') !== undefined
   const found = domain === undefined ? [] : await discover(domain, insecure)
-  const endpoints = found.length > 0 ? found : listOf(namedEndpoints(words))
+  const endpoints = found.length > 0 ? found : listOf(namedEndpoints(flags))
   return { endpoints, servername: insecure ? undefined : domain }
 }
 
@@ -93,8 +93,8 @@ export function variable(...names: readonly string[]): string | undefined {
   return names.map((name) => process.env[name]).find((text) => text !== undefined && text !== '')
 }
 
-function namedEndpoints(words: EndpointFlags): string {
-  const word = words.endpoints || words.endpoint || words.peers
+function namedEndpoints(flags: EndpointFlags): string {
+  const word = flags.endpoints || flags.endpoint || flags.peers
   const named = word || ourVariable('ENDPOINTS')
   return named ?? variable(...ENDPOINT_VARIABLES) ?? ENDPOINTS_DEFAULT
 }

@@ -21,26 +21,26 @@ class Interrupted extends Error {}
  */
 export function interruptible(
   display: ProgressDisplay,
-  steering: CutOver | undefined,
+  cutOver: CutOver | undefined,
   typed: boolean,
 ): { readonly signal: AbortSignal; end(): void } {
   const over = new AbortController()
   const stop = (): void => {
-    if (steering !== undefined && steering.wish !== 'now' && display.currentPhase === 'following') {
+    if (cutOver !== undefined && cutOver.wish !== 'now' && display.currentPhase === 'following') {
       display.say('ending: carrying over what has happened, then verifying')
-      steering.ask('now')
+      cutOver.ask('now')
     } else over.abort(new Interrupted('interrupted'))
   }
-  const cutOver = (): void => steering?.ask('quiet')
+  const onceQuiet = (): void => cutOver?.ask('quiet')
   process.on('SIGINT', stop).on('SIGTERM', stop)
-  if (steering !== undefined) process.on('SIGUSR1', cutOver)
-  const takesEnter = typed && steering !== undefined && process.stdin.isTTY === true
-  if (takesEnter) process.stdin.on('data', cutOver)
+  if (cutOver !== undefined) process.on('SIGUSR1', onceQuiet)
+  const takesEnter = typed && cutOver !== undefined && process.stdin.isTTY === true
+  if (takesEnter) process.stdin.on('data', onceQuiet)
   return {
     signal: over.signal,
     end: () => {
-      process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGUSR1', cutOver)
-      if (takesEnter) process.stdin.off('data', cutOver).pause()
+      process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGUSR1', onceQuiet)
+      if (takesEnter) process.stdin.off('data', onceQuiet).pause()
     },
   }
 }

@@ -14,7 +14,7 @@ import { printLine } from '../etcdctl/print.ts'
 
 const PAUSE_MS = 10_000
 
-interface HealthWords extends ConnectionFlags {
+interface HealthFlags extends ConnectionFlags {
   readonly forever?: boolean
 }
 
@@ -27,14 +27,14 @@ export function addClusterHealth(program: Command): void {
 }
 
 async function run(made: Command): Promise<void> {
-  const words: HealthWords = made.optsWithGlobals()
-  if (words.forever === true) process.once('SIGINT', () => process.exit(0))
-  await using cluster = await Cluster.open(words, false)
+  const flags: HealthFlags = made.optsWithGlobals()
+  if (flags.forever === true) process.once('SIGINT', () => process.exit(0))
+  await using cluster = await Cluster.open(flags, false)
   const members = await membersOf(cluster)
   for (;;) {
     const healthy = await countHealthy(cluster, members)
     printLine(`cluster is ${healthy === members.length ? 'healthy' : healthy === 0 ? 'unavailable' : 'degraded'}`)
-    if (words.forever !== true) {
+    if (flags.forever !== true) {
       if (healthy < members.length) process.exitCode = STATUS.unhealthy
       return
     }

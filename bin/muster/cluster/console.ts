@@ -19,7 +19,7 @@ import { type ConnectionFlags, otherConnectionOf, tlsFilesOf } from '../cli/conn
 import { listOf, serversOf } from '../cli/endpoints.ts'
 import { failureText, say } from '../cli/exit.ts'
 
-interface ConsoleWords extends ConnectionFlags {
+interface ConsoleFlags extends ConnectionFlags {
   readonly listen?: ListenAddress
   readonly cluster?: readonly ConsoleCluster[]
   readonly hostWhitelist?: string
@@ -56,10 +56,10 @@ export function addConsole(program: Command): void {
     .option('--no-open', 'print the address without opening a browser')
     .addHelpText('after', HELP)
     .action(async (_options: object, self: Command) => {
-      const words = self.optsWithGlobals<ConsoleWords>()
+      const flags = self.optsWithGlobals<ConsoleFlags>()
       try {
-        const isServed = words.listen !== undefined || words.cluster !== undefined
-        process.exitCode = isServed ? await serve(words) : await openMember(words)
+        const isServed = flags.listen !== undefined || flags.cluster !== undefined
+        process.exitCode = isServed ? await serve(flags) : await openMember(flags)
       } catch (error) {
         if (!(error instanceof Error)) throw error
         say(failureText(error))
@@ -94,16 +94,16 @@ function urlsOf(texts: readonly string[]): readonly string[] {
 }
 
 /** Opens the console of the first member that has one; the exit status. */
-async function openMember(words: ConsoleWords): Promise<number> {
-  const { endpoints } = await serversOf(words)
+async function openMember(flags: ConsoleFlags): Promise<number> {
+  const { endpoints } = await serversOf(flags)
   const urls = urlsOf(endpoints)
-  await using client = new MusterClient({ endpoints: urls, tls: await tlsOf(words) })
+  await using client = new MusterClient({ endpoints: urls, tls: await tlsOf(flags) })
   const failures: string[] = []
   for (const url of urls) {
     try {
       const { status } = await client.request('GET', `${PATH}settings.json`, { endpoint: url })
       if (status === 200) {
-        show(`${url}${PATH}`, words.open)
+        show(`${url}${PATH}`, flags.open)
         return 0
       }
       failures.push(`${url} has no console: muster console --listen :8080 --endpoints ${url} serves one for it`)
@@ -116,24 +116,24 @@ async function openMember(words: ConsoleWords): Promise<number> {
   return 1
 }
 
-async function serve(words: ConsoleWords): Promise<number> {
+async function serve(flags: ConsoleFlags): Promise<number> {
   const folder = join(packageFolder(), 'dist', 'console')
   if (!existsSync(folder)) throw new Error(`${folder} does not exist: create it with npm run build`)
-  const { host, port } = words.listen ?? { host: '127.0.0.1', port: 0 }
+  const { host, port } = flags.listen ?? { host: '127.0.0.1', port: 0 }
   const { ConsoleServer } = await import('../../../src/server/console-proxy/console-server.ts')
   const server = new ConsoleServer({
-    clusters: words.cluster ?? [await clusterAtEndpoints(words)],
+    clusters: flags.cluster ?? [await clusterAtEndpoints(flags)],
     folder,
-    tls: await tlsOf(words),
+    tls: await tlsOf(flags),
     log: { debug() {}, info() {}, warn: tell, error: tell },
   })
   const told = Promise.withResolvers<void>()
   process.once('SIGINT', told.resolve).once('SIGTERM', told.resolve)
   try {
-    const at = await server.listen(host, port, words.hostWhitelist === undefined ? [] : listOf(words.hostWhitelist))
+    const at = await server.listen(host, port, flags.hostWhitelist === undefined ? [] : listOf(flags.hostWhitelist))
     // Everybody's address is nobody's to open.
     const isEverywhere = at.hostname === '0.0.0.0' || at.hostname === '[::]'
-    show(`http://${isEverywhere ? 'localhost' : at.hostname}:${at.port}${PATH}`, words.open)
+    show(`http://${isEverywhere ? 'localhost' : at.hostname}:${at.port}${PATH}`, flags.open)
     await told.promise
   } finally {
     await server.close()
@@ -141,14 +141,14 @@ async function serve(words: ConsoleWords): Promise<number> {
   return 0
 }
 
-async function clusterAtEndpoints(words: ConsoleWords): Promise<ConsoleCluster> {
-  const urls = urlsOf((await serversOf(words)).endpoints)
+async function clusterAtEndpoints(flags: ConsoleFlags): Promise<ConsoleCluster> {
+  const urls = urlsOf((await serversOf(flags)).endpoints)
   return { name: new URL(urls[0] as string).hostname, endpoints: urls }
 }
 
 /** The files that words and variables name; no login, which is the browser's. */
-async function tlsOf(words: ConsoleWords): Promise<ClientTls> {
-  const { caFile, certFile, keyFile } = tlsFilesOf(words)
+async function tlsOf(flags: ConsoleFlags): Promise<ClientTls> {
+  const { caFile, certFile, keyFile } = tlsFilesOf(flags)
   const { tls } = await otherConnectionOf(
     {
       ...(caFile === undefined ? {} : { fromCaFile: caFile }),

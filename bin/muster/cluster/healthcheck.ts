@@ -42,8 +42,8 @@ export function addHealthcheck(program: Command): void {
       .option('--url <URL>', 'client URL of the member')
       .addHelpText('after', HELP)
       .action(async (_words: object, made: Command) => {
-        const words: Words = made.optsWithGlobals()
-        process.exitCode = (await areHealthy(words)) ? 0 : 1
+        const flags: Words = made.optsWithGlobals()
+        process.exitCode = (await areHealthy(flags)) ? 0 : 1
       })
   }
 }
@@ -61,23 +61,23 @@ interface Asked {
  * Variables that name a cluster stand behind the one that says where the member of this environment listens: a container that has both
  * is asked about its member.
  */
-async function askedFor(words: Words): Promise<Asked> {
-  if (words.url !== undefined) return { urls: [words.url], isOwn: false }
+async function askedFor(flags: Words): Promise<Asked> {
+  if (flags.url !== undefined) return { urls: [flags.url], isOwn: false }
   const isMember = ourVariable('LISTEN_CLIENT_URLS') ?? variable('ETCD_LISTEN_CLIENT_URLS')
-  if (!areServersGiven(words) && (isMember !== undefined || !areServersInVariables())) {
+  if (!areServersGiven(flags) && (isMember !== undefined || !areServersInVariables())) {
     return { urls: [ownClientUrl(process.env)], isOwn: true }
   }
-  const { endpoints, servername } = await serversOf(words)
+  const { endpoints, servername } = await serversOf(flags)
   return { urls: new Endpoints(endpoints, 'given').urls, isOwn: false, servername }
 }
 
 /** Whether all that are asked are well; one that is not does not keep the others from being asked. */
-async function areHealthy(words: Words): Promise<boolean> {
+async function areHealthy(flags: Words): Promise<boolean> {
   try {
-    const asked = await askedFor(words)
+    const asked = await askedFor(flags)
     const urls = asked.urls.map((url) => new URL('/health', url))
-    const tls = urls.some(({ protocol }) => protocol === 'https:') ? tlsOptions(words, asked) : {}
-    const timeoutMs = Math.min(TIMER_MS_MAX, words.timeout || HEALTH_TIMEOUT_MS)
+    const tls = urls.some(({ protocol }) => protocol === 'https:') ? tlsOptions(flags, asked) : {}
+    const timeoutMs = Math.min(TIMER_MS_MAX, flags.timeout || HEALTH_TIMEOUT_MS)
     const answers = urls.map((url) => isHealthy(url, url.protocol === 'https:' ? tls : {}, timeoutMs))
     return (await Promise.all(answers)).every((isWell) => isWell)
   } catch (error) {
@@ -94,8 +94,8 @@ function cannotAsk(error: unknown): false {
  * What to show and whom to trust. The address that the environment leads to is this machine's own, so there is nobody to be
  * taken in by: unless told whom to trust, the certificate there is not checked, which may well be for another name.
  */
-function tlsOptions(words: Words, { isOwn, servername }: Asked): RequestOptions {
-  const { caFile, certFile, keyFile } = tlsFilesOf(words)
+function tlsOptions(flags: Words, { isOwn, servername }: Asked): RequestOptions {
+  const { caFile, certFile, keyFile } = tlsFilesOf(flags)
   // The member's own: one certificate commonly serves both ends.
   const cert = certFile ?? ourVariable('CERT_FILE') ?? variable('ETCD_CERT_FILE')
   const key = keyFile ?? ourVariable('KEY_FILE') ?? variable('ETCD_KEY_FILE')

@@ -139,7 +139,7 @@ async function leaderOf(cluster: Cluster): Promise<Member> {
   }
 }
 
-interface ChangeWords extends WaitFlags {
+interface ChangeFlags extends WaitFlags {
   /** Sent as JSON. */
   readonly body?: object
   /** Stands before the sentence of a failure. */
@@ -152,11 +152,11 @@ async function change(
   method: 'POST' | 'PUT' | 'DELETE',
   id: string,
   accepted: readonly number[],
-  { body, before = '', ...words }: ChangeWords,
+  { body, before = '', ...flags }: ChangeFlags,
 ): Promise<{ readonly status: number; readonly text: string }> {
   try {
     const json = body === undefined ? {} : { body: JSON.stringify(body), json: true }
-    const reply = await retrying(words, () => cluster.ask({ method, target: pathUrl('members', id), ...json }))
+    const reply = await retrying(flags, () => cluster.ask({ method, target: pathUrl('members', id), ...json }))
     if (!accepted.includes(reply.status)) throw new AskFailed(`unexpected status code ${reply.status}`)
     return reply
   } catch (error) {

@@ -28,7 +28,7 @@ const EXIT = { well: 0, wrong: 1, noConnection: 2, unwell: 5 } as const
 /** Nobody could be asked. */
 const UNASKED: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUSTER_CLIENT_TIMEOUT'])
 
-interface StatusWords extends ConnectionFlags {
+interface StatusFlags extends ConnectionFlags {
   readonly json?: boolean
 }
 
@@ -54,12 +54,12 @@ export function addStatus(program: Command): void {
     })
 }
 
-async function run(words: StatusWords): Promise<number> {
+async function run(flags: StatusFlags): Promise<number> {
   try {
-    const options = { timeoutMs: TIMEOUT_MS_DEFAULT, ...(await connectionOf(words)), retry: { attemptsMax: 3 } }
+    const options = { timeoutMs: TIMEOUT_MS_DEFAULT, ...(await connectionOf(flags)), retry: { attemptsMax: 3 } }
     await using client = new ClusterClient(options, (settings) => new ShortWire(settings))
-    const report = await reportOn(client, words.sync === false ? undefined : new PublishedUrls(client.endpoints))
-    const asJson = words.json === true || words.output === 'json'
+    const report = await reportOn(client, flags.sync === false ? undefined : new PublishedUrls(client.endpoints))
+    const asJson = flags.json === true || flags.output === 'json'
     process.stdout.write(asJson ? `${JSON.stringify(report)}\n` : renderStatus(report))
     return report.healthy ? EXIT.well : EXIT.unwell
   } catch (error) {

@@ -20,7 +20,7 @@ import { printEvent, printNames } from '../etcdctl/print.ts'
 /** Bytes of a value that standard input may hold: more than any member takes. */
 const STDIN_BYTES_MAX = 64 * 1024 * 1024
 
-interface KeyWords extends ConnectionFlags {
+interface KeyFlags extends ConnectionFlags {
   readonly ttl?: number
   readonly inOrder?: boolean
   readonly dir?: boolean
@@ -46,7 +46,7 @@ export function addKeyCommands(program: Command): void {
   command(program, 'mkdir', 'make a directory that is not there yet', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('mkdir /services', 'mkdir /sessions/1 --ttl 60'))
-    .action(onKey((cluster, key, words) => putDirectory(cluster, key, words, 'false')))
+    .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, 'false')))
   command(program, 'rm', 'remove a key or a directory', '<key>')
     .option('--dir', 'an empty directory too')
     .option('-r, --recursive', 'with all that is below')
@@ -56,7 +56,7 @@ export function addKeyCommands(program: Command): void {
     .action(onKey(remove))
   command(program, 'rmdir', 'remove a key or an empty directory', '<key>')
     .addHelpText('after', examples('rmdir /services'))
-    .action(onKey((cluster, key, words) => remove(cluster, key, { ...words, dir: true })))
+    .action(onKey((cluster, key, flags) => remove(cluster, key, { ...flags, dir: true })))
   command(program, 'get', 'print the value of a key', '<key>')
     .option('--sort', 'in the order of names')
     .option('-q, --quorum', 'read what a majority agrees on')
@@ -78,7 +78,7 @@ export function addKeyCommands(program: Command): void {
   command(program, 'setdir', 'make a directory, also in place of a key', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('setdir /services'))
-    .action(onKey((cluster, key, words) => putDirectory(cluster, key, words, undefined)))
+    .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, undefined)))
   command(program, 'update', 'write the value of a key that is there', '<key> [value]')
     .option(...TTL)
     .addHelpText('after', examples('update /a 2'))
@@ -86,86 +86,86 @@ export function addKeyCommands(program: Command): void {
   command(program, 'updatedir', 'change the time to live of a directory', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('updatedir /sessions/1 --ttl 60'))
-    .action(onKey((cluster, key, words) => putDirectory(cluster, key, words, 'true')))
+    .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, 'true')))
 }
 
-type Work = (cluster: Cluster, key: string, words: KeyWords, args: readonly string[]) => Promise<void>
+type Work = (cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]) => Promise<void>
 
 /** A command's action: finds the cluster, then the key among the words. */
 function onKey(work: Work, keyDefault?: string): ReturnType<typeof acting> {
   return acting(async (made) => {
-    const words: KeyWords = made.optsWithGlobals()
-    await using cluster = await Cluster.open(words)
+    const flags: KeyFlags = made.optsWithGlobals()
+    await using cluster = await Cluster.open(flags)
     const key = made.args[0] ?? keyDefault
     if (key === undefined) throw new CommandFailed(STATUS.wrong, 'Error:  key required')
     try {
-      await work(cluster, key, words, made.args)
+      await work(cluster, key, flags, made.args)
     } catch (error) {
       throw reported(STATUS.refused, error)
     }
   })
 }
 
-async function make(cluster: Cluster, key: string, words: KeyWords, args: readonly string[]): Promise<void> {
-  const form = { value: await readValue(args), ttl: ttlOf(words) }
+async function make(cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
+  const form = { value: await readValue(args), ttl: ttlOf(flags) }
   const found =
-    words.inOrder === true
+    flags.inOrder === true
       ? await ask(cluster, { method: 'POST', target: keyUrl(key, {}), body: encodePairs(form) })
       : await put(cluster, key, { prevExist: 'false' }, form, true)
-  printEvent(found.event, found.index, words.output)
+  printEvent(found.event, found.index, flags.output)
 }
 
-async function set(cluster: Cluster, key: string, words: KeyWords, args: readonly string[]): Promise<void> {
-  const form = { value: await readValue(args), ttl: ttlOf(words) }
-  const query = { prevValue: words.swapWithValue || undefined, prevIndex: indexOf(words.swapWithIndex) }
+async function set(cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
+  const form = { value: await readValue(args), ttl: ttlOf(flags) }
+  const query = { prevValue: flags.swapWithValue || undefined, prevIndex: indexOf(flags.swapWithIndex) }
   const { event, index } = await put(cluster, key, query, form)
-  printEvent(event, index, words.output)
+  printEvent(event, index, flags.output)
 }
 
-async function update(cluster: Cluster, key: string, words: KeyWords, args: readonly string[]): Promise<void> {
-  const form = { value: await readValue(args), ttl: ttlOf(words) }
+async function update(cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
+  const form = { value: await readValue(args), ttl: ttlOf(flags) }
   const { event, index } = await put(cluster, key, { prevExist: 'true' }, form)
-  printEvent(event, index, words.output)
+  printEvent(event, index, flags.output)
 }
 
 /** @param prevExist What must hold of the directory before; undefined: nothing. */
 async function putDirectory(
   cluster: Cluster,
   key: string,
-  words: KeyWords,
+  flags: KeyFlags,
   prevExist: 'true' | 'false' | undefined,
 ): Promise<void> {
   const once = prevExist === 'false'
-  const { event, index } = await put(cluster, key, { dir: 'true', prevExist }, { ttl: ttlOf(words) }, once)
-  if (!isSimple(words)) printEvent(event, index, words.output)
+  const { event, index } = await put(cluster, key, { dir: 'true', prevExist }, { ttl: ttlOf(flags) }, once)
+  if (!isSimple(flags)) printEvent(event, index, flags.output)
 }
 
-async function remove(cluster: Cluster, key: string, words: KeyWords): Promise<void> {
+async function remove(cluster: Cluster, key: string, flags: KeyFlags): Promise<void> {
   const query = {
-    dir: words.dir,
-    recursive: words.recursive,
-    prevValue: words.withValue || undefined,
-    prevIndex: indexOf(words.withIndex),
+    dir: flags.dir,
+    recursive: flags.recursive,
+    prevValue: flags.withValue || undefined,
+    prevIndex: indexOf(flags.withIndex),
   }
   const { event, index } = await ask(cluster, { method: 'DELETE', target: keyUrl(key, query), once: true })
-  if (event.node.dir !== true || !isSimple(words)) printEvent(event, index, words.output)
+  if (event.node.dir !== true || !isSimple(flags)) printEvent(event, index, flags.output)
 }
 
-async function get(cluster: Cluster, key: string, words: KeyWords): Promise<void> {
-  const { event, index } = await read(cluster, key, words)
+async function get(cluster: Cluster, key: string, flags: KeyFlags): Promise<void> {
+  const { event, index } = await read(cluster, key, flags)
   if (event.node.dir === true) throw new CommandFailed(STATUS.wrong, `${event.node.key ?? ''}: is a directory`)
-  printEvent(event, index, words.output)
+  printEvent(event, index, flags.output)
 }
 
-async function list(cluster: Cluster, key: string, words: KeyWords): Promise<void> {
-  const { event, index } = await read(cluster, key, words)
+async function list(cluster: Cluster, key: string, flags: KeyFlags): Promise<void> {
+  const { event, index } = await read(cluster, key, flags)
   const { node } = event
-  if (!isSimple(words)) {
-    printEvent(event, index, words.output)
+  if (!isSimple(flags)) {
+    printEvent(event, index, flags.output)
     return
   }
   const lines: string[] = node.dir === true ? [] : [node.key ?? '']
-  for (const below of node.nodes ?? []) collect(below, words.p === true, lines)
+  for (const below of node.nodes ?? []) collect(below, flags.p === true, lines)
   printNames(lines)
 }
 
@@ -179,7 +179,7 @@ interface FoundEvent {
   readonly index: number
 }
 
-function read(cluster: Cluster, key: string, { sort, quorum, recursive }: KeyWords): Promise<FoundEvent> {
+function read(cluster: Cluster, key: string, { sort, quorum, recursive }: KeyFlags): Promise<FoundEvent> {
   const query = { quorum: quorum === true, recursive: recursive === true, sorted: sort === true }
   return ask(cluster, { method: 'GET', target: keyUrl(key, query) })
 }
@@ -215,12 +215,12 @@ function indexOf(given = 0): string | undefined {
 }
 
 /** Of directories etcdctl says nothing in this form. */
-function isSimple({ output = 'simple' }: KeyWords): boolean {
+function isSimple({ output = 'simple' }: KeyFlags): boolean {
   return output === 'simple'
 }
 
 /** Not positive: none, as etcdctl takes it. */
-function ttlOf({ ttl = 0 }: KeyWords): number | undefined {
+function ttlOf({ ttl = 0 }: KeyFlags): number | undefined {
   return ttl > 0 ? ttl : undefined
 }
 

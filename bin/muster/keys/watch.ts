@@ -25,7 +25,7 @@ import { print, printEvent, printNames } from '../etcdctl/print.ts'
 import { ExecPool } from './exec-pool.ts'
 import { eventOf, refusal } from './keys.ts'
 
-interface WatchWords extends ConnectionFlags {
+interface WatchFlags extends ConnectionFlags {
   readonly forever?: boolean
   readonly afterIndex?: number
   readonly recursive?: boolean
@@ -62,29 +62,29 @@ export function addWatchCommands(program: Command): void {
 }
 
 async function watch(made: Command): Promise<void> {
-  const words: WatchWords = made.optsWithGlobals()
-  await using cluster = await Cluster.open(words)
+  const flags: WatchFlags = made.optsWithGlobals()
+  await using cluster = await Cluster.open(flags)
   const [key] = made.args
   if (key === undefined) throw new CommandFailed(STATUS.wrong, 'Error:  key required')
   process.once('SIGINT', () => process.exit(0))
-  if (words.forever !== true) {
-    await printNext(cluster, key, words)
+  if (flags.forever !== true) {
+    await printNext(cluster, key, flags)
     return
   }
-  await follow(cluster, key, words, {
+  await follow(cluster, key, flags, {
     event: async (event, index) => {
-      if (event.node.dir !== true) printChange(event, index, words)
+      if (event.node.dir !== true) printChange(event, index, flags)
       if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
     },
     resync: (index) => {
-      if (words.output === 'json') print(JSON.stringify({ action: 'resync', index }))
+      if (flags.output === 'json') print(JSON.stringify({ action: 'resync', index }))
     },
   })
 }
 
 /** Waits for one change of a key; directories do not count. */
-async function printNext(cluster: Cluster, key: string, words: WatchWords): Promise<void> {
-  const { afterIndex = 0, recursive = false } = words
+async function printNext(cluster: Cluster, key: string, flags: WatchFlags): Promise<void> {
+  const { afterIndex = 0, recursive = false } = flags
   let waitIndex = afterIndex > 0 ? afterIndex + 1 : 0
   try {
     for (;;) {
@@ -99,7 +99,7 @@ async function printNext(cluster: Cluster, key: string, words: WatchWords): Prom
       const event = eventOf(text)
       waitIndex = (event.node.modifiedIndex ?? 0) + 1
       if (event.node.dir === true) continue
-      printChange(event, index, words)
+      printChange(event, index, flags)
       return
     }
   } catch (error) {
@@ -107,18 +107,18 @@ async function printNext(cluster: Cluster, key: string, words: WatchWords): Prom
   }
 }
 
-function printChange(event: EventJson, index: number, { recursive, output }: WatchWords): void {
+function printChange(event: EventJson, index: number, { recursive, output }: WatchFlags): void {
   if (recursive === true) printNames([`[${event.action}] ${event.node.key ?? ''}`])
   printEvent(event, index, output)
 }
 
 async function execWatch(made: Command): Promise<void> {
-  const words: WatchWords = made.optsWithGlobals()
-  await using cluster = await Cluster.open(words)
+  const flags: WatchFlags = made.optsWithGlobals()
+  await using cluster = await Cluster.open(flags)
   const { key, argv } = keyAndCommand(made.args)
   process.once('SIGINT', () => process.exit(0))
   const children = new ExecPool(argv)
-  await follow(cluster, key, words, {
+  await follow(cluster, key, flags, {
     event: async (event) => {
       const { node } = event
       if (node.dir === true) process.stderr.write(`Ignored dir ${printable(node.key ?? '')} change\n`)
@@ -152,8 +152,8 @@ interface Follower {
 }
 
 /** All changes, for ever. */
-async function follow(cluster: Cluster, key: string, words: WatchWords, follower: Follower): Promise<void> {
-  const { afterIndex = 0, recursive = false } = words
+async function follow(cluster: Cluster, key: string, flags: WatchFlags, follower: Follower): Promise<void> {
+  const { afterIndex = 0, recursive = false } = flags
   const endpoints = [...new Set([...cluster.endpoints, ...cluster.options.endpoints])]
   await using client = new MusterClient({ ...cluster.options, endpoints, hooks: outageNotes(cluster) })
   try {

@@ -12,7 +12,7 @@ import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connecti
 import { failureText, say } from '../cli/exit.ts'
 import { failed, HELD_EXIT, HELD_HELP, pathOf, Waiting } from './held-command.ts'
 
-interface ElectWords extends ConnectionFlags {
+interface ElectFlags extends ConnectionFlags {
   /** Seconds. */
   readonly ttl: number
   readonly listen?: boolean
@@ -45,9 +45,9 @@ export function addElect(program: Command): void {
     .option('-l, --listen', 'only print who leads')
     .addHelpText('after', HELP)
     .action(async (name: string, id: string | undefined, command: readonly string[], _words: object, self: Command) => {
-      const words: ElectWords = self.optsWithGlobals()
-      if ((id === undefined) === (words.listen !== true)) self.error('error: give an ID, or --listen')
-      process.exitCode = await run(pathOf(name), id, command, words)
+      const flags: ElectFlags = self.optsWithGlobals()
+      if ((id === undefined) === (flags.listen !== true)) self.error('error: give an ID, or --listen')
+      process.exitCode = await run(pathOf(name), id, command, flags)
     })
 }
 
@@ -55,16 +55,16 @@ async function run(
   path: string,
   id: string | undefined,
   command: readonly string[],
-  words: ElectWords,
+  flags: ElectFlags,
 ): Promise<number> {
   const waiting = new Waiting()
   try {
-    await using client = new MusterClient({ ...(await connectionOf(words)), hooks: outageHooks() })
+    await using client = new MusterClient({ ...(await connectionOf(flags)), hooks: outageHooks() })
     const election = new Election(client, path)
     const { signal } = waiting
     if (id === undefined) return await listen(election, signal)
-    if (command.length === 0) return await follow(election, id, words.ttl, signal)
-    return await lead(election, id, command, words.ttl, waiting)
+    if (command.length === 0) return await follow(election, id, flags.ttl, signal)
+    return await lead(election, id, command, flags.ttl, waiting)
   } catch (error) {
     return failed(error, 'election', path)
   } finally {

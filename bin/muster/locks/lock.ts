@@ -14,7 +14,7 @@ import { failureText, say } from '../cli/exit.ts'
 import { timeMs } from '../cli/go-values.ts'
 import { failed, HELD_EXIT, HELD_HELP, pathOf, Waiting } from './held-command.ts'
 
-interface LockWords extends ConnectionFlags {
+interface LockFlags extends ConnectionFlags {
   /** Seconds. */
   readonly ttl: number
   /** Milliseconds. */
@@ -52,17 +52,17 @@ export function addLock(program: Command): void {
     })
 }
 
-async function run(path: string, command: readonly string[], words: LockWords): Promise<number> {
+async function run(path: string, command: readonly string[], flags: LockFlags): Promise<number> {
   const waiting = new Waiting()
   try {
-    await using client = new MusterClient(await connectionOf(words))
-    const lock = await acquire(client, path, words, waiting.signal)
+    await using client = new MusterClient(await connectionOf(flags))
+    const lock = await acquire(client, path, flags, waiting.signal)
     if (lock === undefined) {
       say(`the lock "${path}" could not be had in time`)
       return HELD_EXIT.notInTime
     }
     const env = { MUSTER_LOCK_NAME: path, MUSTER_LOCK_FENCE: `${lock.fence}`, MUSTER_LOCK_KEY: lock.key }
-    const status = await waiting.run({ signal: lock.signal, ttl: words.ttl, command, env })
+    const status = await waiting.run({ signal: lock.signal, ttl: flags.ttl, command, env })
     if (status === HELD_EXIT.lost && lock.signal.aborted) {
       say(`the lock "${path}" was lost, the command was ended: ${failureText(lock.signal.reason)}`)
     }
@@ -79,7 +79,7 @@ async function run(path: string, command: readonly string[], words: LockWords): 
 async function acquire(
   client: MusterClient,
   path: string,
-  { ttl, wait, quiet = false }: LockWords,
+  { ttl, wait, quiet = false }: LockFlags,
   interrupted: AbortSignal,
 ): Promise<Lock | undefined> {
   const late = new AbortController()

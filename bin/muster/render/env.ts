@@ -20,7 +20,7 @@ import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.t
 import { failureText, say } from '../cli/exit.ts'
 import { killOptions, signalOf, waitOf } from './render-flags.ts'
 
-interface EnvWords extends ConnectionFlags {
+interface EnvFlags extends ConnectionFlags {
   readonly onetime?: boolean
   readonly signal?: NodeJS.Signals
   readonly restart?: boolean
@@ -77,7 +77,7 @@ export function addEnv(program: Command): void {
     })
 }
 
-async function begin(words: EnvWords, prefix: string, argv: readonly string[]): Promise<number> {
+async function begin(flags: EnvFlags, prefix: string, argv: readonly string[]): Promise<number> {
   const { log, flush } = createLog({
     level: 'info',
     format: 'pretty',
@@ -85,7 +85,7 @@ async function begin(words: EnvWords, prefix: string, argv: readonly string[]): 
     colours: process.stderr.isTTY === true,
   })
   try {
-    return await run(words, keyPath(prefix), argv, log)
+    return await run(flags, keyPath(prefix), argv, log)
   } catch (error) {
     if (!(error instanceof Error)) throw error
     say(failureText(error))
@@ -95,14 +95,14 @@ async function begin(words: EnvWords, prefix: string, argv: readonly string[]): 
   }
 }
 
-async function run(words: EnvWords, prefix: string, argv: readonly string[], log: RenderLog): Promise<number> {
+async function run(flags: EnvFlags, prefix: string, argv: readonly string[], log: RenderLog): Promise<number> {
   const [name = '', ...args] = argv
-  const command = new Supervised({ command: name, args, killSignal: words.killSignal, killMs: words.killTimeout })
+  const command = new Supervised({ command: name, args, killSignal: flags.killSignal, killMs: flags.killTimeout })
   const runner = new EnvRunner({
-    rules: { prefix, upcase: words.upcase },
-    wait: words.wait,
-    signal: words.restart === true ? undefined : words.signal,
-    env: words.pristine === true ? {} : process.env,
+    rules: { prefix, upcase: flags.upcase },
+    wait: flags.wait,
+    signal: flags.restart === true ? undefined : flags.signal,
+    env: flags.pristine === true ? {} : process.env,
     command,
     log,
   })
@@ -123,8 +123,8 @@ async function run(words: EnvWords, prefix: string, argv: readonly string[], log
   process.on('SIGINT', end).on('SIGTERM', end)
   for (const signal of FORWARDED) process.on(signal, pass)
   const store = new StoreHealth(log)
-  await using client = new MusterClient({ ...(await connectionOf(words)), hooks: store.hooks })
-  if (words.onetime === true) {
+  await using client = new MusterClient({ ...(await connectionOf(flags)), hooks: store.hooks })
+  if (flags.onetime === true) {
     runner.start(await readOnce(client, prefix, over.signal))
     return command.done
   }

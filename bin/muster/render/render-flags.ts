@@ -177,25 +177,25 @@ function collect(text: string, before: readonly string[] = []): readonly string[
 }
 
 /** Decides: words first, then the file, then variables. @throws RenderError; Error when words make no sense. */
-export async function settingsOf(words: RenderFlags): Promise<RenderSettings> {
-  const path = settingsPath(words)
+export async function settingsOf(flags: RenderFlags): Promise<RenderSettings> {
+  const path = settingsPath(flags)
   const file = readConfdSettings(path, process.env)
-  const backend = words.backend ?? file.backend ?? 'etcd'
+  const backend = flags.backend ?? file.backend ?? 'etcd'
   if (backend !== 'etcd') throw new Error(`the backend ${backend} is not supported: only etcd, with the v2 API`)
-  const seconds = words.interval ?? file.interval
-  const watches = words.watch ?? file.watch ?? seconds === undefined
+  const seconds = flags.interval ?? file.interval
+  const watches = flags.watch ?? file.watch ?? seconds === undefined
   return {
-    connection: await connectionWords(words, file),
-    confdir: words.confdir ?? file.confdir ?? CONFDIR_DEFAULT,
-    prefix: words.prefix ?? file.prefix ?? '',
-    mode: words.onetime === true ? 'once' : watches ? 'follow' : 'every',
+    connection: await connectionWords(flags, file),
+    confdir: flags.confdir ?? file.confdir ?? CONFDIR_DEFAULT,
+    prefix: flags.prefix ?? file.prefix ?? '',
+    mode: flags.onetime === true ? 'once' : watches ? 'follow' : 'every',
     intervalMs: (seconds ?? INTERVAL_S_DEFAULT) * 1000,
-    noop: words.noop ?? file.noop ?? false,
-    syncOnly: words.syncOnly ?? file.syncOnly ?? false,
-    keepStageFile: words.keepStageFile ?? false,
-    isInsecure: words.clientInsecure ?? file.clientInsecure ?? false,
-    logLevel: levelOf(words, file),
-    warnings: warningsOn(words, file, path),
+    noop: flags.noop ?? file.noop ?? false,
+    syncOnly: flags.syncOnly ?? file.syncOnly ?? false,
+    keepStageFile: flags.keepStageFile ?? false,
+    isInsecure: flags.clientInsecure ?? file.clientInsecure ?? false,
+    logLevel: levelOf(flags, file),
+    warnings: warningsOn(flags, file, path),
   }
 }
 
@@ -206,33 +206,33 @@ function settingsPath({ configFile, confdir }: RenderFlags): string {
   return existsSync(beside) ? beside : CONFIG_FILE_DEFAULT
 }
 
-function warningsOn(words: RenderFlags, file: ConfdSettings, path: string): readonly string[] {
+function warningsOn(flags: RenderFlags, file: ConfdSettings, path: string): readonly string[] {
   const warnings: string[] = []
-  if (words.configFile !== undefined && !existsSync(path)) warnings.push(`the settings file ${path} does not exist`)
+  if (flags.configFile !== undefined && !existsSync(path)) warnings.push(`the settings file ${path} does not exist`)
   if (file.unknown.length > 0) warnings.push(`${path} has settings without effect: ${file.unknown.join(', ')}`)
   // confd 0.16 takes the file's, against its own documentation, so somebody may have got used to that.
   for (const name of ['prefix', 'confdir', 'noop', 'interval'] as const) {
-    const [word, setting] = [words[name], file[name]]
+    const [word, setting] = [flags[name], file[name]]
     if (word !== undefined && setting !== undefined && word !== setting)
       warnings.push(`--${name} ${word} is used, not ${name} = ${JSON.stringify(setting)} in ${path}`)
   }
-  const given = MEANINGLESS.filter((name) => new Option(`--${name} <VALUE>`).attributeName() in words)
+  const given = MEANINGLESS.filter((name) => new Option(`--${name} <VALUE>`).attributeName() in flags)
   if (given.length > 0) warnings.push(`no effect: --${given.join(', --')}`)
-  if (words.clientInsecure ?? file.clientInsecure)
+  if (flags.clientInsecure ?? file.clientInsecure)
     warnings.push('client-insecure: server certificates are not checked, so anybody can pretend to be a server')
   return warnings
 }
 
 /** The words that say which cluster, where confd's say something. */
-async function connectionWords(words: RenderFlags, file: ConfdSettings): Promise<ConnectionFlags> {
-  const nodes = await nodesOf(words, file)
-  const caFile = words.clientCaKeys ?? words.clientCakeys ?? words.caFile ?? file.clientCaKeys
-  const certFile = words.clientCert ?? words.certFile ?? file.clientCert
-  const keyFile = words.clientKey ?? words.keyFile ?? file.clientKey
-  const user = words.username ?? file.username
-  const password = words.password ?? file.password
+async function connectionWords(flags: RenderFlags, file: ConfdSettings): Promise<ConnectionFlags> {
+  const nodes = await nodesOf(flags, file)
+  const caFile = flags.clientCaKeys ?? flags.clientCakeys ?? flags.caFile ?? file.clientCaKeys
+  const certFile = flags.clientCert ?? flags.certFile ?? file.clientCert
+  const keyFile = flags.clientKey ?? flags.keyFile ?? file.clientKey
+  const user = flags.username ?? file.username
+  const password = flags.password ?? file.password
   return {
-    ...words,
+    ...flags,
     ...(nodes.length === 0 ? {} : { endpoints: nodes.join(',') }),
     ...(caFile === undefined ? {} : { caFile }),
     ...(certFile === undefined ? {} : { certFile }),
@@ -244,13 +244,13 @@ async function connectionWords(words: RenderFlags, file: ConfdSettings): Promise
 }
 
 /** Empty: nothing of confd's says which servers. */
-async function nodesOf(words: RenderFlags, file: ConfdSettings): Promise<readonly string[]> {
-  if (words.node !== undefined) return words.node
-  if (words.endpoints !== undefined || words.endpoint !== undefined || words.peers !== undefined) return []
-  const domain = words.srvDomain ?? file.srvDomain
-  const record = words.srvRecord ?? file.srvRecord ?? (domain === undefined ? undefined : `_etcd._tcp.${domain}`)
+async function nodesOf(flags: RenderFlags, file: ConfdSettings): Promise<readonly string[]> {
+  if (flags.node !== undefined) return flags.node
+  if (flags.endpoints !== undefined || flags.endpoint !== undefined || flags.peers !== undefined) return []
+  const domain = flags.srvDomain ?? file.srvDomain
+  const record = flags.srvRecord ?? file.srvRecord ?? (domain === undefined ? undefined : `_etcd._tcp.${domain}`)
   if (record !== undefined) {
-    const scheme = words.scheme ?? file.scheme ?? 'http'
+    const scheme = flags.scheme ?? file.scheme ?? 'http'
     const found = await resolveSrv(record)
     return found.map(({ name, port }) => `${scheme}://${name.replace(/\.$/, '')}:${port}`)
   }

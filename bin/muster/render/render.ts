@@ -47,16 +47,16 @@ export function addRender(program: Command): void {
     })
 }
 
-async function begin(words: RenderFlags, argv: readonly string[]): Promise<number> {
+async function begin(flags: RenderFlags, argv: readonly string[]): Promise<number> {
   try {
-    const settings = await settingsOf(words)
+    const settings = await settingsOf(flags)
     const { log, flush } = createLog({
       level: settings.logLevel,
       format: 'pretty',
       descriptor: 2,
       colours: process.stderr.isTTY === true,
     })
-    const status = await run(words, settings, argv, log)
+    const status = await run(flags, settings, argv, log)
     await flush()
     return status
   } catch (error) {
@@ -67,15 +67,15 @@ async function begin(words: RenderFlags, argv: readonly string[]): Promise<numbe
 }
 
 async function run(
-  words: RenderFlags,
+  flags: RenderFlags,
   settings: RenderSettings,
   argv: readonly string[],
   log: RenderLog,
 ): Promise<number> {
   for (const warning of settings.warnings) log.warn({}, warning)
   const store = new StoreHealth(log)
-  const child = childOf(words, argv)
-  if (child === undefined && (words.reloadSignal !== undefined || words.restart === true))
+  const child = childOf(flags, argv)
+  if (child === undefined && (flags.reloadSignal !== undefined || flags.restart === true))
     throw new Error('--reload-signal and --restart need a COMMAND after --')
   const { confdir: directory, prefix } = settings
   const connection = await connectionOf(settings.connection)
@@ -89,8 +89,8 @@ async function run(
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
   const agent = new Agent({
     source: client,
-    load: () => readDirectory({ directory, prefix, wait: words.wait, hasCommand }),
-    settings: workSettings(words, settings, child, log),
+    load: () => readDirectory({ directory, prefix, wait: flags.wait, hasCommand }),
+    settings: workSettings(flags, settings, child, log),
     log,
   })
   const over = new AbortController()
@@ -109,7 +109,7 @@ async function run(
   const reread = (): void => void agent.reread(mode === 'every' ? 'every' : 'follow', over.signal)
   process.on('SIGINT', stop).on('SIGTERM', stop)
   if (mode !== 'once') process.on('SIGHUP', reread)
-  const status = words.statusAddr === undefined ? undefined : await serveStatus(words.statusAddr, agent, store)
+  const status = flags.statusAddr === undefined ? undefined : await serveStatus(flags.statusAddr, agent, store)
   if (status !== undefined) log.info({ port: status.port }, 'serving the status')
   try {
     if (mode === 'once') return await once(agent, child, over.signal)
@@ -166,13 +166,13 @@ async function together(
   return child.done
 }
 
-function childOf(words: RenderFlags, [command, ...args]: readonly string[]): Supervised | undefined {
+function childOf(flags: RenderFlags, [command, ...args]: readonly string[]): Supervised | undefined {
   if (command === undefined) return undefined
-  return new Supervised({ command, args, killSignal: words.killSignal, killMs: words.killTimeout })
+  return new Supervised({ command, args, killSignal: flags.killSignal, killMs: flags.killTimeout })
 }
 
 function workSettings(
-  words: RenderFlags,
+  flags: RenderFlags,
   settings: RenderSettings,
   child: Supervised | undefined,
   log: RenderLog,
@@ -180,7 +180,7 @@ function workSettings(
   const tellChild = async (signal: NodeJS.Signals | undefined): Promise<boolean> => {
     // Before it is started it has nothing to be told: it will read the new file.
     if (child === undefined || !child.running) return false
-    if (words.restart !== true) return child.tell(signal ?? words.reloadSignal ?? 'SIGHUP')
+    if (flags.restart !== true) return child.tell(signal ?? flags.reloadSignal ?? 'SIGHUP')
     await child.restart(process.env)
     return true
   }

@@ -76,16 +76,16 @@ export function addAgentOptions(command: Command, seconds?: (text: string) => nu
 
 /** @param layouts instead of the default one. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
 export function announcingOf(
-  words: AgentFlags,
+  flags: AgentFlags,
   {
     layouts,
     prefix,
     domain,
   }: { layouts?: readonly LayoutName[]; prefix?: string | undefined; domain?: string | undefined } = {},
 ): AnnounceSettings {
-  const { ttl, ttlRefresh, resync } = words
-  const chosen = words.layout === undefined ? layouts : parseLayouts(words.layout)
-  const place = { prefix: words.prefix ?? prefix, domain: words.domain ?? domain }
+  const { ttl, ttlRefresh, resync } = flags
+  const chosen = flags.layout === undefined ? layouts : parseLayouts(flags.layout)
+  const place = { prefix: flags.prefix ?? prefix, domain: flags.domain ?? domain }
   return settleAnnouncing({
     resync,
     ...(ttl === undefined ? {} : { ttl }),

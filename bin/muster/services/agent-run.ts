@@ -44,7 +44,7 @@ export interface AgentParts {
 }
 
 export interface AgentRun {
-  readonly words: AgentFlags
+  readonly flags: AgentFlags
   readonly settings: AnnounceSettings
   readonly connection: ClientOptions
   readonly feed: (parts: AgentParts) => Feed
@@ -67,7 +67,7 @@ type End =
 
 /** Runs until it is told to end, or its command ends; the exit status. @throws what beginning throws. */
 export async function runAgent({
-  words,
+  flags,
   settings,
   connection,
   feed,
@@ -76,29 +76,29 @@ export async function runAgent({
   takesOver = false,
 }: AgentRun): Promise<number> {
   const { log, flush } = createLog({
-    level: words.debug === true ? 'debug' : 'info',
-    format: words.logFormat === 'json' ? 'json' : 'pretty',
+    level: flags.debug === true ? 'debug' : 'info',
+    format: flags.logFormat === 'json' ? 'json' : 'pretty',
     descriptor: 2,
     colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
   })
   await using client = new MusterClient({ ...connection, connectionsMax: 2 * STORE_REQUESTS_MAX })
   const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
-  const looksFirst = words.once === true
-  const agent = new Agent({ store, settings, log, shutdownMs: words.shutdownTimeout, looksFirst, takesOver })
+  const looksFirst = flags.once === true
+  const agent = new Agent({ store, settings, log, shutdownMs: flags.shutdownTimeout, looksFirst, takesOver })
   const over = new AbortController()
   const source = feed({ agent, store, log, signal: over.signal })
   const signals = new Signals()
   let closing: Promise<unknown> = Promise.resolve()
   const reports: { close(): Promise<void> }[] = []
-  let removes = words.deregisterOnExit
+  let removes = flags.deregisterOnExit
   let running: ChildCommand | undefined
   try {
     const ended = Promise.withResolvers<End>()
     for (const signal of ENDING) signals.on(signal, () => ended.resolve({ by: 'signal', signal }))
     // Before the command: whoever is told of a mistake must not find it running with nobody beside it.
-    if (words.metricsAddr !== undefined) reports.push(await StatusServer.open(words.metricsAddr, agent))
-    if (words.statusFile !== undefined) reports.push(new StatusFile(words.statusFile, agent, log))
-    const control = words.once === true ? undefined : await Control.open(runtimeFolder(), agent, log)
+    if (flags.metricsAddr !== undefined) reports.push(await StatusServer.open(flags.metricsAddr, agent))
+    if (flags.statusFile !== undefined) reports.push(new StatusFile(flags.statusFile, agent, log))
+    const control = flags.once === true ? undefined : await Control.open(runtimeFolder(), agent, log)
     if (control !== undefined) reports.push(control)
     const started = beside?.()
     running = started
@@ -115,7 +115,7 @@ export async function runAgent({
     const begun = source.begin()
     begun.catch(() => {})
     const first = await Promise.race([ended.promise, begun.then(() => undefined)])
-    if (words.once === true && first === undefined) {
+    if (flags.once === true && first === undefined) {
       await Promise.race([agent.settled(), ended.promise])
       removes = false
       return 0
@@ -123,7 +123,7 @@ export async function runAgent({
     const end = first ?? (await ended.promise)
     over.abort(new Error('told to end'))
     await source.end()
-    closing = agent.close(words.deregisterOnExit)
+    closing = agent.close(flags.deregisterOnExit)
     await closing
     if (end.by === 'command') return end.status
     if (running === undefined) return 0

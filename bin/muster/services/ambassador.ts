@@ -6,7 +6,7 @@
 import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { Ambassador } from '../../../src/agents/ambassador/ambassador.ts'
-import { type Balance, parseDoors, parseListen, settleServing } from '../../../src/agents/ambassador/settings.ts'
+import { type Balance, parseListen, parseListeners, settleServing } from '../../../src/agents/ambassador/settings.ts'
 import { StatusServer } from '../../../src/agents/ambassador/status-server.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
@@ -17,7 +17,7 @@ import { sayWhyItEnds } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
-interface AmbassadorWords extends ConnectionFlags, LookupFlags {
+interface AmbassadorFlags extends ConnectionFlags, LookupFlags {
   readonly listen?: string
   readonly balance?: Balance
   /** Milliseconds, and so the other times. */
@@ -90,41 +90,41 @@ export function addAmbassador(program: Command): void {
     })
 }
 
-async function run(names: readonly string[], words: AmbassadorWords): Promise<number> {
+async function run(names: readonly string[], flags: AmbassadorFlags): Promise<number> {
   const { log, flush } = createLog({
-    level: words.debug === true ? 'debug' : 'info',
-    format: words.logFormat === 'json' ? 'json' : 'pretty',
+    level: flags.debug === true ? 'debug' : 'info',
+    format: flags.logFormat === 'json' ? 'json' : 'pretty',
     descriptor: 2,
     colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
   })
   try {
-    await serve(names, words, log)
+    await serve(names, flags, log)
     return 0
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    await sayWhyItEnds(error, words.logFormat)
+    await sayWhyItEnds(error, flags.logFormat)
     return 1
   } finally {
     await flush()
   }
 }
 
-async function serve(names: readonly string[], words: AmbassadorWords, log: AgentLog): Promise<void> {
-  const look = lookupOf(words)
-  const { listen, statusAddr } = words
-  // A name alone is one door, at --listen; more of them would need more addresses.
+async function serve(names: readonly string[], flags: AmbassadorFlags, log: AgentLog): Promise<void> {
+  const look = lookupOf(flags)
+  const { listen, statusAddr } = flags
+  // A name alone is one listener, at --listen; more of them would need more addresses.
   const [only = ''] = names
-  const doors = parseDoors(listen === undefined ? names : names.length === 1 ? [`${only}=${listen}`] : [], look)
+  const listeners = parseListeners(listen === undefined ? names : names.length === 1 ? [`${only}=${listen}`] : [], look)
   const serving = settleServing({
-    balance: words.balance,
-    connectMs: words.connectTimeout,
-    waitMs: words.wait,
-    drainMs: words.drainTimeout,
-    connectionsMax: words.maxConnections,
+    balance: flags.balance,
+    connectMs: flags.connectTimeout,
+    waitMs: flags.wait,
+    drainMs: flags.drainTimeout,
+    connectionsMax: flags.maxConnections,
   })
   const statusAt = statusAddr === undefined ? undefined : parseListen(statusAddr)
-  await using client = new MusterClient(await connectionOf(words))
-  const ambassador = new Ambassador(doors, { client, look, serving, log })
+  await using client = new MusterClient(await connectionOf(flags))
+  const ambassador = new Ambassador(listeners, { client, look, serving, log })
   const told = Promise.withResolvers<void>()
   let isTold = false
   const stop = (): void => {
@@ -137,7 +137,7 @@ async function serve(names: readonly string[], words: AmbassadorWords, log: Agen
   try {
     await ambassador.open()
     report = statusAt === undefined ? undefined : await StatusServer.open(statusAt, ambassador)
-    for (const { settings, address } of ambassador.doors) {
+    for (const { settings, address } of ambassador.listeners) {
       const at = formatAddress({ host: address.address, port: address.port })
       log.info({ service: settings.service, address: at }, 'listening')
     }
@@ -145,7 +145,7 @@ async function serve(names: readonly string[], words: AmbassadorWords, log: Agen
     await told.promise
     log.info({}, 'stopping: no new connections are accepted')
   } finally {
-    await ambassador.close(isTold ? words.shutdownTimeout : 0)
+    await ambassador.close(isTold ? flags.shutdownTimeout : 0)
     await report?.close()
     process.off('SIGINT', stop).off('SIGTERM', stop)
   }

@@ -16,7 +16,7 @@ import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 /** Exit statuses; 4 as of etcdctl for a key that is not there. */
 const EXIT = { done: 0, failed: 1, nobody: 4 } as const
 
-interface DiscoverWords extends ConnectionFlags, LookupFlags {
+interface DiscoverFlags extends ConnectionFlags, LookupFlags {
   readonly output?: string
   readonly follow?: boolean
   readonly all?: boolean
@@ -58,19 +58,19 @@ function formOf(text: string): InstanceForm {
   return form
 }
 
-async function run(name: string, words: DiscoverWords): Promise<number> {
+async function run(name: string, flags: DiscoverFlags): Promise<number> {
   const over = new AbortController()
   const stop = (): void => over.abort()
   process.on('SIGINT', stop).on('SIGTERM', stop)
-  const options = { ...lookupOf(words), healthyOnly: words.all !== true, signal: over.signal }
+  const options = { ...lookupOf(flags), healthyOnly: flags.all !== true, signal: over.signal }
   try {
-    const form = formOf(words.output ?? 'table')
+    const form = formOf(flags.output ?? 'table')
     const shown = new Shown(form)
     await using client = new MusterClient({
-      ...(await connectionOf(words)),
-      ...(words.follow === true ? { hooks: { retry: ({ error }) => shown.failed(error) } } : {}),
+      ...(await connectionOf(flags)),
+      ...(flags.follow === true ? { hooks: { retry: ({ error }) => shown.failed(error) } } : {}),
     })
-    if (words.follow !== true) {
+    if (flags.follow !== true) {
       const list = await discoverNow(client, name, options)
       process.stdout.write(instanceText(list, form))
       return list.instances.length === 0 ? EXIT.nobody : EXIT.done

@@ -15,7 +15,7 @@ import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
 
-interface DnsWords extends ConnectionFlags {
+interface DnsFlags extends ConnectionFlags {
   readonly listen?: string
   readonly domain?: string
   readonly datacenter?: string
@@ -57,15 +57,15 @@ export function addDns(program: Command): void {
     })
 }
 
-async function run(words: DnsWords): Promise<number> {
+async function run(flags: DnsFlags): Promise<number> {
   const { log, flush } = createLog({
-    level: words.debug === true ? 'debug' : 'info',
-    format: words.logFormat === 'json' ? 'json' : 'pretty',
+    level: flags.debug === true ? 'debug' : 'info',
+    format: flags.logFormat === 'json' ? 'json' : 'pretty',
     descriptor: 2,
     colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
   })
   try {
-    await serve(words, log)
+    await serve(flags, log)
     return 0
   } catch (error) {
     if (!(error instanceof Error)) throw error
@@ -76,9 +76,9 @@ async function run(words: DnsWords): Promise<number> {
   }
 }
 
-async function serve(words: DnsWords, log: AgentLog): Promise<void> {
-  const settings = settleDns({ ...words, ttlMs: words.ttl })
-  await using client = new MusterClient(await connectionOf(words))
+async function serve(flags: DnsFlags, log: AgentLog): Promise<void> {
+  const settings = settleDns({ ...flags, ttlMs: flags.ttl })
+  await using client = new MusterClient(await connectionOf(flags))
   const told = Promise.withResolvers<void>()
   const stop = (): void => told.resolve()
   process.on('SIGINT', stop).on('SIGTERM', stop)

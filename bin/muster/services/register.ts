@@ -21,7 +21,7 @@ import { type AgentFlags, addAgentOptions, announcingOf } from './agent-flags.ts
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { FileServices } from './file-services.ts'
 
-interface RegisterWords extends AgentFlags {
+interface RegisterFlags extends AgentFlags {
   readonly port?: number
   readonly host?: string
   readonly ip?: string
@@ -93,43 +93,43 @@ export function addRegister(program: Command): void {
   withManners(addAgentOptions(command), { takesDashes: false })
     .addHelpText('after', HELP)
     .action(async (name: string | undefined, rest: readonly string[], _words: object, self: Command) => {
-      const words: RegisterWords = self.optsWithGlobals()
-      if (words.file === undefined && (name === undefined || words.port === undefined)) {
+      const flags: RegisterFlags = self.optsWithGlobals()
+      if (flags.file === undefined && (name === undefined || flags.port === undefined)) {
         self.error('error: expected a NAME with --port, or --file')
       }
-      if (words.once === true && (rest.length > 0 || (words.file !== undefined && name !== undefined)))
+      if (flags.once === true && (rest.length > 0 || (flags.file !== undefined && name !== undefined)))
         self.error('error: --once cannot run a COMMAND')
-      process.exitCode = await run(name ?? '', rest, words)
+      process.exitCode = await run(name ?? '', rest, flags)
     })
 }
 
-async function run(name: string, rest: readonly string[], words: RegisterWords): Promise<number> {
+async function run(name: string, rest: readonly string[], flags: RegisterFlags): Promise<number> {
   try {
-    const settings = announcingOf(words)
-    const { file } = words
+    const settings = announcingOf(flags)
+    const { file } = flags
     const command = file === undefined || name === '' ? rest : [name, ...rest]
     const read = (): Promise<readonly Service[]> =>
       file === undefined
-        ? Promise.resolve([settleService(serviceOf(name, words), settings.ttl, words.hostname)])
-        : readServices(file, settings.ttl, words.hostname)
+        ? Promise.resolve([settleService(serviceOf(name, flags), settings.ttl, flags.hostname)])
+        : readServices(file, settings.ttl, flags.hostname)
     // Mistakes are told before anything is started.
     const services = await read()
-    if (words.dryRun === true) {
+    if (flags.dryRun === true) {
       printKeys(services, settings)
       return 0
     }
     const [program, ...args] = command
     return await runAgent({
-      words,
+      flags,
       settings,
-      connection: await connectionOf(words),
+      connection: await connectionOf(flags),
       feed: (parts) => fileFeed(parts, services, file === undefined ? undefined : read),
       beside: program === undefined ? undefined : () => startChildCommand(program, args, besideEnvironment(services)),
-      lingerMs: words.linger,
+      lingerMs: flags.linger,
     })
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    await sayWhyItEnds(error, words.logFormat)
+    await sayWhyItEnds(error, flags.logFormat)
     return 1
   }
 }
@@ -150,12 +150,12 @@ function fileFeed(
   }
 }
 
-function serviceOf(name: string, words: RegisterWords): Parameters<typeof settleService>[0] {
-  const { port = 0, host = words.ip, id, proto, tags, attr, weight, priority } = words
+function serviceOf(name: string, flags: RegisterFlags): Parameters<typeof settleService>[0] {
+  const { port = 0, host = flags.ip, id, proto, tags, attr, weight, priority } = flags
   if (proto !== undefined && proto !== 'tcp' && proto !== 'udp') {
     throw new RegisterError('MUSTER_REGISTER_BAD_INSTANCE', `--proto is "${proto}": expected tcp or udp`)
   }
-  const check = checkOf(words)
+  const check = checkOf(flags)
   return {
     ...{ name, port },
     ...(host === undefined ? {} : { host }),
@@ -169,8 +169,8 @@ function serviceOf(name: string, words: RegisterWords): Parameters<typeof settle
   }
 }
 
-function checkOf(words: RegisterWords): CheckOptions | undefined {
-  const { check, checkInterval, checkTimeout, rise, fall, initialStatus, deregisterAfter } = words
+function checkOf(flags: RegisterFlags): CheckOptions | undefined {
+  const { check, checkInterval, checkTimeout, rise, fall, initialStatus, deregisterAfter } = flags
   if (check === undefined) return undefined
   if (initialStatus !== undefined && initialStatus !== 'passing' && initialStatus !== 'critical') {
     throw new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', '--initial-status must be passing or critical')

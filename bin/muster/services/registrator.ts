@@ -34,7 +34,7 @@ import { FileServices } from './file-services.ts'
 import { printKeys } from './register.ts'
 import { safeTtls } from './registrator-ttls.ts'
 
-interface RegistratorWords extends AgentFlags, EngineFlags {
+interface RegistratorFlags extends AgentFlags, EngineFlags {
   readonly ip?: string
   readonly internal?: boolean
   readonly explicit?: boolean
@@ -116,29 +116,29 @@ export function addRegistrator(program: Command): void {
     })
 }
 
-async function run(registryText: string | undefined, given: RegistratorWords): Promise<number> {
+async function run(registryText: string | undefined, given: RegistratorFlags): Promise<number> {
   try {
     const registry = registryText === undefined ? undefined : parseRegistry(registryText)
     const { notes: changed, ...times } = safeTtls(given, RESYNC_S_DEFAULT)
     const notes = [...changed]
-    const words = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
-    const settings = { ...announcingOf(words, placeOf(registry)), former: formerPlaceOf(registry, words) }
-    const engine = engineOf(words)
-    const rules = rulesOf(words)
-    if (rules.ip !== (words.ip ?? ''))
-      notes.push(`-ip ${words.ip} has a port, but each service has its own port: using ${rules.ip}`)
+    const flags = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
+    const settings = { ...announcingOf(flags, placeOf(registry)), legacyKeys: formerPlaceOf(registry, flags) }
+    const engine = engineOf(flags)
+    const rules = rulesOf(flags)
+    if (rules.ip !== (flags.ip ?? ''))
+      notes.push(`-ip ${flags.ip} has a port, but each service has its own port: using ${rules.ip}`)
     // Mistakes are told before anything is started.
-    const read = (): Promise<readonly Service[]> => servicesIn(words.file, rules, settings)
+    const read = (): Promise<readonly Service[]> => servicesIn(flags.file, rules, settings)
     const services = await read()
-    if (words.dryRun === true) {
+    if (flags.dryRun === true) {
       for (const note of notes) say(note)
       return await dryRun(engine, rules, services, settings)
     }
     return await runAgent({
-      words,
+      flags,
       settings,
-      connection: await connectionTo(registry, words),
-      feed: (parts) => engineFeed(parts, { engine, rules, words, settings, services, read, notes }),
+      connection: await connectionTo(registry, flags),
+      feed: (parts) => engineFeed(parts, { engine, rules, flags, settings, services, read, notes }),
       beside: undefined,
       lingerMs: 0,
       takesOver: true,
@@ -158,19 +158,19 @@ function placeOf(registry: Registry | undefined): Parameters<typeof announcingOf
 /** Where releases up to 0.1.0 announced for the same registry. */
 function formerPlaceOf(
   registry: Registry | undefined,
-  words: RegistratorWords,
-): NonNullable<AnnounceSettings['former']> {
+  flags: RegistratorFlags,
+): NonNullable<AnnounceSettings['legacyKeys']> {
   return {
-    ...(registry?.prefix === '/' && words.prefix === undefined ? { prefix: PREFIX_BEFORE } : {}),
-    ...(registry?.layout === 'skydns2-plain' && words.layout === undefined ? { layouts: ['skydns2' as const] } : {}),
+    ...(registry?.prefix === '/' && flags.prefix === undefined ? { prefix: PREFIX_BEFORE } : {}),
+    ...(registry?.layout === 'skydns2-plain' && flags.layout === undefined ? { layouts: ['skydns2' as const] } : {}),
   }
 }
 
 /** The registry's servers count before variables, and explicit options before both. */
-async function connectionTo(registry: Registry | undefined, words: RegistratorWords): Promise<ClientOptions> {
-  const named = words.endpoints ?? words.endpoint ?? words.peers
-  if (registry === undefined || registry.endpoints.length === 0 || named !== undefined) return connectionOf(words)
-  return connectionOf({ ...words, endpoints: registry.endpoints.join(',') })
+async function connectionTo(registry: Registry | undefined, flags: RegistratorFlags): Promise<ClientOptions> {
+  const named = flags.endpoints ?? flags.endpoint ?? flags.peers
+  if (registry === undefined || registry.endpoints.length === 0 || named !== undefined) return connectionOf(flags)
+  return connectionOf({ ...flags, endpoints: registry.endpoints.join(',') })
 }
 
 /** Services that are described in a file, as this registrator's own. */
@@ -193,7 +193,7 @@ async function servicesIn(
 interface EngineFeed {
   readonly engine: Engine
   readonly rules: ContainerRules
-  readonly words: RegistratorWords
+  readonly flags: RegistratorFlags
   readonly settings: AnnounceSettings
   /** Those of the file. */
   readonly services: readonly Service[]
@@ -204,18 +204,18 @@ interface EngineFeed {
 }
 
 function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed): Feed {
-  const { engine, rules, words, settings, services, read, notes } = feed
+  const { engine, rules, flags, settings, services, read, notes } = feed
   for (const note of notes) log.warn({}, note)
   const { hostName } = rules
   const { prefix, ttl, resyncMs } = settings
-  const ownership = new HostLock({ store, prefix, hostName, ttl, log })
+  const hostLock = new HostLock({ store, prefix, hostName, ttl, log })
   const listed = new FileServices(agent, log)
   let hasCleaned = false
   const clean = async (): Promise<void> => {
     // At the root that reads the whole store. Whatever this agent writes has a TTL.
     if (hasCleaned && prefix === '/') return
     try {
-      if (!(await ownership.isOurs(signal))) return
+      if (!(await hostLock.isOurs(signal))) return
       await removeStale({ store, prefix, hostName, agent, log }, signal)
       hasCleaned = true
     } catch (error) {
@@ -224,8 +224,8 @@ function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed)
     }
   }
   const follower = new Follower({
-    ...{ engine, agent, rules, ttl, deregister: words.deregister, relistMs: resyncMs, log },
-    onListed: words.cleanup ? clean : async () => {},
+    ...{ engine, agent, rules, ttl, deregister: flags.deregister, relistMs: resyncMs, log },
+    onListed: flags.cleanup ? clean : async () => {},
   })
   /** Before the name is ours nothing may be announced; a file that changes meanwhile is read again then. */
   let state: 'waiting' | 'changed' | 'begun' = 'waiting'
@@ -235,38 +235,38 @@ function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed)
   }
   return {
     begin: async () => {
-      await ownership.claim(signal)
+      await hostLock.claim(signal)
       listed.replace(services)
       if (state === 'changed') await listed.reload(read)
       state = 'begun'
       await follower.start()
     },
-    reload: words.file === undefined ? undefined : reload,
+    reload: flags.file === undefined ? undefined : reload,
     resync: () => follower.relist(),
     end: async () => {
       listed.end()
       await follower.close()
     },
     // Not before all is removed: a successor writes the same values, which would be taken for ours and removed.
-    release: () => ownership.close(),
+    release: () => hostLock.close(),
   }
 }
 
-function rulesOf(words: RegistratorWords): ContainerRules {
+function rulesOf(flags: RegistratorFlags): ContainerRules {
   return {
-    hostName: words.hostname ?? hostname(),
+    hostName: flags.hostname ?? hostname(),
     // Each service has a port of its own.
-    ip: parseAddress(words.ip ?? '')?.host ?? words.ip ?? '',
+    ip: parseAddress(flags.ip ?? '')?.host ?? flags.ip ?? '',
     ownAddress: ownAddress(),
     ownAddress6: ownAddress6(),
-    internal: words.internal === true,
-    explicit: words.explicit === true,
-    ipLabel: words.useIpFromLabel ?? '',
-    tags: words.tags ?? '',
-    initialStatus: words.initialStatus,
-    checkDefault: words.checkDefault === undefined ? undefined : checkOptionsOf(words.checkDefault),
-    deregisterAfter: words.deregisterAfter === undefined ? undefined : words.deregisterAfter / 1000,
-    allowsCommands: words.allowCmdChecks === true,
+    internal: flags.internal === true,
+    explicit: flags.explicit === true,
+    ipLabel: flags.useIpFromLabel ?? '',
+    tags: flags.tags ?? '',
+    initialStatus: flags.initialStatus,
+    checkDefault: flags.checkDefault === undefined ? undefined : checkOptionsOf(flags.checkDefault),
+    deregisterAfter: flags.deregisterAfter === undefined ? undefined : flags.deregisterAfter / 1000,
+    allowsCommands: flags.allowCmdChecks === true,
   }
 }
 

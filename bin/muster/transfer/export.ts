@@ -21,14 +21,14 @@ import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
 import { group, ProgressDisplay } from '../cli/progress.ts'
 import { isAuthEnabled } from './auth-enabled.ts'
 
-interface ExportWords {
+interface ExportFlags {
   readonly fromDataDir?: string
   readonly walDir?: string
   readonly fromSnapshot?: string
   readonly prefix: string
   readonly hidden?: readonly string[]
   readonly output?: string
-  readonly patience: number
+  readonly retry: number
   readonly json?: boolean
 }
 
@@ -60,12 +60,12 @@ export function addExport(program: Command): void {
     .option('--patience <SECONDS>', 'how long a server that does not answer is waited for', wholeNumber(0, 86_400), 30)
     .option('--json', 'progress and outcome as JSON lines; only with --output')
     .addHelpText('after', HELP)
-    .action(async (words: ExportWords) => {
-      if (words.fromDataDir !== undefined && words.fromSnapshot !== undefined) {
+    .action(async (flags: ExportFlags) => {
+      if (flags.fromDataDir !== undefined && flags.fromSnapshot !== undefined) {
         command.error('error: give either --from-data-dir or --from-snapshot')
       }
-      if (words.json === true && isStandardOutput(words.output ?? '-')) command.error('error: --json needs --output')
-      process.exitCode = await run(words, command.optsWithGlobals())
+      if (flags.json === true && isStandardOutput(flags.output ?? '-')) command.error('error: --json needs --output')
+      process.exitCode = await run(flags, command.optsWithGlobals())
     })
 }
 
@@ -73,11 +73,11 @@ function collect(path: string, before: readonly string[] = []): readonly string[
   return [...before, keyPath(path)]
 }
 
-async function run(words: ExportWords, connection: ConnectionFlags): Promise<number> {
-  const { prefix } = words
-  const output = words.output === undefined || isStandardOutput(words.output) ? undefined : words.output
+async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<number> {
+  const { prefix } = flags
+  const output = flags.output === undefined || isStandardOutput(flags.output) ? undefined : flags.output
   const counts = newCounts()
-  const display = new ProgressDisplay(counts, words.json === true)
+  const display = new ProgressDisplay(counts, flags.json === true)
   const { signal, end } = interruptible(display, undefined, false)
   let unfinished: string | undefined
   let client: MusterClient | undefined
@@ -85,7 +85,7 @@ async function run(words: ExportWords, connection: ConnectionFlags): Promise<num
   const disk = new AbortController()
   try {
     // It may ask for a password, and end there: nothing is made before.
-    const isLive = words.fromDataDir === undefined && words.fromSnapshot === undefined
+    const isLive = flags.fromDataDir === undefined && flags.fromSnapshot === undefined
     if (isLive) client = new MusterClient(await connectionOf(connection))
     // A rename would put a file in the place of a pipe or a device.
     if (output !== undefined && !isStream(output)) unfinished = `${output}.part`
@@ -94,7 +94,7 @@ async function run(words: ExportWords, connection: ConnectionFlags): Promise<num
     if (file !== undefined) out.on('error', (error) => disk.abort(error))
     const both = AbortSignal.any([signal, disk.signal])
     const { source, hidden, auth } =
-      client === undefined ? await fileOf(words, display) : await clusterOf(client, words, display, signal, both)
+      client === undefined ? await fileOf(flags, display) : await clusterOf(client, flags, display, signal, both)
     const written = await exportTree({ source, prefix, hidden, auth, out, report: display, counts, signal: both })
     if (output !== undefined) {
       out.end()
@@ -132,22 +132,22 @@ interface Source {
 
 async function clusterOf(
   client: MusterClient,
-  words: ExportWords,
+  flags: ExportFlags,
   display: ProgressDisplay,
   signal: AbortSignal,
   both: AbortSignal,
 ): Promise<Source> {
-  const { prefix } = words
+  const { prefix } = flags
   await client.position({ signal })
   await requireThere(client, prefix, { signal })
   const hidden = await listsHidden(client, { signal })
-  const patience = new Retry('source', words.patience * 1000, signal, (error) => display.note('waiting', error.message))
-  const places = new HiddenPlaces([...WELL_KNOWN, ...(words.hidden ?? [])], prefix)
+  const retry = new Retry('source', flags.retry * 1000, signal, (error) => display.note('waiting', error.message))
+  const places = new HiddenPlaces([...WELL_KNOWN, ...(flags.hidden ?? [])], prefix)
   if (!hidden)
-    await searchHidden({ source: client, path: prefix, patience, hidden: places, report: display, signal: both })
+    await searchHidden({ source: client, path: prefix, retry, hidden: places, report: display, signal: both })
   const paths = new PathMap(prefix, prefix)
   return {
-    source: new LiveTree({ client, paths, side: 'source', listsHidden: hidden, hidden: places, patience }),
+    source: new LiveTree({ client, paths, side: 'source', listsHidden: hidden, hidden: places, retry }),
     hidden,
     auth: await isAuthEnabled(client, signal),
   }
@@ -155,7 +155,7 @@ async function clusterOf(
 
 /** Few ever read one, so what reads it is loaded then. */
 async function fileOf(
-  { fromDataDir = '', fromSnapshot, prefix, walDir }: ExportWords,
+  { fromDataDir = '', fromSnapshot, prefix, walDir }: ExportFlags,
   display: ProgressDisplay,
 ): Promise<Source> {
   if (fromSnapshot !== undefined) {

@@ -38,7 +38,7 @@ const NAMES_SHOWN = 10
 /** Keys may be 4,096 bytes long: longer ones are cut in the middle. `--json` shows all of them. Characters. */
 const NAME_CHARS_SHOWN = 160
 
-interface ImportWords extends ConnectionFlags, OtherClusterFlags {
+interface ImportFlags extends ConnectionFlags, OtherClusterFlags {
   readonly from?: string
   readonly fromDataDir?: string
   readonly walDir?: string
@@ -50,7 +50,7 @@ interface ImportWords extends ConnectionFlags, OtherClusterFlags {
   readonly cutOver?: boolean
   readonly delete?: boolean
   readonly concurrency: number
-  readonly patience: number
+  readonly retry: number
   readonly quietFor: number
   readonly json?: boolean
 }
@@ -106,12 +106,12 @@ export function addImport(program: Command): void {
   addOtherOptions(command)
     .addHelpText('after', HELP)
     .action(async (file: string | undefined) => {
-      const words: ImportWords = command.optsWithGlobals()
-      if ([file, words.from, words.fromDataDir].filter((source) => source !== undefined).length !== 1) {
+      const flags: ImportFlags = command.optsWithGlobals()
+      if ([file, flags.from, flags.fromDataDir].filter((source) => source !== undefined).length !== 1) {
         command.error('error: give either --from URLS, --from-data-dir DIR or a FILE')
       }
-      if (words.once === true && words.cutOver === true) command.error('error: give either --once or --cut-over')
-      process.exitCode = await run(file, words)
+      if (flags.once === true && flags.cutOver === true) command.error('error: give either --once or --cut-over')
+      process.exitCode = await run(file, flags)
     })
 }
 
@@ -119,23 +119,23 @@ function collect(path: string, before: readonly string[] = []): readonly string[
   return [...before, keyPath(path)]
 }
 
-async function run(file: string | undefined, words: ImportWords): Promise<number> {
+async function run(file: string | undefined, flags: ImportFlags): Promise<number> {
   const counts = newCounts()
-  const display = new ProgressDisplay(counts, words.json === true)
-  const steering = new CutOver(words.once === true ? 'now' : words.cutOver === true ? 'quiet' : 'follow')
-  const { signal, end } = interruptible(display, steering, words.from !== undefined)
+  const display = new ProgressDisplay(counts, flags.json === true)
+  const cutOver = new CutOver(flags.once === true ? 'now' : flags.cutOver === true ? 'quiet' : 'follow')
+  const { signal, end } = interruptible(display, cutOver, flags.from !== undefined)
   const clients: MusterClient[] = []
   try {
-    const { from, to } = words
-    const target = new MusterClient(await connectionOf(to === undefined ? words : { ...words, endpoints: to }))
+    const { from, to } = flags
+    const target = new MusterClient(await connectionOf(to === undefined ? flags : { ...flags, endpoints: to }))
     clients.push(target)
     const targetListsHidden = await listsHidden(target, { signal })
     const common = {
       target,
       targetListsHidden,
-      mirror: words.delete === true,
-      concurrency: words.concurrency,
-      patienceMs: words.patience * 1000,
+      mirror: flags.delete === true,
+      concurrency: flags.concurrency,
+      patienceMs: flags.retry * 1000,
       report: display,
       counts,
       signal,
@@ -146,27 +146,27 @@ async function run(file: string | undefined, words: ImportWords): Promise<number
         display.expect(nodes)
         hadUsersOn = auth
       }
-      const { prefix, toPrefix } = words
+      const { prefix, toPrefix } = flags
       const importFrom = async (whole: string | undefined): Promise<number> =>
-        withFile(await sourceOf(whole, words, display, signal), async (path) =>
+        withFile(await sourceOf(whole, flags, display, signal), async (path) =>
           conclude(display, await importFile({ ...common, file: path, prefix, toPrefix, onChecked })),
         )
       const status = await (file === undefined ? importFrom(file) : withFile(await spooled(file), importFrom))
       if (hadUsersOn) await sayIfOpen(display, target, signal)
       return status
     }
-    const source = new MusterClient(await otherConnectionOf(words, from))
+    const source = new MusterClient(await otherConnectionOf(flags, from))
     clients.push(source)
     const sourceListsHidden = await listsHidden(source, { signal })
-    const prefix = words.prefix ?? '/'
+    const prefix = flags.prefix ?? '/'
     const live = new LiveImport({
       ...common,
       source,
-      paths: new PathMap(prefix, words.toPrefix ?? prefix),
+      paths: new PathMap(prefix, flags.toPrefix ?? prefix),
       sourceListsHidden,
-      hiddenPaths: words.hidden ?? [],
-      quietMs: words.quietFor * 1000,
-      steering,
+      hiddenPaths: flags.hidden ?? [],
+      quietMs: flags.quietFor * 1000,
+      cutOver,
     })
     const status = conclude(display, await live.run())
     if (await isAuthEnabled(source, signal)) await sayIfOpen(display, target, signal)
@@ -208,13 +208,13 @@ async function spooled(file: string): Promise<FileSource> {
 
 async function sourceOf(
   file: string | undefined,
-  words: ImportWords,
+  flags: ImportFlags,
   display: ProgressDisplay,
   signal: AbortSignal,
 ): Promise<FileSource> {
   if (file !== undefined && !(await isSnapshotFile(file))) return file
   return async (out) => {
-    const { fromDataDir = '', prefix = '/', walDir } = words
+    const { fromDataDir = '', prefix = '/', walDir } = flags
     const { source, auth } =
       file === undefined
         ? {

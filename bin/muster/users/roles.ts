@@ -13,7 +13,7 @@ import { cleanPath } from '../etcdctl/go-url.ts'
 import { print, printLine } from '../etcdctl/print.ts'
 import { AuthApi } from './auth-api.ts'
 
-interface RoleWords extends ConnectionFlags {
+interface RoleFlags extends ConnectionFlags {
   readonly path?: string
   readonly read?: boolean
   readonly write?: boolean
@@ -95,9 +95,9 @@ async function remove(made: Command): Promise<void> {
 }
 
 async function changePermissions(made: Command, verb: 'grant' | 'revoke'): Promise<void> {
-  const words = made.opts<RoleWords>()
-  const path = checkedPath(words.path ?? '')
-  const kv = rights(words, path)
+  const flags = made.opts<RoleFlags>()
+  const path = checkedPath(flags.path ?? '')
+  const kv = rights(flags, path)
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
   const before = await api.read('roles', name)
@@ -116,7 +116,7 @@ function checkedPath(path: string): string {
   throw new CommandFailed(STATUS.wrong, `Not canonical path; please use \`--path=${canonical}\``)
 }
 
-function rights({ read, write, readwrite }: RoleWords, path: string): object {
+function rights({ read, write, readwrite }: RoleFlags, path: string): object {
   if ([read, write, readwrite].filter((given) => given === true).length !== 1) {
     throw new CommandFailed(STATUS.wrong, 'Please specify exactly one of --read, --write or --readwrite')
   }

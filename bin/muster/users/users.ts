@@ -12,7 +12,7 @@ import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 import { printLine } from '../etcdctl/print.ts'
 import { AuthApi } from './auth-api.ts'
 
-interface UserWords extends ConnectionFlags {
+interface UserFlags extends ConnectionFlags {
   readonly roles?: readonly string[]
   readonly dataDir?: string
 }
@@ -89,7 +89,7 @@ async function remove(made: Command): Promise<void> {
 }
 
 async function changeRoles(made: Command, verb: 'grant' | 'revoke'): Promise<void> {
-  const { roles = [] } = made.opts<UserWords>()
+  const { roles = [] } = made.opts<UserFlags>()
   if (roles.length === 0) throw new CommandFailed(STATUS.wrong, 'No roles specified; please use `--roles`')
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
@@ -99,7 +99,7 @@ async function changeRoles(made: Command, verb: 'grant' | 'revoke'): Promise<voi
 
 async function changePassword(made: Command): Promise<void> {
   const name = nameIn(made)
-  const { dataDir } = made.opts<UserWords>()
+  const { dataDir } = made.opts<UserFlags>()
   if (dataDir !== undefined) {
     const { replaceLostPassword } = await import('./lost-password.ts')
     await replaceLostPassword(name, dataDir)

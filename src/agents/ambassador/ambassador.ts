@@ -1,7 +1,7 @@
 /**
- * Several doors in one process.
+ * Several listeners in one process.
  *
- * Owns: opening them, feeding each with its service's lists for ever, their end. Leaves to others: one door (`listener.ts`), finding
+ * Owns: opening them, feeding each with its service's lists for ever, their end. Leaves to others: one listener (`listener.ts`), finding
  * instances (`catalog/discover.ts`).
  */
 import { discover } from '../../catalog/discover.ts'
@@ -10,7 +10,7 @@ import type { Keys } from '../../client/keys.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
 import { Listener } from './listener.ts'
-import type { DoorSettings, ServingSettings } from './settings.ts'
+import type { ListenerSettings, ServingSettings } from './settings.ts'
 
 /** The longest pause before a service is looked for again whose looking up failed. Milliseconds. */
 const PAUSE_MS_MAX = 30_000
@@ -23,33 +23,33 @@ export interface AmbassadorParts {
 }
 
 export class Ambassador {
-  readonly doors: readonly Listener[]
+  readonly listeners: readonly Listener[]
   readonly #parts: AmbassadorParts
   readonly #over = new AbortController()
   readonly #feeds: Promise<void>[] = []
 
-  constructor(doors: readonly DoorSettings[], parts: AmbassadorParts) {
+  constructor(listeners: readonly ListenerSettings[], parts: AmbassadorParts) {
     this.#parts = parts
-    this.doors = doors.map((settings) => new Listener(settings, parts.serving, parts.log))
+    this.listeners = listeners.map((settings) => new Listener(settings, parts.serving, parts.log))
   }
 
   /**
-   * Opens all doors and begins to look for instances; connections that come before the store was read wait.
+   * Opens all listeners and begins to look for instances; connections that come before the store was read wait.
    * @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN`; then none is open.
    */
   async open(): Promise<void> {
     try {
-      for (const door of this.doors) await door.open()
+      for (const listener of this.listeners) await listener.open()
     } catch (error) {
       await this.close(0)
       throw error
     }
-    for (const door of this.doors) this.#feeds.push(this.#feed(door))
+    for (const listener of this.listeners) this.#feeds.push(this.#feed(listener))
   }
 
   /** Accepts no more; resolves when all connections are over, at the latest after so many milliseconds. */
   async close(graceMs: number): Promise<void> {
-    await Promise.all(this.doors.map((door) => door.close(graceMs)))
+    await Promise.all(this.listeners.map((listener) => listener.close(graceMs)))
     // Until then lists matter: instances leave while others drain.
     this.#over.abort()
     await Promise.all(this.#feeds)
@@ -57,24 +57,24 @@ export class Ambassador {
 
   /** Breaks all connections; `close` then resolves soon. */
   reset(): void {
-    for (const door of this.doors) door.reset()
+    for (const listener of this.listeners) listener.reset()
   }
 
-  async #feed(door: Listener): Promise<void> {
+  async #feed(listener: Listener): Promise<void> {
     const { signal } = this.#over
     const { client, look, log } = this.#parts
-    const { service } = door.settings
+    const { service } = listener.settings
     for (let failures = 1; !signal.aborted; failures += 1) {
       try {
         for await (const list of discover(client, service, { ...look, healthyOnly: true, signal })) {
-          if (list.stale !== (door.list?.stale ?? false)) say(log, service, list.stale)
-          door.replace(list)
+          if (list.stale !== (listener.list?.stale ?? false)) say(log, service, list.stale)
+          listener.replace(list)
           failures = 1
         }
         return
       } catch (error) {
         log.warn({ err: error, service }, 'cannot look for instances: using the last known ones')
-        if (door.list !== undefined) door.list = { ...door.list, stale: true }
+        if (listener.list !== undefined) listener.list = { ...listener.list, stale: true }
       }
       await pause(backoffMs(failures, PAUSE_MS_MAX), signal)
     }

@@ -1,7 +1,7 @@
 /**
  * One service's fixed address: connections come in here and go on to instances.
  *
- * Owns: the listener, finding somebody for each connection, waiting when there is nobody, drains, its counts and its end. Leaves to
+ * Owns: the listening socket, finding somebody for each connection, waiting when there is nobody, drains, its counts and its end. Leaves to
  * others: who is next (`pool.ts`), bytes (`relay.ts`), where lists come from (`ambassador.ts`).
  */
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
@@ -9,9 +9,9 @@ import type { InstanceList } from '../../catalog/discover.ts'
 import type { AgentLog } from '../log.ts'
 import { type Backend, Pool } from './pool.ts'
 import { breakOff, connectTo, Relay } from './relay.ts'
-import { AmbassadorError, type DoorSettings, type ServingSettings } from './settings.ts'
+import { AmbassadorError, type ListenerSettings, type ServingSettings } from './settings.ts'
 
-/** What a door has done. Numbers since it was opened. */
+/** What a listener has done. Numbers since it was opened. */
 export interface ListenerCounts {
   accepted: number
   /** Closed at once: there were too many. */
@@ -28,7 +28,7 @@ export interface ListenerCounts {
 }
 
 export class Listener {
-  readonly settings: DoorSettings
+  readonly settings: ListenerSettings
   readonly pool: Pool
   readonly counts: ListenerCounts = {
     accepted: 0,
@@ -51,7 +51,7 @@ export class Listener {
   readonly #waiting = new Set<() => void>()
   #emptied: (() => void) | undefined
 
-  constructor(settings: DoorSettings, serving: ServingSettings, log: AgentLog) {
+  constructor(settings: ListenerSettings, serving: ServingSettings, log: AgentLog) {
     this.settings = settings
     this.#serving = serving
     this.#log = log

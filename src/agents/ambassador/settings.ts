@@ -1,5 +1,5 @@
 /**
- * How an ambassador serves: its doors, times and bounds.
+ * How an ambassador serves: its listeners, times and bounds.
  *
  * Owns: defaults, reading `NAME=ADDR`, what is refused before anything is opened.
  */
@@ -8,7 +8,7 @@ import { CodedError } from '../../platform/coded-error.ts'
 
 /** Every code of an AmbassadorError. Never reused. */
 export type AmbassadorErrorCode =
-  /** Words that make no door, or times and bounds that make no sense. */
+  /** Words that make no listener, or times and bounds that make no sense. */
   | 'MUSTER_AMBASSADOR_BAD_SETTINGS'
   /** An address cannot be listened at. */
   | 'MUSTER_AMBASSADOR_LISTEN'
@@ -26,7 +26,7 @@ export interface ListenAddress {
 }
 
 /** A service and the fixed address for it. */
-export interface DoorSettings {
+export interface ListenerSettings {
   readonly service: string
   readonly listen: ListenAddress
 }
@@ -45,13 +45,13 @@ export interface ServingOptions {
   readonly drainMs?: number | undefined
   /** The longest rest of an instance that fails. Milliseconds; 10 s. */
   readonly restMsMax?: number | undefined
-  /** Connections of one door; more are closed at once. 4,096. */
+  /** Connections of one listener; more are closed at once. 4,096. */
   readonly connectionsMax?: number | undefined
 }
 
 export type ServingSettings = { readonly [Key in keyof ServingOptions]-?: NonNullable<ServingOptions[Key]> }
 
-const DOORS_MAX = 100
+const LISTENERS_MAX = 100
 const DAY_MS = 86_400_000
 const LISTEN_HOST_DEFAULT = '127.0.0.1'
 
@@ -70,17 +70,17 @@ export function settleServing(options: ServingOptions): ServingSettings {
 /**
  * Reads `NAME=ADDR`, each. @throws AmbassadorError `MUSTER_AMBASSADOR_BAD_SETTINGS`; RegisterError on a name or a place that is none.
  */
-export function parseDoors(words: readonly string[], look: LookOptions): readonly DoorSettings[] {
-  const doors = words.map((word) => {
+export function parseListeners(words: readonly string[], look: LookOptions): readonly ListenerSettings[] {
+  const listeners = words.map((word) => {
     const at = word.indexOf('=')
     if (at < 1) throw bad(`"${word}" is not NAME=ADDRESS: for one service alone, add --listen`)
     const service = word.slice(0, at)
     placeOf(service, look)
     return { service, listen: parseListen(word.slice(at + 1)) }
   })
-  if (doors.length === 0) throw bad('no service given: expected NAME with --listen, or NAME=ADDRESS')
-  if (doors.length > DOORS_MAX) throw bad(`${doors.length} services are too many: expected at most ${DOORS_MAX}`)
-  return doors
+  if (listeners.length === 0) throw bad('no service given: expected NAME with --listen, or NAME=ADDRESS')
+  if (listeners.length > LISTENERS_MAX) throw bad(`${listeners.length} services are too many: expected at most ${LISTENERS_MAX}`)
+  return listeners
 }
 
 /** Reads `HOST:PORT`, or `:PORT` and `PORT` for loopback. @throws AmbassadorError `MUSTER_AMBASSADOR_BAD_SETTINGS` */

@@ -57,15 +57,15 @@ interface Answer {
   readonly text: string
 }
 
-function answerTo(url: string, { doors }: Ambassador): Answer {
+function answerTo(url: string, { listeners }: Ambassador): Answer {
   switch (url.split('?')[0]) {
     case '/status':
-      return json(200, { services: doors.map(statusOf) })
+      return json(200, { services: listeners.map(statusOf) })
     case '/metrics':
-      return { status: 200, type: 'text/plain; version=0.0.4', text: metricsOf(doors) }
+      return { status: 200, type: 'text/plain; version=0.0.4', text: metricsOf(listeners) }
     case '/health': {
       // Old lists serve as well as new ones; a service without anybody does not.
-      const well = doors.every((door) => listedOf(door).length > 0)
+      const well = listeners.every((listener) => listedOf(listener).length > 0)
       return json(well ? 200 : 503, { health: String(well) })
     }
     default:
@@ -77,13 +77,13 @@ function json(status: number, body: object): Answer {
   return { status, type: 'application/json', text: `${JSON.stringify(body, undefined, 2)}\n` }
 }
 
-function listedOf(door: Listener): readonly Backend[] {
-  return [...door.pool.backends].filter(({ isListed }) => isListed)
+function listedOf(listener: Listener): readonly Backend[] {
+  return [...listener.pool.backends].filter(({ isListed }) => isListed)
 }
 
-/** @returns a door for `/status`. `known`: the store has been read; times in milliseconds. */
-function statusOf(door: Listener): object {
-  const { list, settings, counts, connections, waiting, address } = door
+/** @returns a listener for `/status`. `known`: the store has been read; times in milliseconds. */
+function statusOf(listener: Listener): object {
+  const { list, settings, counts, connections, waiting, address } = listener
   const nowMs = performance.now()
   return {
     service: settings.service,
@@ -94,7 +94,7 @@ function statusOf(door: Listener): object {
     connections,
     waiting,
     ...counts,
-    instances: [...door.pool.backends].map((backend) => ({
+    instances: [...listener.pool.backends].map((backend) => ({
       id: backend.id,
       address: backend.address,
       listed: backend.isListed,
@@ -106,10 +106,10 @@ function statusOf(door: Listener): object {
   }
 }
 
-type Row = readonly [name: string, kind: 'gauge' | 'counter', help: string, of: (door: Listener) => number]
+type Row = readonly [name: string, kind: 'gauge' | 'counter', help: string, of: (listener: Listener) => number]
 
 const ROWS: readonly Row[] = [
-  ['instances', 'gauge', 'Instances to which new connections may go.', (door) => listedOf(door).length],
+  ['instances', 'gauge', 'Instances to which new connections may go.', (listener) => listedOf(listener).length],
   ['stale', 'gauge', '1 when no server of the store answers.', ({ list }) => Number(list?.stale ?? true)],
   ['connections', 'gauge', 'Connections that are open.', ({ connections }) => connections],
   ['waiting_connections', 'gauge', 'Connections that wait for an instance.', ({ waiting }) => waiting],
@@ -127,12 +127,12 @@ const ROWS: readonly Row[] = [
   ['down_bytes_total', 'counter', 'Bytes to clients, of closed connections.', ({ counts }) => counts.bytesDown],
 ]
 
-function metricsOf(doors: readonly Listener[]): string {
+function metricsOf(listeners: readonly Listener[]): string {
   const lines: string[] = []
   for (const [name, kind, help, of] of ROWS) {
     lines.push(`# HELP muster_ambassador_${name} ${help}`, `# TYPE muster_ambassador_${name} ${kind}`)
-    for (const door of doors)
-      lines.push(`muster_ambassador_${name}{service="${label(door.settings.service)}"} ${of(door)}`)
+    for (const listener of listeners)
+      lines.push(`muster_ambassador_${name}{service="${label(listener.settings.service)}"} ${of(listener)}`)
   }
   return `${lines.join('\n')}\n`
 }

@@ -71,10 +71,10 @@ export class DnsServer {
           : undefined,
       lookUp: (host, family) => hosts.lookUp(host, family),
     })
-    const answering = new Responder({ zone, forwarder, log })
+    const responder = new Responder({ zone, forwarder, log })
     const sockets: DnsSockets[] = []
     try {
-      for (const address of settings.listen) sockets.push(await DnsSockets.open(address, answering))
+      for (const address of settings.listen) sockets.push(await DnsSockets.open(address, responder))
     } catch (error) {
       await Promise.all(sockets.map((each) => each.close()))
       throw error

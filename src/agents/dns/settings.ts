@@ -19,7 +19,7 @@ export interface DnsAddress {
 }
 
 /** As words. What is missing has a default. */
-export interface DnsWords {
+export interface DnsFlags {
   /** Addresses with commas. */
   readonly listen?: string | undefined
   /** Domains with commas. */
@@ -49,7 +49,7 @@ const TTL_MS_DEFAULT = 5_000
 const TTL_MS_MAX = 86_400_000
 
 /** @throws DnsError `MUSTER_DNS_BAD_SETTINGS`; RegisterError on a prefix that is none. */
-export function settleDns(words: DnsWords): DnsSettings {
+export function settleDns(words: DnsFlags): DnsSettings {
   const listen = listOf(words.listen || `127.0.0.1:${DNS_PORT}`).map((text) => addressOf(text))
   const forward = listOf(words.forward ?? '').map((text) => addressOf(text))
   const circle = forward.find(({ host, port }) => listen.some((own) => own.port === port && isOwn(own.host, host)))

@@ -30,13 +30,13 @@ const TRIES_MAX = 20
 export class DnsSockets {
   readonly #udp: UdpSocket
   readonly #tcp: Server
-  readonly #answering: Responder
+  readonly #responder: Responder
   readonly #connections = new Set<Socket>()
 
-  private constructor(udp: UdpSocket, tcp: Server, answering: Responder) {
+  private constructor(udp: UdpSocket, tcp: Server, responder: Responder) {
     this.#udp = udp
     this.#tcp = tcp
-    this.#answering = answering
+    this.#responder = responder
     udp.on('message', (packet, { address, port }) => this.#datagram(packet, address, port))
     udp.on('error', () => {})
     tcp.on('connection', (socket) => this.#connected(socket))
@@ -44,7 +44,7 @@ export class DnsSockets {
   }
 
   /** @throws DnsError `MUSTER_DNS_LISTEN` */
-  static async open({ host, port }: DnsAddress, answering: Responder): Promise<DnsSockets> {
+  static async open({ host, port }: DnsAddress, responder: Responder): Promise<DnsSockets> {
     for (let tries = 1; ; tries += 1) {
       const tcp = createServer()
       // Addresses are never looked up: they are addresses.
@@ -62,7 +62,7 @@ export class DnsSockets {
         const bound = once(udp, 'listening')
         udp.bind((tcp.address() as AddressInfo).port, host)
         await bound
-        return new DnsSockets(udp, tcp, answering)
+        return new DnsSockets(udp, tcp, responder)
       } catch (error) {
         tcp.close()
         udp.close()
@@ -86,7 +86,7 @@ export class DnsSockets {
   }
 
   #datagram(packet: Buffer, host: string, port: number): void {
-    const reply = this.#answering.answer(packet, host, false)
+    const reply = this.#responder.answer(packet, host, false)
     if (reply instanceof Promise) void reply.then((late) => this.#send(late, host, port))
     else this.#send(reply, host, port)
   }
@@ -130,7 +130,7 @@ export class DnsSockets {
           return
         }
         waiting += 1
-        const reply = this.#answering.answer(question, from, true)
+        const reply = this.#responder.answer(question, from, true)
         if (reply instanceof Promise) void reply.then(send).then(goOn)
         else send(reply)
       }

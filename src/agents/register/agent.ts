@@ -54,8 +54,8 @@ export class Agent {
   constructor({ store, settings, log, shutdownMs, looksFirst = false, takesOver = false }: AgentOptions) {
     const [storeGate, checkGate] = [new Semaphore(STORE_REQUESTS_MAX), new Semaphore(CHECKS_MAX)]
     const isAnnounced = (key: string): boolean => this.#wanted.has(key)
-    const reach = new OutageLog(log)
-    this.#around = { store, settings, log, storeGate, checkGate, looksFirst, takesOver, reach, isAnnounced }
+    const outages = new OutageLog(log)
+    this.#around = { store, settings, log, storeGate, checkGate, looksFirst, takesOver, outages, isAnnounced }
     this.#shutdownMs = shutdownMs
   }
 

@@ -36,7 +36,7 @@ export interface AnnouncementStatus {
 export class Announcement {
   readonly #around: AgentContext
   readonly #registration: Registration
-  readonly #former: LegacyKeys | undefined
+  readonly #legacyKeys: LegacyKeys | undefined
   #service: Service
   #checker: Checker | undefined
   #health: CheckResult['status']
@@ -64,10 +64,10 @@ export class Announcement {
     this.#reason = told?.output ?? ''
     this.#drained = drained
     this.#status = drained ? 'draining' : this.#health
-    const { store, settings, storeGate, reach, log } = around
-    this.#registration = new Registration(store, settings, storeGate, reach, log)
+    const { store, settings, storeGate, outages, log } = around
+    this.#registration = new Registration(store, settings, storeGate, outages, log)
     // Who announces once leaves nothing that could be taken back.
-    this.#former = around.looksFirst === true ? undefined : LegacyKeys.of(service, around)
+    this.#legacyKeys = around.looksFirst === true ? undefined : LegacyKeys.of(service, around)
     if (around.takesOver === true && around.looksFirst !== true && service.check?.initialStatus === 'critical') {
       this.#looking = this.#takeOver()
       return
@@ -97,7 +97,7 @@ export class Announcement {
 
   /** Whether a key is kept up for who knows the instance from an earlier release. */
   keeps(path: string): boolean {
-    return this.#former?.keeps(path) === true
+    return this.#legacyKeys?.keeps(path) === true
   }
 
   /** Resolves when the store holds what is the case now. Rejects when closed before. */
@@ -174,7 +174,7 @@ export class Announcement {
     const [done] = await Promise.all([
       this.#registration.close(deregister, timeoutMs),
       this.#checker?.close(),
-      this.#former?.close(deregister, timeoutMs),
+      this.#legacyKeys?.close(deregister, timeoutMs),
     ])
     if (hasYielded) return done
     const { instance } = this.#service
@@ -188,7 +188,10 @@ export class Announcement {
     this.#isTakingOver = true
     const { store, storeGate, settings } = this.#around
     const { instance, exposedPort } = this.#service
-    const keys = [...keysOf(instance, settings.layouts, { ...settings, exposedPort }), ...(this.#former?.keys ?? [])]
+    const keys = [
+      ...keysOf(instance, settings.layouts, { ...settings, exposedPort }),
+      ...(this.#legacyKeys?.keys ?? []),
+    ]
     const wasWell = await storeGate
       .run(() => wasHealthyBefore(store, instance, keys, this.#over.signal))
       // Whom nobody answers has to look for itself.
@@ -246,7 +249,7 @@ export class Announcement {
     const shown: ServiceInstance = { ...instance, status: this.#status, since: this.#since }
     const wanted = this.#outOfTime ? undefined : shown
     this.#registration.want(wanted, exposedPort)
-    this.#former?.want(wanted, exposedPort)
+    this.#legacyKeys?.want(wanted, exposedPort)
   }
 }
 

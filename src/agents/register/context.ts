@@ -11,7 +11,7 @@ export interface AgentContext {
   readonly settings: RegistrationSettings
   /** Requests to the store at a time. */
   readonly storeGate: Semaphore
-  readonly reach: OutageLog
+  readonly outages: OutageLog
   /** Checks at a time. */
   readonly checkGate: Semaphore
   readonly log: AgentLog

@@ -8,8 +8,8 @@ import { keysOf, type PlacedKey } from '../../catalog/layouts/keys.ts'
 import { parseRecord, type ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { ClientError } from '../../client/errors.ts'
-import { backoffMs } from '../../platform/backoff.ts'
 import { Alarm } from '../../platform/alarm.ts'
+import { backoffMs } from '../../platform/backoff.ts'
 import type { AgentContext } from './context.ts'
 import { Registration } from './registration.ts'
 import { keyOfInstance, type Service } from './service.ts'
@@ -20,7 +20,7 @@ const REMOVE_MS_MAX = 5_000
 export class LegacyKeys {
   readonly #around: AgentContext
   readonly #settings: RegistrationSettings
-  readonly #names: Service['former']
+  readonly #names: Service['legacyKeys']
   /** See `keyOfInstance`. */
   readonly #own: string
   /** Those that it has there when it is well. */
@@ -41,7 +41,7 @@ export class LegacyKeys {
   ) {
     this.#around = around
     this.#settings = settings
-    this.#names = service.former
+    this.#names = service.legacyKeys
     this.#own = keyOfInstance(service.instance)
     this.keys = keys
     this.#wanted = [service.instance, service.exposedPort]
@@ -50,12 +50,12 @@ export class LegacyKeys {
 
   /** Undefined where the keys are the same. */
   static of(service: Service, around: AgentContext): LegacyKeys | undefined {
-    const { instance, former, exposedPort } = service
-    const settings = { ...around.settings, ...around.settings.former }
+    const { instance, legacyKeys, exposedPort } = service
+    const settings = { ...around.settings, ...around.settings.legacyKeys }
     const now = new Set(
       keysOf(instance, around.settings.layouts, { ...around.settings, exposedPort }).map(({ path }) => path),
     )
-    const keys = keysOf({ ...instance, ...former }, settings.layouts, { ...settings, exposedPort })
+    const keys = keysOf({ ...instance, ...legacyKeys }, settings.layouts, { ...settings, exposedPort })
     return keys.some(({ path }) => now.has(path)) ? undefined : new LegacyKeys(service, around, settings, keys)
   }
 
@@ -85,10 +85,10 @@ export class LegacyKeys {
   }
 
   async #run(): Promise<void> {
-    const { store, storeGate, reach, log } = this.#around
+    const { store, storeGate, outages, log } = this.#around
     if (!(await this.#isThere())) return this.#over.abort()
     log.info({ path: this.keys[0]?.path }, 'keeping the keys of an earlier release for one more TTL')
-    this.#registration = new Registration(store, this.#settings, storeGate, reach, log)
+    this.#registration = new Registration(store, this.#settings, storeGate, outages, log)
     this.#tell()
     const endMs = performance.now() + (this.#wanted[0]?.ttl ?? 0) * 1000
     while (!this.#over.signal.aborted && performance.now() < endMs) await this.#alarm.sleepUntil(endMs)
@@ -118,8 +118,8 @@ export class LegacyKeys {
     const { agent } = this.#wanted[0] ?? { agent: '' }
     const { name, id } = this.#names
     // Another service may have that name.
-    const former = keyOfInstance(this.#names)
-    if (former !== this.#own && this.#around.isAnnounced?.(former) === true) return false
+    const legacyKeys = keyOfInstance(this.#names)
+    if (legacyKeys !== this.#own && this.#around.isAnnounced?.(legacyKeys) === true) return false
     for (const { path, tells } of this.keys) {
       if (tells !== true) continue
       const found = await this.#around.store.read(path, signal)

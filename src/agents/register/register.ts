@@ -72,13 +72,13 @@ export async function register(client: RegisterClient, options: RegisterOptions)
   const settings = settleAnnouncing(options)
   const { signal, logger = SILENT } = options
   signal?.throwIfAborted()
-  const reach = new WatchedReach(logger)
+  const outages = new WatchedReach(logger)
   const announcement = new Announcement(settleService(options, settings.ttl), {
     store: clientStore(client, requestTimeoutMs(settings.refreshMs)),
     settings,
     storeGate: new Semaphore(1),
     checkGate: new Semaphore(1),
-    reach,
+    outages,
     log: logger,
   })
   // Nothing can be asked any more, and timers that try would hold the process for ever.
@@ -100,7 +100,7 @@ export async function register(client: RegisterClient, options: RegisterOptions)
     [Symbol.asyncDispose]: async () => void (await close(true, CLOSE_MS_MAX)),
   }
   try {
-    await untilEnded(client, () => Promise.race([announcement.settled(), reach.refused]), signal)
+    await untilEnded(client, () => Promise.race([announcement.settled(), outages.refused]), signal)
     return registered
   } catch (error) {
     await close(true, isUnauthorized(error) ? REFUSED_CLOSE_MS_MAX : CLOSE_MS_MAX)

@@ -12,9 +12,9 @@ import type { LayoutName } from '../../catalog/layouts/layout.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import { ClientError } from '../../client/errors.ts'
+import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
-import { Alarm } from '../../platform/alarm.ts'
 import { KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
 import type { BeatenKey, KeyStore } from './ports.ts'
@@ -45,8 +45,8 @@ export class Registration {
   readonly #store: KeyStore
   readonly #settings: RegistrationSettings
   readonly #gate: Semaphore
-  readonly #reach: OutageLog
-  readonly #whose: KeyOwner
+  readonly #outages: OutageLog
+  readonly #keyOwner: KeyOwner
   readonly #log: AgentLog
   readonly #alarm = new Alarm()
   readonly #over = new AbortController()
@@ -72,12 +72,12 @@ export class Registration {
   #refreshes = true
   #running: Promise<void> | undefined
 
-  constructor(store: KeyStore, settings: RegistrationSettings, gate: Semaphore, reach: OutageLog, log: AgentLog) {
+  constructor(store: KeyStore, settings: RegistrationSettings, gate: Semaphore, outages: OutageLog, log: AgentLog) {
     this.#store = store
     this.#settings = settings
     this.#gate = gate
-    this.#reach = reach
-    this.#whose = new KeyOwner(store, settings.layouts)
+    this.#outages = outages
+    this.#keyOwner = new KeyOwner(store, settings.layouts)
     this.#log = log
   }
 
@@ -221,7 +221,7 @@ export class Registration {
     if (this.#wasOurs) {
       const keys = [...[...this.#held.values()].map(({ key }) => key), ...wanted]
       const byPath = new Map(keys.map((key) => [key.path, key]))
-      const another = await this.#whose.findAnother(byPath.values(), signal)
+      const another = await this.#keyOwner.findAnother(byPath.values(), signal)
       if (another !== undefined) {
         this.#yield(another)
         return []
@@ -241,11 +241,11 @@ export class Registration {
     if (failures.has(layout)) return
     try {
       await work()
-      this.#reach.keyGranted(path)
+      this.#outages.keyGranted(path)
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       failures.set(layout, error)
-      if (isRefusal(error)) this.#reach.keyRefused(path, error)
+      if (isRefusal(error)) this.#outages.keyRefused(path, error)
     }
   }
 
@@ -255,13 +255,13 @@ export class Registration {
     const values = [value, ...before.filter((other) => other !== value)].slice(0, CANDIDATES_MAX)
     // Noted before it is sent: if the answer is lost, it counts as perhaps there.
     this.#held.set(path, { key, sure: false, values })
-    this.#whose.note(key)
+    this.#keyOwner.note(key)
     const { ttl } = this.#instance as ServiceInstance
     if (kind === 'shared') await this.#store.add(path, value, signal)
     else if (kind === 'directory') await this.#store.makeDirectory(path, ttl, signal)
     else await this.#store.write(path, value, kind === 'inside' ? undefined : ttl, signal)
     this.#held.set(path, { key, sure: true, values: [value] })
-    if (this.#whose.tells(key)) this.#wasOurs = true
+    if (this.#keyOwner.tells(key)) this.#wasOurs = true
   }
 
   async #remove({ key, values }: Held, signal: AbortSignal): Promise<void> {
@@ -285,7 +285,7 @@ export class Registration {
     )
     const answered = beats.flatMap((beat) => (beat.status === 'fulfilled' ? [beat.value] : []))
     for (const { key, found } of answered) {
-      const another = found === undefined ? undefined : this.#whose.anotherAt(key, found)
+      const another = found === undefined ? undefined : this.#keyOwner.anotherAt(key, found)
       if (another !== undefined) return this.#yield(another)
     }
     for (const { key, found } of answered) this.#noteBeat(key, found)
@@ -315,7 +315,7 @@ export class Registration {
     }
     if (kind !== 'own' || (found.value === value && !found.directory)) return
     // By our heartbeat it has a TTL now, and would look like an agent's.
-    if (found.permanent) this.#whose.note({ ...key, value: found.value })
+    if (found.permanent) this.#keyOwner.note({ ...key, value: found.value })
     if (found.isEmptied) this.#refreshes = false
     else this.#log.warn({ path, value: found.value }, 'somebody else has overwritten this registration')
     this.#held.set(path, { key, sure: false, values: [value] })
@@ -328,7 +328,7 @@ export class Registration {
         await this.#compareOne(key, signal)
       } catch (error) {
         if (!isRefusal(error)) throw error
-        this.#reach.keyRefused(key.path, error)
+        this.#outages.keyRefused(key.path, error)
       }
       if (this.#hasYielded) return
     }
@@ -349,7 +349,7 @@ export class Registration {
           : kind === 'own' && found?.directory === false && found.value === key.value
       if (isLate) this.#held.set(path, { key, sure: false, values: [key.value] })
     } else if (found === undefined || (found.value !== wanted.value && (kind === 'own' || kind === 'inside'))) {
-      const another = found === undefined ? undefined : this.#whose.anotherAt(wanted, found)
+      const another = found === undefined ? undefined : this.#keyOwner.anotherAt(wanted, found)
       if (another !== undefined) return this.#yield(another)
       this.#log.warn({ path }, 'the store differs: writing again')
       this.#held.set(path, { key: wanted, sure: false, values: held?.values ?? [] })
@@ -363,7 +363,7 @@ export class Registration {
   }
 
   async #lookWhetherGone(signal: AbortSignal): Promise<void> {
-    if (!(await this.#whose.isFree(this.#keysWhenWell(), signal))) return
+    if (!(await this.#keyOwner.isFree(this.#keysWhenWell(), signal))) return
     this.#hasYielded = false
     this.#wasOurs = false
     this.#log.warn({ path: this.#keysWhenWell()[0]?.path }, 'the later registration is gone: registering again')
@@ -371,7 +371,7 @@ export class Registration {
 
   #isWithin({ path, layout }: PlacedKey, signal: AbortSignal): Promise<boolean | undefined> {
     const inside = this.#keysWhenWell().find((each) => each.tells === true && each.layout === layout)
-    return this.#whose.isWithin(path, inside, signal)
+    return this.#keyOwner.isWithin(path, inside, signal)
   }
 
   /** All the keys that the instance may have. */
@@ -385,7 +385,7 @@ export class Registration {
   }
 
   #agreed(): void {
-    this.#reach.answered()
+    this.#outages.answered()
     this.#state = this.#hasYielded ? 'yielded' : 'registered'
     this.#error = undefined
     this.#failures = 0
@@ -394,7 +394,7 @@ export class Registration {
 
   #failed(error: ClientError): number {
     this.#failures++
-    this.#reach.failed(error)
+    this.#outages.failed(error)
     this.#state = isRefusal(error) ? 'refused' : 'away'
     this.#error = error
     return backoffMs(this.#failures, Math.min(BACK_OFF_MS_MAX, this.#settings.refreshMs / 2))

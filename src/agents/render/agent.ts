@@ -29,7 +29,7 @@ export interface AgentOptions {
 export class Agent {
   readonly #options: AgentOptions
   readonly #follower: Follower
-  #works: readonly TemplateJob[] = []
+  #jobs: readonly TemplateJob[] = []
   #broken: readonly BrokenResource[] = []
   #unlisten: (() => void)[] = []
   /** Somebody looks at the directory. */
@@ -50,8 +50,8 @@ export class Agent {
     this.#follower = new Follower(options.source, options.log)
   }
 
-  get works(): readonly TemplateJob[] {
-    return this.#works
+  get jobs(): readonly TemplateJob[] {
+    return this.#jobs
   }
 
   /** Files of the directory that make no template. */
@@ -72,14 +72,14 @@ export class Agent {
 
   /** Looks at everything once. True: all files are as they should be. @throws RenderError from the directory. */
   async once(signal: AbortSignal): Promise<boolean> {
-    this.#works = this.#take(this.#options.load()).map((resource) => this.#fetching(resource))
+    this.#jobs = this.#take(this.#options.load()).map((resource) => this.#fetching(resource))
     return (await this.#round(signal)) && this.#broken.length === 0
   }
 
   /** Looks at everything every so often, and sooner after a failure, until the signal aborts. @throws RenderError from the directory, at first. */
   async every(intervalMs: number, signal: AbortSignal): Promise<void> {
     this.#hasBegun = true
-    this.#works = this.#take(this.#options.load()).map((resource) => this.#fetching(resource))
+    this.#jobs = this.#take(this.#options.load()).map((resource) => this.#fetching(resource))
     const backoff = new Backoff()
     while (!signal.aborted) {
       const good = await this.#round(signal)
@@ -121,7 +121,7 @@ export class Agent {
       await this.#stop()
       if (signal.aborted) return
       if (mode === 'follow') await this.#followAll(resources)
-      else this.#works = resources.map((resource) => this.#fetching(resource))
+      else this.#jobs = resources.map((resource) => this.#fetching(resource))
       this.#isNew = true
       this.#wake()
       this.#options.log.info({ templates: resources.length }, 'the directory was read again')
@@ -137,7 +137,7 @@ export class Agent {
     const { log } = this.#options
     this.#broken = broken
     for (const { name, warnings } of resources) for (const warning of warnings) log.warn({ template: name }, warning)
-    const before = new Map(this.#works.map(({ resource }) => [resource.name, resource]))
+    const before = new Map(this.#jobs.map(({ resource }) => [resource.name, resource]))
     const kept: TemplateResource[] = []
     for (const { name, error } of broken) {
       const old = before.get(name)
@@ -161,19 +161,19 @@ export class Agent {
 
   async #followAll(resources: readonly TemplateResource[]): Promise<void> {
     await this.#follower.keep(new Set(resources.flatMap(({ keys }) => keys)))
-    this.#works = resources.map((resource) => {
+    this.#jobs = resources.map((resource) => {
       const feeds = resource.keys.map((key) => this.#follower.feed(key))
-      const work = this.#work(resource, new FollowedKeys(feeds))
-      this.#unlisten.push(...feeds.map((feed) => feed.listen(() => work.change())))
-      work.change()
-      return work
+      const job = this.#job(resource, new FollowedKeys(feeds))
+      this.#unlisten.push(...feeds.map((feed) => feed.listen(() => job.change())))
+      job.change()
+      return job
     })
     if (resources.length === 0) this.#looked()
   }
 
   /** A template whose keys are asked for at each attempt. */
   #fetching(resource: TemplateResource): TemplateJob {
-    return this.#work(resource, new FetchedKeys(this.#options.source, resource.keys))
+    return this.#job(resource, new FetchedKeys(this.#options.source, resource.keys))
   }
 
   /** One template after the other, until all were looked at or the signal stops them. */
@@ -182,29 +182,29 @@ export class Agent {
     if (signal.aborted) stop()
     signal.addEventListener('abort', stop, { once: true })
     let good = true
-    for (const work of this.#works) good = (await work.attempt()) && good
+    for (const job of this.#jobs) good = (await job.attempt()) && good
     signal.removeEventListener('abort', stop)
-    if (this.#works.length === 0) this.#looked()
+    if (this.#jobs.length === 0) this.#looked()
     return good
   }
 
   /** It takes on what the work before it, for the same file, has come to: that one has to be stopped by now. */
-  #work(resource: TemplateResource, keys: Keys): TemplateJob {
-    const before = this.#works.find((work) => work.resource.dest === resource.dest)
-    const work = new TemplateJob(resource, keys, this.#options.settings, before?.state)
-    work.onAttempt(() => this.#looked())
-    return work
+  #job(resource: TemplateResource, keys: Keys): TemplateJob {
+    const before = this.#jobs.find((job) => job.resource.dest === resource.dest)
+    const job = new TemplateJob(resource, keys, this.#options.settings, before?.state)
+    job.onAttempt(() => this.#looked())
+    return job
   }
 
   #looked(): void {
     if (this.#broken.length > 0) return
-    if (this.#works.every(({ state }) => state.lastSuccessMs !== undefined)) this.#allGood()
+    if (this.#jobs.every(({ state }) => state.lastSuccessMs !== undefined)) this.#allGood()
   }
 
   async #stop(): Promise<void> {
     for (const unlisten of this.#unlisten) unlisten()
     this.#unlisten = []
-    await Promise.all(this.#works.map((work) => work.stop()))
+    await Promise.all(this.#jobs.map((job) => job.stop()))
   }
 }
 

@@ -44,12 +44,12 @@ export class EnvRunner {
 
   /** Follows a feed until the command has ended; resolves with its status. */
   async follow(feed: Feed): Promise<number> {
-    const settling = new Debounce(this.#options.wait, () => this.#look(feed))
-    const unlisten = feed.listen(() => settling.change())
-    settling.change()
+    const debounce = new Debounce(this.#options.wait, () => this.#look(feed))
+    const unlisten = feed.listen(() => debounce.change())
+    debounce.change()
     const status = await this.#options.command.done
     unlisten()
-    settling.stop()
+    debounce.stop()
     await this.#busy
     return status
   }

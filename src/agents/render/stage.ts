@@ -234,9 +234,9 @@ async function syncFolder(path: string): Promise<void> {
 }
 
 /** Why something could not be done; undefined: it was. */
-async function reasonAgainst(work: () => Promise<void>): Promise<string | undefined> {
+async function reasonAgainst(job: () => Promise<void>): Promise<string | undefined> {
   try {
-    await work()
+    await job()
     return undefined
   } catch (error) {
     return reasonOf(error)

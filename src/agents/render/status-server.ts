@@ -75,7 +75,7 @@ function answerTo(url: string, agent: Agent, store: StoreHealth): Reply | undefi
     case '/metrics':
       return { status: 200, type: 'text/plain; version=0.0.4', text: metricsOf(agent, store) }
     case '/health': {
-      const isGood = agent.broken.length === 0 && agent.works.every(({ state }) => state.error === undefined)
+      const isGood = agent.broken.length === 0 && agent.jobs.every(({ state }) => state.error === undefined)
       const well = isGood && store.state.reachable !== false
       return { status: well ? 200 : 503, type: 'application/json', text: `{"health":"${well}"}\n` }
     }
@@ -89,7 +89,7 @@ function statusOf(agent: Agent, store: StoreHealth): object {
   const { reachable, sinceMs, error } = store.state
   return {
     store: { reachable: reachable ?? null, since: timeOf(sinceMs), error: error ?? null, resyncs: agent.resyncs },
-    templates: agent.works.map((work) => templateOf(work, agent.seenIndex(work.resource))),
+    templates: agent.jobs.map((job) => templateOf(job, agent.seenIndex(job.resource))),
     broken: agent.broken.map(({ name, error }) => ({ name, code: error.code, message: error.message })),
   }
 }
@@ -116,7 +116,7 @@ function timeOf(ms: number | undefined): string | null {
   return ms === undefined ? null : new Date(ms).toISOString()
 }
 
-type Row = readonly [name: string, kind: 'gauge' | 'counter', help: string, of: (work: TemplateJob) => number]
+type Row = readonly [name: string, kind: 'gauge' | 'counter', help: string, of: (job: TemplateJob) => number]
 
 const ROWS: readonly Row[] = [
   ['last_index', 'gauge', 'Store index that the file reflects.', ({ state }) => state.lastIndex],
@@ -148,8 +148,7 @@ function metricsOf(agent: Agent, store: StoreHealth): string {
   ]
   for (const [name, kind, help, of] of ROWS) {
     lines.push(`# HELP muster_render_${name} ${help}`, `# TYPE muster_render_${name} ${kind}`)
-    for (const work of agent.works)
-      lines.push(`muster_render_${name}{template="${label(work.resource.name)}"} ${of(work)}`)
+    for (const job of agent.jobs) lines.push(`muster_render_${name}{template="${label(job.resource.name)}"} ${of(job)}`)
   }
   return `${lines.join('\n')}\n`
 }

@@ -86,7 +86,7 @@ export class TemplateJob {
   readonly state: JobState
   readonly #settings: JobSettings
   readonly #keys: Keys
-  readonly #settling: Debounce
+  readonly #debounce: Debounce
   readonly #over = new AbortController()
   /** Kills what runs. */
   readonly #kill = new AbortController()
@@ -107,12 +107,12 @@ export class TemplateJob {
     this.state = { ...before }
     this.#keys = keys
     this.#settings = settings
-    this.#settling = new Debounce(resource.wait, () => void this.#begin())
+    this.#debounce = new Debounce(resource.wait, () => void this.#begin())
   }
 
   /** A change is known that the file does not show yet, or an attempt is due again. */
   get pending(): boolean {
-    return this.#settling.waits || this.#running !== undefined || this.#retryTimer !== undefined
+    return this.#debounce.waits || this.#running !== undefined || this.#retryTimer !== undefined
   }
 
   /** Calls back after each attempt. */
@@ -124,7 +124,7 @@ export class TemplateJob {
   change(): void {
     if (this.#over.signal.aborted) return
     if (this.#running !== undefined) this.#changed = true
-    else this.#settling.change()
+    else this.#debounce.change()
   }
 
   /**
@@ -142,7 +142,7 @@ export class TemplateJob {
   /** Ends it; resolves when nothing is under way. What runs is given a while. */
   async stop(): Promise<void> {
     this.#over.abort()
-    this.#settling.stop()
+    this.#debounce.stop()
     clearTimeout(this.#retryTimer)
     this.#retryTimer = undefined
     const timer = setTimeout(() => this.#kill.abort(), STOP_MS_MAX)
@@ -162,7 +162,7 @@ export class TemplateJob {
     if (this.#over.signal.aborted) return
     if (ok) this.#backoff.reset()
     else this.#retryTimer = setTimeout(() => void this.#begin(), this.#backoff.next())
-    if (this.#changed) this.#settling.change()
+    if (this.#changed) this.#debounce.change()
     this.#changed = false
   }
 

@@ -38,12 +38,12 @@ export async function applyEvents(events: readonly QueuedEvent[], options: Apply
   const { paths, counts } = options
   let gathered: Gathered = new Map()
   const flush = async (): Promise<void> => {
-    const lanes = new WorkerPool(options.concurrency)
+    const workers = new WorkerPool(options.concurrency)
     try {
-      for (const [path, queued] of gathered) await lanes.add(() => applyToKey(path, queued, options))
-      await lanes.drain()
+      for (const [path, queued] of gathered) await workers.add(() => applyToKey(path, queued, options))
+      await workers.drain()
     } finally {
-      await lanes.settle()
+      await workers.settle()
       gathered = new Map()
     }
   }

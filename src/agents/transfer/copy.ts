@@ -48,7 +48,7 @@ export async function copyTree(options: CopyOptions): Promise<CopyResult> {
   const { table, source, counts, signal } = options
   table.unmarkAll(Mark.target | Mark.source | Mark.directory)
   await readTarget(options)
-  const lanes = new WorkerPool(options.concurrency)
+  const workers = new WorkerPool(options.concurrency)
   const listing = await source.list(signal)
   let nodes = 0
   /** Keys where the target has a directory, which can only go once it is empty. */
@@ -59,12 +59,12 @@ export async function copyTree(options: CopyOptions): Promise<CopyResult> {
         signal.throwIfAborted()
         nodes += 1
         counts.read += 1
-        await copyNode(options, node, lanes, inTheWay)
+        await copyNode(options, node, workers, inTheWay)
       }
     }
-    await lanes.drain()
+    await workers.drain()
   } finally {
-    await lanes.settle()
+    await workers.settle()
   }
   const extras = await removeGone(options)
   for (const node of inTheWay) {
@@ -85,7 +85,12 @@ async function readTarget({ targetTree, table, signal }: CopyOptions): Promise<v
   }
 }
 
-async function copyNode(options: CopyOptions, node: TreeNode, lanes: WorkerPool, inTheWay: TreeNode[]): Promise<void> {
+async function copyNode(
+  options: CopyOptions,
+  node: TreeNode,
+  workers: WorkerPool,
+  inTheWay: TreeNode[],
+): Promise<void> {
   const { table, target, counts, ttls } = options
   const path = printOfPath(node.path)
   const content = printOfNode(node)
@@ -111,7 +116,7 @@ async function copyNode(options: CopyOptions, node: TreeNode, lanes: WorkerPool,
   }
   const { ttlSeconds } = node
   if (isEqual && ttlSeconds !== undefined) {
-    await lanes.add(async () => {
+    await workers.add(async () => {
       await ttls?.settled(node.path)
       if (!(await target.refresh(node, ttlSeconds))) await target.put(node)
       counts.written += 1
@@ -124,11 +129,11 @@ async function copyNode(options: CopyOptions, node: TreeNode, lanes: WorkerPool,
   }
   if (isThere && node.dir && !wasDirectory) {
     // A directory in place of a key: nothing below may be written before.
-    await lanes.drain()
+    await workers.drain()
     if (await target.put(node)) counts.written += 1
     return
   }
-  await lanes.add(async () => {
+  await workers.add(async () => {
     const refreshing = ttls?.settled(node.path)
     if (refreshing !== undefined) await refreshing
     if (await target.put(node)) counts.written += 1

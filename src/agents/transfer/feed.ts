@@ -36,7 +36,7 @@ export interface FeedOptions {
   /** The first index wanted. */
   readonly fromIndex: number
   readonly queue: EventQueue
-  readonly patience: Retry
+  readonly retry: Retry
   /** Hears of each event before it is queued. */
   readonly onEvent: (event: EventJson) => void
   /** Length of a waiting poll, for tests. */
@@ -81,13 +81,13 @@ export class Feed {
 
   /** One stretch of indexes. */
   async #round(signal: AbortSignal): Promise<void> {
-    const { source, path, patience, pollMs = POLL_MS } = this.#options
+    const { source, path, retry, pollMs = POLL_MS } = this.#options
     const from = this.#next
     const width = Math.min(Math.max(this.#head - from + 1, 1), AHEAD_MAX)
     const over = new AbortController()
     const both = AbortSignal.any([signal, over.signal])
     const poll = (waitIndex: number): Promise<Polled> =>
-      patience.ask(() => source.poll(path, { recursive: true, waitIndex, pollMs, signal: both }))
+      retry.ask(() => source.poll(path, { recursive: true, waitIndex, pollMs, signal: both }))
     const polls = Array.from({ length: width }, (_, at) => poll(from + at))
     for (const each of polls) each.catch(() => undefined)
     try {

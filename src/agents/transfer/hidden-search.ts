@@ -21,7 +21,7 @@ export interface HiddenSearchOptions {
   readonly source: MusterClient
   /** Searched with all that is below it. */
   readonly path: string
-  readonly patience: Retry
+  readonly retry: Retry
   /** Learns of what is found. */
   readonly hidden: HiddenPlaces
   readonly report: Report
@@ -36,8 +36,8 @@ export interface HiddenSearchOptions {
  * @throws TransferError when the source is gone; ApiError when it does not let us in; the signal's reason.
  */
 export async function searchHidden(options: HiddenSearchOptions): Promise<number> {
-  const { source, patience, report, signal, searchMs = SEARCH_MS_MAX } = options
-  const { index } = await patience.ask((asked) => source.position({ signal: asked }))
+  const { source, retry, report, signal, searchMs = SEARCH_MS_MAX } = options
+  const { index } = await retry.ask((asked) => source.position({ signal: asked }))
   const endMs = performance.now() + searchMs
   for (let wasLost = false; ; wasLost = true) {
     const { nextIndex, isLost } = await readHistory(options, index, endMs)
@@ -63,12 +63,12 @@ async function readHistory(
   index: number,
   endMs: number,
 ): Promise<{ readonly nextIndex: number; readonly isLost: boolean }> {
-  const { source, path, patience, hidden, report, signal } = options
+  const { source, path, retry, hidden, report, signal } = options
   const queue = new EventQueue()
   const onEvent = ({ node }: { readonly node: { readonly key?: string } }): void => {
     noteHidden(node.key ?? '/', hidden, report)
   }
-  const feed = new Feed({ source, path, fromIndex: await oldestIndex(options), queue, patience, onEvent })
+  const feed = new Feed({ source, path, fromIndex: await oldestIndex(options), queue, retry, onEvent })
   const over = new AbortController()
   let failure: { readonly error: unknown } | undefined
   const feeding = feed.run(AbortSignal.any([signal, over.signal])).catch((error: unknown) => {
@@ -93,9 +93,9 @@ export function noteHidden(path: string, hidden: HiddenPlaces, report: Report): 
 }
 
 /** The oldest index that the history reaches back to. */
-async function oldestIndex({ source, path, patience }: HiddenSearchOptions): Promise<number> {
+async function oldestIndex({ source, path, retry }: HiddenSearchOptions): Promise<number> {
   try {
-    await patience.ask((signal) => source.poll(path, { recursive: true, waitIndex: 1, pollMs: LOOK_MS, signal }))
+    await retry.ask((signal) => source.poll(path, { recursive: true, waitIndex: 1, pollMs: LOOK_MS, signal }))
     return 1
   } catch (error) {
     if (!(error instanceof ApiError) || error.code !== 401) throw error

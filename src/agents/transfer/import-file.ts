@@ -56,13 +56,13 @@ export async function importFile(options: FileImportOptions): Promise<ImportResu
   const listsHidden = targetListsHidden && header.hidden
   const from = options.prefix ?? header.prefix
   const paths = new PathMap(from, options.toPrefix ?? from)
-  const patience = new Retry('target', options.patienceMs, signal, (error) =>
+  const retry = new Retry('target', options.patienceMs, signal, (error) =>
     report.note('waiting', `the target: ${error.message}`),
   )
-  const target = new Target(options.target, patience)
+  const target = new Target(options.target, retry)
   const source = new FileTree(file, header, paths)
   const hidden = new HiddenPlaces(places.all, from)
-  const targetTree = new LiveTree({ client: options.target, paths, side: 'target', listsHidden, hidden, patience })
+  const targetTree = new LiveTree({ client: options.target, paths, side: 'target', listsHidden, hidden, retry })
   const table = new NodeTable()
   report.phase('copying')
   await copyTree({ source, targetTree, target, table, mirror, concurrency, counts, ttls: undefined, signal })

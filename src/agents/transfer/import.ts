@@ -49,7 +49,7 @@ export interface ImportOptions {
   readonly patienceMs: number
   /** How long nothing must have changed to count as quiet. Milliseconds. */
   readonly quietMs: number
-  readonly steering: CutOver
+  readonly cutOver: CutOver
   readonly report: Report
   readonly counts?: Counts
   /** Ends everything at once; `run` rejects with its reason. */
@@ -88,10 +88,10 @@ export class LiveImport {
     this.#options = options
     this.#counts = options.counts ?? newCounts()
     const signal = AbortSignal.any([options.signal, this.#over.signal])
-    const patience = (side: 'source' | 'target'): Retry =>
+    const retry = (side: 'source' | 'target'): Retry =>
       new Retry(side, patienceMs, signal, (error) => report.note('waiting', `the ${side}: ${error.message}`))
-    this.#sourcePatience = patience('source')
-    this.#target = new Target(target, patience('target'))
+    this.#sourcePatience = retry('source')
+    this.#target = new Target(target, retry('target'))
     this.#hidden = new HiddenPlaces([...WELL_KNOWN, ...options.hiddenPaths], paths.from)
     const listsHidden = options.sourceListsHidden
     const tree = { paths, hidden: this.#hidden }
@@ -100,7 +100,7 @@ export class LiveImport {
       client: source,
       side: 'source',
       listsHidden,
-      patience: this.#sourcePatience,
+      retry: this.#sourcePatience,
     })
     this.#targetTree = new LiveTree({
       ...tree,
@@ -108,7 +108,7 @@ export class LiveImport {
       side: 'target',
       // What the source would not list must not look like something that is too much.
       listsHidden: listsHidden && options.targetListsHidden,
-      patience: this.#target.patience,
+      retry: this.#target.retry,
     })
   }
 
@@ -191,7 +191,7 @@ export class LiveImport {
       path: paths.from,
       fromIndex,
       queue,
-      patience: this.#sourcePatience,
+      retry: this.#sourcePatience,
       onEvent: (event) => this.#onEvent(event),
     })
     return { feed, queue, feeding: this.#beside(feed.run(signal)) }
@@ -199,8 +199,8 @@ export class LiveImport {
 
   #searchHidden(): Promise<number> {
     const { source, paths, report, signal } = this.#options
-    const [patience, hidden] = [this.#sourcePatience, this.#hidden]
-    return searchHidden({ source, path: paths.from, patience, hidden, report, signal })
+    const [retry, hidden] = [this.#sourcePatience, this.#hidden]
+    return searchHidden({ source, path: paths.from, retry, hidden, report, signal })
   }
 
   #copy(): Promise<CopyResult> {
@@ -236,7 +236,7 @@ export class LiveImport {
 
   /** Carries changes over until the end, and compares. Undefined: changes were lost. */
   async #follow(feed: Feed, queue: EventQueue, copied: CopyResult): Promise<Verdict | undefined> {
-    const { target, paths, steering } = { ...this.#options, target: this.#target }
+    const { target, paths, cutOver } = { ...this.#options, target: this.#target }
     const { mirror, concurrency, report } = this.#options
     const own = { targetTree: this.#targetTree, table: this.#table, counts: this.#counts, ttls: this.#ttls }
     const options = { target, paths, mirror, concurrency, ...own }
@@ -262,12 +262,12 @@ export class LiveImport {
         verdict = undefined
         since = Math.max(since, (await this.#copy()).index)
       }
-      if (steering.wish === 'quiet' && !saidQuiet) {
+      if (cutOver.wish === 'quiet' && !saidQuiet) {
         saidQuiet = true
         report.note('quiet', 'waiting until nothing changes at the source')
       }
       if (queue.length === 0 && verifying === undefined) {
-        goal ??= steering.wish === 'now' ? await this.#position() : undefined
+        goal ??= cutOver.wish === 'now' ? await this.#position() : undefined
         if (this.#mayEnd(feed, goal)) {
           // muster tells no watcher of hidden keys, so their last changes come with a pass.
           if (this.#options.sourceListsHidden) since = Math.max(since, (await this.#copy()).index)
@@ -285,9 +285,9 @@ export class LiveImport {
   }
 
   #mayEnd(feed: Feed, goal: number | undefined): boolean {
-    const { steering, quietMs } = this.#options
+    const { cutOver, quietMs } = this.#options
     if (goal !== undefined) return feed.nextIndex > goal
-    if (steering.wish !== 'quiet') return false
+    if (cutOver.wish !== 'quiet') return false
     return feed.behind === 0 && performance.now() - this.#lastChangeMs >= quietMs
   }
 

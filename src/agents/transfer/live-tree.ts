@@ -49,7 +49,7 @@ export interface LiveTreeOptions {
   readonly listsHidden: boolean
   /** Known places, as paths of the source. A source that lists all of them adds those that it shows. */
   readonly hidden: HiddenPlaces
-  readonly patience: Retry
+  readonly retry: Retry
 }
 
 /** Reads a subtree of a cluster. What is not there has no nodes. */
@@ -65,8 +65,8 @@ export class LiveTree implements Tree {
     const root = side === 'source' ? paths.from : paths.to
     const first = await this.#open(root, signal)
     if (first !== undefined) return { ...first, nodes: this.#all(first, signal) }
-    const { client, patience } = this.#options
-    const position = await patience.ask((asked) => client.position({ signal: signal ?? asked }))
+    const { client, retry } = this.#options
+    const position = await retry.ask((asked) => client.position({ signal: signal ?? asked }))
     return { ...position, nodes: this.#all(undefined, signal) }
   }
 
@@ -94,8 +94,8 @@ export class LiveTree implements Tree {
 
   async #open(path: string, signal: AbortSignal | undefined): Promise<Listing | undefined> {
     try {
-      const { client, listsHidden: hidden, patience } = this.#options
-      return await patience.ask((asked) => client.list(path, { hidden, signal: signal ?? asked }))
+      const { client, listsHidden: hidden, retry } = this.#options
+      return await retry.ask((asked) => client.list(path, { hidden, signal: signal ?? asked }))
     } catch (error) {
       if (
         error instanceof ApiError &&

@@ -54,7 +54,7 @@ export interface MoveIndexOptions {
 export async function moveIndex(options: MoveIndexOptions): Promise<MovedIndex> {
   const { target, inOrder, source, counts, isOwn = false } = options
   const goal = Math.max(inOrder, source)
-  const { index: present } = await target.patience.ask((signal) => target.client.position({ signal }))
+  const { index: present } = await target.retry.ask((signal) => target.client.position({ signal }))
   if (present >= goal) {
     // An event right behind the goal would be of the copying, where an earlier run was cut off.
     const isBegunAnew = await isForgotten(target, Math.min(goal + 1, present))
@@ -69,7 +69,7 @@ export async function moveIndex(options: MoveIndexOptions): Promise<MovedIndex> 
 export async function advanceIndex(target: Target, to: number, counts: Counts): Promise<number | undefined> {
   counts.advanced += 1
   try {
-    return await target.patience.ask((signal) => target.client.advanceIndex(to, { signal }))
+    return await target.retry.ask((signal) => target.client.advanceIndex(to, { signal }))
   } catch (error) {
     if (error instanceof ApiError && error.status < 500) {
       counts.advanced -= 1
@@ -80,10 +80,10 @@ export async function advanceIndex(target: Target, to: number, counts: Counts): 
 }
 
 /** Whether the target answers a wait for `index`, which it has reached, with 401. @throws as `moveIndex`. */
-async function isForgotten({ client, patience }: Target, index: number): Promise<boolean> {
+async function isForgotten({ client, retry }: Target, index: number): Promise<boolean> {
   try {
     // Of a key that nobody else writes: what happened since is not wanted.
-    await patience.ask((signal) => client.poll(LIFT_KEY, { waitIndex: index, pollMs: PAST_MS, signal }))
+    await retry.ask((signal) => client.poll(LIFT_KEY, { waitIndex: index, pollMs: PAST_MS, signal }))
     return false
   } catch (error) {
     if (error instanceof ApiError && error.status < 500) return error.code === ErrorCode.eventIndexCleared
@@ -94,27 +94,26 @@ async function isForgotten({ client, patience }: Target, index: number): Promise
 /** With writes of a hidden key of our own; where the index stands then. */
 async function lift(options: MoveIndexOptions): Promise<number> {
   const { target, inOrder, concurrency, counts, signal, writesMax = LIFT_WRITES_MAX } = options
-  const { client, patience } = target
-  const position = async (): Promise<number> =>
-    (await patience.ask((asked) => client.position({ signal: asked }))).index
+  const { client, retry } = target
+  const position = async (): Promise<number> => (await retry.ask((asked) => client.position({ signal: asked }))).index
   let index = await position()
   try {
     for (let rounds = 0; rounds < LIFT_ROUNDS_MAX && index < inOrder; rounds += 1) {
       if (inOrder - index > writesMax) break
       counts.advanced += 1
-      const lanes = new WorkerPool(concurrency)
+      const workers = new WorkerPool(concurrency)
       try {
         for (let left = inOrder - index; left > 0; left -= 1) {
           signal.throwIfAborted()
-          await lanes.add(async () => {
+          await workers.add(async () => {
             const options = { ttl: LIFT_TTL_S, brief: true }
-            const written = await patience.ask(() => client.set(LIFT_KEY, '', options))
+            const written = await retry.ask(() => client.set(LIFT_KEY, '', options))
             index = Math.max(index, written.index)
           })
         }
-        await lanes.drain()
+        await workers.drain()
       } finally {
-        await lanes.settle()
+        await workers.settle()
       }
       await target.remove(LIFT_KEY, { dir: false })
       index = Math.max(index, await position())

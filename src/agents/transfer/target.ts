@@ -21,15 +21,15 @@ export interface Refusal {
 /** The receiving side. */
 export class Target {
   readonly client: MusterClient
-  readonly patience: Retry
+  readonly retry: Retry
   readonly #refused = new Map<string, Refusal>()
   #refusedMore = 0
   /** Writes that changed something. */
   writes = 0
 
-  constructor(client: MusterClient, patience: Retry) {
+  constructor(client: MusterClient, retry: Retry) {
     this.client = client
-    this.patience = patience
+    this.retry = retry
   }
 
   /** What was refused and has not been accepted since. */
@@ -57,7 +57,7 @@ export class Target {
       else {
         const options = { ttl: node.ttlSeconds, brief: true }
         // Without the signal: it would cost as much as the write, which ends by itself in a moment.
-        await this.patience.ask(() => this.client.set(node.path, node.value, options))
+        await this.retry.ask(() => this.client.set(node.path, node.value, options))
       }
       this.writes += 1
       if (this.#refused.size > 0) this.#refused.delete(node.path)
@@ -71,7 +71,7 @@ export class Target {
   async putAgain(node: TreeNode): Promise<void> {
     try {
       const { path, value, ttlSeconds } = node
-      await this.patience.ask((signal) =>
+      await this.retry.ask((signal) =>
         node.dir
           ? this.client.mkdir(path, { ttl: ttlSeconds, signal })
           : this.client.add(path, value, { ttl: ttlSeconds, brief: true, signal }),
@@ -86,7 +86,7 @@ export class Target {
   /** Changes what is left of a node's time. False: it is not there. @throws as `put`. */
   async refresh(node: TreeNode, ttlSeconds: number): Promise<boolean> {
     try {
-      await this.patience.ask((signal) => this.client.refresh(node.path, { ttl: ttlSeconds, signal }))
+      await this.retry.ask((signal) => this.client.refresh(node.path, { ttl: ttlSeconds, signal }))
       return true
     } catch (error) {
       if (isCode(error, ErrorCode.keyNotFound)) return false
@@ -97,7 +97,7 @@ export class Target {
   /** Removes a key, an empty directory, or with `recursive` anything. What is not there is fine. @throws as `put`. */
   async remove(path: string, options: { readonly dir: boolean; readonly recursive?: boolean }): Promise<void> {
     try {
-      await this.patience.ask((signal) => this.client.delete(path, { ...options, signal }))
+      await this.retry.ask((signal) => this.client.delete(path, { ...options, signal }))
       this.writes += 1
     } catch (error) {
       if (isCode(error, ErrorCode.keyNotFound) || isCode(error, ErrorCode.notDirectory)) return
@@ -110,7 +110,7 @@ export class Target {
   /** One node; undefined when it is not there, or cannot be. @throws as `put`. */
   async peek(path: string): Promise<TreeNode | undefined> {
     try {
-      return await this.patience.ask((signal) => this.client.peek(path, { signal }))
+      return await this.retry.ask((signal) => this.client.peek(path, { signal }))
     } catch (error) {
       if (error instanceof ApiError && error.keyLimit !== undefined) return undefined
       throw error
@@ -120,10 +120,10 @@ export class Target {
   async #putDirectory(node: TreeNode): Promise<void> {
     const { path, ttlSeconds } = node
     try {
-      await this.patience.ask((signal) => this.client.setDir(path, { ttl: ttlSeconds, signal }))
+      await this.retry.ask((signal) => this.client.setDir(path, { ttl: ttlSeconds, signal }))
     } catch (error) {
       if (!isCode(error, ErrorCode.notFile)) throw error
-      await this.patience.ask((signal) => this.client.updateDir(path, { ttl: ttlSeconds, signal }))
+      await this.retry.ask((signal) => this.client.updateDir(path, { ttl: ttlSeconds, signal }))
     }
   }
 

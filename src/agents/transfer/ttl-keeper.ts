@@ -100,20 +100,20 @@ export class TtlKeeper {
 
   /** Looks after the keys until the signal aborts. @throws what the port throws. */
   async run(port: TtlKeeperPort, signal: AbortSignal): Promise<void> {
-    const lanes = new WorkerPool(AT_ONCE_MAX)
+    const workers = new WorkerPool(AT_ONCE_MAX)
     try {
       while (!signal.aborted) {
-        lanes.check()
+        workers.check()
         for (const [path, kept] of this.#due()) {
           if (signal.aborted) break
-          await lanes.add(() => this.#look(path, kept, port, signal))
+          await workers.add(() => this.#look(path, kept, port, signal))
         }
         await pause(LOOK_MS, signal)
       }
     } catch (error) {
       if (!signal.aborted) throw error
     } finally {
-      await lanes.settle()
+      await workers.settle()
     }
   }
 

@@ -207,20 +207,20 @@ async function settle(
   for (let looks = 0; left.length > 0 && looks < LOOKS_MAX; looks += 1) {
     if (looks > 0) await wait(LOOK_PAUSE_MS, undefined, { signal })
     const still: Difference[] = []
-    const lanes = new WorkerPool(LOOKS_AT_ONCE)
+    const workers = new WorkerPool(LOOKS_AT_ONCE)
     counts.left = left.length
     try {
       for (const difference of left) {
         signal.throwIfAborted()
-        await lanes.add(async () => {
+        await workers.add(async () => {
           const [here, there] = await Promise.all([peek.source(difference.path), peek.target(difference.path)])
           if (isSame(here, there)) counts.left -= 1
           else still.push(difference)
         })
       }
-      await lanes.drain()
+      await workers.drain()
     } finally {
-      await lanes.settle()
+      await workers.settle()
     }
     left = still
   }

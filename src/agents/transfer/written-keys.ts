@@ -51,7 +51,7 @@ export async function removeWritten(
   nodes: AsyncIterable<readonly TreeNode[]>,
   { target, table, ttls, counts, concurrency, mayGo }: RemoveOptions,
 ): Promise<void> {
-  const lanes = new WorkerPool(concurrency)
+  const workers = new WorkerPool(concurrency)
   const directories: string[] = []
   try {
     for await (const batch of nodes) {
@@ -62,12 +62,12 @@ export async function removeWritten(
         ttls?.forget(path)
         counts.removed += 1
         if (dir) directories.push(path)
-        else await lanes.add(() => removeKey(path, target, ttls))
+        else await workers.add(() => removeKey(path, target, ttls))
       }
     }
-    await lanes.drain()
+    await workers.drain()
   } finally {
-    await lanes.settle()
+    await workers.settle()
   }
   for (const path of directories.reverse()) {
     await ttls?.settled(path)

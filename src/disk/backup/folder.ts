@@ -39,7 +39,7 @@ export async function newestMs(folder: string): Promise<number> {
  *
  * The name has to remember it: once the first snapshots of the new cluster are removed, its index may have passed the old one.
  */
-export async function setFormersAside(folder: string): Promise<readonly EarlierCluster[]> {
+export async function keepEarlierClusters(folder: string): Promise<readonly EarlierCluster[]> {
   const names = (await readdir(folder)).sort()
   // What is older than a former one was judged with it, and would now seem to be the last of its cluster.
   const judged = names.findLastIndex((name) => name.endsWith(FORMER) && NAME.test(name.replace(FORMER, '.snap')))

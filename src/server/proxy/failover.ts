@@ -21,21 +21,21 @@ export interface FailoverOptions {
 /** Probes from the moment it is made. */
 export class Failover {
   readonly #options: FailoverOptions
-  readonly #lookout: HangDetector
+  readonly #hangDetector: HangDetector
   /** At most one for each connection of a client. */
   readonly #exchanges = new Set<Exchange>()
 
   constructor(options: FailoverOptions) {
     const { endpoints, port, probeMs } = options
     this.#options = options
-    this.#lookout = new HangDetector({
+    this.#hangDetector = new HangDetector({
       restMs: probeMs,
       inUse: () => this.#inUse(),
       all: () => endpoints.all,
       isHealthy: (url) => isHealthy(port.to(url), port.proxyId, probeMs),
       leave: (url, healthyUrl) => this.#leave(url, healthyUrl),
     })
-    this.#lookout.start()
+    this.#hangDetector.start()
   }
 
   /** Starts an exchange, and looks after it until its client is answered or gone. */
@@ -46,7 +46,7 @@ export class Failover {
   }
 
   stop(): void {
-    this.#lookout.stop()
+    this.#hangDetector.stop()
   }
 
   /** The member that gets the next request, and those at which reads and watches wait. */

@@ -1,6 +1,6 @@
-/** Words that make doors, and those that do not. */
+/** Words that make listeners, and those that do not. */
 import { describe, expect, test } from 'vitest'
-import { parseDoors, parseListen, settleServing } from '../../../src/agents/ambassador/settings.ts'
+import { parseListen, parseListeners, settleServing } from '../../../src/agents/ambassador/settings.ts'
 
 const BAD = expect.objectContaining({ code: 'MUSTER_AMBASSADOR_BAD_SETTINGS' })
 
@@ -17,9 +17,9 @@ describe('addresses', () => {
   })
 })
 
-describe('doors', () => {
+describe('listeners', () => {
   test('are read from NAME=ADDRESS', () => {
-    expect(parseDoors(['web=:80', 'db=10.0.0.1:5432'], {})).toEqual([
+    expect(parseListeners(['web=:80', 'db=10.0.0.1:5432'], {})).toEqual([
       { service: 'web', listen: { host: '127.0.0.1', port: 80 } },
       { service: 'db', listen: { host: '10.0.0.1', port: 5432 } },
     ])
@@ -27,9 +27,9 @@ describe('doors', () => {
 
   test('are refused without an address, without a name, by names that are hidden, by none and by too many', () => {
     for (const words of [['web'], ['=:80'], [], Array.from({ length: 101 }, (_, at) => `s${at}=:0`)]) {
-      expect(() => parseDoors(words, {})).toThrow(BAD)
+      expect(() => parseListeners(words, {})).toThrow(BAD)
     }
-    expect(() => parseDoors(['_meta=:80'], {})).toThrow(
+    expect(() => parseListeners(['_meta=:80'], {})).toThrow(
       expect.objectContaining({ code: 'MUSTER_REGISTER_BAD_INSTANCE' }),
     )
   })

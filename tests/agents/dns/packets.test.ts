@@ -72,7 +72,7 @@ test('answers are not answered, other operations and versions are named as such'
 })
 
 /** Answers as a server would whose every name has an answer of 64 KiB. */
-function answering(): Responder {
+function responder(): Responder {
   const records = Array.from({ length: 4_000 }, (_, at) => ({
     bytes: recordBytes({ type: 'A', name: '.', ttl: 1, data: `10.0.${at >> 8}.${at & 255}` }),
   }))
@@ -104,7 +104,7 @@ const damaged = fc
   })
 
 test('whatever arrives, there is no fault, and strangers get 512 bytes at most', () => {
-  const server = answering()
+  const server = responder()
   const packets = fc.oneof(
     fc.uint8Array({ maxLength: 600 }).map((bytes) => Buffer.from(bytes)),
     questions,

@@ -8,17 +8,17 @@ test('an outage is one line, and its end another, once nothing has failed for a 
   vi.useFakeTimers({ toFake: ['performance'] })
   const lines: string[] = []
   const take = (_: object, line: string): void => void lines.push(line)
-  const reach = new OutageLog({ debug: take, info: take, warn: take })
-  reach.answered()
+  const outages = new OutageLog({ debug: take, info: take, warn: take })
+  outages.answered()
   vi.advanceTimersByTime(10_000)
   for (let at = 0; at < 3; at++) {
-    reach.failed(new Error('away'))
-    reach.answered()
+    outages.failed(new Error('away'))
+    outages.answered()
     vi.advanceTimersByTime(500)
   }
   expect(lines).toEqual([expect.stringContaining('is unreachable')])
   vi.advanceTimersByTime(2_000)
-  reach.answered()
-  reach.answered()
+  outages.answered()
+  outages.answered()
   expect(lines).toEqual([expect.anything(), 'the store answers again'])
 })

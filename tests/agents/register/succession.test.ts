@@ -211,11 +211,11 @@ describe('a key that the store refuses', () => {
   test('is told once for all instances that share it', () => {
     const lines: string[] = []
     const take = (_: object, line: string): void => void lines.push(line)
-    const reach = new OutageLog({ debug: take, info: take, warn: take })
-    for (let at = 0; at < 3; at++) reach.keyRefused('/backends/api/port', new ApiError(401, 110, 'no', '', 1))
+    const outages = new OutageLog({ debug: take, info: take, warn: take })
+    for (let at = 0; at < 3; at++) outages.keyRefused('/backends/api/port', new ApiError(401, 110, 'no', '', 1))
     expect(lines).toHaveLength(1)
-    for (let at = 0; at < 10_000; at++) reach.keyRefused(`/other/${at}`, new ApiError(401, 110, 'no', '', 1))
-    reach.keyRefused('/backends/api/port', new ApiError(401, 110, 'no', '', 1))
+    for (let at = 0; at < 10_000; at++) outages.keyRefused(`/other/${at}`, new ApiError(401, 110, 'no', '', 1))
+    outages.keyRefused('/backends/api/port', new ApiError(401, 110, 'no', '', 1))
     expect(lines).toHaveLength(10_002)
   })
 

@@ -17,19 +17,19 @@ const AWAY = new ClientError('MUSTER_CLIENT_UNREACHABLE', 'away', { definite: tr
 const KEY = '/services/_agents/h1'
 
 function owner(store: FakeKeyStore, ttl = 1, log: AgentLog = SILENT): HostLock {
-  const ownership = new HostLock({ store, prefix: '/services', hostName: 'h1', ttl, log })
-  onTestFinished(() => ownership.close())
-  return ownership
+  const hostLock = new HostLock({ store, prefix: '/services', hostName: 'h1', ttl, log })
+  onTestFinished(() => hostLock.close())
+  return hostLock
 }
 
 test('the name is taken, kept, and given back', async () => {
   const store = new FakeKeyStore()
-  const ownership = owner(store)
-  await ownership.claim(never)
+  const hostLock = owner(store)
+  await hostLock.claim(never)
   await eventually('heartbeats', () => store.calls.filter((call) => call === `refresh ${KEY}`).length >= 3)
   store.keys.delete(KEY)
   await eventually('it is back', () => store.keys.has(KEY))
-  await ownership.close()
+  await hostLock.close()
   expect(store.keys.size).toBe(0)
 })
 
@@ -66,18 +66,18 @@ test('a store that is away is waited for, until told to end', async () => {
 test('an agent that loses its name says so once, leaves it to the other, and takes it again when it is free', async () => {
   const store = new FakeKeyStore()
   const lines: string[] = []
-  const ownership = owner(store, 1, { ...SILENT, warn: (_, line) => void lines.push(line) })
-  await ownership.claim(never)
-  expect(await ownership.isOurs(never)).toBe(true)
+  const hostLock = owner(store, 1, { ...SILENT, warn: (_, line) => void lines.push(line) })
+  await hostLock.claim(never)
+  expect(await hostLock.isOurs(never)).toBe(true)
   store.keys.set(KEY, 'another')
   await eventually('it noticed', () => lines.length > 0)
-  expect(await ownership.isOurs(never)).toBe(false)
+  expect(await hostLock.isOurs(never)).toBe(false)
   store.calls.length = 0
   await eventually('it looks on', () => store.calls.filter((call) => call === `read ${KEY}`).length >= 2)
   expect(store.calls).not.toContain(`refresh ${KEY}`)
   expect(store.keys.get(KEY)).toBe('another')
   store.keys.delete(KEY)
-  await eventually('it is back', () => ownership.isOurs(never))
+  await eventually('it is back', () => hostLock.isOurs(never))
   expect(lines).toHaveLength(1)
 })
 
@@ -93,15 +93,15 @@ test('after a kill -9 the next one has the name, and announces all, before any e
   const start = (process: KeyStore) => {
     const agent = new Agent({ store: process, settings, log: SILENT, shutdownMs: 1_000 })
     onTestFinished(async () => void (await agent.close(false)))
-    const ownership = new HostLock({
+    const hostLock = new HostLock({
       store: process,
       prefix: '/services',
       hostName: 'h1',
       ttl: settings.ttl,
       log: SILENT,
     })
-    onTestFinished(() => ownership.close())
-    const announced = ownership.claim(never).then(() => agent.replace(services))
+    onTestFinished(() => hostLock.close())
+    const announced = hostLock.claim(never).then(() => agent.replace(services))
     return { agent, announced }
   }
   const pass = async (seconds: number): Promise<void> => {

@@ -7,9 +7,9 @@ import { type RenderRig, startRenderRig } from '../../support/render-rig.ts'
 const LIST = '{{range gets "/s/*"}}{{.Value}};{{end}}'
 
 function stateOf({ agent }: RenderRig, at = 0) {
-  const work = agent.works[at]
-  if (work === undefined) throw new Error('there is no such template')
-  return work.state
+  const job = agent.jobs[at]
+  if (job === undefined) throw new Error('there is no such template')
+  return job.state
 }
 
 function isAlive(pid: number): boolean {
@@ -37,7 +37,7 @@ test('every so often: a reload that fails after the directory was read again dur
   await rig.template('b', LIST, `keys = ["/s"]\nreload_cmd = "test -e ${rig.path('ready')}"`)
   lookEverySoOften(rig)
   await eventually('the check', async () => (await rig.read('began')) !== undefined)
-  const old = rig.agent.works
+  const old = rig.agent.jobs
   const reread = rig.agent.reread('every', rig.over.signal)
   await writeFile(rig.path('go'), '')
   await reread
@@ -73,7 +73,7 @@ test('a directory that is to be read again before it was read at all is read onc
   const rig = await startRenderRig()
   await rig.template('web', 'one', '')
   await rig.agent.reread('follow', rig.over.signal)
-  expect(rig.agent.works).toEqual([])
+  expect(rig.agent.jobs).toEqual([])
   rig.follow()
   await eventually('the file', async () => (await rig.read('web')) === 'one')
 })
@@ -104,7 +104,7 @@ describe.each(['once', 'every'] as const)('the end comes while a command runs, %
     expect(isAlive(pid)).toBe(false)
     expect((await readdir(rig.folder)).toSorted()).toEqual(['conf.d', 'pid', 'templates'])
     expect(rig.log.lines).toEqual([])
-    expect(rig.agent.works.map(({ state }) => state.failures)).toEqual([0, 0])
+    expect(rig.agent.jobs.map(({ state }) => state.failures)).toEqual([0, 0])
   })
 
   test('one that ends in time has its file put in place', async () => {

@@ -23,9 +23,9 @@ async function followList(options?: RenderRigOptions, toml = ''): Promise<Render
 }
 
 function stateOf({ agent }: RenderRig, at = 0) {
-  const work = agent.works[at]
-  if (work === undefined) throw new Error('there is no such template')
-  return work.state
+  const job = agent.jobs[at]
+  if (job === undefined) throw new Error('there is no such template')
+  return job.state
 }
 
 test('a file shows what there is, then what it becomes, and the index moves with it', async () => {
@@ -60,7 +60,7 @@ test('a file of no keys is made once, and when the directory is read again', asy
   await writeFile(rig.path('templates/web.tmpl'), 'two')
   await rig.agent.reread('follow', rig.over.signal)
   await until(rig, 'web', 'two')
-  expect(rig.agent.works.map(({ resource }) => rig.agent.seenIndex(resource))).toEqual([0])
+  expect(rig.agent.jobs.map(({ resource }) => rig.agent.seenIndex(resource))).toEqual([0])
 })
 
 test('a file in sync is neither replaced nor reloaded', async () => {
@@ -310,7 +310,7 @@ describe('the directory', () => {
     await rm(rig.path('conf.d/web.toml'))
     await rig.agent.reread('follow', rig.over.signal)
     await until(rig, 'two', '2')
-    expect(rig.agent.works.map(({ resource }) => resource.name)).toEqual(['two.toml'])
+    expect(rig.agent.jobs.map(({ resource }) => resource.name)).toEqual(['two.toml'])
     await writeFile(rig.path('conf.d/bad.toml'), '[template]\nsrc = 1')
     await writeFile(rig.path('conf.d/two.toml'), '[template')
     await rig.template('three', '{{getv "/t/b"}}', 'keys = ["/t"]')

@@ -41,10 +41,10 @@ test('a directory of public kinds of files is made as confd 0.16 makes it', asyn
     await writeFile(rig.path(`conf.d/${at}.toml`), text)
   }
   expect(await rig.agent.once(rig.over.signal)).toBe(false)
-  const { works, broken } = rig.agent
+  const { jobs, broken } = rig.agent
   const problems = new Map([
     ...broken.map(({ name, error }) => [name, error.message] as const),
-    ...works.map(({ resource, state }) => [resource.name, state.error?.message] as const),
+    ...jobs.map(({ resource, state }) => [resource.name, state.error?.message] as const),
   ])
   for (const [at, { name, output, ours, mode }] of cases.entries()) {
     const made = await rig.read(`out${at}/file`)

@@ -13,12 +13,12 @@ async function rigWith(toml: (rig: RenderRig) => string): Promise<RenderRig> {
   await rig.template('web', VALUE, `keys = ["/s"]\n${toml(rig)}`)
   rig.follow()
   await eventually('the file', async () => (await rig.read('web')) === 'good')
-  await eventually('its end', () => rig.agent.works[0]?.state.lastSuccessMs !== undefined)
+  await eventually('its end', () => rig.agent.jobs[0]?.state.lastSuccessMs !== undefined)
   return rig
 }
 
 function failures({ agent }: RenderRig): number {
-  return agent.works[0]?.state.failures ?? 0
+  return agent.jobs[0]?.state.failures ?? 0
 }
 
 /** Nothing was left beside the files. */
@@ -38,7 +38,7 @@ describe('a check that looks at the files in place, as `nginx -t` does', () => {
     expect(await rig.read('seen')).toBe('good')
     await rig.client.set('/s/a', 'better')
     await eventually('the new one', async () => (await rig.read('seen')) === 'goodbetter')
-    await eventually('no error', () => rig.agent.works[0]?.state.error === undefined)
+    await eventually('no error', () => rig.agent.jobs[0]?.state.error === undefined)
     expect([await rig.read('web'), await strangersIn(rig)]).toEqual(['better', []])
   })
 
@@ -61,9 +61,9 @@ describe('a reload_cmd that fails', () => {
     await eventually('a failure', () => failures(rig) >= 1)
     expect(rig.log.lines).toContain('error the last good file is back in place: reload_cmd ended with status 1: bad')
     expect(await rig.read('seen')).toMatch(/^goodbadgood/)
-    expect(rig.agent.works[0]?.state.owesReload).toBe(false)
+    expect(rig.agent.jobs[0]?.state.owesReload).toBe(false)
     await rig.client.set('/s/a', 'good')
-    await eventually('no error', () => rig.agent.works[0]?.state.error === undefined)
+    await eventually('no error', () => rig.agent.jobs[0]?.state.error === undefined)
     expect([await rig.read('web'), await strangersIn(rig)]).toEqual(['good', []])
   })
 
@@ -74,6 +74,6 @@ describe('a reload_cmd that fails', () => {
     await eventually('a failure', () => failures(rig) >= 1)
     const standing = 'the last good file is back in place, but its readers may not have noticed'
     expect(rig.log.lines).toContain(`error ${standing}: reload_cmd ended with status 1`)
-    expect(rig.agent.works[0]?.state.owesReload).toBe(true)
+    expect(rig.agent.jobs[0]?.state.owesReload).toBe(true)
   })
 })

@@ -33,21 +33,21 @@ describe('settling', () => {
 
   test('runs once when it has been quiet for so long', () => {
     const run = vi.fn()
-    const settling = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
-    settling.change()
+    const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
+    debounce.change()
     vi.advanceTimersByTime(15)
-    settling.change()
+    debounce.change()
     vi.advanceTimersByTime(15)
-    expect([run.mock.calls.length, settling.waits]).toEqual([0, true])
+    expect([run.mock.calls.length, debounce.waits]).toEqual([0, true])
     vi.advanceTimersByTime(5)
-    expect([run.mock.calls.length, settling.waits]).toEqual([1, false])
+    expect([run.mock.calls.length, debounce.waits]).toEqual([1, false])
   })
 
   test('runs at the latest after the longest wait, however it rains', () => {
     const run = vi.fn()
-    const settling = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
+    const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
     for (let ms = 0; ms <= 1_000; ms += 1) {
-      settling.change()
+      debounce.change()
       vi.advanceTimersByTime(1)
     }
     expect(run).toHaveBeenCalledTimes(1)
@@ -55,25 +55,25 @@ describe('settling', () => {
 
   test('waits ever longer while runs follow each other, and is quick again after a rest', () => {
     const run = vi.fn()
-    const settling = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
+    const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
     // Changes with gaps that are just too long for the shortest wait: a run each would be 50 in a second.
     for (let at = 0; at < 100; at += 1) {
-      settling.change()
+      debounce.change()
       vi.advanceTimersByTime(21)
     }
     expect(run.mock.calls.length).toBeLessThan(8)
     vi.advanceTimersByTime(3_000)
     run.mockClear()
-    settling.change()
+    debounce.change()
     vi.advanceTimersByTime(20)
     expect(run).toHaveBeenCalledTimes(1)
   })
 
   test('runs no more once it is stopped', () => {
     const run = vi.fn()
-    const settling = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
-    settling.change()
-    settling.stop()
+    const debounce = new Debounce({ minMs: 20, maxMs: 1_000 }, run)
+    debounce.change()
+    debounce.stop()
     vi.advanceTimersByTime(5_000)
     expect(run).not.toHaveBeenCalled()
   })

@@ -48,13 +48,13 @@ test('a change that settles while a retry is under way waits for it, and is look
       throw new Error('nobody may read it')
     },
   }
-  const work = new TemplateJob(RESOURCE, keys, SETTINGS)
-  work.change()
+  const job = new TemplateJob(RESOURCE, keys, SETTINGS)
+  job.change()
   await vi.advanceTimersByTimeAsync(20)
   expect(looks).toBe(1)
   // Changes rain until the retry begins, so that the last one has not settled by then.
   for (let at = 0; at < 1_000 && looks === 1; at++) {
-    work.change()
+    job.change()
     await vi.advanceTimersByTimeAsync(5)
   }
   expect(looks).toBe(2)
@@ -63,7 +63,7 @@ test('a change that settles while a retry is under way waits for it, and is look
   release.resolve()
   await vi.advanceTimersByTimeAsync(500)
   expect(looks).toBeGreaterThan(2)
-  await work.stop()
+  await job.stop()
 })
 
 test('one that was stopped asks for nothing more, whoever wants an attempt', async () => {
@@ -74,11 +74,11 @@ test('one that was stopped asks for nothing more, whoever wants an attempt', asy
     },
     snapshots: () => undefined,
   }
-  const work = new TemplateJob(RESOURCE, keys, SETTINGS)
-  expect(await work.attempt()).toBe(true)
-  await work.stop()
-  work.change()
-  expect(await work.attempt()).toBe(false)
+  const job = new TemplateJob(RESOURCE, keys, SETTINGS)
+  expect(await job.attempt()).toBe(true)
+  await job.stop()
+  job.change()
+  expect(await job.attempt()).toBe(false)
   await vi.advanceTimersByTimeAsync(1_000)
   expect(asked).toBe(1)
 })

@@ -82,10 +82,10 @@ function follow(source: FakeEtcd, fromIndex = source.index + 1, patienceMs = 1_0
   const over = new AbortController()
   const queue = new EventQueue()
   const waits: ClientError[] = []
-  const patience = new Retry('source', patienceMs, over.signal, (error) => waits.push(error))
+  const retry = new Retry('source', patienceMs, over.signal, (error) => waits.push(error))
   const heard: string[] = []
   const onEvent = ({ node }: EventJson): number => heard.push(node.key ?? '')
-  const feed = new Feed({ source, path: '/', fromIndex, queue, patience, onEvent, pollMs: 20 })
+  const feed = new Feed({ source, path: '/', fromIndex, queue, retry, onEvent, pollMs: 20 })
   const running = feed.run(over.signal)
   const settled = running.catch(() => undefined)
   onTestFinished(async () => {

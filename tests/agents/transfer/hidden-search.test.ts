@@ -27,8 +27,8 @@ async function search(source: HiddenSearchOptions['source'], more: Partial<Hidde
   const notes: string[] = []
   const hidden = new HiddenPlaces([], '/')
   const report = { phase: () => undefined, note: (code: string, text: string) => void notes.push(`${code}: ${text}`) }
-  const patience = new Retry('source', 500, signal, () => undefined)
-  const next = await searchHidden({ source, path: '/', patience, hidden, report, signal, ...more })
+  const retry = new Retry('source', 500, signal, () => undefined)
+  const next = await searchHidden({ source, path: '/', retry, hidden, report, signal, ...more })
   return { next, places: hidden.all, notes }
 }
 

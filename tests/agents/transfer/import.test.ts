@@ -12,7 +12,7 @@ interface Running {
   readonly source: TransferRig
   readonly target: TransferRig
   readonly said: string[]
-  readonly steering: CutOver
+  readonly cutOver: CutOver
   start(options?: Partial<ImportOptions>): ReturnType<LiveImport['run']>
 }
 
@@ -22,19 +22,19 @@ async function startPair(): Promise<Running> {
   // The members in memory share one id.
   Object.defineProperty(source.http.member, 'clusterId', { value: '1111' })
   const said: string[] = []
-  const steering = new CutOver('follow')
+  const cutOver = new CutOver('follow')
   const report = { phase: (phase: string) => said.push(phase), note: (code: string) => said.push(code) }
   return {
     source,
     target,
     said,
-    steering,
-    start: (options = {}) => new LiveImport(importOptions(source, target, { steering, report, ...options })).run(),
+    cutOver,
+    start: (options = {}) => new LiveImport(importOptions(source, target, { cutOver, report, ...options })).run(),
   }
 }
 
 test('it copies, follows until asked to end, verifies', async () => {
-  const { source, target, steering, said, start } = await startPair()
+  const { source, target, cutOver, said, start } = await startPair()
   await source.client.set('/a', '1')
   await source.client.set('/_h/x', '2', { ttl: 500 })
   const running = start()
@@ -43,7 +43,7 @@ test('it copies, follows until asked to end, verifies', async () => {
   await source.client.delete('/a')
   await eventually('the changes', async () => (await target.show()).join() === '/_h/,/_h/x=2+500,/b=3')
   await source.client.set('/_h/y', '4')
-  steering.ask('now')
+  cutOver.ask('now')
   const { verdict, refusedCount } = await running
   expect(verdict).toMatchObject({ equal: true, sourceNodes: 4, targetNodes: 4, extras: 0 })
   expect(refusedCount).toBe(0)
@@ -53,7 +53,7 @@ test('it copies, follows until asked to end, verifies', async () => {
 
 test('a cut-over waits until nothing changes', async () => {
   const { source, said, start } = await startPair()
-  const steering = new CutOver('quiet')
+  const cutOver = new CutOver('quiet')
   let writing = true
   let written = 0
   const writes = (async () => {
@@ -62,7 +62,7 @@ test('a cut-over waits until nothing changes', async () => {
   onTestFinished(() => {
     writing = false
   })
-  const running = start({ steering, quietMs: 300 })
+  const running = start({ cutOver, quietMs: 300 })
   await eventually('that it waits for quiet', () => said.includes('quiet'))
   const from = written
   await eventually('more changes', () => written > from + 100)
@@ -76,7 +76,7 @@ test('differences that stay are told, after another try', async () => {
   const { source, target, said, start } = await startPair()
   await source.client.set('/a', '1')
   await target.client.set('/a/b/c', 'mine').catch(() => undefined)
-  const { verdict, refused } = await start({ steering: new CutOver('now') })
+  const { verdict, refused } = await start({ cutOver: new CutOver('now') })
   expect(verdict).toMatchObject({ equal: false, differences: [{ path: '/a', kind: 'differs' }], extras: 2 })
   expect(refused).toEqual([{ path: '/a', reason: expect.stringContaining('102') }])
   expect(said.filter((one) => one === 'verifying')).toHaveLength(2)
@@ -84,7 +84,7 @@ test('differences that stay are told, after another try', async () => {
 
 test('a cluster is not copied into itself', async () => {
   const { source, start } = await startPair()
-  const itself = { target: source.client, steering: new CutOver('now') }
+  const itself = { target: source.client, cutOver: new CutOver('now') }
   await source.client.set('/a/k', '1')
   for (const [from, to] of [
     ['/', '/'],
@@ -102,7 +102,7 @@ test('clusters that share an id, as those started with the same flags do, are to
   const { source, target, start } = await startPair()
   Object.defineProperty(target.http.member, 'clusterId', { value: '1111' })
   await source.client.set('/a', '1')
-  expect((await start({ steering: new CutOver('now') })).verdict).toMatchObject({ equal: true, extras: 0 })
+  expect((await start({ cutOver: new CutOver('now') })).verdict).toMatchObject({ equal: true, extras: 0 })
   expect(await target.show()).toEqual(['/a=1'])
 })
 
@@ -133,30 +133,30 @@ test('a prefix where the source has nothing is refused, and a mirror of it does 
   await source.client.set('/services/web', '1')
   await target.client.set('/typo/precious', '1')
   const paths = new PathMap('/typo', '/typo')
-  await expect(start({ paths, mirror: true, steering: new CutOver('now') })).rejects.toMatchObject({
+  await expect(start({ paths, mirror: true, cutOver: new CutOver('now') })).rejects.toMatchObject({
     code: 'MUSTER_TRANSFER_NOTHING_THERE',
     message: 'the source has nothing at /typo',
   })
   expect(await target.show()).toEqual(['/typo/', '/typo/precious=1'])
-  const services = { paths: new PathMap('/services/web', '/services/web'), steering: new CutOver('now') }
+  const services = { paths: new PathMap('/services/web', '/services/web'), cutOver: new CutOver('now') }
   expect((await start(services)).verdict).toMatchObject({ equal: true, sourceNodes: 1 })
 })
 
 test('a copy that fell due while the original lives on comes back, and goes with it', async () => {
-  const { source, target, steering, said, start } = await startPair()
+  const { source, target, cutOver, said, start } = await startPair()
   await source.client.set('/d/k', '1', { ttl: 1 })
   const running = start()
   await eventually('that it follows', () => said.includes('following'))
   await target.client.delete('/d/k')
   await eventually('that it is back', async () => (await target.show()).includes('/d/k=1+1'))
   await source.client.delete('/d', { recursive: true })
-  steering.ask('now')
+  cutOver.ask('now')
   expect((await running).verdict).toMatchObject({ equal: true, extras: 0, targetNodes: 0 })
   expect(await target.show()).toEqual([])
 })
 
 test('hidden keys of a muster go to a target that lists none, are asked for there, and go with their directory', async () => {
-  const { source, target, steering, said, start } = await startPair()
+  const { source, target, cutOver, said, start } = await startPair()
   await source.client.set('/_h/x', '1')
   await source.client.set('/_h/_deeper/y', '2')
   await source.client.set('/d/_s/k', '3')
@@ -171,7 +171,7 @@ test('hidden keys of a muster go to a target that lists none, are asked for ther
   await eventually('the removal', async () => !(await target.show()).join().includes('/d'))
   await source.client.set('/_late/z', '4')
   await source.client.delete('/_h/x')
-  steering.ask('now')
+  cutOver.ask('now')
   const { verdict } = await running
   expect(verdict).toMatchObject({ equal: true, sourceNodes: 5, targetNodes: 5, extras: 0, settled: 0 })
   expect(await target.show()).toEqual(['/_h/', '/_h/_deeper/', '/_h/_deeper/y=2', '/_late/', '/_late/z=4'])
@@ -181,7 +181,7 @@ test('a hidden key that does not arrive at a target that lists none is told', as
   const { source, target, start } = await startPair()
   await source.client.set('/_h/x', '1')
   await target.client.set('/_h/x/mine', '2')
-  const { verdict } = await start({ targetListsHidden: false, steering: new CutOver('now') })
+  const { verdict } = await start({ targetListsHidden: false, cutOver: new CutOver('now') })
   expect(verdict).toMatchObject({ equal: false, differences: [{ path: '/_h/x', kind: 'differs' }], extras: 1 })
 }, 30_000)
 
@@ -206,7 +206,7 @@ test.each<[string, (client: MusterClient, round: string) => Promise<unknown>]>([
     }
     return list(path, options)
   })
-  const { verdict } = await start({ steering: new CutOver('now') })
+  const { verdict } = await start({ cutOver: new CutOver('now') })
   expect(verdict).toMatchObject({ equal: true, differenceCount: 0, differences: [] })
   expect(verdicts()).toBe(1)
 })

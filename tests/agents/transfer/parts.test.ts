@@ -48,7 +48,7 @@ test('more hidden places than anybody has are counted, not kept', () => {
 })
 
 test('no more work runs side by side than there are lanes, and a failure stops what would follow', async () => {
-  const lanes = new WorkerPool(3)
+  const workers = new WorkerPool(3)
   let running = 0
   let most = 0
   const go: (() => void)[] = []
@@ -59,8 +59,8 @@ test('no more work runs side by side than there are lanes, and a failure stops w
     running -= 1
   }
   const adding = (async () => {
-    for (let n = 0; n < 9; n++) await lanes.add(task)
-    await lanes.drain()
+    for (let n = 0; n < 9; n++) await workers.add(task)
+    await workers.drain()
   })()
   await eventually('all lanes to be busy', () => running === 3)
   while (go.length > 0 || running > 0) {
@@ -80,10 +80,10 @@ test('no more work runs side by side than there are lanes, and a failure stops w
 test('what may pass is asked again; what will not, at once given up', async () => {
   const over = new AbortController()
   const waits: string[] = []
-  const patience = new Retry('target', 5_000, over.signal, ({ message }) => waits.push(message))
+  const retry = new Retry('target', 5_000, over.signal, ({ message }) => waits.push(message))
   const away = new ClientError('MUSTER_CLIENT_UNREACHABLE', 'away', { definite: true, retriable: true })
   let calls = 0
-  const result = await patience.ask(async () => {
+  const result = await retry.ask(async () => {
     calls += 1
     if (calls < 3) throw away
     return calls
@@ -93,16 +93,16 @@ test('what may pass is asked again; what will not, at once given up', async () =
     throw error
   }
   const limit = new ApiError(500, 300, 'Raft Internal Error', 'etcdserver: too many requests (keyBytesMax reached)', 0)
-  await expect(patience.ask(() => failing(limit))).rejects.toBe(limit)
+  await expect(retry.ask(() => failing(limit))).rejects.toBe(limit)
   const missing = new ApiError(404, 100, 'Key not found', '/a', 1)
-  await expect(patience.ask(() => failing(missing))).rejects.toBe(missing)
+  await expect(retry.ask(() => failing(missing))).rejects.toBe(missing)
   const short = new Retry('target', 0, over.signal, () => undefined)
   await expect(short.ask(() => failing(away))).rejects.toMatchObject({
     code: 'MUSTER_TRANSFER_TARGET_GONE',
     cause: away,
   })
   over.abort(new Error('enough'))
-  await expect(patience.ask(async () => 1)).rejects.toThrow('enough')
+  await expect(retry.ask(async () => 1)).rejects.toThrow('enough')
 })
 
 test.each([

@@ -19,10 +19,10 @@ async function startFar(index = 1_000_000): Promise<TransferRig> {
   return source
 }
 
-function importing(source: TransferRig, target: TransferRig, steering = new CutOver('now'), counts = newCounts()) {
+function importing(source: TransferRig, target: TransferRig, cutOver = new CutOver('now'), counts = newCounts()) {
   const phases: string[] = []
   const report = { phase: (phase: string) => phases.push(phase), note: () => undefined }
-  const running = new LiveImport(importOptions(source, target, { steering, report, counts })).run()
+  const running = new LiveImport(importOptions(source, target, { cutOver, report, counts })).run()
   running.catch(() => undefined)
   return { running, phases }
 }
@@ -70,23 +70,23 @@ test('an index of the source leads to error 401 at the target, and to no event o
 test('while it follows, the target is never behind the source', async () => {
   const source = await startFar()
   const target = await startTransferRig()
-  const steering = new CutOver('follow')
-  const { running, phases } = importing(source, target, steering)
+  const cutOver = new CutOver('follow')
+  const { running, phases } = importing(source, target, cutOver)
   await eventually('that it follows', () => phases.includes('following'))
   expect((await target.client.position()).index).toBeGreaterThanOrEqual(1_000_001)
-  steering.ask('now')
+  cutOver.ask('now')
   await running
 })
 
 test('the target ends where the source does, also when much happened there that nobody hears of', async () => {
   const source = await startFar(40)
   const target = await startTransferRig()
-  const steering = new CutOver('follow')
-  const { running, phases } = importing(source, target, steering)
+  const cutOver = new CutOver('follow')
+  const { running, phases } = importing(source, target, cutOver)
   await eventually('that it follows', () => phases.includes('following'))
   await source.client.set('/k', 'v', { ttl: 500 })
   for (let n = 0; n < 100; n++) await source.client.refresh('/k', { ttl: 500 })
-  steering.ask('now')
+  cutOver.ask('now')
   const { index } = await running
   expect(index).toMatchObject({ inOrder: 41, source: (await source.client.position()).index })
   expect(index.target).toBe(index.source)

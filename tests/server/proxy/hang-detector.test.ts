@@ -6,7 +6,7 @@ import { HangDetector } from '../../../src/server/proxy/hang-detector.ts'
 async function round(answers: Readonly<Record<string, (boolean | Promise<boolean>)[]>>) {
   const probed: string[] = []
   const left: string[] = []
-  const lookout = new HangDetector({
+  const hangDetector = new HangDetector({
     restMs: 1,
     inUse: () => new Set(['a']),
     all: () => Object.keys(answers),
@@ -16,7 +16,7 @@ async function round(answers: Readonly<Record<string, (boolean | Promise<boolean
     },
     leave: (url, healthyUrl) => left.push(`${url} for ${healthyUrl}`),
   })
-  await lookout.round()
+  await hangDetector.round()
   return { probed: probed.join(''), left }
 }
 

@@ -26,8 +26,8 @@ export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<str
   ['map', { parameters: [], rest: 'any', run: makeMap }],
 ])
 
-function arithmetic(work: Whole): TemplateFunction {
-  return { parameters: ['int', 'int'], run: ([a, b]) => BigInt.asIntN(64, work(a as bigint, b as bigint)) }
+function arithmetic(job: Whole): TemplateFunction {
+  return { parameters: ['int', 'int'], run: ([a, b]) => BigInt.asIntN(64, job(a as bigint, b as bigint)) }
 }
 
 function notZero(number: bigint): bigint {

@@ -198,9 +198,9 @@ export class PipelineRunner {
     return at
   }
 
-  #guard<T>(span: Span, name: string | undefined, work: () => T): T {
+  #guard<T>(span: Span, name: string | undefined, job: () => T): T {
     try {
-      return work()
+      return job()
     } catch (error) {
       if (!(error instanceof FunctionError)) throw error
       throw this.failure(span, name === undefined ? error.message : `error calling ${name}: ${error.message}`)
