@@ -41,7 +41,7 @@ const SLOW = [
   'tests/agents/transfer/ttl-keeper.test.ts',
 ]
 /** Nothing that their code keeps in modules changes a result, so their files can share a process. Loading the sources anew would take longer than the tests. */
-const SHARING = ['tests/{auth,config,raft,replica,store,takeover}/**/*.test.ts']
+const SHARING = ['tests/{auth,disk,raft,replica,server/config,store}/**/*.test.ts']
 /** They must get ahead of a timeout or a TTL, or start servers at the default ports, as pages do: nothing runs beside them. */
 const TIMED = [
   'tests/e2e/bad-input.test.ts',

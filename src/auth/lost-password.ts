@@ -2,7 +2,7 @@
  * The way back in for whoever owns the data directory of a member when the password of root is lost.
  *
  * Owns: the file in which `muster user passwd root --data-dir` asks for a new one, for how long that counts, what comes of it. The file
- * holds a hash, never the password. Leaves to others: writing the file (bin/), taking it on (member/), replication (administration).
+ * holds a hash, never the password. Leaves to others: writing the file (bin/), taking it on (server/recovery/), replication (administration).
  */
 import { change, type Decision, refuseLate } from './decision.ts'
 import { hashPassword } from './password.ts'

@@ -1,7 +1,7 @@
 /**
  * From what a program asks of an embedded member to the settings of one.
  *
- * Owns: the options of `startServer`, their defaults, and how they become the words that `config/` reads, so that a value is
+ * Owns: the options of `startServer`, their defaults, and how they become the words that `server/config/` reads, so that a value is
  * checked by the same rules wherever it is said. Leaves to others: ports and folders (`server.ts`).
  */
 import { randomUUID } from 'node:crypto'

@@ -1,7 +1,7 @@
 /**
  * What the peer layer is given: identity, limits, and the ports it fills or calls.
  *
- * Owns: the shapes and the default limits. Leaves to others: where the values come from (`config/`, `server/member.ts`).
+ * Owns: the shapes and the default limits. Leaves to others: where the values come from (`server/config/`, `server/member.ts`).
  */
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
@@ -71,7 +71,7 @@ export const PEER_LIMITS: PeerLimits = {
   closeMs: 500,
 }
 
-/** TLS between members: what is asked of `tls/`. Where it is missing, https URLs are dialled with the library's defaults. */
+/** TLS between members: what is asked of `server/tls/`. Where it is missing, https URLs are dialled with the library's defaults. */
 export interface PeerTls {
   /** For the next connection: certificates, and how to check those of the other side. Asked for each time: they change. */
   connectOptions(): Pick<ConnectionOptions, 'secureContext' | 'rejectUnauthorized' | 'checkServerIdentity'>

@@ -2,7 +2,7 @@
  * Asking for a new place in the cluster where one of the two members runs a release without rosters. Others use `seat.ts`.
  *
  * Owns: the request and its answer, on both sides. Everything is said in headers: a page in a browser cannot send them unasked.
- * Leaves to others: who asks whom (`admission/`), who gets a place (`server/recovery/rejoin.ts`). Releases that do not know the
+ * Leaves to others: who asks whom (`replica/admission/`), who gets a place (`server/recovery/rejoin.ts`). Releases that do not know the
  * request answer 404.
  */
 import type { IncomingHttpHeaders } from 'node:http'

@@ -51,7 +51,7 @@ export const RAFT_DEFAULTS = {
   readsMax: 100_000,
 } as const
 
-/** Fails when a setting would break the core. Option checks in `config/` come first and say it to the user. */
+/** Fails when a setting would break the core. Option checks in `server/config/` come first and say it to the user. */
 export function checkRaftConfig(config: RaftConfig): void {
   assert(config.heartbeatTicks >= 1, 'heartbeatTicks is at least 1')
   assert(config.electionTicks > config.heartbeatTicks, 'electionTicks is more than heartbeatTicks')

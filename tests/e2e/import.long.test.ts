@@ -14,7 +14,7 @@ import { startChild } from '../support/scratch.ts'
 
 const KEYS = 1_000_000
 const MISSING = 1_000
-/** Measured: see `src/agents/transfer/DESIGN.md`. */
+/** Less than twice what it needs: see `docs/copying.md`. */
 const RSS_BYTES_MAX = 400e6
 
 /** A server whose tree is a million keys in ten thousand directories; without `missing` of them until they are written. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { renderOptionsPage } from '../../scripts/options-markdown.ts'
 import { OPTION_ROWS } from '../../src/server/config/options.ts'
-import { nameOf, ROOT, sources, walk } from './sources.ts'
+import { listFiles, nameOf, ROOT, sources, walk } from './sources.ts'
 
 function read(path: string): string {
   return readFileSync(join(ROOT, path), 'utf8')
@@ -29,7 +29,7 @@ test('docs/options.md is what the table of options says', () => {
 
 test('every option reaches somebody who acts by it', () => {
   const read = new Set<string>()
-  for (const file of sources('src', 'bin').filter(({ path }) => !/^src\/config\/(?!bootstrap)/.test(path))) {
+  for (const file of sources('src', 'bin').filter(({ path }) => !/^src\/server\/config\/(?!bootstrap)/.test(path))) {
     walk(file.body, (node) => {
       if (node.type === 'MemberExpression') read.add(nameOf(node['property']))
       if (node.type === 'Property') read.add(nameOf(node['key']))
@@ -77,12 +77,23 @@ function documents(): readonly string[] {
 }
 
 test('links between the pages of this repository lead somewhere', () => {
-  const pages = ['README.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'COMPATIBILITY.md', ...documents()]
+  const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'COMPATIBILITY.md', ...documents()]
   const broken = pages.flatMap((page) => {
     const missing = linksOf(page).filter((path) => !existsSync(join(ROOT, path)))
     return missing.map((path) => `${page}: ${path}`)
   })
   expect(broken).toEqual([])
+})
+
+test('every source file that ARCHITECTURE.md or a DESIGN.md names exists', () => {
+  const paths = ['src', 'bin', 'tests', 'bench', 'scripts'].flatMap((folder) => listFiles(folder))
+  const pages = ['ARCHITECTURE.md', ...listFiles('src', 'DESIGN.md'), ...listFiles('bin', 'DESIGN.md')]
+  const wrong = pages.flatMap((page) => {
+    const names = read(page).match(/(?<![*\w./-])\w[\w./-]*\.ts\b/g) ?? []
+    const missing = names.filter((name) => !paths.some((known) => `/${known}`.endsWith(`/${name}`)))
+    return missing.map((name) => `${page} names ${name}`)
+  })
+  expect(wrong, 'say where it is now').toEqual([])
 })
 
 test('links to a heading find it', () => {

@@ -1,6 +1,6 @@
 /** Imports go the way that the architecture says. */
 import { expect, test } from 'vitest'
-import { IMPORT_EXCEPTIONS, IMPORT_ROWS, IMPURE_FILES, type ImportRow, LEVEL_FILES, RAFT_ORDER } from './layout.ts'
+import { IMPORT_EXCEPTIONS, IMPORT_ROWS, type ImportRow, LEVEL_FILES, RAFT_ORDER } from './layout.ts'
 import { type ImportOf, listFiles, type SourceFile, source, sources } from './sources.ts'
 
 /** Whether `path` is the file, or lies in the folder, that `place` names. */
@@ -23,8 +23,7 @@ function breach(file: SourceFile, row: ImportRow, one: ImportOf): string | undef
     return `${file.path} imports ${target}${asType ? ' as a value, and may only import its types' : ''}`
   }
   if (specifier.startsWith('node:')) {
-    const free = row.node === 'any' || IMPURE_FILES[file.path] !== undefined
-    return free || row.node.includes(specifier) ? undefined : `${file.path} imports ${specifier}`
+    return row.node === 'any' || row.node.includes(specifier) ? undefined : `${file.path} imports ${specifier}`
   }
   const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/')
   if (name === 'level' && LEVEL_FILES.includes(file.path)) return undefined
@@ -46,6 +45,36 @@ test('imports follow the table of who may import whom', () => {
       .map((reason) => `${reason}. The row: ${row.says}`)
   })
   expect(breaches, 'invert the dependency with a port, or move the code to where it may be').toEqual([])
+})
+
+test('the import table has one row for each name in src/, and one for bin/', () => {
+  const tops = new Set(listFiles('src').map((path) => /^src\/[^/]+\/?/.exec(path)?.[0]))
+  expect(IMPORT_ROWS.map(({ folder }) => folder).sort()).toEqual([...tops, 'bin/'].sort())
+})
+
+test('no files import each other in a circle, not even for types', () => {
+  const graph = new Map(
+    sources('src', 'bin').map(({ path, imports }) => [path, imports.flatMap(({ target }) => target ?? [])]),
+  )
+  const circles: string[] = []
+  const done = new Set<string>()
+  const visit = (path: string, way: readonly string[]): void => {
+    if (way.includes(path)) circles.push([...way.slice(way.indexOf(path)), path].join(' → '))
+    if (way.includes(path) || done.has(path)) return
+    for (const target of graph.get(path) ?? []) visit(target, [...way, path])
+    done.add(path)
+  }
+  for (const path of graph.keys()) visit(path, [])
+  expect(circles, 'move what both need into a file of its own').toEqual([])
+})
+
+test('no agent imports another, except that the registrator builds on register/', () => {
+  const agentOf = (path = '') => /^src\/agents\/([^/]+)\//.exec(path)?.[1]
+  const pairs = sources('src/agents').flatMap(({ path, imports }) => {
+    const others = imports.flatMap(({ target }) => agentOf(target) ?? []).filter((other) => other !== agentOf(path))
+    return others.map((other) => `${agentOf(path)} → ${other}`)
+  })
+  expect([...new Set(pairs)], 'what agents share belongs in catalog/ or platform/').toEqual(['registrator → register'])
 })
 
 test('every exception of the import table is used', () => {

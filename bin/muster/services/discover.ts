@@ -2,7 +2,7 @@
  * `muster discover`: a service's instances, now or as they change.
  *
  * Owns: its words, signals, exit status, and saying that the store cannot be asked. Leaves to others: what instances there are
- * (`src/agents/register/`), how they look (instance-text).
+ * (`src/catalog/`), how they look (instance-text).
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'

@@ -10,8 +10,9 @@ import type { CheckResult } from './checks/check.ts'
 import { Checker } from './checks/checker.ts'
 import type { AgentContext } from './context.ts'
 import { LegacyKeys } from './legacy-keys.ts'
+import type { StoreState } from './ports.ts'
 import { wasHealthyBefore } from './previous-registration.ts'
-import { Registration, type StoreState } from './registration.ts'
+import { Registration } from './registration.ts'
 import { describeInstance, type Service } from './service.ts'
 
 /** What is known of an announcement now, whether or not the store can be asked. */

@@ -1,4 +1,12 @@
 /** A key as read. */
+
+/**
+ * - `away`: the last attempt to reach the store failed, and what is known is from before.
+ * - `refused`: the store answers, and will not have one of the keys.
+ * - `yielded`: a later registration stands under the same id; nothing is written until it is gone.
+ */
+export type StoreState = 'pending' | 'registered' | 'away' | 'refused' | 'yielded' | 'closed'
+
 export interface StoredKey {
   /** Empty for a directory. */
   readonly value: string

@@ -17,15 +17,8 @@ import { backoffMs } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
 import { KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
-import type { BeatenKey, KeyStore } from './ports.ts'
+import type { BeatenKey, KeyStore, StoreState } from './ports.ts'
 import type { Semaphore } from './semaphore.ts'
-
-/**
- * - `away`: the last attempt to reach the store failed, and what is known is from before.
- * - `refused`: the store answers, and will not have one of the keys.
- * - `yielded`: a later registration stands under the same id; nothing is written until it is gone.
- */
-export type StoreState = 'pending' | 'registered' | 'away' | 'refused' | 'yielded' | 'closed'
 
 /** Once closing begins, so long for what is under way before it is cut off. Milliseconds. */
 const UNDER_WAY_MS_MAX = 300

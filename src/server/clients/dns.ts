@@ -2,7 +2,7 @@
  * Names of registered services, answered by the member itself (`--listen-dns`).
  *
  * Owns: how the server of names reads this member: as any client that has not logged in, over a connection within the process. So it
- * tells anybody what anybody may read, and nothing else. Leaves to others: everything about names (`dns/`).
+ * tells anybody what anybody may read, and nothing else. Leaves to others: everything about names (`agents/dns/`).
  */
 import type { Duplex } from 'node:stream'
 import type { Logger } from 'pino'

@@ -2,7 +2,7 @@
  * The search for a seat, on the true network.
  *
  * Owns: the ports of `replica/admission/seek.ts`: timeouts, the peer port of a founder that waits, asking members of older releases. Leaves to
- * `admission/` every decision.
+ * `replica/admission/` every decision.
  */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as wait } from 'node:timers/promises'

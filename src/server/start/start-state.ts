@@ -2,7 +2,7 @@
  * What a member starts from: the data directory's own rows, the data of an etcd, or a seat that it has to find first.
  *
  * Owns: the choice, and `--force-new-cluster`. Leaves to others: what rows mean (`replica/`, `store/`), founding or joining a cluster
- * (`admission/`).
+ * (`replica/admission/`).
  */
 import { AssertionError } from 'node:assert'
 import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
