@@ -1,4 +1,8 @@
-/** A key as read. */
+/**
+ * What registering needs from outside: a store of keys, and how an instance stands with it.
+ *
+ * Owns: the two interfaces. `client-store.ts` gives the store over the client; tests give one that fails as they please.
+ */
 
 /**
  * - `away`: the last attempt to reach the store failed, and what is known is from before.
@@ -7,6 +11,7 @@
  */
 export type StoreState = 'pending' | 'registered' | 'away' | 'refused' | 'yielded' | 'closed'
 
+/** A key as read. */
 export interface StoredKey {
   /** Empty for a directory. */
   readonly value: string

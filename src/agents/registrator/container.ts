@@ -1,7 +1,8 @@
 /**
  * A container as Docker and Podman describe it: the few fields that matter here, most of which need not be there.
  *
- * Owns: the types, which `engine-json.ts` holds the engine's answers to. Source: the engine's HTTP API, `GET /containers/{id}/json` and `GET /events`.
+ * Owns: the types, which `engine-json.ts` holds the engine's answers to.
+ * Source: the engine's HTTP API, `GET /containers/{id}/json` and `GET /events`.
  */
 
 export interface Container {

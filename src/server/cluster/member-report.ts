@@ -1,8 +1,8 @@
 /**
  * What this member tells of itself to whoever looks at the cluster, through any of its members.
  *
- * Owns: what of the member's state is told, and giving leadership away when that is asked for. Leaves to others: figures (`metrics/recent-stats.ts`), and
- * who takes over (the replica).
+ * Owns: what of the member's state is told, and giving leadership away when that is asked for. Leaves to others: statistics
+ * (`metrics/recent-stats.ts`), and who takes over (the replica).
  */
 import type { DiskUsage } from '../../disk/usage.ts'
 import type { MemberPort, SelfStats } from '../../http/ports.ts'

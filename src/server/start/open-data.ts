@@ -2,7 +2,8 @@
  * A member's data as it starts: the open disk, and what it says; or, where the data are damaged or lost, what `--damaged-data` says.
  *
  * Owns: telling damage from other troubles, the choice, and the sentence of a member that stops for it. Leaves to others: finding
- * damage (`disk/`), sound data (`start-state.ts`), the new place in the cluster (`replica/admission/`), what is left of a lone member's data (`recovery/salvage.ts`), the old files (`recovery/quarantine.ts`).
+ * damage (`disk/`), sound data (`start-state.ts`), the new place in the cluster (`replica/admission/`),
+ * what is left of a lone member's data (`recovery/salvage.ts`), the old files (`recovery/quarantine.ts`).
  *
  * A member that stops for damage has listened nowhere and dialled nobody: a supervisor may start it again and again at no cost to the others.
  */
