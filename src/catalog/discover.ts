@@ -7,8 +7,8 @@
  * A list is only ever replaced by what a server said. When none can be asked the last one stays, marked as stale: to take
  * everybody out because the store is away would be the worst that a tool of this kind can do.
  */
-import { Alarm } from '../platform/alarm.ts'
 import { isNothingThere, type Keys } from '../client/keys.ts'
+import { Alarm } from '../platform/alarm.ts'
 import { pause } from '../platform/backoff.ts'
 import { idIn, instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
 import { parseAddress } from './names.ts'

@@ -7,7 +7,7 @@ import { curl } from '../support/curl.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { ended, muster, resultOf, startMember } from '../support/transfer-command.ts'
 
-const RECORDED = join(ROOT, 'tests', 'takeover', 'etcd-3.4')
+const RECORDED = join(ROOT, 'tests', 'disk', 'etcd', 'etcd-3.4')
 
 interface NodeJson {
   readonly key?: string

@@ -1,5 +1,4 @@
 /** `muster render` and `muster env` as processes beside a real member. */
-
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'

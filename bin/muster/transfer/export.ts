@@ -28,7 +28,7 @@ interface ExportFlags {
   readonly prefix: string
   readonly hidden?: readonly string[]
   readonly output?: string
-  readonly retry: number
+  readonly patience: number
   readonly json?: boolean
 }
 
@@ -141,7 +141,7 @@ async function clusterOf(
   await client.position({ signal })
   await requireThere(client, prefix, { signal })
   const hidden = await listsHidden(client, { signal })
-  const retry = new Retry('source', flags.retry * 1000, signal, (error) => display.note('waiting', error.message))
+  const retry = new Retry('source', flags.patience * 1000, signal, (error) => display.note('waiting', error.message))
   const places = new HiddenPlaces([...WELL_KNOWN, ...(flags.hidden ?? [])], prefix)
   if (!hidden)
     await searchHidden({ source: client, path: prefix, retry, hidden: places, report: display, signal: both })

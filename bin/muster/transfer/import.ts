@@ -50,7 +50,7 @@ interface ImportFlags extends ConnectionFlags, OtherClusterFlags {
   readonly cutOver?: boolean
   readonly delete?: boolean
   readonly concurrency: number
-  readonly retry: number
+  readonly patience: number
   readonly quietFor: number
   readonly json?: boolean
 }
@@ -135,7 +135,7 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
       targetListsHidden,
       mirror: flags.delete === true,
       concurrency: flags.concurrency,
-      patienceMs: flags.retry * 1000,
+      patienceMs: flags.patience * 1000,
       report: display,
       counts,
       signal,

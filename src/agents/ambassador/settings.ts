@@ -79,7 +79,8 @@ export function parseListeners(words: readonly string[], look: LookOptions): rea
     return { service, listen: parseListen(word.slice(at + 1)) }
   })
   if (listeners.length === 0) throw bad('no service given: expected NAME with --listen, or NAME=ADDRESS')
-  if (listeners.length > LISTENERS_MAX) throw bad(`${listeners.length} services are too many: expected at most ${LISTENERS_MAX}`)
+  if (listeners.length > LISTENERS_MAX)
+    throw bad(`${listeners.length} services are too many: expected at most ${LISTENERS_MAX}`)
   return listeners
 }
 

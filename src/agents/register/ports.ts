@@ -1,7 +1,7 @@
 /**
  * What registering needs from outside: a store of keys, and how an instance stands with it.
  *
- * Owns: the two interfaces. `client-store.ts` gives the store over the client; tests give one that fails as they please.
+ * Owns: the interface. `client-store.ts` gives the store over the client; tests give one that fails as they please.
  */
 
 /**

@@ -8,10 +8,10 @@
  * While the engine is away everything stays announced: containers live on without it, and an empty list would be a lie.
  */
 import { RegisterError } from '../../catalog/errors.ts'
+import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import { SILENT } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
-import { Alarm } from '../../platform/alarm.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { type Container, type EngineEvent, healthOf, isRunning } from './container.ts'
 import type { Engine } from './engine.ts'

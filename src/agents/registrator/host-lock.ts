@@ -10,9 +10,9 @@
 import { randomUUID } from 'node:crypto'
 import { RegisterError } from '../../catalog/errors.ts'
 import { ClientError } from '../../client/errors.ts'
+import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
-import { Alarm } from '../../platform/alarm.ts'
 import type { KeyStore } from '../register/ports.ts'
 
 export interface HostLockOptions {
