@@ -34,7 +34,7 @@ export interface RegistrationSettings {
   /** Time between comparisons with the store. Milliseconds. */
   readonly resyncMs: number
   /** Where an earlier release announced the same, if it was elsewhere. */
-  readonly legacyKeys?: Partial<Pick<RegistrationSettings, 'layouts' | 'prefix'>>
+  readonly legacyLayout?: Partial<Pick<RegistrationSettings, 'layouts' | 'prefix'>>
 }
 
 export interface AnnounceSettings extends RegistrationSettings {

@@ -3,7 +3,7 @@
  *
  * Owns: the file `SYNCED` in the folder of the database. A journal that was cut between two records, an old copy of one, or one that is
  * gone looks sound; it ends before this mark then. The mark is not synced, and is written after the write that it counts, so an old one
- * only ever says too little. Leaves to others: the count in the database itself, and comparing the two (`database.ts`).
+ * only ever says too little. Leaves to others: the count in the database itself, and comparing the two (`data-directory.ts`).
  *
  * The file has two places, each in a sector of its own: count (f64) and CRC-32 (u32), big-endian. They are written in turn, so that one that
  * was torn or has changed leaves the other.

@@ -2,7 +2,7 @@
  * The client library: what `import { MusterClient } from 'musterd/client'` gives.
  *
  * Owns: the public names, and what a client can do beyond keys: sessions, locks, elections, announcing services and finding them.
- * Leaves to others: doing it (`../client/`, `../sidecar/`). Loads nothing of the server.
+ * Leaves to others: doing it (`../client/`, `../catalog/`, `../agents/register/`). Loads nothing of the server.
  */
 import './check-node.ts'
 import { type Registered, type RegisterOptions, register } from '../agents/register/register.ts'

@@ -1,7 +1,7 @@
 /**
  * What the peer layer is given: identity, limits, and the ports it fills or calls.
  *
- * Owns: the shapes and the default limits. Leaves to others: where the values come from (`server/config/`, `server/member.ts`).
+ * Owns: the shapes and the default limits. Leaves to others: where the values come from (`server/config/`, `server/cluster/replication.ts`).
  */
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'

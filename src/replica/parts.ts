@@ -1,7 +1,7 @@
 /**
  * What a replica is made of: its settings, and the parts that it is handed.
  *
- * Owns: the shapes and what each number is for. Leaves to `server/member.ts` where they come from.
+ * Owns: the shapes and what each number is for. Leaves to `server/cluster/replication.ts` where they come from.
  */
 import type { RaftConfig } from '../raft/config.ts'
 import type { StateMachine } from '../store/state-machine.ts'

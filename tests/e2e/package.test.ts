@@ -94,8 +94,11 @@ test('the client loads nothing of the server, and of packages only undici', asyn
   const loaded = (await run(project, NODE, 'light.js')).split('\n').filter((url) => url.startsWith('file:'))
   const packages = loaded.flatMap((url) => /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1] ?? [])
   expect([...new Set(packages)].sort()).toEqual(['musterd', 'undici'])
-  const folders = loaded.flatMap((url) => /\/musterd\/dist\/src\/((?:agents\/)?[^/]+)/.exec(url)?.[1] ?? [])
-  const allowed = ['api.js', 'client', 'entry', 'platform', 'catalog', 'agents/register', 'agents/log.js']
+  const folders = loaded.flatMap((url) => /\/musterd\/dist\/src\/((?:agents\/|platform\/)?[^/]+)/.exec(url)?.[1] ?? [])
+  const platform = ['system-cas', 'node-version', 'backoff', 'alarm', 'coded-error'].map(
+    (name) => `platform/${name}.js`,
+  )
+  const allowed = ['api.js', 'client', 'entry', 'catalog', 'agents/register', 'agents/log.js', ...platform]
   expect(folders.filter((name) => !allowed.includes(name))).toEqual([])
 })
 

@@ -115,7 +115,7 @@ export class SimMember implements WatchedMember {
     return this.#running?.driver
   }
 
-  /** Writes the first rows of a data directory, as `server/member.ts` does. */
+  /** Writes the first rows of a data directory, as `server/start/start-state.ts` does. */
   format(fresh: Bootstrap): void {
     this.disk.writeNow([...initialRows(fresh.raft), ...fresh.store.drainRows(), currentGenerationRow(FIRST_GENERATION)])
   }

@@ -1,6 +1,6 @@
 /** Imports go the way that the architecture says. */
 import { expect, test } from 'vitest'
-import { IMPORT_EXCEPTIONS, IMPORT_ROWS, type ImportRow, LEVEL_FILES, RAFT_ORDER } from './layout.ts'
+import { IMPORT_EXCEPTIONS, IMPORT_ROWS, type ImportRow, LEVEL_FILES, NARROWER, RAFT_ORDER } from './layout.ts'
 import { type ImportOf, listFiles, type SourceFile, source, sources } from './sources.ts'
 
 /** Whether `path` is the file, or lies in the folder, that `place` names. */
@@ -45,6 +45,14 @@ test('imports follow the table of who may import whom', () => {
       .map((reason) => `${reason}. The row: ${row.says}`)
   })
   expect(breaches, 'invert the dependency with a port, or move the code to where it may be').toEqual([])
+})
+
+test.for(Object.entries(NARROWER))('%s imports less than its row allows', ([part, allowed]) => {
+  const files = sources('src').filter(({ path }) => isIn(path, part))
+  const imported = files.flatMap(({ imports }) => imports.map(({ target, specifier }) => target ?? specifier))
+  const ours = imported.filter((name) => /^(src\/|node:)/.test(name))
+  expect(ours).not.toEqual([])
+  expect(ours.filter((name) => ![part, ...allowed].some((start) => name.startsWith(start)))).toEqual([])
 })
 
 test('the import table has one row for each name in src/, and one for bin/', () => {

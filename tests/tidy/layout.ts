@@ -147,13 +147,34 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'bin/',
-    values: ['src/platform/', 'src/client/', 'src/catalog/', 'src/agents/', 'src/disk/', 'src/server/'],
+    values: [
+      'src/platform/',
+      'src/client/',
+      'src/catalog/',
+      'src/agents/',
+      'src/disk/backup/',
+      'src/disk/etcd/',
+      'src/server/config/',
+      'src/server/console-proxy/',
+      'src/server/running.ts',
+      'src/server/server.ts',
+    ],
     types: [],
     node: 'any',
     packages: ['commander'],
     says: 'bin/ imports what its commands run; never raft/, store/, replica/, peer/ or http/',
   },
 ]
+
+/** Parts of a top folder that import less than its row allows: these folders, files and modules of Node.js, beside themselves. */
+export const NARROWER: Readonly<Record<string, readonly string[]>> = {
+  // It tells that Node.js is too old, so it has to load there.
+  'src/platform/node-version.ts': ['node:process'],
+  'src/server/config/': ['node:', 'src/platform/'],
+  'src/server/tls/': ['node:', 'src/platform/', 'src/server/config/'],
+  'src/server/bootstrap/': ['node:', 'src/platform/', 'src/server/config/'],
+  'src/server/console-proxy/': ['node:', 'src/platform/', 'src/http/', 'src/server/proxy/'],
+}
 
 /** An import that a row forbids and that is right all the same. */
 export interface ImportException {

@@ -2,7 +2,7 @@
  * A command that runs for as long as something is held, a lock or a leadership, and is ended when that is lost.
  *
  * Owns: its end: TERM, then KILL while nobody else can hold it yet; passing our own signals on; what all such commands say. Leaves
- * to others: holding (lock, elect), starting (beside).
+ * to others: holding (lock, elect), starting (`cli/child-command.ts`).
  */
 import { constants } from 'node:os'
 import process from 'node:process'

@@ -122,7 +122,7 @@ async function run(registryText: string | undefined, given: RegistratorFlags): P
     const { notes: changed, ...times } = safeTtls(given, RESYNC_S_DEFAULT)
     const notes = [...changed]
     const flags = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
-    const settings = { ...announcingOf(flags, placeOf(registry)), legacyKeys: formerPlaceOf(registry, flags) }
+    const settings = { ...announcingOf(flags, placeOf(registry)), legacyLayout: formerPlaceOf(registry, flags) }
     const engine = engineOf(flags)
     const rules = rulesOf(flags)
     if (rules.ip !== (flags.ip ?? ''))
@@ -159,7 +159,7 @@ function placeOf(registry: Registry | undefined): Parameters<typeof announcingOf
 function formerPlaceOf(
   registry: Registry | undefined,
   flags: RegistratorFlags,
-): NonNullable<AnnounceSettings['legacyKeys']> {
+): NonNullable<AnnounceSettings['legacyLayout']> {
   return {
     ...(registry?.prefix === '/' && flags.prefix === undefined ? { prefix: PREFIX_BEFORE } : {}),
     ...(registry?.layout === 'skydns2-plain' && flags.layout === undefined ? { layouts: ['skydns2' as const] } : {}),

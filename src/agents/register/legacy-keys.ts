@@ -20,7 +20,7 @@ const REMOVE_MS_MAX = 5_000
 export class LegacyKeys {
   readonly #around: AgentContext
   readonly #settings: RegistrationSettings
-  readonly #names: Service['legacyKeys']
+  readonly #names: Service['legacyNames']
   /** See `keyOfInstance`. */
   readonly #own: string
   /** Those that it has there when it is well. */
@@ -41,7 +41,7 @@ export class LegacyKeys {
   ) {
     this.#around = around
     this.#settings = settings
-    this.#names = service.legacyKeys
+    this.#names = service.legacyNames
     this.#own = keyOfInstance(service.instance)
     this.keys = keys
     this.#wanted = [service.instance, service.exposedPort]
@@ -50,12 +50,12 @@ export class LegacyKeys {
 
   /** Undefined where the keys are the same. */
   static of(service: Service, around: AgentContext): LegacyKeys | undefined {
-    const { instance, legacyKeys, exposedPort } = service
-    const settings = { ...around.settings, ...around.settings.legacyKeys }
+    const { instance, legacyNames, exposedPort } = service
+    const settings = { ...around.settings, ...around.settings.legacyLayout }
     const now = new Set(
       keysOf(instance, around.settings.layouts, { ...around.settings, exposedPort }).map(({ path }) => path),
     )
-    const keys = keysOf({ ...instance, ...legacyKeys }, settings.layouts, { ...settings, exposedPort })
+    const keys = keysOf({ ...instance, ...legacyNames }, settings.layouts, { ...settings, exposedPort })
     return keys.some(({ path }) => now.has(path)) ? undefined : new LegacyKeys(service, around, settings, keys)
   }
 
@@ -118,8 +118,8 @@ export class LegacyKeys {
     const { agent } = this.#wanted[0] ?? { agent: '' }
     const { name, id } = this.#names
     // Another service may have that name.
-    const legacyKeys = keyOfInstance(this.#names)
-    if (legacyKeys !== this.#own && this.#around.isAnnounced?.(legacyKeys) === true) return false
+    const key = keyOfInstance(this.#names)
+    if (key !== this.#own && this.#around.isAnnounced?.(key) === true) return false
     for (const { path, tells } of this.keys) {
       if (tells !== true) continue
       const found = await this.#around.store.read(path, signal)

@@ -72,7 +72,7 @@ export async function register(client: RegisterClient, options: RegisterOptions)
   const settings = settleAnnouncing(options)
   const { signal, logger = SILENT } = options
   signal?.throwIfAborted()
-  const outages = new WatchedReach(logger)
+  const outages = new WatchedOutages(logger)
   const announcement = new Announcement(settleService(options, settings.ttl), {
     store: clientStore(client, requestTimeoutMs(settings.refreshMs)),
     settings,
@@ -127,7 +127,7 @@ async function untilEnded(
 }
 
 /** Hears of the first request that is refused for who we are: waiting does not cure that. */
-class WatchedReach extends OutageLog {
+class WatchedOutages extends OutageLog {
   readonly #refused = Promise.withResolvers<never>()
 
   constructor(log: AgentLog) {

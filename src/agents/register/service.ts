@@ -49,7 +49,7 @@ export interface Service {
   /** Until something is known of its health. */
   readonly initialStatus: 'passing' | 'critical'
   /** Name and id under which releases up to 0.1.0 announced it. */
-  readonly legacyKeys: Pick<ServiceInstance, 'name' | 'id'>
+  readonly legacyNames: Pick<ServiceInstance, 'name' | 'id'>
 }
 
 /**
@@ -84,7 +84,7 @@ export function settleService(options: ServiceOptions, ttl: number, hostName = h
     check: settled,
     checkedElsewhere,
     initialStatus: settled?.initialStatus ?? (checkedElsewhere ? (options.initialStatus ?? 'critical') : 'passing'),
-    legacyKeys: { name: formerName, id: options.id ?? idOf(formerName) },
+    legacyNames: { name: formerName, id: options.id ?? idOf(formerName) },
   }
 }
 

@@ -113,7 +113,7 @@ export class LiveImport {
   }
 
   /**
-   * Copies, follows as long as `steering` wishes, compares.
+   * Copies, follows as long as `cutOver` wishes, compares.
    * @throws TransferError when a side is gone; ClientError that waiting will not mend; the signal's reason.
    */
   async run(): Promise<ImportResult> {

@@ -128,7 +128,7 @@ export class TtlKeeper {
   }
 
   async #look(path: string, kept: Kept, port: TtlKeeperPort, signal: AbortSignal): Promise<void> {
-    // It waited for a lane.
+    // It waited for a worker.
     if (signal.aborted || this.#kept.get(path) !== kept) return
     if (performance.now() - kept.lookMs > kept.ttlMs * LATE_SHARE) {
       this.#late += 1

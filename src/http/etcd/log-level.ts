@@ -1,7 +1,7 @@
 /**
  * `/config/local/log`: the level of this process's log, changed while it runs (API page, 9).
  *
- * Owns: the words of etcd for levels, and which of ours each means. Leaves to others: the log itself (`server/member.ts`).
+ * Owns: the words of etcd for levels, and which of ours each means. Leaves to others: the log itself (`server/clients/http-server.ts`).
  */
 import type { FastifyInstance } from 'fastify'
 import type { Cors } from '../access/cors.ts'

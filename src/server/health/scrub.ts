@@ -2,7 +2,7 @@
  * The tables of the database are read again from time to time, while the member runs.
  *
  * Owns: when, and how fast. Damage to a table that nobody reads would be found at the next start, which may be after the other members lost the
- * same keys. Leaves to others: what is checked (`store/leveldb/`), showing an alarm (`replica/alarms.ts`).
+ * same keys. Leaves to others: what is checked (`disk/leveldb/`), showing an alarm (`replica/alarms.ts`).
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import { placeOf } from '../../disk/data-directory.ts'

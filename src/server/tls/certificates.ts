@@ -1,7 +1,7 @@
 /**
  * From files to certificates: reading them, and saying in one sentence what is wrong with which.
  *
- * Owns: reading, parsing, and whether the parts fit together. Leaves to others: when to read (`files.ts`).
+ * Owns: reading, parsing, and whether the parts fit together. Leaves to others: when to read (`certificate-files.ts`).
  */
 import { constants, createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { open, stat } from 'node:fs/promises'

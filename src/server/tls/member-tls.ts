@@ -1,7 +1,7 @@
 /**
  * TLS of a member: one side towards clients, one between members.
  *
- * Owns: from settings to the two sides, and what is said of settings without effect. Leaves to others: TLS itself (`tls/`).
+ * Owns: from settings to the two sides, and what is said of settings without effect. Leaves to others: TLS itself (`tls-side.ts`).
  */
 import { join, resolve } from 'node:path'
 import type { Config, ListenEndpoint, TlsConfig } from '../config/config.ts'

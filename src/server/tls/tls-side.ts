@@ -10,7 +10,7 @@ import { type ConnectionOptions, checkServerIdentity, createSecureContext, type 
 import { systemCas } from '../../platform/system-cas.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { whyNotAllowed } from './allowed.ts'
-import { CertificateFiles } from './files.ts'
+import { CertificateFiles } from './certificate-files.ts'
 import { reasonOf, verdictReason } from './handshake-errors.ts'
 import { SecureServer } from './secure-server.ts'
 import {

@@ -13,12 +13,12 @@ const SHOP = { name: 'Shop', id: 'h1:web:80', host: '10.0.0.5', port: 80, agent:
 const RIGHT = ['/services/Shop/_meta/h1:web:80', '/services/Shop/h1:web:80']
 const TIDY = ['/services/shop/_meta/h1:web:80', '/services/shop/h1:web:80']
 
-function rig(legacyKeys?: NonNullable<RegistrationSettings['legacyKeys']>, prefix = '/services') {
+function rig(legacyLayout?: NonNullable<RegistrationSettings['legacyLayout']>, prefix = '/services') {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
   onTestFinished(() => void vi.useRealTimers())
   const store = new FakeKeyStore()
   store.expires = true
-  const settings = { ...settleAnnouncing({ prefix }), ...(legacyKeys === undefined ? {} : { legacyKeys }) }
+  const settings = { ...settleAnnouncing({ prefix }), ...(legacyLayout === undefined ? {} : { legacyLayout }) }
   const agent = new Agent({ store, settings, log: SILENT, shutdownMs: 1_000 })
   onTestFinished(async () => void (await agent.close(false)))
   const pass = async (seconds: number): Promise<void> => {

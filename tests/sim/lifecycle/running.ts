@@ -1,5 +1,5 @@
 /**
- * A member that runs on a machine: the true replica, driver and handshake, wired as in `server/member.ts`.
+ * A member that runs on a machine: the true replica, driver and handshake, wired as in `server/cluster/replication.ts`.
  *
  * Owns: its streams, which go to URLs and stand only after a handshake, and what a member does by itself: catch up, publish, leave.
  */
