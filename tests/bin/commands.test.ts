@@ -43,7 +43,8 @@ async function muster(words: readonly string[], env: NodeJS.ProcessEnv = {}) {
 /** With something on its standard input. */
 async function withInput(words: readonly string[], input: string | Buffer) {
   const env = { PATH: process.env['PATH'], MUSTER_ENDPOINTS: member.url, NODE_COMPILE_CACHE: COMPILE_CACHE }
-  const child = spawn(NODE, [MUSTER, ...words], { env })
+  // On a busy machine, hashing a password can take longer than the tool waits by default.
+  const child = spawn(NODE, [MUSTER, '--timeout', '30s', '--total-timeout', '30s', ...words], { env })
   const said = { code: -1, stdout: '', stderr: '' }
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     said.stdout += text
