@@ -1,119 +1,155 @@
 /**
- * The data directory of a member, up to an open LevelDB whose rows may be believed.
+ * The data directory of a member, up to a storage of the present format that this process alone may use.
  *
- * Owns: whether the directory is ours, the order of the checks, the format and its row, the count of writes. Leaves to others: the files
- * (`leveldb/`, `ring/`), rows of an older format (`formats/migration.ts`), reading and writing (`database.ts`).
+ * Owns: whether the directory is ours, the lock, the format, and the switch from an older one. Leaves to others: what is in the storage
+ * (`storage.ts`), reading older formats (`formats/`).
+ *
+ * The folder `db` is itself a LevelDB, as it was in every release. Now it holds one row, the number of the format. So all releases take the
+ * same lock, and an older one says that a newer one wrote the data. The storage is the folder `store` in it.
  */
-import { mkdir, readdir, statfs } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Level } from 'level'
+import { syncFolder } from '../platform/sync-folder.ts'
 import { StoreError } from '../store/errors.ts'
-import { FORMAT_KEY, FORMAT_VERSION, type Row } from '../store/rows.ts'
-import { ANY_KEY, dataDamaged, fileUnreadable, isLocked, LAST_WRITES, openFailed } from './errors.ts'
-import { MIGRATED_KEY, migrate } from './formats/migration.ts'
-import type { LevelDb } from './level-types.ts'
-import { COUNT_KEY, countIn, LevelWriter } from './level-writer.ts'
-import { mend } from './leveldb/repair.ts'
+import { ANY_KEY, dataDamaged, fileUnreadable, isDamage, isLocked, openFailed } from './errors.ts'
+import type { OldDatabase } from './formats/migration.ts'
+import { mend } from './formats/repair.ts'
+import { type LevelDb, levelAt } from './leveldb/level-table.ts'
 import { type CheckedFiles, checkFiles, type Place } from './leveldb/verify.ts'
-import { checkRing, readReplay } from './ring/replay.ts'
-import { RingFile } from './ring/ring-file.ts'
-import { MARK_FILE, type Noted, readMark, SyncMark } from './sync-mark.ts'
+import { MARK_FILE, readMark } from './wal/sync-mark.ts'
 
-/** Where LevelDB's files are in the data directory. */
+/** History: 1, rows in LevelDB. 2, with checksums, behind a ring. 3, a log of our own, and LevelDB as its checkpoint. */
+const FORMAT_VERSION = 3
+export const FORMAT_KEY: Buffer = Buffer.from('f')
+
 const FOLDER = 'db'
+export const STORE_FOLDER = join(FOLDER, 'store')
+/** Where the storage is until the row of the format says that it counts. */
+const UNFINISHED = `${STORE_FOLDER}.new`
 
 /** What a fresh volume or a desktop may leave in an empty directory. */
 const HARMLESS = /^(lost\+found|\..*)$/
+/** The files of `db` itself, but for its lock. The last two are those of format 2. */
+const OWN_FILE = /^(CURRENT|LOG(\.old)?|MANIFEST-\d+|\d+\.(ldb|sst|log|dbtmp)|RING|SYNCED)$/
+
+/** Makes a storage in `folder`, from `directory` on: of the old database, or an empty one. */
+export type MakeStore = (folder: string, old: OldDatabase | undefined) => Promise<void>
 
 /**
- * Tables that LevelDB keeps at hand. It maps so many into memory and closes their files at once; with more it would keep files open,
- * and the reserve of `server/start/open-files.ts` counts on it that it does not.
- */
-const TABLES_MAX = 1000
-
-const WRITE_BUFFER_BYTES_MAX = 4 * 1024 * 1024
-const WRITE_BUFFER_BYTES_MIN = 256 * 1024
-/** Of the disk. */
-const WRITE_BUFFER_PART = 1 / 64
-
-/** A database that was checked. */
-export interface OpenedData {
-  readonly db: LevelDb
-  readonly mark: SyncMark
-  /** Undefined: this system cannot use one. */
-  readonly ring: RingFile | undefined
-  /** How many synced writes it holds. */
-  readonly count: number
-  /** What was put right, one sentence each. */
-  readonly notices: readonly string[]
-  /**
-   * LevelDB moves everything from journals into tables as it opens them. These sealed rows came from the ring after that. Undefined: other
-   * rows were written too.
-   */
-  readonly beyondTables: readonly Row[] | undefined
-}
-
-/** Where the files of the database in `directory` are. */
-export function placeOf(directory: string): Place {
-  return { directory, folder: FOLDER }
-}
-
-/**
- * Checks and opens the database in `directory`, which is made (for this user only) when it does not exist.
+ * Takes the lock on `directory`, which is made (for this user only) when it does not exist. `STORE_FOLDER` is there afterwards.
  *
+ * @returns what holds the lock until it is closed.
  * @throws StoreError with one sentence for the user; see `Database.open`.
  */
-export async function openData(directory: string, meanwhile?: () => void): Promise<OpenedData> {
+export async function lockDirectory(directory: string, makeStore: MakeStore): Promise<LevelDb> {
   await prepareDirectory(directory)
-  const folder = join(directory, FOLDER)
-  const noted = await readMark(folder).catch((error: unknown) => {
-    throw fileUnreadable(directory, join(FOLDER, MARK_FILE), error)
-  })
-  const { isNew, mendings } = await look(placeOf(directory), noted === undefined)
-  if (isNew && noted !== undefined && noted.count > 0) throw gone(directory, noted)
-  const notices: string[] = []
-  if (mendings.length > 0) await checkLock(directory)
-  for (const mending of mendings) {
-    const notice = await mend(folder, mending)
-    if (notice !== undefined) notices.push(notice)
-  }
-  const db = levelIn(directory, { createIfMissing: isNew, writeBufferSize: await writeBufferBytes(directory) })
-  let mark: SyncMark | undefined
+  const place = { directory, folder: FOLDER }
   try {
-    if (meanwhile !== undefined) setImmediate(meanwhile)
-    await db.open()
-    const isReady = await checkFormat(directory, db, noted)
-    mark = await SyncMark.open(folder, noted)
-    if (!isReady) await migrate(db)
-    const storedCount = await readCount(directory, db)
-    const replay = await readReplay(placeOf(directory), storedCount)
-    if (noted !== undefined && replay.count < noted.count) throw gone(directory, noted, replay.count)
-    if (replay.usedCount > storedCount) await new LevelWriter(directory, db).write(replay.rows, replay.usedCount)
-    const ring = await RingFile.open(folder)
-    return { db, mark, ring, count: replay.usedCount, notices, beyondTables: isReady ? replay.rows : undefined }
+    const db = existsSync(join(directory, STORE_FOLDER)) ? await openCurrent(place) : await bringUp(place, makeStore)
+    return db ?? (await renew(place))
   } catch (error) {
-    await mark?.close()
-    await db.close()
     throw openFailed(directory, error)
   }
 }
 
-function levelIn(directory: string, options: object): LevelDb {
-  return new Level<Buffer, Buffer>(join(directory, FOLDER), {
-    keyEncoding: 'buffer',
-    valueEncoding: 'buffer',
-    maxOpenFiles: TABLES_MAX,
-    ...options,
-  }) as LevelDb
+/** Undefined: `db` has to be made anew, since it is damaged or still has its old rows. The storage does not depend on it. */
+async function openCurrent(place: Place): Promise<LevelDb | undefined> {
+  const checked = await look(place, true).catch((error: unknown) => {
+    if (!isDamage(error)) throw error
+  })
+  if (checked === undefined || checked.isNew || checked.mendings.length > 0) return undefined
+  return keptIf(place, false, async (db) => {
+    const version = await versionOf(place, db)
+    if (version === undefined || version === FORMAT_VERSION) return version !== undefined && (await isBare(db))
+    throw new StoreError(
+      'MUSTER_DATA_DIR_UNUSABLE',
+      `cannot open the data in "${place.directory}": ${FOLDER} holds data of format ${version}, and ${STORE_FOLDER} holds others. An old copy ` +
+        'was put over newer data, or an older muster has run here. Put one whole copy into an empty directory',
+    )
+  })
 }
 
-/** How much LevelDB gathers before it writes a table. It keeps several such tables, and on a small disk these must not be all there is. */
-async function writeBufferBytes(directory: string): Promise<number> {
-  const { blocks, bsize } = await statfs(directory)
-  return Math.max(
-    WRITE_BUFFER_BYTES_MIN,
-    Math.min(WRITE_BUFFER_BYTES_MAX, Math.floor(blocks * bsize * WRITE_BUFFER_PART)),
+/** As `openCurrent`, where there is no storage yet. */
+async function bringUp(place: Place, makeStore: MakeStore): Promise<LevelDb | undefined> {
+  const { directory } = place
+  const [folder, unfinished] = [join(directory, FOLDER), join(directory, UNFINISHED)]
+  const noted = await readMark(folder).catch((error: unknown) => {
+    throw fileUnreadable(directory, join(FOLDER, MARK_FILE), error)
+  })
+  const { isNew, mendings } = await look(place, noted === undefined)
+  if (isNew && noted !== undefined && noted.count > 0) {
+    throw dataDamaged(directory, { file: FOLDER, what: `it is empty, and had ${noted.count} writes`, missing: ANY_KEY })
+  }
+  if (mendings.length > 0) await checkLock(place)
+  for (const mending of mendings) await mend(folder, mending)
+  return keptIf(place, isNew, async (db) => {
+    const version = await versionOf(place, db)
+    if (version !== FORMAT_VERSION) {
+      await rm(unfinished, { recursive: true, force: true })
+      await mkdir(unfinished, { mode: 0o700 })
+      await makeStore(UNFINISHED, version === undefined ? undefined : { place, db, version })
+      await Promise.all([syncFolder(folder), syncFolder(directory)])
+      // From here on older releases refuse the directory, so nothing can be added to the old rows any more.
+      await putFormat(db)
+    } else if (!existsSync(unfinished)) {
+      throw dataDamaged(directory, { file: STORE_FOLDER, what: 'it is missing', missing: ANY_KEY })
+    }
+    await rename(unfinished, join(directory, STORE_FOLDER))
+    await syncFolder(folder)
+    return isBare(db)
+  })
+}
+
+/** Replaces `db` by one that holds the row of the format and nothing else. */
+async function renew(place: Place): Promise<LevelDb> {
+  const folder = join(place.directory, place.folder)
+  await checkLock(place)
+  const names = (await readdir(folder)).filter((name) => OWN_FILE.test(name))
+  for (const name of names) await rm(join(folder, name), { recursive: true, force: true })
+  return (await keptIf(place, true, (db) => putFormat(db).then(() => true))) as LevelDb
+}
+
+/** Opens `db`, and closes it again unless `use` answers true. */
+async function keptIf(
+  place: Place,
+  isNew: boolean,
+  use: (db: LevelDb) => Promise<boolean>,
+): Promise<LevelDb | undefined> {
+  const db = levelAt(place, { createIfMissing: isNew })
+  let isKept = false
+  try {
+    await db.open()
+    isKept = await use(db)
+    return isKept ? db : undefined
+  } finally {
+    if (!isKept) await db.close()
+  }
+}
+
+/** Undefined: it has no rows. */
+async function versionOf({ directory }: Place, db: LevelDb): Promise<number | undefined> {
+  const format = await db.get(FORMAT_KEY)
+  if (format === undefined) {
+    if ((await db.keys({ limit: 1 }).all()).length > 0) throw foreign(directory, [FOLDER])
+    return undefined
+  }
+  const version = format.length === 4 ? format.readUInt32BE() : Number.NaN
+  if (version >= 1 && version <= FORMAT_VERSION) return version
+  throw new StoreError(
+    'MUSTER_DATA_FORMAT_NEWER',
+    `cannot read "${directory}": its data has format ${version}, this release knows ${FORMAT_VERSION}; a newer muster wrote it`,
   )
+}
+
+async function isBare(db: LevelDb): Promise<boolean> {
+  return (await db.keys({ limit: 2 }).all()).length === 1
+}
+
+function putFormat(db: LevelDb): Promise<void> {
+  const value = Buffer.alloc(4)
+  value.writeUInt32BE(FORMAT_VERSION)
+  return db.put(FORMAT_KEY, value, { sync: true })
 }
 
 async function prepareDirectory(directory: string): Promise<void> {
@@ -143,62 +179,25 @@ function foreign(directory: string, found: readonly string[]): StoreError {
 
 /** Checks the files. Where another process has them open they change meanwhile, and look damaged. */
 async function look(place: Place, mayLackEnds: boolean): Promise<CheckedFiles> {
-  const check = (): Promise<CheckedFiles> => checkRing(place).then(() => checkFiles(place, mayLackEnds))
+  const check = (): Promise<CheckedFiles> => checkFiles(place, mayLackEnds)
   try {
     return await check()
   } catch (error) {
-    if (!(error instanceof StoreError) || error.code !== 'MUSTER_DATA_DAMAGED') throw error
-    await checkLock(place.directory)
+    if (!isDamage(error)) throw error
+    await checkLock(place)
     // That process may have ended while the files were read.
     return check()
   }
 }
 
 /** @throws StoreError MUSTER_DATA_DIR_LOCKED when another process has the database open. */
-async function checkLock(directory: string): Promise<void> {
+async function checkLock(place: Place): Promise<void> {
   // LevelDB takes its lock first, and then finds one of these two conditions broken, whatever there is.
-  const db = levelIn(directory, { createIfMissing: false, errorIfExists: true })
+  const db = levelAt(place, { createIfMissing: false, errorIfExists: true })
   const error = await db.open().then(
     () => undefined,
     (reason: unknown) => reason,
   )
   await db.close()
-  if (isLocked(error)) throw openFailed(directory, error)
-}
-
-/** @returns whether all rows have the present format. False for a new database, which has yet to say that it has. */
-async function checkFormat(directory: string, db: LevelDb, noted: Noted | undefined): Promise<boolean> {
-  const format = await db.get(FORMAT_KEY)
-  if (format === undefined) {
-    const [row] = await db.keys({ limit: 1 }).all()
-    if (row !== undefined) throw foreign(directory, [FOLDER])
-    return false
-  }
-  const version = format.length === 4 ? format.readUInt32BE() : Number.NaN
-  if (!(version >= 1 && version <= FORMAT_VERSION)) {
-    throw new StoreError(
-      'MUSTER_DATA_FORMAT_NEWER',
-      `cannot read "${directory}": its data has format ${version}, this release knows ${FORMAT_VERSION}; a newer muster wrote it`,
-    )
-  }
-  if (version < FORMAT_VERSION) return false
-  // The mark is made before the first row of this format is written.
-  if (noted === undefined) {
-    const what = 'it is missing or damaged, so nobody can tell whether the last writes are there'
-    throw dataDamaged(directory, { file: join(FOLDER, MARK_FILE), what, missing: LAST_WRITES })
-  }
-  return (await db.get(MIGRATED_KEY)) === undefined
-}
-
-async function readCount(directory: string, db: LevelDb): Promise<number> {
-  const row = await db.get(COUNT_KEY)
-  const count = row === undefined ? 0 : countIn(row)
-  if (count !== undefined) return count
-  throw dataDamaged(directory, { file: FOLDER, what: 'the count of its writes has changed', missing: LAST_WRITES })
-}
-
-/** The database ends before the mark. */
-function gone(directory: string, noted: Noted, count = 0): StoreError {
-  const what = `it ends with write ${count}, and write ${noted.count} was on the disk`
-  return dataDamaged(directory, { file: FOLDER, what, missing: count === 0 ? ANY_KEY : LAST_WRITES })
+  if (isLocked(error)) throw openFailed(place.directory, error)
 }

@@ -4,6 +4,7 @@
  * Owns: telling damage from other troubles with files and LevelDB, and the sentences. Leaves to others: finding damage, and what to do about
  * it, which depends on the other members.
  */
+import { relative } from 'node:path'
 import { type Damage, StoreError } from '../store/errors.ts'
 
 /** What damage to tables, or to the list of files, may cost. */
@@ -34,6 +35,16 @@ export function dataDamaged(directory: string, damage: Damage, cause?: unknown):
     `cannot read the data in "${directory}": it is damaged (${file}: ${what}; ${missing})`,
     { cause, damage },
   )
+}
+
+export function isDamage(error: unknown): error is StoreError {
+  return error instanceof StoreError && error.code === 'MUSTER_DATA_DAMAGED'
+}
+
+/** For a reader to whom a file that is gone is one without sound bytes. */
+export function emptyIfDamaged(error: unknown): Buffer {
+  if (isDamage(error)) return Buffer.alloc(0)
+  throw error
 }
 
 /** A file of the database, `file` from the data directory on, cannot be read. What did not come from the system is left as it is. */
@@ -101,13 +112,13 @@ function forbidden(directory: string, path: string, error: unknown): StoreError 
 function damageIn(directory: string, error: unknown): StoreError | undefined {
   const inner = innermost(error)
   const said = reason(inner)
-  const [, , name = '', words = ''] = FILE_TROUBLE.exec(said) ?? []
+  const [, path = '', name = '', words = ''] = FILE_TROUBLE.exec(said) ?? []
   const what = DAMAGE[words]
   if (what !== undefined && HOLDS_DATA.test(name)) {
-    return dataDamaged(directory, { file: `db/${name}`, what, missing: ANY_KEY }, error)
+    return dataDamaged(directory, { file: relative(directory, path), what, missing: ANY_KEY }, error)
   }
-  const isDamage = inner instanceof Error && 'code' in inner && inner.code === 'LEVEL_CORRUPTION'
-  return isDamage ? dataDamaged(directory, { file: 'db', what: said, missing: ANY_KEY }, error) : undefined
+  const isCorrupt = inner instanceof Error && 'code' in inner && inner.code === 'LEVEL_CORRUPTION'
+  return isCorrupt ? dataDamaged(directory, { file: 'db', what: said, missing: ANY_KEY }, error) : undefined
 }
 
 /** What LevelDB itself said, where its library has wrapped that. */

@@ -19,11 +19,17 @@ export interface Room {
 /** Undefined: the file system does not tell. */
 export async function roomOf(path: string): Promise<Room | undefined> {
   try {
-    const { bavail, blocks, bsize } = await statfs(path)
-    return { freeBytes: bavail * bsize, allBytes: blocks * bsize }
+    return roomIn(await statfs(path))
   } catch {
     return undefined
   }
+}
+
+/** Blocks are counted in `frsize`. `bsize` is only what the system likes to write at once, and 256 times as much under Docker Desktop. */
+export function roomIn(counts: { bavail: number; blocks: number; bsize: number; frsize?: number }): Room {
+  // Older releases of Node.js do not tell it.
+  const unit = counts.frsize || counts.bsize
+  return { freeBytes: counts.bavail * unit, allBytes: counts.blocks * unit }
 }
 
 export class DiskUsage {
@@ -68,7 +74,8 @@ export class DiskUsage {
   }
 }
 
-async function sizeOf(path: string): Promise<number> {
+/** Of all files below a folder. */
+export async function sizeOf(path: string): Promise<number> {
   const files = (await readdir(path, { recursive: true, withFileTypes: true })).filter((entry) => entry.isFile())
   // A file that is compacted away between the two looks counts nothing.
   const sizes = files.map(

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto'
 import { compareMemberIds, type MemberId, type Membership, memberId, type SnapshotMeta } from '../raft/types.ts'
 import type { StoreOptions } from '../store/options.ts'
 import { StateMachine } from '../store/state-machine.ts'
-import type { Identity, RaftState } from './raft-rows.ts'
+import type { Identity, MemberState } from './disk.ts'
 
 /** One member as `--initial-cluster` names it. */
 export interface InitialMember {
@@ -17,12 +17,6 @@ export interface InitialMember {
 }
 
 const FOUNDING_INDEX = 1
-
-/** What a member without data starts from. */
-export interface Bootstrap {
-  readonly raft: RaftState
-  readonly store: StateMachine
-}
 
 function firstEightBytes(parts: readonly (string | Uint8Array)[]): string {
   const hash = createHash('sha1')
@@ -70,7 +64,7 @@ export function bootstrap(
   name: string,
   token: string,
   options: StoreOptions,
-): Bootstrap {
+): MemberState {
   const identity = initialIdentity(members, name, token)
   const founders = members
     .map(({ peerUrls }) => ({ id: initialMemberId(peerUrls, token), peerUrls }))
@@ -87,7 +81,6 @@ export function bootstrap(
       logStart,
       membership,
       entries: [],
-      pageStarts: [],
     },
     store,
   }

@@ -1,25 +1,26 @@
 /**
  * The loop around a replica: wake, poll, await the disk, written. The only place with `await` on the write path.
  *
- * Owns: turns as they meet the disk, the ticker, and the end of the process's trust in itself when the disk fails. Leaves
+ * Owns: turns and checkpoints as they meet the disk, the ticker, and the end of the process's trust in itself when the disk fails. Leaves
  * to `snapshots.ts` the two slow paths that touch the disk beside the turns. The simulator runs it too, on a loop of its own.
  */
+import assert from 'node:assert'
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { StoreOptions } from '../store/options.ts'
-import type { Disk, DiskView } from '../store/ports.ts'
-import { keyAfter } from '../store/rows.ts'
-import type { Log, Loop } from './ports.ts'
-import { RAFT_ROWS_FROM, RAFT_ROWS_TO, type RaftState, readRaftRows } from './raft-rows.ts'
+import type { PendingCheckpoint } from './checkpoints.ts'
+import type { Disk } from './disk.ts'
+import type { Loop } from './ports.ts'
 import type { Replica } from './replica.ts'
-import { clearGeneration, type OutgoingSnapshot, openOutgoing, stageIncoming } from './snapshots.ts'
+import { type OpenState, type OutgoingSnapshot, openState, outgoingOf, stageIncoming } from './snapshots.ts'
 
 export interface DriverOptions {
   readonly disk: Disk
   readonly tickMs: number
-  readonly log: Log
   readonly storeOptions: StoreOptions
   /** Called once when a turn failed: the disk refused, or an invariant broke. The process must end. */
   readonly onFatal: (error: Error) => void
+  /** The state was opened for a snapshot or a backup. */
+  readonly opened?: () => void
   /** Default: that of Node.js. */
   readonly loop?: Loop
 }
@@ -41,27 +42,8 @@ const NODE_LOOP: Loop = {
 /** How long followers may not know that an entry is committed when nothing follows it. A watcher there waits for it. */
 const LATER_MS = 2
 
-/** Entries read from the disk in one go while restoring. */
-const READ_BATCH = 1000
-
-/** Reads what the raft rows say, or undefined for a fresh data directory. Fails when rows are damaged. */
-export async function readRaftState(disk: Disk): Promise<RaftState | undefined> {
-  const view = disk.view()
-  const rows: (readonly [Buffer, Buffer])[] = []
-  try {
-    let from: Buffer = RAFT_ROWS_FROM
-    for (;;) {
-      const batch = await view.entries(from, RAFT_ROWS_TO, { limit: READ_BATCH })
-      const last = batch.at(-1)
-      if (last === undefined) break
-      rows.push(...batch)
-      from = keyAfter(last[0])
-    }
-  } finally {
-    await view.close()
-  }
-  return readRaftRows(rows)
-}
+/** Passes of the loop for which an image waits while removed directories are swept. After that it sweeps the rest in one step. */
+const SWEEP_PASSES_MAX = 1000
 
 export class Driver {
   readonly #options: DriverOptions
@@ -71,7 +53,7 @@ export class Driver {
   readonly #setCommitTimer: () => void
   /** The commit index for which that timer runs; undefined while it does not. */
   #owedCommit: number | undefined
-  /** Who waits for a flush; let go when it cannot come any more. */
+  /** Who waits for the disk; let go when it cannot come any more. */
   readonly #awaiting = new Set<() => void>()
   #scheduled = false
   #running = false
@@ -80,7 +62,8 @@ export class Driver {
   #stopping = false
   #failed = false
   #turnEnd: Promise<void> = Promise.resolve()
-  #nextGeneration = 0
+  /** Of the checkpoint that is being written. Never rejects. */
+  #saving: Promise<void> | undefined
 
   constructor(options: DriverOptions) {
     this.#options = options
@@ -108,18 +91,27 @@ export class Driver {
 
   start(replica: Replica): void {
     this.#replica = replica
-    this.#nextGeneration = replica.generation + 1
     this.#endTicks = this.#loop.every(this.#options.tickMs, () => replica.tick())
     this.wake()
   }
 
-  /** Puts all that was applied on disk, then ends the loop. Nothing is polled afterwards. */
+  /** Saves all that was applied, then ends the loop. Nothing is polled afterwards. */
   async stop(): Promise<void> {
     if (this.#stopping) return
-    await this.#flushed()
+    await this.#until((replica, done) => replica.requestCheckpoint(done))
+    await this.#until((replica, done) => replica.requestFlush(done))
     this.#stopping = true
     this.#endTicks()
     await this.#turnEnd
+    await this.#saving
+    this.#letGo()
+  }
+
+  /** Writes the state anew from memory, and drops the log that it covers. For a disk on which either is damaged. */
+  async repair(): Promise<void> {
+    this.#options.disk.renewLog()
+    await this.#until((replica, done) => replica.requestCheckpoint(done, true))
+    await this.#until((replica, done) => replica.requestFlush(done))
   }
 
   /**
@@ -127,14 +119,16 @@ export class Driver {
    * the offer is over.
    */
   async openSnapshot(offer: InstallSnapshot): Promise<OutgoingSnapshot | undefined> {
-    await this.#flushed()
-    return openOutgoing(this.#options.disk, offer)
+    return outgoingOf(await this.openState(), offer)
   }
 
-  /** What is on the disk now: at least everything applied when it was called. The caller closes it. */
-  async openView(): Promise<DiskView> {
-    await this.#flushed()
-    return this.#options.disk.view()
+  /** The state, at least as new as everything applied when it was called. */
+  async openState(): Promise<OpenState> {
+    const replica = this.#replica
+    assert(replica !== undefined, 'a driver is started before it is asked for its state')
+    for (let passes = 0; replica.store.sweeping && passes < SWEEP_PASSES_MAX; passes += 1) await this.#nextPass()
+    this.#options.opened?.()
+    return openState(replica, this.#options.disk, this.#nextPass)
   }
 
   /**
@@ -146,11 +140,11 @@ export class Driver {
     const replica = this.#replica
     if (replica === undefined || this.#stopping) return false
     const { disk, storeOptions } = this.#options
-    return stageIncoming(replica, disk, this.#nextGeneration++, message, chunks, storeOptions)
+    return stageIncoming(replica, disk, message, chunks, storeOptions)
   }
 
-  /** Resolves when the rows of all that was applied so far are on disk; at once when no turn can run any more. */
-  async #flushed(): Promise<void> {
+  /** Resolves when the replica has done what `ask` asks for, or no turn can run any more. */
+  async #until(ask: (replica: Replica, done: () => void) => void): Promise<void> {
     const replica = this.#replica
     if (replica === undefined || this.#failed || this.#stopping) return
     await new Promise<void>((resolve) => {
@@ -159,9 +153,15 @@ export class Driver {
         resolve()
       }
       this.#awaiting.add(done)
-      replica.requestFlush(done)
+      ask(replica, done)
     })
   }
+
+  #letGo(): void {
+    for (const done of [...this.#awaiting]) done()
+  }
+
+  readonly #nextPass = (): Promise<void> => new Promise((resolve) => this.#loop.next(resolve))
 
   readonly #tellCommit = (): void => {
     this.#owedCommit = undefined
@@ -198,14 +198,17 @@ export class Driver {
           if (this.#wanted) continue
           break
         }
-        // A flush without rows of its own still waits for those of earlier turns that were not synced.
-        const writing =
-          write.rows.length > 0 || write.sync ? this.#options.disk.write(write.rows, write.sync) : undefined
+        const writing = this.#options.disk.write(write, write.sync)
         replica.answer()
-        if (writing !== undefined) await writing
+        if (write.sync) await writing
         if (this.#failed) break
         replica.written()
-        if (write.retiredGeneration !== undefined) void this.#clear(write.retiredGeneration)
+        if (write.checkpoint !== undefined) {
+          // Only where the disk falls far behind is one still being written (`checkpoints.ts`).
+          if (this.#saving !== undefined) await this.#saving
+          if (!this.#failed) this.#saving = this.#save(write.checkpoint)
+        }
+        if (replica.store.sweeping) await this.#nextPass()
       }
     } catch (error) {
       this.#fail(error)
@@ -214,20 +217,21 @@ export class Driver {
     }
   }
 
-  async #clear(generation: number): Promise<void> {
+  async #save(checkpoint: PendingCheckpoint): Promise<void> {
     try {
-      await clearGeneration(this.#options.disk, generation)
+      checkpoint.ended(await this.#options.disk.checkpoint(checkpoint))
+      this.wake()
     } catch (error) {
-      // Rows that nobody refers to: the next start clears them.
-      this.#options.log.warn({ err: error, generation }, 'could not clear the rows of a retired generation')
+      this.#fail(error)
     }
+    this.#saving = undefined
   }
 
   #fail(error: unknown): void {
     if (this.#failed) return
     this.#failed = true
     this.#endTicks()
-    for (const done of [...this.#awaiting]) done()
+    this.#letGo()
     this.#options.onFatal(error instanceof Error ? error : new Error(String(error)))
   }
 }

@@ -2,7 +2,7 @@
  * A cluster of one member, made of the data of a member whose cluster lost its majority (`--force-new-cluster`).
  *
  * Owns: what is kept (the tree, and all of the log: what was acknowledged may look uncommitted here) and what is not (the
- * other members, changes of the membership that were under way). Source: API page, 13.5. The result goes to the disk in one batch.
+ * other members, changes of the membership that were under way). Source: API page, 13.5. Leaves to `save-state.ts` how the result reaches the disk.
  */
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
@@ -10,16 +10,8 @@ import { crc32 } from 'node:zlib'
 import { EntryKind, type SnapshotMeta } from '../raft/types.ts'
 import type { Command } from '../store/command.ts'
 import { decodeCommand } from '../store/command-codec.ts'
-import type { Row } from '../store/rows.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import { pageKey } from './log-pages.ts'
-import { initialRows, type RaftState } from './raft-rows.ts'
-
-/** The refounded cluster, and the rows that make it so. */
-export interface Refounded {
-  readonly raft: RaftState
-  readonly rows: readonly Row[]
-}
+import type { RaftState } from './disk.ts'
 
 /**
  * Makes `store` the state of a cluster of which this member is all.
@@ -29,7 +21,7 @@ export interface Refounded {
  * @param peerUrls where this member is to be reached from now on.
  * @param wallMs wall time; makes the new cluster's id differ when this is done twice.
  */
-export function refound(raft: RaftState, store: StateMachine, peerUrls: readonly string[], wallMs: number): Refounded {
+export function refound(raft: RaftState, store: StateMachine, peerUrls: readonly string[], wallMs: number): RaftState {
   const { clusterId: oldId, memberId: self } = raft.identity
   for (const entry of raft.entries) {
     if (entry.index <= store.appliedIndex) continue
@@ -43,16 +35,13 @@ export function refound(raft: RaftState, store: StateMachine, peerUrls: readonly
   const index = store.appliedIndex
   const membership = { voters: [self], learners: [] }
   const logStart: SnapshotMeta = { index, term: store.appliedTerm, stampMs: store.clockMs, membership }
-  const refounded: RaftState = {
+  return {
     identity: { clusterId: refoundedId(oldId, self, wallMs), memberId: self },
     hardState: { ...raft.hardState, commitIndex: index },
     logStart,
     membership,
     entries: [],
-    pageStarts: [],
   }
-  const gone: Row[] = raft.pageStarts.map((start) => ({ type: 'del', key: pageKey(start) }))
-  return { raft: refounded, rows: [...gone, ...initialRows(refounded), ...store.drainRows()] }
 }
 
 function applyNext(store: StateMachine, command: Command): void {

@@ -9,7 +9,7 @@ import type { MemberId } from '../raft/types.ts'
 import { memberId } from '../raft/types.ts'
 import type { StoreOptions } from '../store/options.ts'
 import { StateMachine } from '../store/state-machine.ts'
-import type { Bootstrap } from './bootstrap.ts'
+import type { MemberState } from './disk.ts'
 
 /** @param members everybody, `self` included, as a member of the cluster lists them. */
 export function joining(
@@ -17,7 +17,7 @@ export function joining(
   self: MemberId,
   members: readonly MemberJson[],
   options: StoreOptions,
-): Bootstrap {
+): MemberState {
   const store = new StateMachine(options)
   store.found(
     members.map(({ id, name, peerURLs, clientURLs }) => ({
@@ -37,7 +37,6 @@ export function joining(
       logStart: { index: 0, term: 0, stampMs: 0, membership },
       membership,
       entries: [],
-      pageStarts: [],
     },
     store,
   }

@@ -52,28 +52,35 @@ export class LogRetention {
   }
 
   /**
-   * Index up to which the log should now go, or undefined. Asking takes the entries off the books. To be asked only when the rows of
-   * all that was applied go to the disk with the same batch: the log is what they would otherwise be replayed from.
+   * Index up to which the log should now go, or undefined. Asking takes the entries off the books.
    *
    * @param heldIndex up to here the followers that are being heard have the log, or are being given it as a snapshot. Both bounds wait for
    *   them, until the log is `HELD_FACTOR` times too large: then it is trimmed all the same, and who lacks its head starts over with a
    *   snapshot of what is there by then.
+   * @param savedIndex up to here a checkpoint has the state. What follows is needed to replay it.
    */
-  trimTo(heldIndex: Index): Index | undefined {
+  trimTo(heldIndex: Index, savedIndex: Index): Index | undefined {
     let index: Index | undefined
     while (this.#steps.length > 1) {
       const oldest = this.#steps[0]
-      if (oldest === undefined) break
+      if (oldest === undefined || oldest.lastIndex > savedIndex) break
       // Whole steps go, so at least entriesMax stay: what is promised to a slow follower is kept.
       const tooMany = this.#count - oldest.count >= this.#bounds.entriesMax
       const tooLarge = this.#bytes > this.#bounds.bytesMax * (oldest.lastIndex <= heldIndex ? 1 : HELD_FACTOR)
       if (!tooLarge && !(tooMany && oldest.lastIndex <= heldIndex)) break
+      index = oldest.lastIndex
+      this.dropTo(index)
+    }
+    return index
+  }
+
+  /** Entries up to `index` are gone. */
+  dropTo(index: Index): void {
+    for (let oldest = this.#steps[0]; oldest !== undefined && oldest.lastIndex <= index; oldest = this.#steps[0]) {
       this.#steps.shift()
       this.#count -= oldest.count
       this.#bytes -= oldest.bytes
-      index = oldest.lastIndex
     }
-    return index
   }
 
   /** A snapshot replaced the log. */

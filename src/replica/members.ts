@@ -7,10 +7,10 @@
 import assert from 'node:assert'
 import type { Raft } from '../raft/raft.ts'
 import { type Entry, type MemberId, type Membership, memberId } from '../raft/types.ts'
-import type { Row } from '../store/rows.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import { Addresses } from './addresses.ts'
 import { successorId } from './bootstrap.ts'
+import type { RaftState } from './disk.ts'
 import {
   coreChangeOf,
   decodeMemberChange,
@@ -20,13 +20,12 @@ import {
   storeCommandOf,
 } from './member-entry.ts'
 import type { Log, Transport } from './ports.ts'
-import { type RaftState, rosterRow } from './raft-rows.ts'
 import { Roster, type RosterData } from './roster.ts'
 import type { ReplicaStats } from './stats.ts'
 
 export interface MembersParts {
   readonly id: MemberId
-  readonly restored: Pick<RaftState, 'identity' | 'membership'>
+  readonly restored: Pick<RaftState, 'membership'>
   readonly roster: RosterData
   readonly raft: Pick<Raft, 'applyMembership' | 'leave'>
   readonly store: StateMachine
@@ -95,12 +94,6 @@ export class Members {
   /** `id` has answered at `url`, which is tried first from now on. */
   reachedAt(id: MemberId, url: string): void {
     if (this.#addresses.reached(id, url)) this.#parts.transport.setRemotes(this.remotes())
-  }
-
-  /** Adds the row of the roster, if it has changed. */
-  drainRoster(rows: Row[]): void {
-    const roster = this.roster.takeUnsaved()
-    if (roster !== undefined) rows.push(rosterRow(this.#parts.restored.identity.clusterId, roster))
   }
 
   /** Applies a membership entry. Returns why nothing was changed, if so. */

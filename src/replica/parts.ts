@@ -5,16 +5,17 @@
  */
 import type { RaftConfig } from '../raft/config.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import type { FlushBounds } from './flusher.ts'
+import type { CheckpointBounds } from './checkpoints.ts'
+import type { RaftState } from './disk.ts'
 import type { LargeBounds } from './large-proposals.ts'
 import type { LogBounds } from './log-retention.ts'
 import type { Clock, Log, Transport } from './ports.ts'
-import type { RaftState } from './raft-rows.ts'
 import type { RosterData } from './roster.ts'
 
-export interface ReplicaSettings extends FlushBounds {
+export interface ReplicaSettings {
   readonly raft: RaftConfig
   readonly log: LogBounds
+  readonly checkpoint: CheckpointBounds
   /** Writes and quorum reads of this member's clients that may wait at once. */
   readonly requestsMax: number
   /** Bytes of the commands of those writes: what an election may cost in memory. */
@@ -37,7 +38,6 @@ export interface ReplicaParts {
   /** As it is on the disk. */
   readonly roster: RosterData
   readonly store: StateMachine
-  readonly generation: number
   readonly transport: Transport
   readonly clock: Clock
   readonly log: Log
@@ -53,7 +53,7 @@ export interface ReplicaParts {
   readonly removed?: () => void
 }
 
-/** A snapshot whose rows stand on disk under a generation of their own. */
+/** A snapshot that is saved on disk under a generation of their own. */
 export interface Staged {
   readonly generation: number
   readonly store: StateMachine

@@ -1,7 +1,7 @@
 /**
  * What a replica needs from outside, and the conditions that stop it.
  *
- * Owns: the ports (transport, clock, loop, log). The disk's port is `store/ports.ts`. Each method says what it promises
+ * Owns: the ports (transport, clock, loop, log). The disk's port is `disk.ts`. Each method says what it promises
  * about order, blocking and failure; the simulator's fakes keep the same promises.
  */
 import type { Message, Propose } from '../raft/message.ts'

@@ -1,5 +1,5 @@
 /**
- * One member of the cluster, alive: inputs in, rows out.
+ * One member of the cluster, alive: inputs in, writes out.
  *
  * Owns: the order of a turn. Synchronous and free of I/O; `driver.ts` is the loop around it. A turn is `poll`,
  * `answer` (while the disk works), `written`; inputs may come at any time between these calls.
@@ -10,10 +10,10 @@ import { Raft, type RaftStatus } from '../raft/raft.ts'
 import type { Ready, RoleView } from '../raft/ready.ts'
 import type { Index, MemberId, SnapshotMeta, Term } from '../raft/types.ts'
 import type { Command } from '../store/command.ts'
-import { currentGenerationRow, type Row } from '../store/rows.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import { Alarms } from './alarms.ts'
 import { Applier } from './applier.ts'
+import { Checkpoints } from './checkpoints.ts'
 import { Contradictions } from './contradictions.ts'
 import { Expirer } from './expirer.ts'
 import { Flusher } from './flusher.ts'
@@ -32,7 +32,7 @@ import { Proposer } from './proposer.ts'
 import { Requests } from './requests.ts'
 import { ReplicaStats } from './stats.ts'
 import { successorOf } from './successor.ts'
-import { type DiskWrite, LogRows } from './turn.ts'
+import { type DiskWrite, TurnWriter } from './turn.ts'
 import { TurnTime } from './turn-time.ts'
 import { Waiters, type WriteAnswer } from './waiters.ts'
 
@@ -56,15 +56,15 @@ export class Replica implements PeerEvents {
   readonly #contradictions: Contradictions
   readonly #keeper: LogRetention
   readonly #applier: Applier
-  readonly #logRows: LogRows
+  readonly #writer: TurnWriter
   readonly #leader: LeaderView
   readonly #time: TurnTime
-  readonly #flusher: Flusher
+  readonly #flusher = new Flusher()
+  readonly #checkpoints: Checkpoints
   readonly #inbox: Inbox
   readonly #proposer: Proposer
   readonly #overlap: OverlapParts
   readonly #store: StateMachine
-  #generation: number
   #promises: readonly Message[] = []
   #turnOpen = false
   /** The open turn holds a batch of the core. */
@@ -84,7 +84,6 @@ export class Replica implements PeerEvents {
     this.#wake = parts.wake
     this.#later = parts.later ?? (() => {})
     this.#store = store
-    this.#generation = parts.generation
     const snapshot = { ...restored.logStart, membership }
     const isLeaving = store.members.isRemoved(id)
     this.#raft = new Raft(settings.raft, { hardState, snapshot, entries, appliedIndex, isLeaving })
@@ -98,11 +97,12 @@ export class Replica implements PeerEvents {
     const members = new Members({ ...parts, id, raft: this.#raft, stats: this.stats })
     this.members = members
     this.#keeper = keeper
-    this.#flusher = new Flusher(settings)
+    this.#checkpoints = new Checkpoints(settings.checkpoint, snapshot.index)
     this.#inbox = new Inbox(settings.inboxMax)
     this.#proposer = new Proposer(this.#raft, waiters, settings.large)
     this.#applier = new Applier({ id, waiters, expirer: this.#expirer, keeper, members, changes, appliedTerm })
-    this.#logRows = new LogRows(restored)
+    const saving = { raft: this.#raft, store, flusher: this.#flusher, checkpoints: this.#checkpoints }
+    this.#writer = new TurnWriter({ ...saving, members, keeper }, snapshot.index)
     const { term } = hardState
     this.#leader = new LeaderView({ id, clock, log, clockAheadMsMax: settings.awayMsMax, term, stats: this.stats })
     this.#time = new TurnTime({
@@ -110,8 +110,8 @@ export class Replica implements PeerEvents {
       ...{ awayMsMax: settings.awayMsMax, electionTicks: settings.raft.electionTicks },
     })
     this.#overlap = {
-      ...{ raft: this.#raft, store, time: this.#time, inbox: this.#inbox, outbox: this.#outbox },
-      ...{ proposer: this.#proposer, applier: this.#applier, flusher: this.#flusher },
+      ...{ ...saving, time: this.#time, inbox: this.#inbox, outbox: this.#outbox },
+      ...{ proposer: this.#proposer, applier: this.#applier },
     }
     if (members.isAlone) this.#raft.campaign()
   }
@@ -198,10 +198,10 @@ export class Replica implements PeerEvents {
   // A turn
 
   /**
-   * Drains the inbox into the core, applies what is committed and builds the rows of this turn.
+   * Drains the inbox into the core, applies what is committed and builds the write of this turn.
    *
    * @returns what to write, or undefined when there is nothing to do. `answer` is due in both cases, `written` only after a
-   * write (also one without rows).
+   * write (also an empty one).
    */
   poll(): DiskWrite | undefined {
     assert(!this.#turnOpen, 'one turn at a time')
@@ -218,20 +218,20 @@ export class Replica implements PeerEvents {
     if (this.#raft.owesCommit) this.#later(this.#raft.commitIndex)
     if (ready === undefined) {
       this.#inbox.settleOffer(false)
-      return this.#flusher.isAsked || this.#store.sweeping ? this.#flushOnly() : undefined
+      const write = this.#writer.build(undefined)
+      this.#turnOpen = write !== undefined
+      return write
     }
 
     this.#turnOpen = true
     this.#raftTurnOpen = true
     this.#outbox.send(ready.messages, this.#time.beganMs)
     if (ready.roleView !== undefined && this.#leader.change(ready.roleView, this.#time.beganMs)) this.stats.reset()
-    const rows: Row[] = []
-    this.#logRows.add(ready, rows)
-    const retiredGeneration = ready.snapshot === undefined ? undefined : this.#switchTo(ready.snapshot, rows)
+    const generation = ready.snapshot === undefined ? undefined : this.#switchTo(ready.snapshot)
     this.#inbox.settleOffer(false)
-    this.#apply(ready, rows)
+    this.#apply(ready)
     this.#promises = ready.promises
-    return { rows, sync: ready.mustSync || this.#flusher.isUnderWay, retiredGeneration }
+    return this.#writer.build(ready, generation)
   }
 
   /** A leader goes on while its disk writes (`overlap.ts`). Returns whether it did; `answer` is due then. */
@@ -245,7 +245,7 @@ export class Replica implements PeerEvents {
     this.#changes.flush()
   }
 
-  /** The rows of the last `poll` are on disk. */
+  /** The write of the last `poll` is on disk. */
   written(): void {
     assert(this.#turnOpen, 'written() ends a turn that poll() began')
     this.#turnOpen = false
@@ -268,9 +268,15 @@ export class Replica implements PeerEvents {
     return true
   }
 
-  /** Calls `done` when all that was applied so far is on disk: for a snapshot to send, or an orderly end. */
+  /** Calls `done` when the log on disk has the roster and the commit index of this moment. */
   requestFlush(done: () => void): void {
     this.#flusher.request(done)
+    this.#wakeUp()
+  }
+
+  /** Calls `done` when a checkpoint holds all that was applied so far. @param isWhole It is written anew, and the log before it goes. */
+  requestCheckpoint(done: () => void, isWhole = false): void {
+    this.#checkpoints.request(done, isWhole)
     this.#wakeUp()
   }
 
@@ -283,10 +289,6 @@ export class Replica implements PeerEvents {
 
   get store(): StateMachine {
     return this.#store
-  }
-
-  get generation(): number {
-    return this.#generation
   }
 
   get roleView(): RoleView {
@@ -357,44 +359,25 @@ export class Replica implements PeerEvents {
     this.#proposer.propose(leads, this.#time.beganMs, this.#store.appliedIndex)
   }
 
-  #apply(ready: Ready, rows: Row[]): void {
+  #apply(ready: Ready): void {
     this.#applier.take(ready, this.#store)
+    if (!this.members.tellTransport()) return
     // Majorities are counted by it from now on, and a member may be gone for good: nobody may forget that it was committed.
-    if (this.members.tellTransport()) this.#flusher.request(() => {})
-    const isDue = this.#flusher.isDueAfter(ready.committed, this.#store)
-    if (ready.snapshot !== undefined || this.#flusher.isAsked || isDue) this.#flush(rows)
+    this.#flusher.request(() => {})
+    // A start judges by the checkpoint whether this member was removed, and whom to dial first.
+    this.#checkpoints.request(() => {}, false)
   }
 
-  /** Draws the rows of all that was applied since the last time. The log may be trimmed only up to what they hold. */
-  #flush(rows: Row[]): void {
-    this.#flusher.begin()
-    for (const row of this.#store.drainRows()) rows.push(row)
-    this.#logRows.membership(this.members.membership, rows)
-    this.members.drainRoster(rows)
-    const trimTo = this.#keeper.trimTo(this.#raft.heldIndex)
-    if (trimTo !== undefined) this.#logRows.trim(this.#raft.compact(trimTo), rows)
-  }
-
-  #flushOnly(): DiskWrite {
-    const rows: Row[] = []
-    this.#flush(rows)
-    this.#turnOpen = true
-    return { rows, sync: true, retiredGeneration: undefined }
-  }
-
-  /** The core took the staged snapshot: its generation becomes the state, in this turn's batch. */
-  #switchTo(snapshot: SnapshotMeta, rows: Row[]): number {
+  /** The core took the staged snapshot. Returns its generation, which this turn's write makes the one that counts. */
+  #switchTo(snapshot: SnapshotMeta): number {
     const staged = this.#inbox.offer?.staged
     assert(staged !== undefined && staged.store.appliedIndex === snapshot.index, 'only a staged snapshot is installed')
-    const retired = this.#generation
     this.#store.install(staged.store)
     this.members.installed(snapshot.membership)
-    this.#generation = staged.generation
-    rows.push(currentGenerationRow(staged.generation))
     this.#keeper.reset()
     this.#applier.jumped(snapshot)
     this.#log.info({ index: snapshot.index, term: snapshot.term }, 'installed a snapshot')
     this.#inbox.settleOffer(true)
-    return retired
+    return staged.generation
   }
 }

@@ -2,8 +2,8 @@
  * Which founding a member's data belong to, and which disk stands behind each member id.
  *
  * Ids of clusters and members are computed from flags, so an emptied disk comes back with the ids of the one that voted. Owns: the
- * random identities that tell them apart, and whose messages count. Leaves to others: how a disk gets its id (`admission/`), the row
- * (`raft-rows.ts`).
+ * random identities that tell them apart, and whose messages count. Leaves to others: how a disk gets its id (`admission/`), saving
+ * them (`turn.ts`).
  */
 import type { MemberId } from '../raft/types.ts'
 

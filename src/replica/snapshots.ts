@@ -1,92 +1,84 @@
 /**
- * Snapshots beside the turns: a view of the disk to be sent, and rows that are received.
+ * Snapshots beside the turns: an image of the state to be sent, and one that is received.
  *
- * Owns: which state of this member a snapshot shows, under which offer a received one is handed to the core, and that
- * nothing is left of one that was not taken. Leaves to others: the bytes (store/snapshot.ts), carrying them (peer/), the
- * switch itself (replica.ts, in one turn's batch).
+ * Owns: which state of this member a snapshot shows, under which offer a received one is handed to the core, and that nothing is left of one
+ * that was not taken. Leaves to others: the bytes (store/snapshot.ts), carrying them (peer/), the switch itself (replica.ts, in one write).
  */
 import type { InstallSnapshot } from '../raft/message.ts'
+import type { Membership } from '../raft/types.ts'
 import type { StoreOptions } from '../store/options.ts'
-import type { Disk, DiskView } from '../store/ports.ts'
-import { generationRanges, keyAfter } from '../store/rows.ts'
-import { openSnapshot, stageSnapshot } from '../store/snapshot.ts'
-import { MEMBERSHIP_KEY, readMembershipRow } from './raft-rows.ts'
+import type { Marks } from '../store/rows.ts'
+import { receiveState, sendState } from '../store/snapshot.ts'
+import type { Disk } from './disk.ts'
 import type { Replica } from './replica.ts'
+
+/** The state of one moment. */
+export interface OpenState {
+  readonly marks: Marks
+  readonly membership: Membership
+  /** To be read once. The disk keeps the past events of that moment until reading ends. */
+  readonly chunks: AsyncIterable<Buffer>
+  /** For whoever does not read the chunks. */
+  release(): void
+}
 
 /** A snapshot of this member as it can be sent: the message that names what it shows, and the bytes. */
 export interface OutgoingSnapshot {
   readonly offer: InstallSnapshot
-  /** To be read once. Ends the view that it reads from. */
   readonly chunks: AsyncIterable<Buffer>
 }
 
-/**
- * Opens what the disk holds: as new as the last flush (`Replica.requestFlush`).
- *
- * @param offer What the core asked for, some time ago.
- * @returns undefined when a later term has reached the disk since: no leader of the offer's term may speak of it, and whoever leads
- * now makes an offer of its own.
- */
-export async function openOutgoing(disk: Disk, offer: InstallSnapshot): Promise<OutgoingSnapshot | undefined> {
-  const view = disk.view()
-  try {
-    const membership = readMembershipRow(await readOne(view, MEMBERSHIP_KEY))
-    const snapshot = await openSnapshot(view)
-    const { appliedIndex, appliedTerm, stampMs } = snapshot.marks
-    if (appliedTerm > offer.term) {
-      await view.close()
-      return undefined
+/** Nodes come from memory, so damage on this disk never reaches another member or a backup. */
+export function openState({ store, members }: Replica, disk: Disk, pause: () => Promise<void>): OpenState {
+  const image = store.image()
+  const history = disk.holdHistory()
+  async function* chunks(): AsyncIterable<Buffer> {
+    try {
+      yield* sendState(image, history, pause)
+    } finally {
+      history.release()
     }
-    const meta = { index: appliedIndex, term: appliedTerm, stampMs, membership }
-    return { offer: { ...offer, snapshot: meta }, chunks: closing(snapshot.chunks(), view) }
-  } catch (error) {
-    await view.close()
-    throw error
   }
+  return { marks: image.marks, membership: members.membership, chunks: chunks(), release: history.release }
 }
 
 /**
- * Stages rows under `generation`, where nothing may be yet, and offers them to the core.
+ * @param offer What the core asked for, some time ago.
+ * @returns undefined when a later term was applied since: no leader of the offer's term may speak of it, and whoever leads now makes an
+ * offer of its own.
+ */
+export function outgoingOf(state: OpenState, offer: InstallSnapshot): OutgoingSnapshot | undefined {
+  const { appliedIndex, appliedTerm, stampMs } = state.marks
+  if (appliedTerm > offer.term) {
+    state.release()
+    return undefined
+  }
+  const snapshot = { index: appliedIndex, term: appliedTerm, stampMs, membership: state.membership }
+  return { offer: { ...offer, snapshot }, chunks: state.chunks }
+}
+
+/**
+ * Saves what arrives beside the state that counts, and offers it to the core.
  *
- * @returns whether the core took them. Rejects when the stream is damaged or cut short. Of what was not taken nothing is left.
+ * @returns whether the core took it. Rejects when the stream is damaged or cut short. Of what was not taken nothing is left.
  */
 export async function stageIncoming(
   replica: Replica,
   disk: Disk,
-  generation: number,
   message: InstallSnapshot,
   chunks: AsyncIterable<Buffer>,
   options: StoreOptions,
 ): Promise<boolean> {
-  const staged = await stageSnapshot(disk, generation, chunks, options)
-  const { appliedIndex, appliedTerm, stampMs } = staged.marks
-  const { index, term, stampMs: offeredMs } = message.snapshot
-  const accepted =
-    appliedIndex === index &&
-    appliedTerm === term &&
-    stampMs === offeredMs &&
-    (await new Promise<boolean>((resolve) => {
-      replica.installStaged(message, { generation, store: staged.stateMachine }, resolve)
-    }))
-  if (!accepted) await clearGeneration(disk, generation)
-  return accepted
-}
-
-/** Deletes the rows of a generation that nobody refers to. */
-export async function clearGeneration(disk: Disk, generation: number): Promise<void> {
-  for (const { gte, lt } of generationRanges(generation)) await disk.clearRange(gte, lt)
-}
-
-async function readOne(view: DiskView, key: Buffer): Promise<Buffer> {
-  const [found] = await view.entries(key, keyAfter(key), { limit: 1 })
-  if (found === undefined) throw new Error('cannot make a snapshot: the membership row is missing')
-  return found[1]
-}
-
-async function* closing(chunks: AsyncIterable<Buffer>, view: DiskView): AsyncIterable<Buffer> {
+  const staging = disk.stage(false)
+  let accepted = false
   try {
-    yield* chunks
+    const store = await receiveState(chunks, staging, options)
+    const { index, term, stampMs, membership } = message.snapshot
+    if (store.appliedIndex !== index || store.appliedTerm !== term || store.clockMs !== stampMs) return false
+    const generation = await staging.finish({ ...store.cut(), membership })
+    accepted = await new Promise<boolean>((resolve) => replica.installStaged(message, { generation, store }, resolve))
+    return accepted
   } finally {
-    await view.close()
+    if (!accepted) staging.discard()
   }
 }

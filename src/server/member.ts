@@ -41,10 +41,11 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
 
   // Build. Nothing runs yet, so a part may refer to a later one through a function.
   const telemetry: Telemetry = new Telemetry(context, { port: () => port, http: () => http })
-  const later = { health: () => health, removal: () => removal }
+  const later = { health: () => health, removal: () => removal, scrub: () => scrub }
   const replication: Replication = buildReplication(context, data, telemetry, later, ended)
   const { replica, driver, transport, handshakes } = replication
   const health = new Health(context, disk, replication)
+  const scrub: Scrub = new Scrub({ disk, driver, replica, log })
   const port = buildMemberPort(context, replication, health, telemetry.metrics)
   const own = new MemberReporter({ member: port, replica, figures: telemetry.stats, version, data: usage })
   const cluster = new ClusterView({ replica, own, transport, identity: handshakes.identity, tls: tls.peer })
@@ -71,11 +72,11 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   transport.setRemotes(replica.members.remotes())
   driver.start(replica)
   health.begin()
+  scrub.begin()
   testTime?.attend({ clusterId, replica, wake: driver.wake })
-  const { store, members, alarms } = replica
+  const { store, members } = replica
   const identityFile = new IdentityFile({ directory, clusterId, memberId: id, store, log, roster: members.roster })
   const lostPassword = new LostPassword({ directory, member: port, clock: systemClock, log })
-  const scrub = new Scrub({ directory, alarms, log })
   telemetry.begin(replica, health, scrub)
   const ready = serving.begin(removal)
 

@@ -8,7 +8,6 @@ import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import type { Logger } from 'pino'
 import { Database } from '../disk/database.ts'
-import { readRaftState } from '../replica/driver.ts'
 import { StoreError } from '../store/errors.ts'
 import { DiscoveryError } from './bootstrap/errors.ts'
 import type { Config } from './config/config.ts'
@@ -57,7 +56,7 @@ async function isMemberDirectory(dataDir: string): Promise<boolean> {
   if (!existsSync(join(dataDir, 'db'))) return false
   const disk = await Database.open(resolve(dataDir))
   try {
-    return (await readRaftState(disk)) !== undefined
+    return disk.facts.identity !== undefined
   } finally {
     await disk.close()
   }

@@ -13,7 +13,7 @@ const DOUBLE = new DataView(new ArrayBuffer(8))
 
 /**
  * Builds byte strings one after the other in shared blocks, so that a turn of many small rows costs few allocations.
- * A finished piece is never written to again.
+ * A finished piece is never written to again, unless its owner says so (`rewind`).
  */
 export class ByteWriter {
   #block = Buffer.allocUnsafeSlow(BLOCK_BYTES)
@@ -88,6 +88,12 @@ export class ByteWriter {
     return piece
   }
 
+  /** Uses the block again from its start. Only for a caller that needs none of the finished pieces any more. */
+  rewind(): void {
+    this.#start = 0
+    this.#end = 0
+  }
+
   #reserve(bytes: number): void {
     if (this.#end + bytes > this.#block.length) this.#moveTo(Math.max(BLOCK_BYTES, (this.length + bytes) * 2))
   }
@@ -146,6 +152,12 @@ export class ByteReader {
     const length = this.u32()
     const at = this.#take(length)
     return utf8At(this.#bytes, at, at + length)
+  }
+
+  /** The next bytes, as a view. */
+  bytes(length: number): Buffer {
+    const at = this.#take(length)
+    return this.#bytes.subarray(at, at + length)
   }
 
   /** Everything up to the end, as text. */

@@ -1,5 +1,5 @@
 /**
- * The paths that changed since rows were last drawn.
+ * What has changed in a tree since the last checkpoint.
  *
  * Owns: that each path counts once, with the node that is there now. Paths are filed by hash, for the reason that `children.ts` gives.
  */
@@ -10,19 +10,44 @@ import type { Node } from './node.ts'
 export type Change = readonly [path: string, node: Node | undefined]
 
 export class Changed {
+  /** About how much memory the nodes take that came and went. */
+  bytes = 0
   /** Few enough that their hashes need no seed. */
-  #changes = new Map<number | string, Change>()
+  readonly #changes = new Map<number | string, Change>()
+  readonly #removed: Node[] = []
 
   set(path: string, node: Node | undefined): void {
-    const hash = hashName(path, 0)
-    const holder = this.#changes.get(hash)
-    this.#changes.set(holder === undefined || holder[0] === path ? hash : path, [path, node])
+    this.#changes.set(this.#placeOf(path), [path, node])
   }
 
-  /** Hands them over, and begins anew. */
-  drain(): Iterable<Change> {
-    const changes = this.#changes
-    this.#changes = new Map()
-    return changes.values()
+  /** A directory was taken away with all that is in it. Nobody changes it after that. */
+  removeBelow(directory: Node): void {
+    this.#removed.push(directory)
   }
+
+  /** To be read once, at any pace, when nothing is added any more. Of two changes of one path the later counts. */
+  *values(): Generator<Change, void, void> {
+    const levels = this.#removed.map(childrenOf)
+    for (let level = levels.at(-1); level !== undefined; level = levels.at(-1)) {
+      const { value: node } = level.next()
+      if (node === undefined) {
+        levels.pop()
+        continue
+      }
+      if (node.dir) levels.push(childrenOf(node))
+      if (this.#changes.get(this.#placeOf(node.key))?.[1] === node) this.set(node.key, undefined)
+      else yield [node.key, undefined]
+    }
+    yield* this.#changes.values()
+  }
+
+  #placeOf(path: string): number | string {
+    const hash = hashName(path, 0)
+    const holder = this.#changes.get(hash)
+    return holder === undefined || holder[0] === path ? hash : path
+  }
+}
+
+function childrenOf({ children }: Node): Iterator<Node, undefined> {
+  return children?.values() ?? [].values()
 }

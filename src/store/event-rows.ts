@@ -1,8 +1,7 @@
 /**
- * Events as rows: the events of one turn side by side, and which of those rows are still wanted.
+ * Events as rows: events that follow each other, side by side.
  *
- * Owns: the encoding, the key, the window on disk by count and bytes. Leaves to others: events in memory (history.ts),
- * reading rows back for watchers (history-reader.ts).
+ * Owns: the encoding and the key. Leaves to others: events in memory (history.ts), how many go into a row (event-blocks.ts).
  *
  * Value history: 1, first.
  */
@@ -11,18 +10,11 @@ import { ByteReader, type ByteWriter, f64At } from './bytes.ts'
 import { StoreError } from './errors.ts'
 import { type Event, makeEvent } from './event.ts'
 import type { NodeView } from './node.ts'
-import { NumberQueue } from './number-queue.ts'
-import { type Row, Section } from './rows.ts'
+import { Section } from './rows.ts'
 
 const VERSION = 1
 /** Behind version and count. */
 const INDEXES_AT = 5
-
-/** A turn with more events than this many bytes gets several rows, so that readers decode them in bounded pieces. */
-const ROW_BYTES_MAX = 1024 * 1024
-
-/** Rows deleted at once: the history may begin anew, and deleting all of it in one batch would stall the loop. */
-const ROWS_TRIMMED_MAX = 5000
 
 /** Numbers on disk. Never reuse one. */
 const ACTIONS = ['set', 'create', 'update', 'compareAndSwap', 'delete', 'compareAndDelete', 'expire'] as const
@@ -37,20 +29,19 @@ const PREV_VALUE = 64
 const PREV_TTL = 128
 
 /** The key of the row whose first event has `index`. */
-export function eventKey(generation: number, index: number): Buffer {
-  const key = Buffer.alloc(13)
+export function eventKey(index: number): Buffer {
+  const key = Buffer.alloc(9)
   key[0] = Section.events
-  key.writeUInt32BE(generation, 1)
-  key.writeBigUInt64BE(BigInt(index), 5)
+  key.writeBigUInt64BE(BigInt(index), 1)
   return key
 }
 
 /** The index of the first event of the row with this key. */
 export function indexOfEventKey(key: Buffer): number {
-  return Number(key.readBigUInt64BE(5))
+  return Number(key.readBigUInt64BE(1))
 }
 
-/** A row's value. The indexes come first, so that a restart learns the window without decoding events. */
+/** A row's value. The indexes come first, so that a reader learns the window without decoding events. */
 export function encodeEvents(writer: ByteWriter, events: readonly Event[]): Buffer {
   writer.u8(VERSION)
   writer.u32(events.length)
@@ -163,66 +154,4 @@ function decodeView(
   const value = hasValue === 0 ? undefined : reader.string()
   const modifiedIndex = index ?? reader.f64()
   return { key, value, dir: dir !== 0, expirationMs, ttlSeconds, modifiedIndex, createdIndex }
-}
-
-/** Which event rows are on disk (or about to be), and which have left the window. */
-export class EventRowWindow {
-  readonly #bytesMax: number
-  readonly #firsts = new NumberQueue()
-  readonly #lasts = new NumberQueue()
-  readonly #sizes = new NumberQueue()
-  #bytes = 0
-
-  /** @param bytesMax Bytes of rows that may stay. The newest row always may. */
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
-  }
-
-  /** Notes a row that exists. Rows come in order. */
-  note(first: number, last: number, bytes: number): void {
-    assert(first <= last && (this.#lasts.length === 0 || this.#lasts.last() < first), 'event rows follow each other')
-    this.#firsts.push(first)
-    this.#lasts.push(last)
-    this.#sizes.push(bytes)
-    this.#bytes += bytes
-  }
-
-  /** Adds the rows of a turn's events to `rows`. */
-  append(writer: ByteWriter, generation: number, events: readonly Event[], rows: Row[]): void {
-    let from = 0
-    let bytes = 0
-    for (let at = 0; at < events.length; at += 1) {
-      const { node, prevNode } = events[at] as Event
-      bytes += 64 + node.key.length + (node.value?.length ?? 0) + (prevNode?.value?.length ?? 0)
-      if (bytes < ROW_BYTES_MAX && at + 1 < events.length) continue
-      const piece = events.slice(from, at + 1)
-      const first = (piece[0] as Event).index
-      writer.expect(bytes)
-      const value = encodeEvents(writer, piece)
-      rows.push({ type: 'put', key: eventKey(generation, first), value })
-      this.note(first, (piece[piece.length - 1] as Event).index, value.length)
-      from = at + 1
-      bytes = 0
-    }
-  }
-
-  /**
-   * Adds the deletion of rows that hold nothing after `clearedTo`, and of the oldest rows past the bound in bytes; at most
-   * `ROWS_TRIMMED_MAX`, the rest goes with the next calls.
-   *
-   * @returns The index up to which events are gone now, `clearedTo` or more.
-   */
-  trim(generation: number, clearedTo: number, rows: Row[]): number {
-    let cleared = clearedTo
-    for (let trimmed = 0; this.#lasts.length > 0 && trimmed < ROWS_TRIMMED_MAX; trimmed += 1) {
-      const last = this.#lasts.first()
-      const tooMuch = this.#bytes > this.#bytesMax && this.#lasts.length > 1
-      if (last > cleared && !tooMuch) break
-      rows.push({ type: 'del', key: eventKey(generation, this.#firsts.shift()) })
-      this.#lasts.shift()
-      this.#bytes -= this.#sizes.shift()
-      if (last > cleared) cleared = last
-    }
-    return cleared
-  }
 }

@@ -4,9 +4,8 @@
  * Owns: the window in memory (by count and bytes), the exact window by count, what `waitIndex` may ask for. Leaves to
  * others: rows (event-rows.ts), watchers (watch.ts).
  *
- * Invariant: every event with an index in `memoryFrom`.. is in memory; every one in `clearedTo`+1.. is in memory or in
- * rows that were drawn. So an event whose row was not drawn stays in memory, past the bounds if need be; how many those
- * are is the replica's to bound.
+ * Invariant: every event with an index in `memoryFrom`.. is in memory; every one in `clearedTo`+1.. is in memory or on
+ * the disk. So an event stays in memory until a checkpoint has it, past the bounds if need be; how many those are is the replica's to bound.
  */
 import assert from 'node:assert'
 import { type Event, eventBytes } from './event.ts'
@@ -23,7 +22,7 @@ export class History {
   #bytes = 0
   #clearedTo: number
   #memoryFrom: number
-  #drawnTo = 0
+  #savedTo = 0
 
   /** An empty history whose events up to `clearedTo` are gone. */
   constructor(limits: HistoryLimits, clearedTo: number) {
@@ -74,9 +73,9 @@ export class History {
     this.#keepBounds()
   }
 
-  /** Says that rows were drawn for all events up to `index`. */
-  drawn(index: number): void {
-    this.#drawnTo = index
+  /** Says that the disk has all events up to `index`. */
+  saved(index: number): void {
+    this.#savedTo = index
     this.#keepBounds()
   }
 
@@ -112,10 +111,15 @@ export class History {
     return this.#events[position]
   }
 
+  /** The events in memory at this moment, in order. */
+  inMemory(): readonly Event[] {
+    return this.#events.slice(this.#head)
+  }
+
   #keepBounds(): void {
     const { memoryEventsMax, memoryBytesMax } = this.#limits
     while (this.memoryLength > memoryEventsMax || (this.#bytes > memoryBytesMax && this.memoryLength > 1)) {
-      if ((this.#events[this.#head] as Event).index > this.#drawnTo) return
+      if ((this.#events[this.#head] as Event).index > this.#savedTo) return
       this.#forgetOldest()
     }
   }

@@ -1,11 +1,11 @@
 /**
  * The tree of keys and directories.
  *
- * Owns: the two roots, walking, putting and taking nodes, the store index, the memory that they take, which nodes changed since rows
- * were last drawn. Leaves to others: what each command does (writes.ts, comparisons.ts, removals.ts), rows (state-machine.ts).
+ * Owns: the two roots, walking, putting and taking nodes, the store index, the memory that they take, their proof, and which
+ * changed since the last checkpoint. Leaves to others: what each command does (writes.ts, comparisons.ts, removals.ts), rows (rows.ts).
  *
  * Taking a directory away is one step however much is in it: the directory is unhooked, and what was below it is swept
- * from heap and disk later, in pieces (`sweep`). Until then such an orphan is told apart by not being found in the tree.
+ * from heap and counts later, in pieces (`sweep`). Until then such an orphan is told apart by not being found in the tree.
  */
 import assert from 'node:assert'
 import { ErrorCode } from '../api.ts'
@@ -16,6 +16,7 @@ import { nodeBytes, type Tally } from './footprint.ts'
 import { makeDirectory, type Node } from './node.ts'
 import { type Failure, failure } from './outcome.ts'
 import { ownString, RESERVED_ROOT, ROOT } from './path.ts'
+import { Proof } from './proof.ts'
 
 /** Orphans that asking for the next node to fall due may meet, so that a leader that asks each turn is not held up. */
 const ORPHANS_SKIPPED_MAX = 1000
@@ -45,7 +46,7 @@ export class Keyspace {
   readonly #root = makeDirectory(ROOT, 0, 0, 0, new Children())
   readonly #reserved = makeDirectory(RESERVED_ROOT, 0, 0, 0, new Children())
   readonly #cursor: Cursor = { directory: this.#root, node: undefined, name: '', rest: 0, blocked: undefined }
-  readonly #changed = new Changed()
+  #changed = new Changed()
   /** Contents of removed directories, from the last to the first to be swept. */
   readonly #orphaned: Iterator<Node>[] = []
   /** Directories in which a start left files packed (`packer.ts`). */
@@ -55,6 +56,8 @@ export class Keyspace {
 
   /** When which node falls due. May hold orphans. */
   readonly due = new ExpiryHeap()
+  /** Of all nodes but the two roots. Orphans count until they are swept. */
+  readonly proof = new Proof()
 
   /** An empty tree at a store index. @param tally Packed files count themselves in it. */
   constructor(storeIndex = 0, packed: Children<Node>[] = [], tally: Tally = { bytes: 0 }) {
@@ -151,14 +154,13 @@ export class Keyspace {
       const directory = this.#makeDirectories(cursor, path, index)
       directory.children?.hang(cursor.name, node)
       if (node.deadlineMs !== 0) this.due.add(node)
-      this.#tally.bytes += nodeBytes(node)
+      this.#came(node, undefined)
     } else {
       cursor.directory.children?.hang(cursor.name, node)
       this.due.replace(old, node)
-      this.#tally.bytes += nodeBytes(node) - nodeBytes(old)
+      this.#came(node, old)
     }
     cursor.node = node
-    this.#changed.set(node.key, node)
   }
 
   /** Takes away the node where the last walk ended, with all that is in it. */
@@ -167,10 +169,9 @@ export class Keyspace {
     assert(node !== undefined && node !== this.#root && node !== this.#reserved, 'what is taken away exists')
     cursor.directory.children?.unhang(cursor.name)
     cursor.node = undefined
-    this.due.remove(node)
-    this.#tally.bytes -= nodeBytes(node)
+    this.#went(node)
     this.#changed.set(node.key, undefined)
-    if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
+    if (node.children !== undefined && node.children.size > 0) this.#changed.removeBelow(node)
     return node
   }
 
@@ -219,6 +220,7 @@ export class Keyspace {
     if (children.has(name)) return undefined
     children.hang(name, node)
     this.#tally.bytes += nodeBytes(node)
+    this.proof.add(node)
     if (node.deadlineMs !== 0) this.due.add(node)
     return found
   }
@@ -238,9 +240,16 @@ export class Keyspace {
     return this.#packed.length > 0
   }
 
-  /** Hands over what changed since the last call: the node now at each path, or undefined where there is none. */
+  /** Hands over what changed since the last call. It stays as it is, however the tree moves on. */
   drainChanged(): Iterable<Change> {
-    return this.#changed.drain()
+    const changed = this.#changed
+    this.#changed = new Changed()
+    return changed.values()
+  }
+
+  /** About how much memory came and went since then. */
+  get changedBytes(): number {
+    return this.#changed.bytes
   }
 
   /** True when contents of removed directories wait to be swept. */
@@ -248,8 +257,8 @@ export class Keyspace {
     return this.#orphaned.length > 0
   }
 
-  /** Takes at most `countMax` orphans out of the heap; calls `gone` with each path that holds nothing now. */
-  sweep(countMax: number, gone: (path: string) => void): void {
+  /** Takes at most `countMax` orphans out of the heap, the tally and the proof. */
+  sweep(countMax: number): void {
     for (let count = 0; count < countMax; ) {
       const top = this.#orphaned.at(-1)
       if (top === undefined) return
@@ -258,13 +267,28 @@ export class Keyspace {
         this.#orphaned.pop()
         continue
       }
-      const node = next.value
       count += 1
-      this.#tally.bytes -= nodeBytes(node)
-      this.due.remove(node)
-      if (this.find(node.key) === undefined) gone(node.key)
-      if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
+      this.#went(next.value)
     }
+  }
+
+  #came(node: Node, old: Node | undefined): void {
+    const bytes = nodeBytes(node)
+    const oldBytes = old === undefined ? 0 : nodeBytes(old)
+    this.#tally.bytes += bytes - oldBytes
+    if (old !== undefined) this.proof.remove(old)
+    this.proof.add(node)
+    this.#changed.set(node.key, node)
+    this.#changed.bytes += Math.max(bytes, oldBytes)
+  }
+
+  #went(node: Node): void {
+    const bytes = nodeBytes(node)
+    this.#tally.bytes -= bytes
+    this.#changed.bytes += bytes
+    this.proof.remove(node)
+    this.due.remove(node)
+    if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
   }
 
   #makeDirectories(cursor: Cursor, path: string, index: number): Node {
@@ -275,8 +299,7 @@ export class Keyspace {
       if (slash === -1) break
       const made = makeDirectory(ownString(path.slice(0, slash)), index, 0, 0, new Children())
       directory.children?.hang(path.slice(start, slash), made)
-      this.#tally.bytes += nodeBytes(made)
-      this.#changed.set(made.key, made)
+      this.#came(made, undefined)
       directory = made
       start = slash + 1
     }

@@ -3,13 +3,13 @@
  *
  * Owns: names, units and defaults. Leaves to others: flags (config), what happens at each limit (where it is used).
  */
-import type { HistoryReader } from './history-reader.ts'
+import type { HistoryReader } from './ports.ts'
 
 /** How many events are kept for watchers that look back. All four bounds hold at once. */
 export interface HistoryLimits {
   /** Events that can be looked back to, exact by count. 1,000 gives etcd's window. */
   readonly eventsMax: number
-  /** Bytes of event rows on disk; the oldest rows go, whole. */
+  /** Bytes of the events on disk, with their values; the oldest blocks go, whole. */
   readonly eventsBytesMax: number
   /** Events kept in memory as well. */
   readonly memoryEventsMax: number
@@ -39,10 +39,6 @@ export interface StoreOptions {
    * `setImmediate`; the simulator has a loop of its own.
    */
   readonly nextPass?: (act: () => void) => void
-  /** Hears while a state is restored how many rows were read, and the key of the last. */
-  readonly restoring?: (rows: number, last: Buffer) => void
   /** Asked while a snapshot arrives, with the memory that its nodes take so far. False gives the snapshot up. Default: all fit. */
   readonly admitSnapshot?: (bytes: number) => boolean
-  /** Which generation of rows this state is kept in (rows.ts). Default `FIRST_GENERATION`. */
-  readonly generation?: number
 }

@@ -10,7 +10,7 @@ import type { Siblings } from './keyspace.ts'
 import type { Node } from './node.ts'
 import { PackedFiles, Packing } from './packed-files.ts'
 import type { RowBlock } from './row-block.ts'
-import { createdIndexOfPermanentFile, Section, sectionKey } from './rows.ts'
+import { createdIndexOfPermanentFile, Section } from './rows.ts'
 
 export interface PackingBounds {
   readonly filesMax: number
@@ -32,8 +32,6 @@ export class Packer {
   /** For the tree that these files belong to. */
   readonly tally: Tally = { bytes: 0 }
   readonly #bytesMax: number
-  /** What the keys of all nodes begin with. */
-  readonly #section: Buffer
   #packing: Packing | undefined
   /** How many more may be packed. None once the bytes are used up. */
   #filesLeft: number
@@ -41,10 +39,9 @@ export class Packer {
   #siblings: Siblings | undefined
   #prefix: Buffer = Buffer.alloc(0)
 
-  constructor(bounds: PackingBounds, generation: number) {
+  constructor(bounds: PackingBounds) {
     this.#bytesMax = bounds.bytesMax
     this.#filesLeft = bounds.filesMax
-    this.#section = sectionKey(Section.nodes, generation)
   }
 
   /**
@@ -59,7 +56,7 @@ export class Packer {
     if (this.#filesLeft === 0 || !isPermanentFile(rows, from, directory.createdIndex)) return from
     if (siblings !== this.#siblings) {
       this.#siblings = siblings
-      this.#prefix = Buffer.concat([this.#section, Buffer.from(`${path}/`)])
+      this.#prefix = Buffer.concat([Buffer.from([Section.nodes]), Buffer.from(`${path}/`)])
     }
     const plainTo = endOfPlainFiles(
       rows,

@@ -1,141 +1,103 @@
 /**
  * From rows back to a state machine, row by row.
  *
- * Owns: the order in which rows come, what is built from them, orphans that a crash left (keyspace.ts). Synchronous, so
- * that the simulator restarts its members with it too. Leaves to others: reading rows (disk/load-store.ts), receiving them
+ * Owns: what is built from rows, and which of them belong to no node. Leaves to others: reading rows (disk/checkpoint/), receiving them
  * (snapshot.ts).
  */
 import assert from 'node:assert'
-import { decodeEventRuns, decodeEvents, EventRowWindow, type EventRun, indexOfEventKey } from './event-rows.ts'
+import type { Event } from './event.ts'
+import { EventWindow } from './event-blocks.ts'
+import { decodeEventRuns, decodeEvents, type EventRun, indexOfEventKey } from './event-rows.ts'
 import { History } from './history.ts'
 import { Keyspace, type Siblings } from './keyspace.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from './options.ts'
 import type { Packer } from './packer.ts'
 import type { RowBlock } from './row-block.ts'
-import { type LazyValue, RowSpan } from './row-span.ts'
-import { decodeMarks, decodeNode, type Marks, pathOfKey, Section, zeroMarks } from './rows.ts'
+import { RowSpan } from './row-span.ts'
+import { decodeMarks, decodeNode, type Marks, pathOfKey, proveRow, Section, zeroMarks } from './rows.ts'
 import { StateMachine } from './state-machine.ts'
 
-interface RecentRow {
-  readonly value: LazyValue
-  /** Of its events. */
-  readonly count: number
-}
-
-/** Builds one state from its rows, which must come in key order: events, marks, nodes. */
+/** Builds one state. Parents have to come before their children, and events in order. */
 export class Rebuilder {
   readonly #options: StoreOptions
-  readonly #generation: number
   readonly #packer: Packer | undefined
   readonly #limits: HistoryLimits
-  readonly #eventRows: EventRowWindow
+  readonly #tree: Keyspace
+  readonly #eventWindow: EventWindow
   readonly #runs: EventRun[] = []
   /** The newest event rows, as far as they may fit into memory. */
-  readonly #recent: RecentRow[] = []
+  readonly #recent: { readonly value: Buffer; readonly count: number }[] = []
   #recentBytes = 0
   #recentEvents = 0
   #marks: Marks | undefined
-  #tree: Keyspace | undefined
   #siblings: Siblings | undefined
-  #orphans: Buffer[] = []
-  #rows = 0
 
   /** @param packer Without it every row becomes a node at once. */
-  constructor(options: StoreOptions, generation: number, packer?: Packer) {
+  constructor(options: StoreOptions, packer?: Packer) {
     this.#packer = packer
     this.#options = options
-    this.#generation = generation
     this.#limits = options.history ?? HISTORY_LIMITS_DEFAULT
-    this.#eventRows = new EventRowWindow(this.#limits.eventsBytesMax)
-  }
-
-  /** Rows so far. */
-  get rows(): number {
-    return this.#rows
+    this.#tree = new Keyspace(0, packer?.directories, packer?.tally)
+    this.#eventWindow = new EventWindow(this.#limits.eventsBytesMax)
   }
 
   /** The memory that the nodes so far take. */
   get bytes(): number {
-    return this.#tree?.bytes ?? 0
+    return this.#tree.bytes
   }
 
   /**
-   * Keys of node rows that belong to no node: a removed directory held them, and they were still to be swept when the
-   * process ended. They may be deleted.
+   * Takes a row, and keeps nothing of its bytes.
+   *
+   * @returns false for an orphan: release 1.0.0 sends and keeps the rows of a removed directory until it has swept them.
+   * @throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER.
    */
-  get orphans(): readonly Buffer[] {
-    return this.#orphans
-  }
-
-  /**
-   * Takes a row of this generation, and keeps nothing of its bytes. Throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER.
-   */
-  add(key: Buffer, value: Buffer): void {
-    this.addSpan(new RowSpan(key, value))
+  add(key: Buffer, value: Buffer): boolean {
+    if (key[0] === Section.nodes) return this.addNode(new RowSpan(key, value))
+    if (key[0] === Section.events) this.#addEvents(key, value)
+    else if (key[0] === Section.marks) this.#marks = decodeMarks(value)
+    else assert.fail('a row of a state is an event, node or marks row')
+    return true
   }
 
   /** As `add`. */
-  addSpan(row: RowSpan): void {
-    this.#rows += 1
-    switch (row.section) {
-      case Section.events:
-        this.#addEvents(row)
-        return
-      case Section.marks:
-        this.#marks = decodeMarks(row.value())
-        return
-      case Section.nodes:
-        this.#addNode(row)
-        return
-      default:
-        assert.fail('a row of a state is an event, node or marks row')
-    }
+  addNode(row: RowSpan): boolean {
+    const node = decodeNode(pathOfKey(row.keyBytes, row.keyFrom, row.keyTo), row.bytes, row.from, row.to)
+    this.#siblings = this.#tree.restore(node, this.#siblings)
+    return this.#siblings !== undefined
   }
 
-  /** Takes the next rows as far as they can stay packed. They may be of any section or generation. @returns the first that is left. */
+  /** Takes the next rows as far as they can stay packed. They may be of any section. @returns the first that is left. */
   pack(rows: RowBlock, from: number, to: number): number {
     if (this.#packer === undefined || this.#siblings === undefined) return from
     const left = this.#packer.pack(rows, from, to, this.#siblings)
-    this.#rows += left - from
+    for (let at = from; at < left; at += 1) proveRow(this.#tree.proof, rows.values, rows.valueFrom[at] as number)
     return left
   }
 
-  /** Ends the rows. Of no rows at all an empty store is made. */
-  finish(): StateMachine {
-    const marks = this.#marks ?? zeroMarks()
-    assert(this.#marks !== undefined || this.#rows === 0, 'a state that has rows has marks')
-    return new StateMachine(this.#options, {
-      tree: this.#tree ?? new Keyspace(marks.storeIndex),
-      history: this.#makeHistory(marks),
-      eventRows: this.#eventRows,
-      marks,
-      generation: this.#generation,
-    })
+  /** Notes a block of events that stays on the disk. */
+  noteEvents(runs: readonly EventRun[], bytes: number): void {
+    for (const run of runs) this.#runs.push(run)
+    this.#eventWindow.note((runs[0] as EventRun)[0], (runs.at(-1) as EventRun)[1], bytes)
   }
 
-  #addNode(row: RowSpan): void {
-    const node = decodeNode(pathOfKey(row.keyBytes, row.keyFrom, row.keyTo), row.bytes, row.from, row.to)
-    this.#tree ??= new Keyspace(this.#marks?.storeIndex ?? 0, this.#packer?.directories, this.#packer?.tally)
-    this.#siblings = this.#tree.restore(node, this.#siblings)
-    if (this.#siblings === undefined) this.#orphans.push(Buffer.from(row.key()))
+  /** Ends the rows. Of no rows at all an empty store is made. The arguments are for a caller that has not added them as rows. */
+  finish(marks = this.#marks, recent = this.#recent.flatMap(({ value }) => decodeEvents(value))): StateMachine {
+    assert(marks !== undefined || this.#tree.proof.count + this.#runs.length === 0, 'a state that has rows has marks')
+    const state = { tree: this.#tree, eventWindow: this.#eventWindow, marks: marks ?? zeroMarks() }
+    this.#tree.advanceTo(state.marks.storeIndex)
+    return new StateMachine(this.#options, { ...state, history: this.#makeHistory(state.marks, recent) })
   }
 
-  #addEvents(row: RowSpan): void {
-    const runs = decodeEventRuns(row.head())
-    const first = indexOfEventKey(row.key())
-    assert(runs[0]?.[0] === first, 'an event row is filed under its first event')
-    const value = row.keep()
-    let count = 0
-    for (const run of runs) {
-      this.#runs.push(run)
-      count += run[1] - run[0] + 1
-    }
-    this.#eventRows.note(first, (runs.at(-1) as EventRun)[1], value.length)
-    this.#recent.push({ value, count })
+  #addEvents(key: Buffer, value: Buffer): void {
+    const runs = decodeEventRuns(value)
+    assert(runs[0]?.[0] === indexOfEventKey(key), 'an event row is filed under its first event')
+    this.noteEvents(runs, value.length)
+    const count = runs.reduce((sum, [first, last]) => sum + last - first + 1, 0)
+    this.#recent.push({ value: Buffer.from(value), count })
     this.#recentBytes += value.length
     this.#recentEvents += count
-    for (;;) {
-      const oldest = this.#recent[0] as RecentRow
+    for (let oldest = this.#recent[0]; oldest !== undefined; oldest = this.#recent[0]) {
       const enough = this.#recentEvents - oldest.count >= this.#limits.memoryEventsMax
       const full = this.#recentBytes > this.#limits.memoryBytesMax && this.#recent.length > 1
       if (!enough && !full) return
@@ -145,15 +107,13 @@ export class Rebuilder {
     }
   }
 
-  #makeHistory(marks: Marks): History {
+  #makeHistory(marks: Marks, recent: readonly Event[]): History {
     const history = new History(this.#limits, marks.clearedTo)
     for (const [first, last] of this.#runs) history.noteIndexes(first, last)
-    history.drawn(marks.storeIndex)
-    const recent = this.#recent.flatMap(({ value }) => decodeEvents(value.read()))
-    const first = recent[0]
-    if (first !== undefined && first.index !== this.#runs[0]?.[0] && first.index > history.clearedTo) {
-      history.beginMemoryAt(first.index)
-    }
+    history.saved(marks.storeIndex)
+    const last = this.#runs.at(-1)?.[1]
+    const from = recent[0]?.index ?? (last === undefined ? undefined : last + 1)
+    if (from !== undefined && from !== this.#runs[0]?.[0] && from > history.clearedTo) history.beginMemoryAt(from)
     for (const event of recent) history.remember(event)
     return history
   }

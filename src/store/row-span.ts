@@ -5,12 +5,6 @@
  * building the node. Whoever hands a span over may reuse it and its bytes for the next row.
  */
 
-/** A value that is made only if it is asked for. It keeps bytes of its own. */
-export interface LazyValue {
-  readonly length: number
-  read(): Buffer
-}
-
 export class RowSpan {
   /** The key lies in these, from `keyFrom` up to `keyTo`. */
   keyBytes: Buffer
@@ -20,8 +14,6 @@ export class RowSpan {
   bytes: Buffer
   from = 0
   to: number
-  /** Of a compressed row of events. The span then shows only the head of the value. */
-  #whole: LazyValue | undefined
 
   constructor(key: Buffer, value: Buffer) {
     this.keyBytes = key
@@ -40,30 +32,12 @@ export class RowSpan {
   }
 
   value(): Buffer {
-    return this.#whole?.read() ?? this.head()
-  }
-
-  /** The value, or as much of a row of events as holds their indexes. */
-  head(): Buffer {
     return this.bytes.subarray(this.from, this.to)
-  }
-
-  /** The value in a form that outlives the span. */
-  keep(): LazyValue {
-    if (this.#whole !== undefined) return this.#whole
-    const copy = Buffer.from(this.value())
-    return { length: copy.length, read: () => copy }
   }
 
   setValue(bytes: Buffer, from = 0, to = bytes.length): void {
     this.bytes = bytes
     this.from = from
     this.to = to
-    this.#whole = undefined
-  }
-
-  setHead(head: Buffer, whole: LazyValue): void {
-    this.setValue(head)
-    this.#whole = whole
   }
 }

@@ -1,14 +1,9 @@
 /**
- * What bytes are in LevelDB: the sections, generations, keys, and the rows of nodes and marks.
+ * A state as rows: the form in which snapshots carry it, and in which a checkpoint keeps its nodes.
  *
- * Owns: key layout and order, format version, node and marks encoding. Leaves to others: event rows (event-rows.ts),
- * raft's rows (the replica, in its section), writing them (disk/database.ts).
+ * Owns: the sections, keys, and the rows of nodes and marks. Leaves to others: event rows (event-rows.ts), writing them (disk/checkpoint/).
  *
- * A key is `<section> <generation u32> …`. All rows of one state share a generation, so that a received snapshot can be
- * staged beside the live rows and switched to by one row. Nodes follow each other in byte order of their paths, so a
- * parent always comes before its children.
- *
- * Format history: 1, first. 2, each row but that of the format carries a checksum (disk/row-checksum.ts).
+ * A key is `<section> …`. In byte order of the keys a parent always comes before its children.
  */
 import assert from 'node:assert'
 import type { StoreStatsJson } from '../api.ts'
@@ -16,39 +11,31 @@ import { ByteReader, type ByteWriter, f64At, utf8At } from './bytes.ts'
 import { Children } from './children.ts'
 import { StoreError } from './errors.ts'
 import { makeDirectory, makeFile, type Node } from './node.ts'
+import type { Proof } from './proof.ts'
 
 /** One change of one key, to be written. The property names are those of LevelDB batches. */
 export type Row =
   | { readonly type: 'put'; readonly key: Buffer; readonly value: Buffer }
   | { readonly type: 'del'; readonly key: Buffer }
 
-/** First byte of every key. On disk; never reuse one. */
+/** A row that is there. */
+export type StateRow = readonly [key: Buffer, value: Buffer]
+
+/** First byte of every key. On disk and in snapshots; never reuse one. */
 export const Section = {
-  /** `e <generation> <index u64>`: the events of a turn, by their first index. */
+  /** `e <index u64>`: events that follow each other, by their first index. */
   events: 0x65,
-  /** `f`: the format version of the whole database. `f …`: the database's own (disk/data-directory.ts). */
-  format: 0x66,
-  /** `g`: the generation that counts. */
-  generation: 0x67,
-  /** `m <generation>`: the marks. */
+  /** `m`: the marks. */
   marks: 0x6d,
-  /** `n <generation> <path>`: a node. */
+  /** `n <path>`: a node. */
   nodes: 0x6e,
-  /** `r …`: the replica's. Nothing in store/ touches it. */
-  raft: 0x72,
 } as const
 export type Section = (typeof Section)[keyof typeof Section]
-
-/** Format that this release reads and writes. */
-export const FORMAT_VERSION = 2
-
-/** The generation of a data directory that was never switched. */
-export const FIRST_GENERATION = 1
 
 /** The counters that are kept: all of `/v2/stats/store` but the number of watchers. */
 export type Counters = Omit<StoreStatsJson, 'watchers'>
 
-/** Where a state stands. One row, written with every turn that applied anything. */
+/** Where a state stands. One row. */
 export interface Marks {
   readonly appliedIndex: number
   /** Term of the entry at `appliedIndex`. */
@@ -62,73 +49,18 @@ export interface Marks {
   readonly counters: Counters
 }
 
-/** A half-open range of keys. */
-export interface KeyRange {
-  readonly gte: Buffer
-  readonly lt: Buffer
-}
-
-/** Where the format version stands. */
-export const FORMAT_KEY: Buffer = Buffer.from([Section.format])
-
-/** Where the current generation stands. */
-export const GENERATION_KEY: Buffer = Buffer.from([Section.generation])
-
-/** Bytes in front of the part of a key that belongs to its section. */
-export const KEY_PREFIX_BYTES = 5
-
-/** The row that makes `generation` the one that counts. Written by the replica when it switches. */
-export function currentGenerationRow(generation: number): Row {
-  const value = Buffer.alloc(4)
-  value.writeUInt32BE(generation)
-  return { type: 'put', key: GENERATION_KEY, value }
-}
-
-/** Reads that row's value; undefined (no such row) is the first generation. */
-export function readGeneration(value: Buffer | undefined): number {
-  if (value === undefined) return FIRST_GENERATION
-  const reader = new ByteReader(value)
-  const generation = reader.u32()
-  reader.end()
-  return generation
-}
-
-/** A key, or the beginning of keys, of a generation's section. */
-export function sectionKey(section: Section, generation: number): Buffer {
-  const key = Buffer.alloc(KEY_PREFIX_BYTES)
-  key[0] = section
-  key.writeUInt32BE(generation, 1)
-  return key
-}
-
-/** All keys of one section of one generation. */
-export function sectionRange(section: Section, generation: number): KeyRange {
-  return { gte: sectionKey(section, generation), lt: sectionKey(section, generation + 1) }
-}
-
-/** All keys of one generation: three ranges, one per section. */
-export function generationRanges(generation: number): readonly KeyRange[] {
-  return [Section.events, Section.marks, Section.nodes].map((section) => sectionRange(section, generation))
-}
-
-/** The least key greater than `key`: where reading goes on behind it. */
-export function keyAfter(key: Buffer): Buffer {
-  const next = Buffer.alloc(key.length + 1)
-  key.copy(next)
-  return next
-}
+export const MARKS_KEY: Buffer = Buffer.from([Section.marks])
 
 /** The key of the node at `path`. */
-export function nodeKey(writer: ByteWriter, generation: number, path: string): Buffer {
+export function nodeKey(writer: ByteWriter, path: string): Buffer {
   writer.u8(Section.nodes)
-  writer.u32(generation)
   writer.text(path)
   return writer.finish()
 }
 
 /** The path in a node's key. */
 export function pathOfKey(key: Buffer, from = 0, to = key.length): string {
-  return utf8At(key, from + KEY_PREFIX_BYTES, to)
+  return utf8At(key, from + 1, to)
 }
 
 const NODE_DIR = 1
@@ -137,6 +69,12 @@ const NODE_CHANGED = 4
 
 /** A node's row value. Children are rows of their own. */
 export function encodeNode(writer: ByteWriter, node: Node): Buffer {
+  writeNode(writer, node)
+  return writer.finish()
+}
+
+/** The same, as a part of the piece that `writer` builds. */
+export function writeNode(writer: ByteWriter, node: Node): void {
   const changed = node.modifiedIndex !== node.createdIndex
   const due = node.deadlineMs !== 0
   writer.u8((node.dir ? NODE_DIR : 0) | (due ? NODE_TTL : 0) | (changed ? NODE_CHANGED : 0))
@@ -147,7 +85,14 @@ export function encodeNode(writer: ByteWriter, node: Node): Buffer {
     writer.f64(node.expirationMs)
   }
   if (node.value !== undefined) writer.text(node.value)
-  return writer.finish()
+}
+
+/** Counts the node whose row begins at `from`, without making it. The row has passed its checksum. */
+export function proveRow(proof: Proof, bytes: Buffer, from: number): void {
+  const flags = bytes[from] as number
+  const modifiedAt = from + ((flags & NODE_CHANGED) === 0 ? 1 : 9)
+  const deadlineMs = (flags & NODE_TTL) === 0 ? 0 : f64At(bytes, modifiedAt + 8)
+  proof.addVersion(f64At(bytes, from + 1), f64At(bytes, modifiedAt), deadlineMs)
 }
 
 /** Rebuilds a node from its row; a directory comes back empty. Throws StoreError MUSTER_DATA_DAMAGED. */

@@ -1,35 +1,27 @@
 /**
- * A whole state as a stream of bytes: sent from a view of one applied index, staged beside the live rows where it arrives.
+ * A whole state as a stream of bytes: sent from memory, and rebuilt beside the live state where it arrives.
  *
- * Owns: the stream's format, its checksum and counts, bounded chunks and batches. Leaves to others: carrying it
- * (peer/snapshot-send.ts), when to send and whether to accept (replica), switching generations (replica, by
- * `currentGenerationRow`).
+ * Owns: the stream's format, its checksum and counts, bounded chunks. Leaves to others: carrying it (peer/snapshot-send.ts), when to send
+ * and whether to accept (replica/snapshots.ts).
  *
  * Format history: 1, first. `MSNP`, version, then records: section (u8), key length and value length (u32 each), the
- * key behind its generation, the value; marks first, then events, then nodes, as on disk. The end record is a zero byte,
+ * key behind its section, the value; marks first, then events, then nodes, parents first. The end record is a zero byte,
  * the number of records (f64) and the CRC-32 of every byte before that record.
  */
+import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
 import { ByteWriter } from './bytes.ts'
+import type { Image } from './cut.ts'
 import { StoreError } from './errors.ts'
-import { eventHeadBytes } from './event-rows.ts'
+import type { Event } from './event.ts'
+import { blocksOf } from './event-blocks.ts'
+import { encodeEvents, eventHeadBytes, eventKey } from './event-rows.ts'
+import { Intake } from './intake.ts'
+import type { Node } from './node.ts'
 import type { StoreOptions } from './options.ts'
-import type { Disk, DiskEntry, DiskView } from './ports.ts'
-import { Rebuilder } from './rebuild.ts'
-import {
-  decodeMarks,
-  GENERATION_KEY,
-  generationRanges,
-  KEY_PREFIX_BYTES,
-  keyAfter,
-  type Marks,
-  type Row,
-  readGeneration,
-  Section,
-  sectionKey,
-  sectionRange,
-  zeroMarks,
-} from './rows.ts'
+import type { HistoryReader, RowSink } from './ports.ts'
+import { Proof } from './proof.ts'
+import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, Section, type StateRow } from './rows.ts'
 import type { StateMachine } from './state-machine.ts'
 
 const MAGIC = Buffer.from('MSNP\x01', 'latin1')
@@ -52,59 +44,36 @@ const ROW_BYTES_MAX: ReadonlyMap<number, { readonly key: number; readonly value:
 ])
 /** Each event costs far more memory than its 8 bytes in a row's head. Members write at most 16,384 into one row. */
 const EVENT_HEAD_BYTES_MAX = MIB
-/** Rows and bytes of one batch while staging, and of one read while sending. */
-const BATCH_ROWS_MAX = 1000
-const BATCH_BYTES_MAX = 1024 * 1024
-
-/** A state that can be sent. */
-export interface OutgoingSnapshot {
-  /** Where the state stands. */
-  readonly marks: Marks
-  /** Its bytes, at most `CHUNK_BYTES_MAX` at a time. To be read once; needs the view until it ends. */
-  chunks(): AsyncIterable<Buffer>
-}
-
-/** A state that arrived whole. */
-export interface StagedSnapshot {
-  /** Rebuilt, not in use yet: `StateMachine.install` takes it. */
-  readonly stateMachine: StateMachine
-  readonly marks: Marks
-  readonly generation: number
-  /** Records received. */
-  readonly rows: number
-}
 
 /**
- * Prepares to send the state that a view shows. The view stays the caller's to close, after the last chunk. What is
- * not synced may be missing in a view: `disk.write([], true)` before opening it.
+ * The bytes of an image, at most `CHUNK_BYTES_MAX` at a time.
+ *
+ * @param history has to keep the events that were on disk when the image was taken.
+ * @param pause lets others have the loop, after each chunk.
+ * @throws StoreError MUSTER_DATA_DAMAGED when events cannot be read. The next image does without them.
  */
-export async function openSnapshot(view: DiskView): Promise<OutgoingSnapshot> {
-  const [pointer] = await view.entries(GENERATION_KEY, keyAfter(GENERATION_KEY), { limit: 1 })
-  const generation = readGeneration(pointer?.[1])
-  const marksKey = sectionKey(Section.marks, generation)
-  const [found] = await view.entries(marksKey, keyAfter(marksKey), { limit: 1 })
-  const marks = found === undefined ? zeroMarks() : decodeMarks(found[1])
-  return { marks, chunks: () => sendRows(view, generation) }
-}
-
-async function* sendRows(view: DiskView, generation: number): AsyncGenerator<Buffer, void, void> {
+export async function* sendState(
+  image: Image,
+  history: HistoryReader,
+  pause: () => Promise<void>,
+): AsyncGenerator<Buffer, void, void> {
   const writer = new ByteWriter()
   writer.bytes(MAGIC)
   let checksum = 0
   let records = 0
-  for (const section of [Section.marks, Section.events, Section.nodes]) {
-    const range = sectionRange(section, generation)
-    for (let from = range.gte; ; ) {
-      const entries = await view.entries(from, range.lt, { limit: BATCH_ROWS_MAX, bytesMax: CHUNK_BYTES_MAX })
-      const last = entries.at(-1)
-      if (last === undefined) break
-      addRecords(writer, section, entries)
-      records += entries.length
-      from = keyAfter(last[0])
+  for await (const rows of rowsOf(image, history)) {
+    for (const [key, value] of rows) {
+      writer.u8(key[0] as number)
+      writer.u32(key.length - 1)
+      writer.u32(value.length)
+      writer.bytes(key.subarray(1))
+      writer.bytes(value)
+      records += 1
       if (writer.length < CHUNK_BYTES_MAX) continue
       const chunk = writer.finish()
       checksum = crc32(chunk, checksum)
       yield* cut(chunk)
+      await pause()
     }
   }
   const rest = writer.finish()
@@ -115,15 +84,44 @@ async function* sendRows(view: DiskView, generation: number): AsyncGenerator<Buf
   yield* cut(Buffer.concat([rest, end]))
 }
 
-function addRecords(writer: ByteWriter, section: Section, entries: readonly DiskEntry[]): void {
-  writer.expect(entries.reduce((bytes, [key, value]) => bytes + RECORD_HEAD_BYTES + key.length + value.length, 0))
-  for (const [key, value] of entries) {
-    writer.u8(section)
-    writer.u32(key.length - KEY_PREFIX_BYTES)
-    writer.u32(value.length)
-    writer.bytes(key.subarray(KEY_PREFIX_BYTES))
-    writer.bytes(value)
+/** Each row holds until the next is asked for. */
+async function* rowsOf(image: Image, history: HistoryReader): AsyncGenerator<Iterable<StateRow>, void, void> {
+  const { marks, recent } = image
+  const writer = new ByteWriter()
+  yield [[MARKS_KEY, encodeMarks(writer, marks)]]
+  const memoryFrom = recent[0]?.index ?? marks.storeIndex + 1
+  for (let from = marks.clearedTo + 1; from < memoryFrom; ) {
+    const events = await history.read(from)
+    if ('lostTo' in events) {
+      image.lost(events.lostTo)
+      const what = `past events up to index ${events.lostTo} are damaged on the disk, and were given up`
+      throw new StoreError('MUSTER_DATA_DAMAGED', `cannot finish the snapshot: ${what}; try again`)
+    }
+    yield eventRows(
+      writer,
+      events.filter(({ index }) => index < memoryFrom),
+    )
+    from = (events.at(-1)?.index ?? memoryFrom) + 1
   }
+  yield eventRows(writer, recent)
+  yield nodeRows(writer, image)
+}
+
+function* eventRows(writer: ByteWriter, all: readonly Event[]): Generator<StateRow, void, void> {
+  for (const { events } of blocksOf(all)) {
+    writer.rewind()
+    yield [eventKey((events[0] as Event).index), encodeEvents(writer, events)]
+  }
+}
+
+function* nodeRows(writer: ByteWriter, image: Image): Generator<StateRow, void, void> {
+  const proof = new Proof()
+  for (const [path, node] of image.nodes) {
+    proof.add(node as Node)
+    writer.rewind()
+    yield [nodeKey(writer, path), encodeNode(writer, node as Node)]
+  }
+  assert(proof.equals(image.proof), 'a snapshot has every node that the state has counted, and no other')
 }
 
 function* cut(bytes: Buffer): Generator<Buffer, void, void> {
@@ -131,24 +129,21 @@ function* cut(bytes: Buffer): Generator<Buffer, void, void> {
 }
 
 /**
- * Receives a snapshot: writes its rows under `generation`, where nothing may be yet, and rebuilds its state beside the live
- * one. Rows are not synced; the synced batch that switches generations comes after them.
+ * Receives a snapshot: hands its rows to `sink`, and rebuilds its state. `StateMachine.install` takes that.
  *
  * @throws StoreError MUSTER_SNAPSHOT_BROKEN when the stream is cut short, damaged, too large, or ends with an error (its `cause`);
- *   MUSTER_DISK_FAILED. The rows of the generation are gone then.
+ *   MUSTER_DISK_FAILED.
  */
-export async function stageSnapshot(
-  disk: Disk,
-  generation: number,
+export async function receiveState(
   chunks: AsyncIterable<Buffer>,
+  sink: RowSink,
   options: StoreOptions = {},
-): Promise<StagedSnapshot> {
-  const receiver = new Receiver(disk, generation, options)
+): Promise<StateMachine> {
+  const receiver = new Receiver(sink, options)
   try {
     for await (const chunk of chunks) await receiver.take(chunk)
     return await receiver.finish()
   } catch (error) {
-    for (const { gte, lt } of generationRanges(generation)) await disk.clearRange(gte, lt)
     if (error instanceof StoreError && (error.code === 'MUSTER_DISK_FAILED' || error.code === 'MUSTER_SNAPSHOT_BROKEN'))
       throw error
     const why = error instanceof Error ? error.message : String(error)
@@ -160,9 +155,7 @@ export async function stageSnapshot(
 type Stage = 'magic' | 'records' | 'ended'
 
 class Receiver {
-  readonly #disk: Disk
-  readonly #generation: number
-  readonly #rebuilder: Rebuilder
+  readonly #intake: Intake
   readonly #admit: StoreOptions['admitSnapshot']
   #stage: Stage = 'magic'
   /** Bytes received and not yet used. */
@@ -171,15 +164,10 @@ class Receiver {
   /** Bytes without which the next step cannot be taken. */
   #wanted = MAGIC.length
   #checksum = 0
-  #rows: Row[] = []
-  #rowBytes = 0
-  /** The marks come first, but a state is rebuilt from them after its events. */
-  #marksRow: Row | undefined
+  #records = 0
 
-  constructor(disk: Disk, generation: number, options: StoreOptions) {
-    this.#disk = disk
-    this.#generation = generation
-    this.#rebuilder = new Rebuilder(options, generation)
+  constructor(sink: RowSink, options: StoreOptions) {
+    this.#intake = new Intake(sink, options)
     this.#admit = options.admitSnapshot
   }
 
@@ -197,20 +185,10 @@ class Receiver {
     if ((this.#stage as Stage) === 'ended' && this.#pendingBytes > 0) throw broken('bytes follow its end')
   }
 
-  async finish(): Promise<StagedSnapshot> {
+  async finish(): Promise<StateMachine> {
     if (this.#stage !== 'ended') throw broken('it was cut short')
-    for (const key of this.#rebuilder.orphans) {
-      this.#rows.push({ type: 'del', key })
-      if (this.#rows.length >= BATCH_ROWS_MAX) await this.#flush()
-    }
     await this.#flush()
-    const stateMachine = this.#rebuilder.finish()
-    return {
-      stateMachine,
-      marks: stateMachine.marks,
-      generation: this.#generation,
-      rows: this.#rebuilder.rows,
-    }
+    return this.#intake.finish()
   }
 
   /** Uses the complete records in front; says how many bytes that were, and how many it needs to go on. */
@@ -244,13 +222,13 @@ class Receiver {
       this.#wanted = head + keyBytes + valueBytes
       if (left < this.#wanted) break
       const valueAt = at + head + keyBytes
-      this.#record(
+      const isFull = this.#record(
         bytes[at] as Section,
         bytes.subarray(at + head, valueAt),
         bytes.subarray(valueAt, valueAt + valueBytes),
       )
       at += this.#wanted
-      if (this.#rows.length < BATCH_ROWS_MAX && this.#rowBytes < BATCH_BYTES_MAX) continue
+      if (!isFull) continue
       this.#checksum = crc32(bytes.subarray(checked, at), this.#checksum)
       checked = at
       await this.#flush()
@@ -259,44 +237,24 @@ class Receiver {
     return at
   }
 
-  #record(section: Section, suffix: Buffer, value: Buffer): void {
+  #record(section: Section, suffix: Buffer, value: Buffer): boolean {
     if (section === Section.events && eventHeadBytes(value) > EVENT_HEAD_BYTES_MAX) {
       throw broken('it holds a row with an impossible number of events')
     }
-    const key = Buffer.concat([sectionKey(section, this.#generation), suffix])
-    const row: Row = { type: 'put', key, value }
-    if (section === Section.marks) {
-      if (this.#marksRow !== undefined || this.#rebuilder.rows > 0) throw broken('its marks are not in front')
-      this.#marksRow = row
-    } else {
-      if (section === Section.nodes) this.#addMarks()
-      this.#rebuilder.add(key, value)
-    }
-    this.#rows.push(row)
-    this.#rowBytes += key.length + value.length
+    if (section === Section.marks && this.#records > 0) throw broken('its marks are not in front')
+    this.#records += 1
+    return this.#intake.add(Buffer.concat([Buffer.from([section]), suffix]), value)
   }
 
   #end(end: Buffer): void {
-    this.#addMarks()
-    if (end.readDoubleBE(1) !== this.#rebuilder.rows) throw broken('rows are missing')
+    if (end.readDoubleBE(1) !== this.#records) throw broken('rows are missing')
     if (end.readUInt32BE(9) !== this.#checksum) throw broken('its checksum is wrong')
     this.#stage = 'ended'
   }
 
-  #addMarks(): void {
-    const row = this.#marksRow
-    if (row?.type !== 'put') return
-    this.#marksRow = undefined
-    this.#rebuilder.add(row.key, row.value)
-  }
-
   async #flush(): Promise<void> {
-    if (this.#admit?.(this.#rebuilder.bytes) === false) throw broken('it does not fit into the memory of this member')
-    if (this.#rows.length === 0) return
-    const rows = this.#rows
-    this.#rows = []
-    this.#rowBytes = 0
-    await this.#disk.write(rows, false)
+    if (this.#admit?.(this.#intake.bytes) === false) throw broken('it does not fit into the memory of this member')
+    await this.#intake.flush()
   }
 }
 

@@ -1,7 +1,7 @@
 /**
- * apply(entry, command) → outcome, events, rows. The only thing that changes state.
+ * apply(entry, command) → outcome, events. The only thing that changes state.
  *
- * Owns: the order of what applying does, the marks, the rows of a turn, replacing the whole state by a snapshot's.
+ * Owns: the order of what applying does, the marks, cuts and images, replacing the whole state by a snapshot's.
  * Leaves to others: what each command means (writes, comparisons, removals, members, auth-table), the log, the disk.
  *
  * Deterministic: members that applied the same entries have equal trees, indexes, clocks and counters of writes.
@@ -9,13 +9,13 @@
 import assert from 'node:assert'
 import { ErrorCode, type StoreStatsJson } from '../api.ts'
 import { AuthTable, putAuth } from './auth-table.ts'
-import { ByteWriter } from './bytes.ts'
 import type { AdvanceIndexCommand, AuthCommand, Command, PutMemberCommand } from './command.ts'
 import { compareAndDelete, compareAndSwap } from './comparisons.ts'
 import { countOutcome, statsJson } from './counters.ts'
+import { type Cut, type Image, takeNodes } from './cut.ts'
 import { digestSteps, digestTree } from './digest.ts'
 import { type Event, makeEvent } from './event.ts'
-import { EventRowWindow } from './event-rows.ts'
+import { EventWindow, lastIndexOf } from './event-blocks.ts'
 import { History } from './history.ts'
 import { Keyspace } from './keyspace.ts'
 import type { Landmarks } from './landmarks.ts'
@@ -25,18 +25,7 @@ import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from './options.ts'
 import type { Outcome } from './outcome.ts'
 import { ROOT } from './path.ts'
 import { expire, remove } from './removals.ts'
-import {
-  type Counters,
-  encodeMarks,
-  encodeNode,
-  FIRST_GENERATION,
-  type Marks,
-  nodeKey,
-  type Row,
-  Section,
-  sectionKey,
-  zeroMarks,
-} from './rows.ts'
+import { type Counters, type Marks, zeroMarks } from './rows.ts'
 import { WatchHub } from './watch.ts'
 import { create, set, update } from './writes.ts'
 
@@ -52,9 +41,8 @@ export interface AppliedEntry {
 export interface State {
   readonly tree: Keyspace
   readonly history: History
-  readonly eventRows: EventRowWindow
+  readonly eventWindow: EventWindow
   readonly marks: Marks
-  readonly generation: number
 }
 
 /** Somebody who waits for the state at one applied index. */
@@ -63,7 +51,7 @@ interface Awaited {
   readonly reached: (isExact: boolean) => void
 }
 
-/** Orphans swept when rows are drawn (keyspace.ts), so that removing a huge directory stalls nothing. */
+/** Orphans swept in one step (keyspace.ts), so that removing a huge directory stalls nothing. */
 const SWEPT_MAX = 5000
 
 /** The state of one replica. One object for its whole life. */
@@ -72,19 +60,16 @@ export class StateMachine {
   readonly members = new MemberList(() => this.#tree)
   /** Users, roles, and whether requests are judged by them. */
   readonly auth: AuthTable
-  readonly #writer = new ByteWriter()
   #tree: Keyspace
   #history: History
-  #eventRows: EventRowWindow
-  #generation: number
+  #eventWindow: EventWindow
   #appliedIndex: number
   #appliedTerm: number
   #clockMs: number
   #counters: Counters
-  /** Events of this turn, not yet in rows. */
+  /** Events since the last cut, and the entries that made them. */
   #events: Event[] = []
-  /** Something was applied since rows were last drawn. */
-  #moved = false
+  #entryIndexes: number[] = []
   #awaited: Awaited | undefined
 
   /** @param state What was read from rows; without it the store is empty. */
@@ -93,8 +78,7 @@ export class StateMachine {
     const marks = state?.marks ?? zeroMarks()
     this.#tree = state?.tree ?? new Keyspace()
     this.#history = state?.history ?? new History(limits, marks.clearedTo)
-    this.#eventRows = state?.eventRows ?? new EventRowWindow(limits.eventsBytesMax)
-    this.#generation = state?.generation ?? options.generation ?? FIRST_GENERATION
+    this.#eventWindow = state?.eventWindow ?? new EventWindow(limits.eventsBytesMax)
     this.#appliedIndex = marks.appliedIndex
     this.#appliedTerm = marks.appliedTerm
     this.#clockMs = marks.stampMs
@@ -111,11 +95,6 @@ export class StateMachine {
   /** Recent events. Another object after `install`. */
   get history(): History {
     return this.#history
-  }
-
-  /** The generation that rows are drawn for. */
-  get generation(): number {
-    return this.#generation
   }
 
   /** What clients see as `X-Etcd-Index`. */
@@ -168,7 +147,6 @@ export class StateMachine {
     this.#appliedIndex = entry.index
     this.#appliedTerm = entry.term
     this.#clockMs = entry.stampMs
-    this.#moved = true
     const outcome = command === undefined ? undefined : this.#carryOut(command, entry.term)
     if (this.#awaited !== undefined) this.#tellAwaited(this.#awaited)
     return outcome
@@ -196,7 +174,6 @@ export class StateMachine {
     assert(this.#appliedIndex === 0 && this.storeIndex === 0, 'a cluster is founded once')
     for (const member of members) putMember(this.#tree, member)
     this.members.refresh()
-    this.#moved = true
   }
 
   /**
@@ -213,33 +190,44 @@ export class StateMachine {
     else this.#counters.getsFail += 1
   }
 
-  /** Events whose rows were not drawn yet. They stay in memory whatever its bounds, so rows are drawn now and then. */
-  get undrainedEvents(): number {
-    return this.#events.length
+  /** About how much memory came and went since the last cut. The next one frees it. */
+  get unsavedBytes(): number {
+    return this.#tree.changedBytes
   }
 
-  /** What removed directories held is still being swept: rows should be drawn soon, though nothing else asks for it. */
+  /** What removed directories held is still being swept. A cut or an image would have to do all of that in one step. */
   get sweeping(): boolean {
     return this.#tree.hasOrphans
   }
 
-  /** The rows of everything applied since the last call, marks last; none when nothing was. */
-  drainRows(): Row[] {
-    const rows: Row[] = []
-    if (!this.#moved && !this.#tree.hasOrphans) return rows
-    this.#moved = false
-    const writer = this.#writer
-    const generation = this.#generation
-    for (const [path, node] of this.#tree.drainChanged()) {
-      const key = nodeKey(writer, generation, path)
-      rows.push(node === undefined ? { type: 'del', key } : { type: 'put', key, value: encodeNode(writer, node) })
+  /** Sweeps a piece of it. */
+  sweep(): void {
+    this.#tree.sweep(SWEPT_MAX)
+  }
+
+  /** Takes what was applied since the last cut. @param isWhole With all nodes, for a checkpoint that begins anew. */
+  cut(isWhole = false): Cut {
+    const history = this.#history
+    const from = this.#events.findLastIndex(({ index }) => index <= history.clearedTo) + 1
+    const blocks = this.#eventWindow.add(this.#events.slice(from), this.#entryIndexes.slice(from))
+    this.#events = []
+    this.#entryIndexes = []
+    history.clear(this.#eventWindow.trim(history.clearedTo))
+    const { marks, proof } = this.#settled()
+    const changed = this.#tree.drainChanged()
+    return {
+      ...{ marks, proof, isWhole },
+      changes: isWhole ? takeNodes(this.#tree) : changed,
+      blocks: blocks.filter((block) => lastIndexOf(block) > marks.clearedTo),
+      saved: () => history.saved(marks.storeIndex),
     }
-    if (this.#tree.hasOrphans) {
-      this.#tree.sweep(SWEPT_MAX, (path) => rows.push({ type: 'del', key: nodeKey(writer, generation, path) }))
-    }
-    this.#drainEvents(rows)
-    rows.push({ type: 'put', key: sectionKey(Section.marks, generation), value: encodeMarks(writer, this.marks) })
-    return rows
+  }
+
+  /** Takes all of this moment that is in memory. */
+  image(): Image {
+    const history = this.#history
+    const lost = (index: number): void => history.clear(index)
+    return { ...this.#settled(), nodes: takeNodes(this.#tree), recent: history.inMemory(), lost }
   }
 
   /** Of tree, members, store index and clock: equal on members at an equal applied index. Walks the whole tree. */
@@ -253,27 +241,30 @@ export class StateMachine {
   }
 
   /**
-   * Becomes what `staged` is (a state rebuilt from a snapshot, in a generation of its own). Watchers stay, and look back
-   * for what they missed. Rows not yet drawn are forgotten: they are of a generation that no longer counts.
+   * Becomes what `staged` is (a state rebuilt from a snapshot). Watchers stay, and look back for what they missed.
+   * What no cut has taken yet is forgotten.
    */
   install(staged: StateMachine): void {
     assert(staged.#appliedIndex >= this.#appliedIndex, 'a snapshot does not lead back')
-    assert(staged.#generation !== this.#generation, 'a snapshot has a generation of its own')
     const missedFrom = this.storeIndex + 1
     this.#tree = staged.#tree
     this.#history = staged.#history
-    this.#eventRows = staged.#eventRows
-    this.#generation = staged.#generation
+    this.#eventWindow = staged.#eventWindow
     this.#appliedIndex = staged.#appliedIndex
     this.#appliedTerm = staged.#appliedTerm
     this.#clockMs = staged.#clockMs
     this.#counters = staged.#counters
     this.#events = []
-    this.#moved = true
+    this.#entryIndexes = []
     this.members.refresh()
     this.auth.refresh()
     this.watchers.resume(missedFrom)
     if (this.#awaited !== undefined) this.#tellAwaited(this.#awaited)
+  }
+
+  #settled(): Pick<Cut, 'marks' | 'proof'> {
+    this.#tree.sweep(Number.POSITIVE_INFINITY)
+    return { marks: { ...this.marks, counters: { ...this.#counters } }, proof: this.#tree.proof.data }
   }
 
   #tellAwaited(awaited: Awaited): void {
@@ -352,17 +343,7 @@ export class StateMachine {
   #happened(event: Event, removed: Node | undefined): void {
     this.#history.record(event)
     this.#events.push(event)
+    this.#entryIndexes.push(this.#appliedIndex)
     this.watchers.notify(event, removed)
-  }
-
-  #drainEvents(rows: Row[]): void {
-    if (this.#events.length > 0) {
-      const { clearedTo } = this.#history
-      const kept = this.#events.filter((event) => event.index > clearedTo)
-      this.#events = []
-      this.#eventRows.append(this.#writer, this.#generation, kept, rows)
-      this.#history.drawn(this.storeIndex)
-    }
-    this.#history.clear(this.#eventRows.trim(this.#generation, this.#history.clearedTo, rows))
   }
 }

@@ -2,8 +2,8 @@
  * A watcher that looks back catches up with the present: from disk, then from memory, then it joins the live ones.
  *
  * Owns: the cursor's way through the history, in pieces that the sink paces and that share the passes of the loop; how
- * many watchers read the disk at once. Leaves to others: live delivery and registration (watch.ts), reading rows
- * (history-reader.ts), how much fits into a pass (passes.ts).
+ * many watchers read the disk at once. Leaves to others: live delivery and registration (watch.ts), reading events
+ * (the `HistoryReader`), how much fits into a pass (passes.ts).
  *
  * Joining is one synchronous step with finding nothing more in memory, so no event falls between. Nothing is buffered:
  * a watcher that is slow keeps its cursor, and ends with 'cleared' when the window passes it.
@@ -11,8 +11,8 @@
 import assert from 'node:assert'
 import { StoreError } from './errors.ts'
 import { type Event, eventBytes, matchesPast } from './event.ts'
-import type { HistoryReader } from './history-reader.ts'
 import { Passes } from './passes.ts'
+import type { HistoryReader, LostEvents } from './ports.ts'
 import type { LiveWatcher, WatchEnd, WatchSource } from './watcher.ts'
 
 /** Events that a sink gets between two questions whether it is ready. */
@@ -112,11 +112,12 @@ export class CatchUp {
 
   /** What one read of the disk brings. */
   async #deliverFromDisk(watcher: LiveWatcher): Promise<void> {
-    const { generation } = this.#source
+    const { history } = this.#source
     const events = await this.#read(watcher.nextIndex)
-    // Rows may have gone while they were read: with the window, or with the state that they were of.
-    if (this.#isOver(watcher) || generation !== this.#source.generation) return
-    const { memoryFrom } = this.#source.history
+    if ('lostTo' in events) return history.clear(events.lostTo)
+    // Events may have gone while they were read: with the window, or with the state that they were of.
+    if (this.#isOver(watcher) || history !== this.#source.history) return
+    const { memoryFrom } = history
     assert(events.length > 0 || watcher.nextIndex >= memoryFrom, 'an event of the window is in memory or on disk')
     for (let position = 0; position < events.length; ) {
       position = await this.#inPass(() => (watcher.ended ? position : this.#offerPiece(watcher, events, position)))
@@ -165,12 +166,12 @@ export class CatchUp {
     })
   }
 
-  async #read(fromIndex: number): Promise<readonly Event[]> {
+  async #read(fromIndex: number): Promise<readonly Event[] | LostEvents> {
     assert(this.#reader !== undefined, 'only a reader makes a watcher look back past memory')
     if (this.#reading === READERS_MAX) await new Promise<void>((resolve) => this.#waiting.push(resolve))
     else this.#reading += 1
     try {
-      return await this.#reader.read(this.#source.generation, fromIndex)
+      return await this.#reader.read(fromIndex)
     } finally {
       const next = this.#waiting.shift()
       if (next === undefined) this.#reading -= 1

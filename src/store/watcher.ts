@@ -56,7 +56,6 @@ export interface WatchSource {
   readonly storeIndex: number
   readonly tree: Pick<Keyspace, 'find'>
   readonly history: History
-  readonly generation: number
 }
 
 /** A segment of the paths that are watched. */

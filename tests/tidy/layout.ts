@@ -57,7 +57,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/raft/', 'src/store/'],
     types: ['src/api.ts'],
     node: ['node:assert', 'node:buffer', 'node:crypto', 'node:zlib'],
-    packages: ['msgpackr'],
+    packages: [],
     says: 'replica/ imports raft/ and store/; it sees disk, peers and clock only through ports',
   },
   {
@@ -73,8 +73,8 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/api.ts', 'src/platform/', 'src/raft/', 'src/store/', 'src/replica/'],
     types: [],
     node: 'any',
-    packages: ['@bufbuild/protobuf'],
-    says: 'disk/ imports store/, and what makes rows in raft/ and replica/; never peer/ or http/',
+    packages: ['@bufbuild/protobuf', 'msgpackr'],
+    says: 'disk/ imports store/, raft/ and replica/; never peer/ or http/',
   },
   {
     folder: 'src/peer/',
@@ -221,8 +221,8 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
   ['raft.ts', 'describe.ts'],
 ]
 
-/** The only files that may import `level`. */
-export const LEVEL_FILES: readonly string[] = ['src/disk/data-directory.ts', 'src/disk/level-types.ts']
+/** The only files that may import `classic-level`. */
+export const LEVEL_FILES: readonly string[] = ['src/disk/leveldb/level-table.ts']
 
 /** Folders whose files take no clock, timer, promise, random source or locale. */
 export const PURE_FOLDERS: readonly string[] = ['src/raft/', 'src/store/', 'src/replica/']
@@ -234,7 +234,8 @@ export const IMPURE_FILES: Readonly<Record<string, string>> = {
   'src/replica/admission/seek.ts': 'waits for the answers of other members',
   'src/replica/admission/enroll.ts': 'waits for a seat, and for the disk',
   'src/replica/admission/seats.ts': 'waits for changes of the members',
-  'src/store/snapshot.ts': 'streams rows from and to the Disk port',
-  'src/store/history-reader.ts': 'reads old events through the Disk port',
+  'src/store/snapshot.ts': 'streams a state, and waits for its sink',
+  'src/store/intake.ts': 'waits for the disk to take the rows that arrive',
+  'src/replica/save-state.ts': 'waits for the disk to take a first state',
   'src/store/watch-catchup.ts': 'feeds a watcher with old events until memory covers it',
 }

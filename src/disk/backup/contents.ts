@@ -13,9 +13,8 @@ import { StoreError } from '../../store/errors.ts'
 import { compareUtf8 } from '../../store/listing.ts'
 import type { Node } from '../../store/node.ts'
 import { RESERVED_ROOT, ROOT } from '../../store/path.ts'
-import type { Disk } from '../../store/ports.ts'
-import { FIRST_GENERATION } from '../../store/rows.ts'
-import { stageSnapshot } from '../../store/snapshot.ts'
+import type { RowSink } from '../../store/ports.ts'
+import { receiveState } from '../../store/snapshot.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { BackupError } from './errors.ts'
 import { readSnapshot, type SnapshotHead } from './format.ts'
@@ -48,16 +47,14 @@ export interface Summary {
   readonly digest: string
 }
 
-type RowSink = Pick<Disk, 'write' | 'clearRange'>
-
 /** Takes rows and keeps none: the state that is built from them is all that is wanted. */
-const NOWHERE: RowSink = { write: async () => {}, clearRange: async () => {} }
+const NOWHERE: RowSink = { add: async () => {} }
 
 /**
  * Reads a snapshot to its end.
  *
  * @param file A file, a pipe, or `-` for standard input.
- * @param disk Where its rows go, unsynced and in the first generation; nowhere when missing.
+ * @param disk Where its rows go; nowhere when missing.
  * @throws BackupError when it is damaged, cut short, or none; what the file system throws; StoreError when `disk` fails.
  */
 export async function readContents(file: string, disk: RowSink = NOWHERE): Promise<Contents> {
@@ -104,7 +101,7 @@ export async function rebuildContents(
     }
   }
   try {
-    const { stateMachine: store } = await stageSnapshot(disk as Disk, FIRST_GENERATION, chunks())
+    const store = await receiveState(chunks(), disk)
     return { head: snapshot.head, store, fileDigest: snapshot.digest, bytes: snapshot.bytes }
   } catch (error) {
     if (!(error instanceof StoreError) || error.code !== 'MUSTER_SNAPSHOT_BROKEN') throw error

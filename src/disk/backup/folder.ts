@@ -3,11 +3,13 @@
  *
  * Owns: their names, which is the newest, which have to go, and which never may. What has another name is nobody's business here.
  */
+
 import { readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { syncFolder } from '../../platform/sync-folder.ts'
 import { readHead } from './contents.ts'
 import { type EarlierCluster, earlierClusters, type NamedHead } from './earlier-clusters.ts'
-import { syncFolder, UNFINISHED } from './save.ts'
+import { UNFINISHED } from './save.ts'
 
 const NAME = /^muster-(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z\.snap$/
 const FORMER = '.former.snap'

@@ -9,15 +9,15 @@ import { existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ADVANCED_INDEX_MAX } from '../../api.ts'
+import { syncFolder } from '../../platform/sync-folder.ts'
 import { compareMemberIds, type SnapshotMeta } from '../../raft/types.ts'
 import { clusterId, type InitialMember, initialMemberId } from '../../replica/bootstrap.ts'
-import { initialRows, type RaftState, restoredRow } from '../../replica/raft-rows.ts'
+import type { RaftState } from '../../replica/disk.ts'
+import { saveState } from '../../replica/save-state.ts'
 import type { Command } from '../../store/command.ts'
-import { currentGenerationRow, FIRST_GENERATION } from '../../store/rows.ts'
 import { Database } from '../database.ts'
 import { type Contents, readContents } from './contents.ts'
 import { BackupError } from './errors.ts'
-import { syncFolder } from './save.ts'
 
 /** Where the database is made. A member refuses a directory that holds this and no data, so one that was cut short is never started. */
 const UNFINISHED = 'restoring'
@@ -91,10 +91,11 @@ async function clearLeftovers(unfinished: string): Promise<void> {
 async function restoreInto(directory: string, options: RestoreOptions): Promise<Restored> {
   const disk = await Database.open(directory)
   try {
-    const contents = await readContents(options.file, disk)
+    await disk.load()
+    const staging = disk.stage(false)
+    const contents = await readContents(options.file, staging)
     const raft = restoredState(contents, options)
-    const rows = [...contents.store.drainRows(), ...initialRows(raft), currentGenerationRow(FIRST_GENERATION)]
-    await disk.write([...rows, restoredRow(raft)], true)
+    await saveState(disk, { raft, store: contents.store }, { isRestored: true }, staging)
     return { contents, ...raft.identity }
   } finally {
     await disk.close()
@@ -139,6 +140,5 @@ export function restoredState(
     logStart,
     membership,
     entries: [],
-    pageStarts: [],
   }
 }

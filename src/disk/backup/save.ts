@@ -4,8 +4,10 @@
  * Owns: that the file has its name only once it is whole, on the disk, and was read back as a restore reads it. Leaves to others: where the
  * bytes come from, names in a folder (`folder.ts`).
  */
+
 import { open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { syncFolder } from '../../platform/sync-folder.ts'
 import { type Contents, readContents } from './contents.ts'
 
 /** What the file is called until then. */
@@ -44,15 +46,5 @@ export async function saveTo({ file, bytes, signal, onBytes }: Saving): Promise<
   } catch (error) {
     await rm(part, { force: true })
     throw error
-  }
-}
-
-/** So that a new name is there after a power cut. */
-export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r')
-  try {
-    await folder.sync()
-  } finally {
-    await folder.close()
   }
 }

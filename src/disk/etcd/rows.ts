@@ -9,24 +9,23 @@ import { ByteWriter } from '../../store/bytes.ts'
 import { encodeEvents, eventKey } from '../../store/event-rows.ts'
 import type { Keyspace } from '../../store/keyspace.ts'
 import { makeFile, type Node } from '../../store/node.ts'
-import { encodeMarks, encodeNode, FIRST_GENERATION, nodeKey, type Row, Section, sectionKey } from '../../store/rows.ts'
+import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, type StateRow } from '../../store/rows.ts'
 import type { EtcdData } from './read-etcd.ts'
 
 /** Events in a row. */
 const EVENTS_PER_ROW = 100
 
-/** Every row of the state, in no particular order. */
-export function* rowsOf(data: EtcdData): Generator<Row, void, void> {
+/** Every row of the state, each directory before what is in it. */
+export function* rowsOf(data: EtcdData): Generator<StateRow, void, void> {
   const { store } = data
   const writer = new ByteWriter()
   for (const node of [...reserved(store.books, data.memberId), ...keysOf(data)]) {
-    yield { type: 'put', key: nodeKey(writer, FIRST_GENERATION, node.key), value: encodeNode(writer, node) }
+    yield [nodeKey(writer, node.key), encodeNode(writer, node)]
   }
   const events = store.events.filter(({ index }) => index > store.clearedTo)
   for (let at = 0; at < events.length; at += EVENTS_PER_ROW) {
     const piece = events.slice(at, at + EVENTS_PER_ROW)
-    const key = eventKey(FIRST_GENERATION, piece[0]?.index ?? 0)
-    yield { type: 'put', key, value: encodeEvents(writer, piece) }
+    yield [eventKey(piece[0]?.index ?? 0), encodeEvents(writer, piece)]
   }
   const marks = {
     appliedIndex: data.index,
@@ -37,7 +36,7 @@ export function* rowsOf(data: EtcdData): Generator<Row, void, void> {
     clearedTo: store.clearedTo,
     counters: store.counters,
   }
-  yield { type: 'put', key: sectionKey(Section.marks, FIRST_GENERATION), value: encodeMarks(writer, marks) }
+  yield [MARKS_KEY, encodeMarks(writer, marks)]
 }
 
 /** Every key and directory of the clients, each directory before what is in it. */

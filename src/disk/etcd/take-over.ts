@@ -1,21 +1,20 @@
 /**
  * An etcd's data directory becomes a muster's: the same member of the same cluster, with the same keys, indexes and users.
  *
- * Owns: when that is to be done, and the order in which it reaches the disk: raft's rows come last, so a start that was cut short
+ * Owns: when that is to be done, and the order in which it reaches the disk: the log names it last, so a start that was cut short
  * begins anew. Nothing of etcd's is changed, so etcd may go on with its own data. Leaves to others: reading it (`read-etcd.ts`), its
  * form here (`rows.ts`), what is noted of it (`takeover-file.ts`).
  */
 import { memberId, type SnapshotMeta } from '../../raft/types.ts'
-import { initialRows, type RaftState } from '../../replica/raft-rows.ts'
-import type { Disk } from '../../store/ports.ts'
-import { currentGenerationRow, FIRST_GENERATION, generationRanges, type Row } from '../../store/rows.ts'
+import type { Disk, MemberState, RaftState } from '../../replica/disk.ts'
+import { saveState } from '../../replica/save-state.ts'
+import { Intake } from '../../store/intake.ts'
+import type { StoreOptions } from '../../store/options.ts'
 import { unsuitable } from './errors.ts'
 import { ETCD_FOLDER } from './etcd-folder.ts'
 import { type EtcdData, readEtcd } from './read-etcd.ts'
 import { rowsOf } from './rows.ts'
 import { writeNote } from './takeover-file.ts'
-
-const BATCH_ROWS = 1000
 
 /**
  * Reads what etcd left in `dataDir`.
@@ -41,17 +40,19 @@ export async function readToTakeOver(dataDir: string, leaveApi3Keys: boolean, wa
 }
 
 /** Fills an empty database with it. */
-export async function takeOver(disk: Disk, dataDir: string, data: EtcdData): Promise<void> {
-  for (const { gte, lt } of generationRanges(FIRST_GENERATION)) await disk.clearRange(gte, lt)
-  let batch: Row[] = []
-  for (const row of rowsOf(data)) {
-    batch.push(row)
-    if (batch.length < BATCH_ROWS) continue
-    await disk.write(batch, false)
-    batch = []
-  }
+export async function takeOver(
+  disk: Disk,
+  dataDir: string,
+  data: EtcdData,
+  options: StoreOptions,
+): Promise<MemberState> {
+  const staging = disk.stage(false)
+  const intake = new Intake(staging, options)
+  for (const [key, value] of rowsOf(data)) if (intake.add(key, value)) await intake.flush()
+  const state = { raft: raftStateOf(data), store: await intake.finish() }
   await writeNote(dataDir, data)
-  await disk.write([...batch, currentGenerationRow(FIRST_GENERATION), ...initialRows(raftStateOf(data))], true)
+  await saveState(disk, state, {}, staging)
+  return state
 }
 
 function raftStateOf({
@@ -72,6 +73,5 @@ function raftStateOf({
     logStart,
     membership,
     entries: [],
-    pageStarts: [],
   }
 }

@@ -4,9 +4,12 @@
  * Owns: whether they are all there. Each batch begins with the number of its first row (u64) and the count of its rows (u32), so the next
  * batch must go on from there, in the same journal or in the next. Leaves to others: taking the files apart (`log-file.ts`).
  */
+import type { Row } from '../../store/rows.ts'
+import { FieldReader } from './fields.ts'
 import type { LogFile } from './log-file.ts'
 
 const BATCH_HEADER_BYTES = 12
+const VALUE = 1
 
 /** A journal that is not whole. */
 export interface JournalGap {
@@ -49,4 +52,16 @@ export function findGap(
     if (tornAt !== undefined) torn = { name, what: `it ends in the middle of a record, at byte ${tornAt}` }
   }
   return undefined
+}
+
+/** Each row is its kind, its key and, unless it is a deletion, its value. They are views of `batch`. @throws FieldError */
+export function rowsOfBatch(batch: Buffer): Row[] {
+  const rows: Row[] = []
+  const fields = new FieldReader(batch, BATCH_HEADER_BYTES)
+  while (fields.at < batch.length) {
+    const kind = fields.take(1)[0]
+    const key = fields.string()
+    rows.push(kind === VALUE ? { type: 'put', key, value: fields.string() } : { type: 'del', key })
+  }
+  return rows
 }

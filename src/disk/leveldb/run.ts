@@ -6,6 +6,7 @@
  */
 import { type FileHandle, open } from 'node:fs/promises'
 import { RowBlock } from '../../store/row-block.ts'
+import type { Pace } from '../files.ts'
 import { numberAfter, readRows } from './block.ts'
 import { FieldError } from './fields.ts'
 import { unsnap } from './snappy.ts'
@@ -25,6 +26,8 @@ export class Run {
   /** Those of the present block. */
   readonly rows = new RowBlock()
   readonly #tables: TableFile[]
+  readonly #pace: Pace | undefined
+  #path = ''
   #file: FileHandle | undefined
   #pieces: Iterator<readonly Block[]> = [][Symbol.iterator]()
   readonly #pieceRoom = Buffer.allocUnsafeSlow(PIECE_BYTES)
@@ -33,7 +36,8 @@ export class Run {
   #blocks: readonly Block[] = []
   #nextBlock = 0
 
-  constructor(tables: readonly TableFile[]) {
+  constructor(tables: readonly TableFile[], pace?: Pace) {
+    this.#pace = pace
     this.#tables = [...tables]
   }
 
@@ -52,7 +56,11 @@ export class Run {
   }
 
   /** Reads what comes next. False: nothing does. */
-  async load(): Promise<boolean> {
+  load(): Promise<boolean> {
+    return this.#load().catch((error: unknown) => Promise.reject(this.#named(error)))
+  }
+
+  async #load(): Promise<boolean> {
     for (;;) {
       const piece = this.#pieces.next()
       if (piece.done !== true) {
@@ -61,11 +69,13 @@ export class Run {
         this.#piece = await read(this.#file as FileHandle, from, to, this.#pieceRoom)
         this.#blocks = piece.value
         this.#nextBlock = 0
+        await this.#pace?.(to - from)
         return true
       }
       await this.close()
       const table = this.#tables.shift()
       if (table === undefined) return false
+      this.#path = table.path
       this.#file = await open(table.path)
       this.#pieces = piecesOf((await partsOf(this.#file, table.size)).data, PIECE_BYTES)
     }
@@ -76,11 +86,18 @@ export class Run {
     this.#file = undefined
   }
 
+  /** Damage gets the `path` of its table, as errors of the system have it. */
+  #named(error: unknown): unknown {
+    return error instanceof FieldError ? Object.assign(error, { path: this.#path }) : error
+  }
+
   #open(block: Block): Buffer {
     const { from: start } = this.#blocks[0] as Block
     const from = block.from - start
     const to = block.to - start
-    if (!isSound(this.#piece, from, to)) throw new FieldError(`the block at byte ${block.from} is not what was written`)
+    if (!isSound(this.#piece, from, to)) {
+      throw this.#named(new FieldError(`the block at byte ${block.from} is not what was written`))
+    }
     const content = this.#piece.subarray(from, to - TRAILER_BYTES)
     return this.#piece[to - TRAILER_BYTES] === PACKED ? unsnap(content, this.#blockRoom) : content
   }

@@ -2,7 +2,7 @@
  * Everything in the files of a damaged LevelDB that is still as it was written.
  *
  * Owns: reading around damage: blocks of tables and records of journals whose sums are right, and of each key the newest row. LevelDB's own
- * repair believes damaged records, and its order of rows with them. Changes nothing. Leaves to others: what the rows mean (`../salvage.ts`).
+ * repair believes damaged records, and its order of rows with them. Changes nothing. Leaves to others: what the rows mean (`../salvage/`).
  *
  * A row's number says when it was written; behind it stands whether it holds a value. In a table both follow the key, in a journal the
  * rows of a batch count on from its first number.
@@ -11,6 +11,7 @@ import { open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32c, masked } from './crc32c.ts'
 import { FieldError, FieldReader } from './fields.ts'
+import { rowsOfBatch } from './journals.ts'
 import { readLogFile, recordBehind } from './log-file.ts'
 import { unsnap } from './snappy.ts'
 import { type Block, blocksOf, FOOTER_BYTES, isSound, PACKED, TRAILER_BYTES } from './table.ts'
@@ -134,11 +135,5 @@ function salvageJournal(bytes: Buffer, put: Put): number {
 function readBatch(batch: Buffer, put: Put): void {
   if (batch.length < BATCH_HEADER_BYTES) return
   let number = batch.readUInt32LE(0) + batch.readUInt32LE(4) * 2 ** 32
-  const fields = new FieldReader(batch, BATCH_HEADER_BYTES)
-  while (fields.at < batch.length) {
-    const kind = fields.take(1)[0]
-    const key = fields.string()
-    put(key, number, kind === VALUE ? fields.string() : undefined)
-    number += 1
-  }
+  for (const row of rowsOfBatch(batch)) put(row.key, number++, row.type === 'put' ? row.value : undefined)
 }

@@ -2,18 +2,17 @@
  * Every row of a LevelDB in the order of keys, read from its tables.
  *
  * Owns: merging them, and laying newer rows over them. A start reads all rows once, and LevelDB's own way to hand out a row costs more than
- * building a node of it. Leaves to others: taking tables apart (`run.ts`), which rows are in no table, and that the tables stay
- * (`../database.ts`).
+ * building a node of it. Leaves to others: taking tables apart (`run.ts`), which rows are in no table (`read.ts`).
  */
 import { DELETED, RowBlock, type TakeRows } from '../../store/row-block.ts'
 import type { Row } from '../../store/rows.ts'
+import type { Pace } from '../files.ts'
 import { Run, type TableFile } from './run.ts'
 
 export interface ScanOptions {
   /** Rows that were written after all that the tables hold, in that order. */
   readonly newer?: readonly Row[]
-  /** The scan ends at the first key that begins with a greater byte. */
-  readonly sectionMax?: number | undefined
+  readonly pace?: Pace | undefined
 }
 
 /**
@@ -25,15 +24,16 @@ export interface ScanOptions {
 export async function scanTables(
   runs: readonly (readonly TableFile[])[],
   take: TakeRows,
-  { newer = [], sectionMax = 0xff }: ScanOptions = {},
+  { newer = [], pace }: ScanOptions = {},
 ): Promise<void> {
-  const all = runs.map((tables) => new Run(tables))
+  const all = runs.map((tables) => new Run(tables, pace))
   try {
     const open = newer.length === 0 ? [] : [new Cursor(RowBlock.of(newer))]
     for (const run of all) if (await begins(run)) open.push(new Cursor(run.rows, run))
     open.sort((a, b) => (isBefore(a, b) ? -1 : 1))
     const last = new LastKey()
-    while (open.length > 0 && takeRows(open, last, take, sectionMax)) {
+    while (open.length > 0) {
+      takeRows(open, last, take)
       const { run } = open[0] as Cursor
       if (run !== undefined && (await begins(run))) moveBack(open)
       else open.shift()
@@ -47,21 +47,19 @@ export async function scanTables(
  * Takes rows until the first cursor has no more at hand.
  *
  * @param open in the order of their next rows.
- * @returns false if the scan is over instead.
  */
-function takeRows(open: Cursor[], last: LastKey, take: TakeRows, sectionMax: number): boolean {
+function takeRows(open: Cursor[], last: LastKey, take: TakeRows): void {
   for (;;) {
     const first = open[0] as Cursor
     const { rows, at } = first
-    if (rows.sectionOf(at) > sectionMax) return false
     // Of a key the newest row counts, and comes first.
     const isLive = rows.valueTo[at] !== DELETED && !last.is(rows, at)
-    first.at = isLive ? endOfStretch(first, open.at(1), sectionMax) : at + 1
+    first.at = isLive ? endOfStretch(first, open.at(1)) : at + 1
     last.note(rows, first.at - 1)
     if (isLive) take(rows, at, first.at)
     if (first.at === rows.count) {
       first.at = 0
-      if (first.run?.nextBlock() !== true) return true
+      if (first.run?.nextBlock() !== true) return
     }
     moveBack(open)
   }
@@ -84,9 +82,9 @@ class Cursor {
 }
 
 /** How far the rows from a cursor on can be taken together: most come from one table for a long time. */
-function endOfStretch({ rows, at }: Cursor, rival: Cursor | undefined, sectionMax: number): number {
+function endOfStretch({ rows, at }: Cursor, rival: Cursor | undefined): number {
   let end = at + 1
-  while (end < rows.count && rows.valueTo[end] !== DELETED && rows.sectionOf(end) <= sectionMax) {
+  while (end < rows.count && rows.valueTo[end] !== DELETED) {
     if (rival !== undefined && compareKeys(rows, end, rival) >= 0) break
     end += 1
   }

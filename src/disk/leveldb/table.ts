@@ -2,7 +2,7 @@
  * LevelDB's tables: blocks one after the other, each with a sum of its own, and a footer that leads to the block which lists them.
  *
  * Owns: reading a table piece by piece and checking every sum; LevelDB checks none of them. Leaves to others: which tables there are
- * (`manifest.ts`), when to look, and how fast (`verify.ts`, the scrub).
+ * (`manifest.ts`), when to look (`verify.ts`).
  *
  * Behind each block stand its type (u8, 1: packed) and the masked CRC-32C of block and type (u32).
  */
@@ -24,16 +24,13 @@ export interface Block {
   readonly to: number
 }
 
-/** Called after so many bytes were read and checked; the next piece waits for it. */
-export type Pace = (bytes: number) => Promise<void>
-
 /**
  * Reads a whole table and checks it.
  *
  * @param size what the MANIFEST says.
  * @returns what is wrong with it, or undefined. Rejects when the file cannot be read.
  */
-export async function checkTable(path: string, size: number, pace?: Pace): Promise<string | undefined> {
+export async function checkTable(path: string, size: number): Promise<string | undefined> {
   const file = await open(path)
   try {
     const found = (await file.stat()).size
@@ -46,7 +43,6 @@ export async function checkTable(path: string, size: number, pace?: Pace): Promi
       const bytes = await read(file, from, to, room)
       const wrong = blocks.find((block) => !isSound(bytes, block.from - from, block.to - from))
       if (wrong !== undefined) return `the block at byte ${wrong.from} is not what was written`
-      await pace?.(bytes.length)
     }
     return undefined
   } catch (error) {

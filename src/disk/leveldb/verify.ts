@@ -3,21 +3,20 @@
  *
  * Owns: reading them all, and what is to be mended first. LevelDB itself drops records of a journal that are damaged, takes what a
  * damaged block says for true, and founds a new database where `CURRENT` is missing, deleting every table. Changes nothing. Leaves to
- * others: the formats (the files beside this one), the lock, mending (`repair.ts`), whether the last writes are there (`sync-mark.ts`).
+ * others: the formats (the files beside this one), the lock, mending (`../formats/repair.ts`), whether the last writes are there.
  */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { StoreError } from '../../store/errors.ts'
-import { ANY_KEY, dataDamaged, fileUnreadable, LAST_WRITES } from '../errors.ts'
+import { ANY_KEY, dataDamaged, fileUnreadable, isDamage, LAST_WRITES } from '../errors.ts'
 import { compareRows } from './block.ts'
 import { FieldError } from './fields.ts'
 import { findGap } from './journals.ts'
 import { type LogFile, readLogFile } from './log-file.ts'
 import { type Manifest, readManifest, type TablePlace } from './manifest.ts'
 import type { TableFile } from './run.ts'
-import { checkTable, type Pace } from './table.ts'
+import { checkTable } from './table.ts'
 
-const MANIFEST = /^MANIFEST-\d+$/
+export const MANIFEST = /^MANIFEST-\d+$/
 const JOURNAL = /^\d+\.log$/
 const TABLE = /^\d+\.(ldb|sst)$/
 /** Names the MANIFEST that counts. */
@@ -84,30 +83,8 @@ export async function checkFiles(place: Place, mayLackEnds: boolean): Promise<Ch
   throw damaged(place, CURRENT, `${what}, and ${which}`, ANY_KEY)
 }
 
-/**
- * Reads every table again, while LevelDB has them open.
- *
- * @param pace is asked after each piece, so that the caller decides how fast it goes. What it throws ends the work.
- * @throws StoreError MUSTER_DATA_DAMAGED with the first file that is damaged.
- */
-export async function checkTablesAgain(place: Place, pace: Pace): Promise<void> {
-  for (const [name, size] of await liveTables(place)) {
-    try {
-      await checkTableFile(place, name, size, pace)
-    } catch (error) {
-      // LevelDB deletes tables that it has merged into others.
-      if (!isDamage(error) || (await liveTables(place)).has(name)) throw error
-    }
-  }
-}
-
-/**
- * The tables that make up the database while LevelDB has it open, as runs: the keys of one table follow those of the one before.
- *
- * @throws StoreError MUSTER_DATA_DAMAGED.
- */
-export async function liveRuns(place: Place): Promise<readonly (readonly TableFile[])[]> {
-  const { manifest, names } = await liveManifest(place)
+/** The tables of a MANIFEST as runs: the keys of one table follow those of the one before. */
+export function runsOf(place: Place, manifest: Manifest, names: readonly string[]): readonly (readonly TableFile[])[] {
   const files = [...tablesOf(manifest, names)].map(([name, size]) => {
     const { level, least } = manifest.places.get(numberOf(name)) as TablePlace
     return { path: pathOf(place, name), size, level, least }
@@ -117,17 +94,18 @@ export async function liveRuns(place: Place): Promise<readonly (readonly TableFi
   return [...Map.groupBy(files, (file) => (file.level === 0 ? file : file.level)).values()]
 }
 
-async function liveTables(place: Place): Promise<ReadonlyMap<string, number>> {
-  const { manifest, names } = await liveManifest(place)
-  return tablesOf(manifest, names)
-}
-
-async function liveManifest(place: Place): Promise<{ readonly manifest: Manifest; readonly names: readonly string[] }> {
-  const names = await namesIn(place)
-  const current = await readCurrent(place, names)
-  if (current === undefined) throw damaged(place, CURRENT, 'it is missing, or names no file', ANY_KEY)
-  const { manifest } = await readManifestFile(place, current)
-  return { manifest, names }
+/** The journals that a MANIFEST still needs, in their order. */
+export async function readJournals(
+  place: Place,
+  { logNumber }: Manifest,
+  names: readonly string[],
+): Promise<readonly (LogFile & { readonly name: string })[]> {
+  const journals = names.filter((each) => JOURNAL.test(each) && numberOf(each) >= logNumber)
+  const read: (LogFile & { readonly name: string })[] = []
+  for (const name of journals.sort((a, b) => numberOf(a) - numberOf(b))) {
+    read.push({ name, ...readLogFile(await readWhole(place, name)) })
+  }
+  return read
 }
 
 /** Everything that one MANIFEST leads to. */
@@ -139,28 +117,24 @@ async function checkFrom(
 ): Promise<readonly Mending[]> {
   const { manifest, tornAt } = await readManifestFile(place, name)
   for (const [table, size] of tablesOf(manifest, names)) await checkTableFile(place, table, size)
-  const journals = names
-    .filter((each) => JOURNAL.test(each) && numberOf(each) >= manifest.logNumber)
-    .sort((a, b) => numberOf(a) - numberOf(b))
+  const read = await readJournals(place, manifest, names)
   // LevelDB makes the journal first, and names it in the MANIFEST then.
   const first = fileName(manifest.logNumber, 'log')
-  if (manifest.logNumber > 0 && !journals.includes(first)) throw damaged(place, first, 'it is missing', LAST_WRITES)
-  const read: (LogFile & { readonly name: string })[] = []
-  for (const journal of journals) read.push({ name: journal, ...readLogFile(await readWhole(place, journal)) })
+  if (manifest.logNumber > 0 && read[0]?.name !== first) throw damaged(place, first, 'it is missing', LAST_WRITES)
   const gap = findGap(read, { lastSequence: manifest.lastSequence, mayLackEnds })
   if (gap !== undefined) throw damaged(place, gap.name, gap.what, LAST_WRITES)
   return tornAt === undefined ? [] : [{ kind: 'cut', manifest: name, at: tornAt }]
 }
 
 /** @throws StoreError MUSTER_DATA_DAMAGED, also when the file is gone. */
-async function checkTableFile(place: Place, name: string, size: number, pace?: Pace): Promise<void> {
-  const wrong = await checkTable(pathOf(place, name), size, pace).catch((error: unknown) => {
+async function checkTableFile(place: Place, name: string, size: number): Promise<void> {
+  const wrong = await checkTable(pathOf(place, name), size).catch((error: unknown) => {
     throw fileUnreadable(place.directory, join(place.folder, name), error)
   })
   if (wrong !== undefined) throw damaged(place, name, wrong, ANY_KEY)
 }
 
-async function readManifestFile(
+export async function readManifestFile(
   place: Place,
   name: string,
 ): Promise<{ readonly manifest: Manifest; readonly tornAt: number | undefined }> {
@@ -183,7 +157,7 @@ function tablesOf({ tables }: Manifest, names: readonly string[]): ReadonlyMap<s
 }
 
 /** The MANIFEST that counts; undefined when there is no `CURRENT`, or it names none. */
-async function readCurrent(place: Place, names: readonly string[]): Promise<string | undefined> {
+export async function readCurrent(place: Place, names: readonly string[]): Promise<string | undefined> {
   if (!names.includes(CURRENT)) return undefined
   const text = (await readWhole(place, CURRENT)).toString('latin1')
   const name = text.slice(0, -1)
@@ -205,7 +179,7 @@ async function areEmpty(place: Place, names: readonly string[]): Promise<boolean
   return true
 }
 
-async function namesIn(place: Place): Promise<readonly string[]> {
+export async function namesIn(place: Place): Promise<readonly string[]> {
   return readdir(pathOf(place, '')).catch((error: unknown) => {
     throw fileUnreadable(place.directory, place.folder, error)
   })
@@ -217,19 +191,15 @@ async function readWhole(place: Place, name: string): Promise<Buffer> {
   })
 }
 
-function damaged(place: Place, name: string, what: string, missing: string): StoreError {
+function damaged(place: Place, name: string, what: string, missing: string): Error {
   return dataDamaged(place.directory, { file: join(place.folder, name), what, missing })
-}
-
-function isDamage(error: unknown): boolean {
-  return error instanceof StoreError && error.code === 'MUSTER_DATA_DAMAGED'
 }
 
 function pathOf({ directory, folder }: Place, name: string): string {
   return join(directory, folder, name)
 }
 
-function fileName(number: number, kind: 'ldb' | 'log'): string {
+export function fileName(number: number, kind: 'ldb' | 'log'): string {
   return `${String(number).padStart(6, '0')}.${kind}`
 }
 

@@ -1,24 +1,16 @@
 /**
  * From a data directory without a seat to one that a replica can start on.
  *
- * Owns: what flags and directory make of a seeker, and the rows that give it its seat. The id of a disk stands in the same database as
+ * Owns: what flags and directory make of a seeker, and the facts that give it its seat. The id of a disk stands in the same log as
  * its votes, so neither outlives the other. Leaves to `seek.ts` how the seat is found.
  */
 import type { MemberJson } from '../../api.ts'
 import type { StoreOptions } from '../../store/options.ts'
-import type { Disk } from '../../store/ports.ts'
-import { currentGenerationRow, FIRST_GENERATION } from '../../store/rows.ts'
-import { type Bootstrap, bootstrap, type InitialMember, initialIdentity } from '../bootstrap.ts'
+import { bootstrap, type InitialMember, initialIdentity } from '../bootstrap.ts'
+import type { Disk, Identity, MemberState } from '../disk.ts'
 import { joining } from '../joining.ts'
-import {
-  APPLICATION_KEY,
-  applicationRow,
-  type Identity,
-  initialRows,
-  readApplicationRow,
-  seatRows,
-} from '../raft-rows.ts'
 import type { RosterData } from '../roster.ts'
+import { saveState, seatFacts } from '../save-state.ts'
 import type { Refusal } from './refusals.ts'
 import { type SeekPorts, seek } from './seek.ts'
 import type { Application, Seeker } from './seeker.ts'
@@ -48,7 +40,7 @@ export interface Past extends Identity {
 /** What a data directory holds, if it has no seat. */
 export type Unseated =
   | { readonly holds: 'nothing' }
-  | { readonly holds: 'backup'; readonly restored: Bootstrap }
+  | { readonly holds: 'backup'; readonly restored: MemberState }
   | { readonly holds: 'lost' | 'damaged'; readonly past: Past | undefined }
 
 export function seekerOf(flags: StartFlags, directory: Unseated): Seeker {
@@ -84,18 +76,17 @@ export function newApplication(directory: Unseated, disk: string): Application {
 }
 
 /** A member that has its seat. */
-export interface Enrolled extends Bootstrap {
+export interface Enrolled extends MemberState {
   readonly kind: 'enrolled'
   readonly roster: RosterData
 }
 
 /** What an earlier start has kept that found no seat. */
-export async function readApplication(disk: Disk): Promise<Application | undefined> {
-  const row = await disk.get(APPLICATION_KEY)
-  return row && (readApplicationRow(row) as Application)
+export function applicationOf(disk: Pick<Disk, 'facts'>): Application | undefined {
+  return disk.facts.application as Application | undefined
 }
 
-/** Finds a seat for `disk`, however long that takes, and writes the rows with which every later start finds it. */
+/** Finds a seat for `disk`, however long that takes, and writes the facts with which every later start finds it. */
 export async function enroll(
   disk: Disk,
   flags: StartFlags,
@@ -106,16 +97,16 @@ export async function enroll(
   const seeker = seekerOf(flags, directory)
   const { token, initialCluster, isDiscovered } = flags
   const application = {
-    ...((await readApplication(disk)) ?? newApplication(directory, ports.randomId())),
+    ...(applicationOf(disk) ?? newApplication(directory, ports.randomId())),
     ...(isDiscovered && { discovered: { token, initialCluster } }),
   }
-  const found = await seek(seeker, application, (next) => disk.write([applicationRow(next)], true), ports)
+  const found = await seek(seeker, application, (next) => disk.write({ facts: { application: next } }, true), ports)
   if (found.kind === 'refuse') return found
   if (found.kind === 'confirmed') throw new TypeError('damaged data are set aside before a member is enrolled')
 
   const { memberId, roster, listing } = found
   if (directory.holds === 'backup') {
-    await disk.write(seatRows(directory.restored.raft.identity, roster), true)
+    await disk.write({ facts: seatFacts(roster) }, true)
     return { kind: 'enrolled', ...directory.restored, roster }
   }
   const isFounder = seeker.state === 'new' && memberId === seeker.identity?.memberId
@@ -123,7 +114,6 @@ export async function enroll(
     listing === undefined || (isFounder && listing.clusterId === seeker.identity?.clusterId)
       ? bootstrap(initialCluster, flags.name, token, options)
       : joining(listing.clusterId, memberId, listing.members, options)
-  const rows = [...initialRows(raft), ...store.drainRows(), currentGenerationRow(FIRST_GENERATION)]
-  await disk.write([...rows, ...seatRows(raft.identity, roster)], true)
+  await saveState(disk, { raft, store }, seatFacts(roster))
   return { kind: 'enrolled', raft, store, roster }
 }

@@ -6,7 +6,7 @@
 import type { MemberJson } from '../../api.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { InitialMember } from '../bootstrap.ts'
-import type { Identity } from '../raft-rows.ts'
+import type { Identity } from '../disk.ts'
 import type { RosterData } from '../roster.ts'
 import type { Applicant, Pledge } from './charter.ts'
 

@@ -10,14 +10,12 @@ import type { SavedState } from '../../http/ports.ts'
 import type { Driver } from '../../replica/driver.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { DiskView } from '../../store/ports.ts'
-import { openSnapshot } from '../../store/snapshot.ts'
 
 /** Milliseconds. */
 const REST_MS_MAX = 100
 
 export interface SavingParts {
-  readonly driver: Pick<Driver, 'openView'>
+  readonly driver: Pick<Driver, 'openState'>
   readonly replica: Pick<Replica, 'clockNowMs' | 'members'>
   readonly clock: Pick<Clock, 'wallMs'>
   readonly clusterId: string
@@ -26,25 +24,19 @@ export interface SavingParts {
   readonly version: string
 }
 
-/** Opens what is on the disk, at least as new as everything applied when it was called. */
+/** Opens the state, at least as new as everything applied when it was called. */
 export async function openSavedState(parts: SavingParts): Promise<SavedState> {
   const { driver, replica, clock, clusterId, name: member, version } = parts
-  const view = await driver.openView()
-  try {
-    const { marks, chunks } = await openSnapshot(view)
-    const index = marks.storeIndex
-    const head = {
-      ...{ takenAt: new Date(clock.wallMs()).toISOString(), version, clusterId, member, index },
-      // A cluster that is older than such ids is still another one than any that is founded after it.
-      founding: replica.members.roster.data.founding || clusterId,
-      // The last entry may be long ago.
-      clockMs: Math.floor(Math.max(marks.stampMs, replica.clockNowMs())),
-    }
-    return { index, bytes: closing(writeSnapshot(head, gently(chunks())), view) }
-  } catch (error) {
-    await view.close()
-    throw error
+  const { marks, chunks, release } = await driver.openState()
+  const index = marks.storeIndex
+  const head = {
+    ...{ takenAt: new Date(clock.wallMs()).toISOString(), version, clusterId, member, index },
+    // A cluster that is older than such ids is still another one than any that is founded after it.
+    founding: replica.members.roster.data.founding || clusterId,
+    // The last entry may be long ago.
+    clockMs: Math.floor(Math.max(marks.stampMs, replica.clockNowMs())),
   }
+  return { index, bytes: closing(writeSnapshot(head, gently(chunks)), release) }
 }
 
 /**
@@ -61,10 +53,10 @@ async function* gently(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   }
 }
 
-async function* closing(bytes: AsyncIterable<Buffer>, view: DiskView): AsyncGenerator<Buffer> {
+async function* closing(bytes: AsyncIterable<Buffer>, release: () => void): AsyncGenerator<Buffer> {
   try {
     yield* bytes
   } finally {
-    await view.close()
+    release()
   }
 }

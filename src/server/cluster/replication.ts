@@ -1,4 +1,5 @@
 /** Builds the replica, with the driver that takes it to the disk and the transport that takes it to the other members. */
+
 import { randomInt } from 'node:crypto'
 import type { PeerOptions } from '../../peer/options.ts'
 import { PEER_LIMITS } from '../../peer/options.ts'
@@ -9,6 +10,7 @@ import { Replica } from '../../replica/replica.ts'
 import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
 import type { Health } from '../health/health.ts'
+import type { Scrub } from '../health/scrub.ts'
 import type { Telemetry } from '../metrics/telemetry.ts'
 import { timedDisk } from '../metrics/timed-disk.ts'
 import type { MemberData } from '../start/open-data.ts'
@@ -30,6 +32,7 @@ export interface Replication {
 interface Later {
   health(): Pick<Health, 'space' | 'memory' | 'vitals'>
   removal(): Removal
+  scrub(): Pick<Scrub, 'hurry'>
 }
 
 /** @param onFatal hears of a turn that failed. The member has to end then. */
@@ -46,8 +49,8 @@ export function buildReplication(
       later.health().space.written()
     }),
     storeOptions: { ...storeOptions, admitSnapshot: (bytes) => later.health().memory.admitSnapshot(bytes) },
-    log,
     tickMs: tickMsOf(config),
+    opened: () => later.scrub().hurry(),
     onFatal: (error) => {
       log.fatal({ err: error }, 'a turn failed: this member stops at once, nothing unsynced was acknowledged')
       onFatal(error)
@@ -81,7 +84,6 @@ export function buildReplication(
     restored: restored.raft,
     roster: restored.roster,
     store: restored.store,
-    generation: restored.generation,
     transport,
     clock,
     log,

@@ -17,7 +17,7 @@ import { type Bound, boundOf, judgeSpace, type Measured, type Space } from './di
 const LOOK_MS = 1_000
 /**
  * LevelDB writes tables anew before it removes the old ones. So the disk seems fuller than it is for a moment, and what counts is the most
- * that disk and tables had together within this time. Milliseconds.
+ * that disk and data had together within this time. Milliseconds.
  */
 const DIP_MS_MAX = 3_000
 /** The disk is looked at again after writes of this part of what is left: LevelDB writes each byte several times. */
@@ -30,8 +30,8 @@ const REST_MS_MIN = 500
 const WRITTEN_PART = 1 / 8
 
 export interface SpaceParts {
-  readonly replica: { readonly alarms: Pick<Alarms, 'warn' | 'clear'> } & Pick<Replica, 'requestFlush'>
-  readonly disk: Pick<Database, 'writtenBytes' | 'tableBytes' | 'compact'>
+  readonly replica: { readonly alarms: Pick<Alarms, 'warn' | 'clear'> } & Pick<Replica, 'requestCheckpoint'>
+  readonly disk: Pick<Database, 'writtenBytes' | 'storedBytes' | 'compact'>
   readonly log: Log
   /** 0 or less: none. */
   readonly quotaBytes: number
@@ -59,7 +59,7 @@ export class SpaceWatch {
   #space: Space = { stage: 'ample', bound: 'disk', leftBytes: 0 }
   #measured: Measured | undefined
   #timer: NodeJS.Timeout | undefined
-  /** What is free and what tables hold, added up: the latest sums, of which an older one is larger than any that follows. */
+  /** What is free and what the data take, added up: the latest sums, of which an older one is larger than any that follows. */
   #sums: { readonly atMs: number; readonly bytes: number }[] = []
   #isLooking = false
   /** When the disk is looked at again whatever the time is. */
@@ -119,7 +119,7 @@ export class SpaceWatch {
   async #measure(): Promise<Measured | undefined> {
     const { disk, room } = this.#parts
     try {
-      const [found, storeBytes] = await Promise.all([room(), disk.tableBytes()])
+      const [found, storeBytes] = await Promise.all([room(), disk.storedBytes()])
       if (found === undefined) return undefined
       const freeBytes = this.#highestSum(found.freeBytes + storeBytes) - storeBytes
       return { freeBytes, diskBytes: found.allBytes, storeBytes }
@@ -151,8 +151,8 @@ export class SpaceWatch {
     if (this.#isCompacting || startMs - this.#endedMs < restMs || !isWorthIt) return
     this.#isCompacting = true
     try {
-      // What was deleted a moment ago may not have reached the database yet.
-      await new Promise<void>((done) => replica.requestFlush(done))
+      // What was deleted a moment ago may be in no checkpoint yet.
+      await new Promise<void>((done) => replica.requestCheckpoint(done))
       this.#compactedAtBytes = disk.writtenBytes
       await disk.compact()
     } catch (error) {

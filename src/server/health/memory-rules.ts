@@ -33,7 +33,7 @@ const QUEUE_PART = 1 / 16
 const LOG_PART = 1 / 32
 /** Two of the largest requests fit into any queue. */
 const QUEUE_BYTES_MIN = 32 * MIB
-/** Commands whose rows are drawn at once. Each directory of a deep key has a row with its whole path: up to 128 times the command. */
+/** Commands that one turn applies. Each directory of a deep key is a node with its whole path: up to 128 times the command. */
 const TURN_PART = 1 / 4096
 
 /** The size of the store from which it may not grow. */

@@ -1,21 +1,24 @@
 /**
- * A disk whose writes are timed.
+ * A disk whose writes to the log are timed.
  *
  * Owns: asking the clock around a write that is waited for, once a turn. Changes nothing else.
  */
-import type { Disk } from '../../store/ports.ts'
+import type { Disk } from '../../replica/disk.ts'
 
 /** @param synced Told how long each synced write took, milliseconds; not when it failed. */
 export function timedDisk(disk: Disk, synced: (ms: number) => void): Disk {
   return {
-    write: async (rows, sync) => {
-      const startMs = performance.now()
-      await disk.write(rows, sync)
-      if (sync) synced(performance.now() - startMs)
+    get facts() {
+      return disk.facts
     },
-    clearRange: (gte, lt) => disk.clearRange(gte, lt),
-    view: () => disk.view(),
-    get: (key) => disk.get(key),
-    close: () => disk.close(),
+    write: (write, sync) => {
+      if (!sync) return disk.write(write, sync)
+      const startMs = performance.now()
+      return disk.write(write, sync).then(() => synced(performance.now() - startMs))
+    },
+    checkpoint: (checkpoint) => disk.checkpoint(checkpoint),
+    stage: (keepsHistory) => disk.stage(keepsHistory),
+    holdHistory: () => disk.holdHistory(),
+    renewLog: () => disk.renewLog(),
   }
 }

@@ -2,14 +2,13 @@
  * A start that takes long, as others see it: supervisors, probes, whoever reads the log.
  *
  * Owns: when clients' ports are opened early, how far reading is, whom it is told. Leaves to others: the answers (`http/loading-server.ts`), reading
- * (`disk/load-store.ts`), when clients are served.
+ * (`disk/saved-state.ts`), when clients are served.
  *
  * A start that is over soon opens its ports when it serves, and not before: most clients of etcd go on with the next member when a connection is
  * refused, and some only then. The port for other members stays closed while data are read. They see at once that this one is away, and it
  * cannot vote before its data were checked.
  */
 import { resolve } from 'node:path'
-import type { Database } from '../../disk/database.ts'
 import { LoadingServer, type Loading as Progress, type Stranded } from '../../http/loading-server.ts'
 import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
@@ -43,7 +42,6 @@ export class Loading {
   #phase: Progress['phase'] = 'reading'
   #rows = 0
   #share = 0
-  #latest: { readonly disk: Pick<Database, 'shareBefore'>; readonly key: Buffer } | undefined
   #tells = 0
   #telling: NodeJS.Timeout | undefined
   #opening: Promise<LoadingServer | undefined> | undefined
@@ -54,21 +52,20 @@ export class Loading {
     this.#options = options
   }
 
-  /** So many rows were read, up to and with `key`. */
-  read(disk: Pick<Database, 'shareBefore'>, rows: number, key: Buffer): void {
+  /** So many rows were read, which are that share of all. */
+  read(rows: number, share: number): void {
     this.#rows = rows
-    this.#latest = { disk, key }
+    this.#share = share
     const { longMs = LONG_MS } = this.#options
     if (this.#opening !== undefined || performance.now() - this.#beganMs < longMs) return
     this.#openOnce()
-    this.#telling = setInterval(() => void this.#tell(), TELL_MS).unref()
-    void this.#tell()
+    this.#telling = setInterval(() => this.#tell(), TELL_MS).unref()
+    this.#tell()
   }
 
   /** All rows were read. What is left depends on the other members. */
   catchUp(): void {
     this.#phase = 'catchingUp'
-    this.#latest = undefined
     this.#share = 1
     if (this.#telling === undefined) return
     const { log, tell } = this.#options
@@ -150,22 +147,17 @@ export class Loading {
     return early
   }
 
-  async #tell(): Promise<void> {
+  #tell(): void {
     const { config, log, tell } = this.#options
     if (this.#phase === 'catchingUp') {
       // Whoever lost patience would have everything read again, and members of one cluster could miss each other for ever.
       tell?.(this.#sentence())
       return
     }
-    // The disk may be closed by now: then this word is the last one.
-    const { disk, key } = this.#latest ?? {}
-    const share = key === undefined ? undefined : await disk?.shareBefore(key).catch(() => undefined)
-    if (share === undefined || this.#isOver || this.#phase !== 'reading') return
-    this.#share = share
     tell?.(this.#sentence())
     this.#tells += 1
     if (this.#tells % TELLS_PER_LINE !== 1) return
-    const fields = { rows: this.#rows, percent: Math.round(share * 100), directory: resolve(config.dataDir) }
+    const fields = { rows: this.#rows, percent: Math.round(this.#share * 100), directory: resolve(config.dataDir) }
     log.info(fields, 'loading the data: clients are not served yet')
   }
 

@@ -7,10 +7,11 @@
  *
  * A member that stops for damage has listened nowhere and dialled nobody: a supervisor may start it again and again at no cost to the others.
  */
+
 import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { Database } from '../../disk/database.ts'
 import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
 import { type ClusterNote, readNote, writeNote } from '../../disk/identity-file.ts'
@@ -19,6 +20,7 @@ import type { PeerTls } from '../../peer/options.ts'
 import { newApplication, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
 import { seek } from '../../replica/admission/seek.ts'
 import type { Application } from '../../replica/admission/seeker.ts'
+import type { MemberState } from '../../replica/disk.ts'
 import type { Log } from '../../replica/ports.ts'
 import { seedNames } from '../../store/children.ts'
 import { StoreError } from '../../store/errors.ts'
@@ -31,7 +33,7 @@ import { finishSalvage, salvage } from '../recovery/salvage.ts'
 import { checkSimilarFolders, withFolder } from './empty-data-dir.ts'
 import type { Loading } from './loading.ts'
 import { type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
-import { storeSettings } from './settings.ts'
+import { segmentBytesOf, storeSettings } from './settings.ts'
 import { type StartState, startState } from './start-state.ts'
 
 export interface MemberData {
@@ -44,8 +46,6 @@ export interface MemberData {
 }
 
 interface Onlooker extends Pick<Loading, 'read'> {
-  /** See `Database.open`. */
-  readonly meanwhile?: () => void
   /** Ends a wait for the other members. */
   readonly signal?: AbortSignal | undefined
 }
@@ -77,13 +77,7 @@ export async function openData(
   const lost: Unseated = { holds: 'lost', past }
   const parts = async (): Promise<SearchParts> => ({ config, log, tls: await openTls(), signal: loading?.signal })
   const open = (ifEmpty?: Unseated): Promise<MemberData> =>
-    openWith(
-      config,
-      directory,
-      log,
-      async (disk, options) => startState(disk, options, await parts(), ifEmpty),
-      loading,
-    )
+    openWith(config, directory, log, async (...read) => startState(...read, await parts(), ifEmpty), loading)
   try {
     return await open(noted === undefined ? undefined : lost)
   } catch (error) {
@@ -122,21 +116,26 @@ async function openWith(
   config: Config,
   directory: string,
   log: Log,
-  stateOf: (disk: Database, options: StoreOptions) => Promise<StartState>,
+  stateOf: (disk: Database, saved: MemberState | undefined, options: StoreOptions) => Promise<StartState>,
   loading: Onlooker | undefined,
 ): Promise<MemberData> {
-  const disk = await Database.open(directory, loading?.meanwhile)
+  const progress = (rows: number, share: number): void => loading?.read(rows, share)
+  const diskBytes = await sizeOfDisk(directory)
+  const disk = await Database.open(directory, { log, progress, segmentBytes: segmentBytesOf(config, diskBytes) })
   try {
-    for (const notice of disk.notices) log.warn({}, notice)
-    if (!disk.hasRing) log.info({}, 'db/RING cannot be made or written directly here: writes are as safe, but slower')
-    const diskBytes = (await roomOf(directory))?.allBytes ?? Number.POSITIVE_INFINITY
     const storeOptions = storeSettings(config, disk, diskBytes)
-    const restoring = (rows: number, last: Buffer): void => loading?.read(disk, rows, last)
-    return { disk, diskBytes, storeOptions, state: await stateOf(disk, { ...storeOptions, restoring }) }
+    const saved = await disk.load(storeOptions, progress)
+    return { disk, diskBytes, storeOptions, state: await stateOf(disk, saved, storeOptions) }
   } catch (error) {
     await disk.close()
     throw error
   }
+}
+
+/** Of the file system on which `path` is, or will be made. */
+async function sizeOfDisk(path: string): Promise<number> {
+  if (!existsSync(path) && dirname(path) !== path) return sizeOfDisk(dirname(path))
+  return (await roomOf(path))?.allBytes ?? Number.POSITIVE_INFINITY
 }
 
 /** The error, if it says that data are damaged or gone. */

@@ -3,13 +3,13 @@
  *
  * Owns: where milliseconds become ticks, and the bounds that no flag moves.
  */
+import { SEGMENT_BYTES } from '../../disk/database.ts'
 import { RAFT_DEFAULTS } from '../../raft/config.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { LargeBounds } from '../../replica/large-proposals.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
-import { diskHistoryReader } from '../../store/history-reader.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../store/options.ts'
-import type { Disk } from '../../store/ports.ts'
+import type { HistoryReader } from '../../store/ports.ts'
 import type { Config } from '../config/config.ts'
 import { shareOf } from '../health/disk-space-rules.ts'
 import { memorySharesOf } from '../health/memory-rules.ts'
@@ -19,9 +19,16 @@ const TICKS_PER_HEARTBEAT_MAX = 5
 /** Bytes of applied log kept for slow followers, and of memory for them. */
 const LOG_BYTES_MAX = 64 * 1024 * 1024
 const INBOX_MESSAGES_MAX = 100_000
-/** What one turn draws the rows of, at some 10 us each, and what a restart may have to replay; see `ReplicaSettings`. */
-const UNFLUSHED_ENTRIES_MAX = 256
-const UNFLUSHED_BYTES_MAX = 1024 * 1024
+/**
+ * What a restart may have to replay; see `CheckpointBounds`. The log cannot be trimmed beyond a checkpoint, so these are never more than
+ * it may keep.
+ */
+const CHECKPOINT_ENTRIES_MAX = 10_000
+const CHECKPOINT_ENTRIES_MIN = 256
+const CHECKPOINT_BYTES_MAX = 16 * 1024 * 1024
+/** Of what the log may keep. */
+const CHECKPOINT_PART = 1 / 2
+const SEGMENT_PART = 1 / 8
 /** Bytes of commands that may wait in this member. */
 const REQUEST_BYTES_MAX = 256 * 1024 * 1024
 /**
@@ -49,6 +56,7 @@ export function tickMsOf({ heartbeatIntervalMs }: Config): number {
 export function replicaSettings(config: Config, id: MemberId, diskBytes: number, memoryBytes: number): ReplicaSettings {
   const shares = memorySharesOf(memoryBytes)
   const tickMs = tickMsOf(config)
+  const logBytesMax = Math.min(LOG_BYTES_MAX, shares.log, shareOf(diskBytes, config.quotaBackendBytes))
   return {
     raft: {
       ...RAFT_DEFAULTS,
@@ -59,9 +67,10 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number,
       uncommittedBytesMax: Math.min(RAFT_DEFAULTS.uncommittedBytesMax, shares.queue),
       random: Math.random,
     },
-    log: {
-      entriesMax: config.snapshotCount,
-      bytesMax: Math.min(LOG_BYTES_MAX, shares.log, shareOf(diskBytes, config.quotaBackendBytes)),
+    log: { entriesMax: config.snapshotCount, bytesMax: logBytesMax },
+    checkpoint: {
+      entries: Math.max(CHECKPOINT_ENTRIES_MIN, Math.min(CHECKPOINT_ENTRIES_MAX, config.snapshotCount)),
+      bytes: Math.min(CHECKPOINT_BYTES_MAX, logBytesMax * CHECKPOINT_PART),
     },
     requestsMax: config.maxRequestsInFlight,
     requestBytesMax: Math.min(REQUEST_BYTES_MAX, shares.queue),
@@ -70,17 +79,20 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number,
     awayMsMax: config.electionTimeoutMs,
     farewellMs: FAREWELL_MS,
     inboxMax: INBOX_MESSAGES_MAX,
-    unflushedEntriesMax: UNFLUSHED_ENTRIES_MAX,
-    unflushedBytesMax: Math.min(UNFLUSHED_BYTES_MAX, shares.turn),
   }
 }
 
+/** The size of the log's files. They go whole, so they are small where there is little room. */
+export function segmentBytesOf(config: Config, diskBytes: number): number {
+  return Math.ceil(Math.min(SEGMENT_BYTES, shareOf(diskBytes, config.quotaBackendBytes) * SEGMENT_PART))
+}
+
 /** Settings of the store, which reads old events from `disk`. */
-export function storeSettings(config: Config, disk: Disk, diskBytes: number): StoreOptions {
+export function storeSettings(config: Config, disk: HistoryReader, diskBytes: number): StoreOptions {
   const eventsBytesMax = Math.min(config.eventHistoryBytes, shareOf(diskBytes, config.quotaBackendBytes))
   return {
     history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: config.eventHistory, eventsBytesMax },
     watchersMax: config.maxWatchers,
-    historyReader: diskHistoryReader(disk),
+    historyReader: disk,
   }
 }

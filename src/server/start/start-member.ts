@@ -28,11 +28,11 @@ export async function startMember(config: Config, log: Logger, home: MemberHome 
   const loading = new Loading({ config, log, share, tls, tell: home.tell, longMs: home.longStartMs })
   let data: MemberData | undefined
   try {
+    // Beside the first calls to the disk. If it fails, so does the import below.
+    setImmediate(() => void import('../member.ts').catch(() => {}))
     data = await openData(config, log, async () => (await tls()).peer, {
       signal: home.signal,
       read: (...progress) => loading.read(...progress),
-      // If it fails, so does the import below.
-      meanwhile: () => void import('../member.ts').catch(() => {}),
     })
     const { startOn } = await import('../member.ts')
     loading.catchUp()

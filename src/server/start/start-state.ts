@@ -1,27 +1,21 @@
 /**
- * What a member starts from: the data directory's own rows, the data of an etcd, or a seat that it has to find first.
+ * What a member starts from: the data directory's own state, the data of an etcd, or a seat that it has to find first.
  *
- * Owns: the choice, and `--force-new-cluster`. Leaves to others: what rows mean (`replica/`, `store/`), founding or joining a cluster
+ * Owns: the choice, and `--force-new-cluster`. Leaves to others: reading the data (`disk/`), founding or joining a cluster
  * (`replica/admission/`).
  */
-import { AssertionError } from 'node:assert'
 import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
-import { restoreStore } from '../../disk/load-store.ts'
 import { isMember } from '../../raft/membership.ts'
 import { EntryKind, memberId } from '../../raft/types.ts'
-import { enroll, readApplication, type StartFlags, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
+import { applicationOf, enroll, type StartFlags, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
 import { removed } from '../../replica/admission/refusals.ts'
 import { initialMemberId } from '../../replica/bootstrap.ts'
-import { readRaftState } from '../../replica/driver.ts'
+import type { Disk, MemberState } from '../../replica/disk.ts'
 import { refound } from '../../replica/force-new-cluster.ts'
 import { joining } from '../../replica/joining.ts'
-import { initialRows, type RaftState, REFOUNDED_KEY, refoundedRow, seatRows } from '../../replica/raft-rows.ts'
 import { loneRoster, type RosterData, UNNAMED } from '../../replica/roster.ts'
-import { StoreError } from '../../store/errors.ts'
+import { saveState, seatFacts } from '../../replica/save-state.ts'
 import type { StoreOptions } from '../../store/options.ts'
-import type { Disk } from '../../store/ports.ts'
-import { currentGenerationRow, FIRST_GENERATION } from '../../store/rows.ts'
-import type { StateMachine } from '../../store/state-machine.ts'
 import { resolveInitialCluster } from '../bootstrap/initial-cluster.ts'
 import { systemClock } from '../clock.ts'
 import { checkBootstrap } from '../config/bootstrap.ts'
@@ -31,26 +25,22 @@ import { randomId, type SearchParts, SeatSearch, startFlags } from './seat-searc
 const LOST = 'this member has been part of a cluster, and its data are not in its data directory'
 
 /** Everything a member's parts start from. */
-export interface StartState {
-  readonly raft: RaftState
-  readonly store: StateMachine
-  readonly generation: number
+export interface StartState extends MemberState {
   readonly roster: RosterData
 }
 
-/** The same before the roster is certain. */
-type Read = Omit<StartState, 'roster'>
-
 /**
- * Restores what `disk` holds; or waits until it has a seat, however long that takes, and writes its first rows.
+ * Goes on from what `disk` holds; or waits until it has a seat, however long that takes, and writes its first state.
  *
  * What a removed member holds is returned too, as long as its vote may be needed: it serves nobody with it.
  *
+ * @param saved what was loaded from `disk`.
  * @param ifEmpty what it means when `disk` holds nothing. `lost`: this member has been part of a cluster, and must not begin anew.
  * @throws MemberError, BootstrapError, DiscoveryError or StoreError, each with one sentence for the user.
  */
 export async function startState(
   disk: Disk,
+  saved: MemberState | undefined,
   options: StoreOptions,
   parts: SearchParts,
   ifEmpty: Unseated = { holds: 'nothing' },
@@ -58,8 +48,8 @@ export async function startState(
   const { config, log } = parts
   const isNew = ifEmpty.holds === 'nothing'
   // What etcd left is older than what is lost.
-  const raft = (await soundly(() => readRaftState(disk))) ?? (isNew ? await takenOver(disk, options, parts) : undefined)
-  if (raft === undefined) {
+  const state = saved ?? (isNew ? await takenOver(disk, options, parts) : undefined)
+  if (state === undefined) {
     if (isNew) return seated(disk, await firstFlags(disk, parts), ifEmpty, options, parts)
     const flags = startFlags(config)
     if (flags.mayRejoin && seekerOf(flags, ifEmpty).otherUrls.length > 0)
@@ -69,8 +59,7 @@ export async function startState(
   if (config.discovery !== '' || config.discoverySrv !== '') {
     log.warn({}, 'discovery is ignored: the data directory says which cluster this member belongs to')
   }
-  const { stateMachine: store, generation } = await soundly(() => restoreStore(disk, options))
-  const state = { raft, store, generation }
+  const { raft, store } = state
   if (store.members.isRemoved(raft.identity.memberId)) {
     // Until the cluster has let it go it may be needed for one more vote (`cluster/removal.ts`).
     const { code, sentence } = removed()
@@ -79,15 +68,15 @@ export async function startState(
   }
   if (config.forceNewCluster) return refounded(disk, state, parts)
   // The option was taken away: when it comes again, it is meant again.
-  if ((await disk.get(REFOUNDED_KEY)) !== undefined) await disk.write([{ type: 'del', key: REFOUNDED_KEY }], true)
-  if (raft.isRestored !== true) return withRoster(disk, state)
+  if (disk.facts.isRefounded) await disk.write({ facts: { isRefounded: null } }, true)
+  if (!disk.facts.isRestored) return withRoster(disk, state)
   return seated(disk, startFlags(config), { holds: 'backup', restored: state }, options, parts)
 }
 
 /** The flags of a member that has never run, with the members that discovery names. */
 async function firstFlags(disk: Disk, { config: given, log }: SearchParts): Promise<StartFlags> {
   const flags = startFlags(given)
-  const discovered = (await soundly(() => readApplication(disk)))?.discovered
+  const discovered = applicationOf(disk)?.discovered
   if (discovered?.token === given.discovery) return { ...flags, ...discovered, isDiscovered: true }
   const config = await resolveInitialCluster(given, (token) => initialMemberId(flags.peerUrls, token), { log })
   checkBootstrap(config)
@@ -112,30 +101,19 @@ async function seated(
         'this member has a new place in the cluster, and is sent all data anew',
       )
     }
-    return { raft, store, roster, generation: store.generation }
+    return { raft, store, roster }
   } finally {
     await search.close()
   }
 }
 
 /** Data of etcd or of an older release get the id of their disk here. The others remember it from the first handshake on. */
-async function withRoster(disk: Disk, state: Read): Promise<StartState> {
-  const { identity, roster: known } = state.raft
+async function withRoster(disk: Disk, state: MemberState): Promise<StartState> {
+  const { roster: known } = disk.facts
   if (known !== undefined) return { ...state, roster: known }
-  const roster = loneRoster(UNNAMED, identity.memberId, randomId())
-  await disk.write(seatRows(identity, roster), true)
+  const roster = loneRoster(UNNAMED, state.raft.identity.memberId, randomId())
+  await disk.write({ facts: seatFacts(roster) }, true)
   return { ...state, roster }
-}
-
-/** Rows that contradict each other are damage, too: each of them may be as it was written, and others be gone. */
-async function soundly<T>(read: () => Promise<T>): Promise<T> {
-  try {
-    return await read()
-  } catch (error) {
-    if (!(error instanceof AssertionError)) throw error
-    const damage = { file: 'db', what: error.message, missing: 'any keys, votes and acknowledgements may be missing' }
-    throw new StoreError('MUSTER_DATA_DAMAGED', `cannot use the data: ${error.message}`, { cause: error, damage })
-  }
 }
 
 /** What an etcd left in the data directory, as this member's own; undefined where there was none. */
@@ -143,7 +121,7 @@ async function takenOver(
   disk: Disk,
   options: StoreOptions,
   { config, log, tls, signal }: SearchParts,
-): Promise<RaftState | undefined> {
+): Promise<MemberState | undefined> {
   const { dataDir } = config
   if (!holdsEtcd(dataDir)) return undefined
   // Read on this one start only: most members never saw an etcd.
@@ -161,20 +139,20 @@ async function takenOver(
     ? await (await import('./takeover-cluster.ts')).placeOf({ data, config, tls, log, signal })
     : undefined
   if (place === undefined) {
-    await takeOver(disk, dataDir, data)
+    const state = await takeOver(disk, dataDir, data, options)
     const fields = { raftIndex: data.index, storeIndex: data.store.index }
     log.info(fields, "took over etcd's data: its own files stay as they are")
-  } else {
-    await (await import('../../disk/etcd/takeover-file.ts')).writeNote(dataDir, data)
-    const { raft, store } = joining(place.clusterId, memberId(data.memberId), place.members, options)
-    await disk.write([...initialRows(raft), ...store.drainRows(), currentGenerationRow(FIRST_GENERATION)], true)
-    log.info({}, "another member took over this etcd cluster's data, and sends them: etcd's own files stay as they are")
+    return state
   }
-  return readRaftState(disk)
+  await (await import('../../disk/etcd/takeover-file.ts')).writeNote(dataDir, data)
+  const state = joining(place.clusterId, memberId(data.memberId), place.members, options)
+  await saveState(disk, state)
+  log.info({}, "another member took over this etcd cluster's data, and sends them: etcd's own files stay as they are")
+  return state
 }
 
 /** Whether this member is all of its cluster already, also when what its log holds is applied. */
-function isWhole({ raft, store }: Read): boolean {
+function isWhole({ raft, store }: MemberState): boolean {
   const { membership, entries, identity } = raft
   const { voters, learners } = membership
   const isAlone = voters.length === 1 && voters[0] === identity.memberId && learners.length === 0
@@ -182,29 +160,29 @@ function isWhole({ raft, store }: Read): boolean {
 }
 
 /** Whether the others, if there were any, would look for this member there. */
-function isAt({ raft, store }: Read, peerUrls: readonly string[]): boolean {
+function isAt({ raft, store }: MemberState, peerUrls: readonly string[]): boolean {
   const known = store.members.get(raft.identity.memberId)?.peerURLs ?? []
   return known.toSorted().join() === peerUrls.toSorted().join()
 }
 
-async function refounded(disk: Disk, state: Read, { config, log }: SearchParts): Promise<StartState> {
-  const { raft, store, generation } = state
+async function refounded(disk: Disk, state: MemberState, { config, log }: SearchParts): Promise<StartState> {
+  const { raft, store } = state
   if (store.appliedIndex === 0) {
     const why = 'it joined a cluster and was never sent the data. Use the data directory of another member'
     throw new MemberError('MUSTER_NOTHING_TO_KEEP', `cannot make a new cluster of this member: ${why}`)
   }
   const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.href)
   // Whoever leaves the option on gets one new cluster, and not one with each start.
-  if ((await disk.get(REFOUNDED_KEY)) !== undefined && isWhole(state) && isAt(state, peerUrls)) {
+  if (disk.facts.isRefounded && isWhole(state) && isAt(state, peerUrls)) {
     log.warn({}, '--force-new-cluster changes nothing: an earlier start has done what it says. Take the option away')
     return withRoster(disk, state)
   }
-  const { raft: alone, rows } = refound(raft, store, peerUrls, systemClock.wallMs())
+  const alone = refound(raft, store, peerUrls, systemClock.wallMs())
   const roster = loneRoster(randomId(), alone.identity.memberId, randomId())
-  await disk.write([...rows, refoundedRow(), ...seatRows(alone.identity, roster)], true)
+  await saveState(disk, { raft: alone, store }, { ...seatFacts(roster), isRefounded: true })
   log.warn(
     { clusterId: alone.identity.clusterId, peerUrls },
     'made a new cluster of this member alone, with all its keys. Take --force-new-cluster away, or the next start may do it again',
   )
-  return { raft: alone, store, generation, roster }
+  return { raft: alone, store, roster }
 }

@@ -1,19 +1,20 @@
 /**
- * How many writes the disk has, noted in a small file of its own.
+ * How many records the log has, noted in a small file of its own.
  *
- * Owns: the file `SYNCED` in the folder of the database. A journal that was cut between two records, an old copy of one, or one that is
- * gone looks sound; it ends before this mark then. The mark is not synced, and is written after the write that it counts, so an old one
- * only ever says too little. Leaves to others: the count in the database itself, and comparing the two (`data-directory.ts`).
+ * Owns: the file `SYNCED`. A log that was cut between two records, an old copy of one, or one whose last segment is gone looks sound; it
+ * ends before this mark then. The mark is written after the record that it counts, so an old one only ever says too little. Leaves to others:
+ * comparing the two (`recover.ts`).
  *
  * The file has two places, each in a sector of its own: count (f64) and CRC-32 (u32), big-endian. They are written in turn, so that one that
  * was torn or has changed leaves the other.
  */
-import { close, open as openFile, write, writeSync } from 'node:fs'
-import { readFile, rename } from 'node:fs/promises'
+import { close, fdatasync, open as openFile, write, writeSync } from 'node:fs'
+import { readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
-import { CRC32, crc } from './crc.ts'
-import { syncFolder, writeSynced } from './leveldb/repair.ts'
+import { syncFolder } from '../../platform/sync-folder.ts'
+import { CRC32, crc } from '../crc.ts'
+import type { Mark } from '../files.ts'
 
 export const MARK_FILE = 'SYNCED'
 const SECTOR_BYTES = 512
@@ -55,15 +56,16 @@ function putCount(bytes: Buffer, at: number, count: number): void {
   bytes.writeInt32BE(crc(CRC32, bytes, at, at + COUNT_BYTES, 0), at + COUNT_BYTES)
 }
 
-/** The mark of an open database. */
-export class SyncMark {
+/** The mark of an open log. */
+export class SyncMark implements Mark {
   readonly #file: number
   readonly #bytes = Buffer.alloc(PLACE_BYTES)
   /** What is noted, or being noted, and where. */
   #noted: Noted
   #latest: number
   #isWriting = false
-  #whenWritten: (() => void) | undefined
+  #syncing: Promise<unknown> = Promise.resolve()
+  #writing: Promise<void> = Promise.resolve()
 
   private constructor(file: number, noted: Noted) {
     this.#file = file
@@ -72,19 +74,19 @@ export class SyncMark {
   }
 
   /** Goes on behind what is noted in `folder`; where nothing is, a file is made that survives a power cut from here on. */
-  static async open(folder: string, noted: Noted | undefined): Promise<SyncMark> {
+  static async open(folder: string): Promise<SyncMark> {
+    const noted = await readMark(folder)
     const path = join(folder, MARK_FILE)
     if (noted === undefined) {
       const bytes = Buffer.alloc(2 * SECTOR_BYTES)
       putCount(bytes, 0, 0)
-      await writeSynced(`${path}.new`, bytes)
+      await writeFile(`${path}.new`, bytes, { mode: 0o600, flush: true })
       await rename(`${path}.new`, path)
       await syncFolder(folder)
     }
     return new SyncMark(await promisify(openFile)(path, 'r+'), noted ?? { count: 0, place: 0 })
   }
 
-  /** The disk has `count` writes, and took `syncMs` for the last one. */
   note(count: number, syncMs: number): void {
     this.#latest = count
     if (this.#isWriting) return
@@ -92,26 +94,40 @@ export class SyncMark {
     else this.#writeElsewhere()
   }
 
+  sync(): void {
+    const sync = (): Promise<unknown> => new Promise((done) => fdatasync(this.#file, done))
+    this.#syncing = this.#syncing.then(() => this.#written()).then(sync)
+  }
+
   /** Resolves when the last count is noted and the file is closed. */
   async close(): Promise<void> {
-    while (this.#isWriting) await new Promise<void>((done) => (this.#whenWritten = done))
+    await this.#written()
+    await this.#syncing
     await promisify(close)(this.#file)
+  }
+
+  /** Resolves when the count of this moment is in the file. It goes with the write that is under way, or with the next. */
+  async #written(): Promise<void> {
+    await this.#writing
+    await this.#writing
   }
 
   #writeHere(): void {
     try {
       writeSync(this.#file, this.#bytes, 0, PLACE_BYTES, this.#advance())
     } catch {
-      // A mark that cannot be written says too little, which is safe. The disk will refuse the next rows too, and that counts.
+      // A mark that cannot be written says too little, which is safe. The disk will refuse the next record too, and that counts.
     }
   }
 
   #writeElsewhere(): void {
     this.#isWriting = true
-    write(this.#file, this.#bytes, 0, PLACE_BYTES, this.#advance(), () => {
-      this.#isWriting = false
-      if (this.#latest !== this.#noted.count) this.#writeElsewhere()
-      this.#whenWritten?.()
+    this.#writing = new Promise((done) => {
+      write(this.#file, this.#bytes, 0, PLACE_BYTES, this.#advance(), () => {
+        this.#isWriting = false
+        if (this.#latest !== this.#noted.count) this.#writeElsewhere()
+        done()
+      })
     })
   }
 

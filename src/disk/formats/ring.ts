@@ -1,8 +1,7 @@
 /**
- * The format of the ring: batches of rows, cut into sectors that can each be checked alone.
+ * The ring of format 2: the file in which batches of rows were synced before LevelDB got them.
  *
- * Owns: the bytes, and which batches a file holds whole. Leaves to others: where a batch goes (`ring-file.ts`), what a missing one means
- * (`replay.ts`).
+ * Owns: its bytes, and which batches it holds whole. Leaves to others: what a missing one means (`migration.ts`).
  *
  * A sector is all zeros, or: CRC-32 of the rest (u32), the count of its batch (f64), the length of that batch's rows (u32), the next piece of
  * them. The sum starts from the sector's number in the file. A row is: length of the key (u32), length of the value (i32, -1 for a deletion),
@@ -14,10 +13,9 @@
 import { crc32 } from 'node:zlib'
 import type { Row } from '../../store/rows.ts'
 
-export const SECTOR_BYTES = 512
-/** Batches begin and end at multiples of this. The system writes nothing smaller directly, and neither do many disks. */
-export const BLOCK_BYTES = 4096
+export const RING_FILE = 'RING'
 
+const SECTOR_BYTES = 512
 const COUNT_AT = 4
 const LENGTH_AT = 12
 const PIECE_AT = 16
@@ -41,55 +39,6 @@ export interface Sectors {
   readonly countMax: number
   /** Where sectors begin that are not what was written. */
   readonly damagedAt: readonly number[]
-}
-
-/** How much of the ring a batch of these rows takes. */
-export function bytesInRing(rows: readonly Row[]): number {
-  return inBlocks(sectorsFor(lengthOf(rows)))
-}
-
-/** Turns batches into sectors, each time in the same memory. */
-export class SectorWriter {
-  readonly #bytes: Uint8Array
-  readonly #numbers: DataView
-
-  constructor(bytes: Uint8Array) {
-    this.#bytes = bytes
-    this.#numbers = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  }
-
-  /** Puts the batch at the start of the memory, as it is to stand at `position` in the file. @returns how many bytes that takes. */
-  write(rows: readonly Row[], count: number, position: number): number {
-    const bytes = this.#bytes
-    const length = this.#putRows(rows)
-    const sectors = sectorsFor(length)
-    // From the last sector to the first, so that no piece is overwritten before it has moved.
-    for (let sector = sectors - 1; sector >= 0; sector -= 1) {
-      const at = sector * SECTOR_BYTES
-      const from = sector * PIECE_BYTES
-      const pieceBytes = Math.min(PIECE_BYTES, length - from)
-      bytes.copyWithin(at + PIECE_AT, from, from + pieceBytes)
-      if (sector === sectors - 1) bytes.fill(0, at + PIECE_AT + pieceBytes, inBlocks(sectors))
-      this.#numbers.setFloat64(at + COUNT_AT, count)
-      this.#numbers.setUint32(at + LENGTH_AT, length)
-      this.#numbers.setUint32(at, sumOf(bytes, at, position + at))
-    }
-    return inBlocks(sectors)
-  }
-
-  #putRows(rows: readonly Row[]): number {
-    let at = 0
-    for (const row of rows) {
-      this.#numbers.setUint32(at, row.key.length)
-      this.#numbers.setInt32(at + 4, row.type === 'put' ? row.value.length : DELETED)
-      this.#bytes.set(row.key, at + ROW_HEAD_BYTES)
-      at += ROW_HEAD_BYTES + row.key.length
-      if (row.type !== 'put') continue
-      this.#bytes.set(row.value, at)
-      at += row.value.length
-    }
-    return at
-  }
 }
 
 /** Takes a file apart. Batches up to the count `after` are checked, but left out. */
@@ -129,18 +78,8 @@ function rowsIn(bytes: Buffer): Row[] {
   return rows
 }
 
-function lengthOf(rows: readonly Row[]): number {
-  let length = 0
-  for (const row of rows) length += ROW_HEAD_BYTES + row.key.length + (row.type === 'put' ? row.value.length : 0)
-  return length
-}
-
 function sectorsFor(length: number): number {
   return Math.ceil(length / PIECE_BYTES)
-}
-
-function inBlocks(sectors: number): number {
-  return Math.ceil((sectors * SECTOR_BYTES) / BLOCK_BYTES) * BLOCK_BYTES
 }
 
 /** Of the sector at `at` in `bytes`, whose place in the file is `position`. */

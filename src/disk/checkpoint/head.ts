@@ -1,0 +1,34 @@
+/**
+ * The rows of a checkpoint that are no nodes: its head, and one for each block of past events. Both are JSON.
+ *
+ * Owns: their shapes, and the name of the folder. The head stands under the key of the marks, and a block under that of its first event.
+ */
+import type { Membership } from '../../raft/types.ts'
+import { Proof, type ProofData } from '../../store/proof.ts'
+import type { Marks } from '../../store/rows.ts'
+import { firstOf, lastOf, type StoredBlock } from '../history/block.ts'
+
+export interface Head {
+  readonly marks: Marks
+  /** As of the applied index. */
+  readonly membership: Membership
+  /** Of the rows of nodes. */
+  readonly nodes: ProofData
+  /** Of the rows of blocks. */
+  readonly blocks: ProofData
+}
+
+export function folderOf(generation: number): string {
+  return `keys-${generation}`
+}
+
+/** The generations among the names of a folder. */
+export function generationsIn(names: readonly string[]): number[] {
+  return names.flatMap((name) => (/^keys-\d+$/.test(name) ? [Number(name.slice(5))] : []))
+}
+
+export function proofOfBlocks(blocks: readonly StoredBlock[]): Proof {
+  const proof = new Proof()
+  for (const block of blocks) proof.addVersion(firstOf(block), lastOf(block), block.checksum)
+  return proof
+}

@@ -1,0 +1,84 @@
+/**
+ * Reads a checkpoint, and checks that it is whole.
+ *
+ * Owns: the checksum of each row, and the proof over all of them. A start and the scrub both come through here, so the scrub finds what a
+ * start would. Leaves to others: what is built of the nodes (`store/rebuild.ts`), whether the log fits (`../saved-state.ts`).
+ */
+import type { Damage } from '../../store/errors.ts'
+import { Proof } from '../../store/proof.ts'
+import type { Rebuilder } from '../../store/rebuild.ts'
+import type { RowBlock } from '../../store/row-block.ts'
+import { proveRow, Section } from '../../store/rows.ts'
+import { ANY_KEY } from '../errors.ts'
+import type { Files, Pace } from '../files.ts'
+import type { StoredBlock } from '../history/block.ts'
+import { folderOf, type Head, proofOfBlocks } from './head.ts'
+import { SEAL_BYTES, unseal, unsealShort } from './row-checksum.ts'
+
+export interface ReadCheckpoint {
+  readonly head: Head
+  readonly blocks: readonly StoredBlock[]
+  /** What is wrong with its files, though its rows are whole. LevelDB might read them in another way, and must not open them. */
+  readonly flaw: Damage | undefined
+}
+
+export interface ReadOptions {
+  /** Gets the nodes. */
+  readonly rebuilder?: Rebuilder
+  readonly pace?: Pace
+  /** Hears now and then how many nodes were read, and their share of all, from 0 to 1. */
+  readonly progress?: ((rows: number, share: number) => void) | undefined
+}
+
+const PROGRESS_ROWS = 1000
+
+/** @throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_DIR_UNUSABLE. */
+export async function readCheckpoint(files: Files, generation: number, options: ReadOptions): Promise<ReadCheckpoint> {
+  const { rebuilder, pace, progress } = options
+  const folder = folderOf(generation)
+  const damaged = (what: string): Error => files.damaged({ file: folder, what, missing: ANY_KEY })
+  const proof = new Proof()
+  const blocks: StoredBlock[] = []
+  let head: Head | undefined
+  let nextTold = 1
+
+  /** Of rows that have passed their checksums. */
+  const take = (rows: RowBlock, from: number, to: number): void => {
+    let at = from
+    for (; at < to && rows.sectionOf(at) !== Section.nodes; at += 1) {
+      const content: unknown = JSON.parse(rows.span(at).value().toString())
+      if (rows.sectionOf(at) === Section.marks) head = content as Head
+      else blocks.push(content as StoredBlock)
+    }
+    for (let row = at; row < to; row += 1) proveRow(proof, rows.values, rows.valueFrom[row] as number)
+    while (rebuilder !== undefined && at < to) {
+      at = rebuilder.pack(rows, at, to)
+      if (at < to && !rebuilder.addNode(rows.span(at++))) throw damaged('it holds a key without its directory')
+    }
+    if (proof.count < nextTold || head === undefined) return
+    nextTold = proof.count + PROGRESS_ROWS
+    progress?.(proof.count, Math.min(1, proof.count / head.nodes.count))
+  }
+
+  const takeSealed = (rows: RowBlock, from: number, to: number): void => {
+    for (let at = unsealShort(rows, from, to); at < to; at = unsealShort(rows, at + 1, to)) {
+      const row = rows.span(at)
+      if (unseal(row.key(), row.value()) === undefined) {
+        throw damaged(`the row ${JSON.stringify(row.key().toString('latin1', 0, 100))} is not what was written`)
+      }
+      rows.valueTo[at] = row.to - SEAL_BYTES
+    }
+    take(rows, from, to)
+  }
+
+  const flaw = await files.readTable(folder, takeSealed, pace)
+  const lacking = (what: string): Error =>
+    flaw === undefined ? damaged(what) : files.damaged({ ...flaw, missing: ANY_KEY })
+  if (head === undefined) throw lacking('its head is missing')
+  if (proof.count !== head.nodes.count)
+    throw lacking(`it has ${proof.count} keys and directories, and had ${head.nodes.count}`)
+  if (!proof.equals(head.nodes) || !proofOfBlocks(blocks).equals(head.blocks)) {
+    throw lacking('its rows do not add up to the sum that was written with them')
+  }
+  return { head, blocks, flaw }
+}

@@ -1,0 +1,123 @@
+/**
+ * The bytes of a block of events.
+ *
+ * Owns: the format. Leaves to others: which values stay in the log (`referrals.ts`), the files (`history-files.ts`).
+ *
+ * A block is: the length of its events (u32), the events as `store/event-rows.ts` has them, and an annex for each. An annex is a byte of
+ * flags and the fields that these name. So far a field is the place of a log entry whose command holds a value, which the event then leaves
+ * empty. Three more flags are kept for an event's time, its author and its transaction.
+ */
+import { ByteReader, type ByteWriter } from '../../store/bytes.ts'
+import { StoreError } from '../../store/errors.ts'
+import type { Event } from '../../store/event.ts'
+import { decodeEvents, type EventRun, encodeEvents } from '../../store/event-rows.ts'
+import type { EntryPlace } from '../wal/log.ts'
+
+const Annex = { value: 1, prevValue: 2, time: 4, author: 8, transaction: 16 } as const
+
+/** Where the values of an event are that its block leaves out. */
+export interface Referral {
+  readonly value: EntryPlace | undefined
+  readonly prevValue: EntryPlace | undefined
+}
+
+/** A block on the disk. */
+export interface StoredBlock {
+  readonly runs: readonly EventRun[]
+  /** What it counts for in the window of the history. */
+  readonly bytes: number
+  readonly file: number
+  readonly from: number
+  readonly length: number
+  readonly checksum: number
+  /** Those of the log that it refers to. */
+  readonly segments: readonly number[]
+}
+
+export function firstOf({ runs }: StoredBlock): number {
+  return (runs[0] as EventRun)[0]
+}
+
+export function lastOf({ runs }: StoredBlock): number {
+  return (runs.at(-1) as EventRun)[1]
+}
+
+export function runsOf(events: readonly Event[]): EventRun[] {
+  const runs: [number, number][] = []
+  for (const { index } of events) {
+    const last = runs.at(-1)
+    if (last?.[1] === index - 1) last[1] = index
+    else runs.push([index, index])
+  }
+  return runs
+}
+
+/** @param referrals one for each event, where it has any. */
+export function encodeBlock(
+  writer: ByteWriter,
+  events: readonly Event[],
+  referrals: readonly (Referral | undefined)[],
+): Buffer {
+  const row = encodeEvents(
+    writer,
+    events.map((event, at) => withValues(event, referrals[at], () => '')),
+  )
+  for (let at = 0; at < events.length; at += 1) {
+    const { value, prevValue } = referrals[at] ?? {}
+    writer.u8((value === undefined ? 0 : Annex.value) | (prevValue === undefined ? 0 : Annex.prevValue))
+    if (value !== undefined) writePlace(writer, value)
+    if (prevValue !== undefined) writePlace(writer, prevValue)
+  }
+  return join(row, writer.finish())
+}
+
+/** The block of a row of events, which holds all of its values. */
+export function blockOfRow(row: Buffer, count: number): Buffer {
+  return join(row, Buffer.alloc(count))
+}
+
+/** The events still lack the values that the referrals name. */
+export function decodeBlock(bytes: Buffer): {
+  readonly events: readonly Event[]
+  readonly referrals: readonly Referral[]
+} {
+  const reader = new ByteReader(bytes)
+  const events = decodeEvents(reader.bytes(reader.u32()))
+  const referrals = events.map((): Referral => {
+    const flags = reader.u8()
+    if (flags >= Annex.time) {
+      throw new StoreError('MUSTER_DATA_FORMAT_NEWER', 'cannot read past events: this data needs a newer muster')
+    }
+    const value = (flags & Annex.value) === 0 ? undefined : readPlace(reader)
+    return { value, prevValue: (flags & Annex.prevValue) === 0 ? undefined : readPlace(reader) }
+  })
+  reader.end()
+  return { events, referrals }
+}
+
+/** The event with other values where `referral` names any. */
+export function withValues(event: Event, referral: Referral | undefined, at: (place: EntryPlace) => string): Event {
+  if (referral?.value === undefined && referral?.prevValue === undefined) return event
+  const { value, prevValue } = referral
+  const { node, prevNode } = event
+  return {
+    ...event,
+    node: value === undefined ? node : { ...node, value: at(value) },
+    prevNode: prevValue === undefined || prevNode === undefined ? prevNode : { ...prevNode, value: at(prevValue) },
+  }
+}
+
+function join(row: Buffer, annexes: Buffer): Buffer {
+  const length = Buffer.allocUnsafe(4)
+  length.writeUInt32BE(row.length)
+  return Buffer.concat([length, row, annexes])
+}
+
+function writePlace(writer: ByteWriter, { segment, from, length, checksum }: EntryPlace): void {
+  for (const field of [segment.number, segment.salt, from, length, checksum]) writer.u32(field)
+}
+
+function readPlace(reader: ByteReader): EntryPlace {
+  const segment = { number: reader.u32(), salt: reader.u32() }
+  return { segment, from: reader.u32(), length: reader.u32(), checksum: reader.u32() }
+}

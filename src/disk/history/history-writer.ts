@@ -1,0 +1,58 @@
+/**
+ * New events on their way into the history's files.
+ *
+ * Owns: encoding them a block at a time, and how much of that waits in memory.
+ */
+import { ByteWriter } from '../../store/bytes.ts'
+import type { EventBlock } from '../../store/event-blocks.ts'
+import { decodeEventRuns } from '../../store/event-rows.ts'
+import { blockOfRow, encodeBlock, runsOf, type StoredBlock } from './block.ts'
+import type { HistoryFiles, NewBlock } from './history-files.ts'
+import type { Referrals } from './referrals.ts'
+
+/** Encoded blocks wait until there are so many bytes of them, and then share one sync. */
+const WAITING_BYTES_MAX = 4 * 1024 * 1024
+
+/** @param referrals Without them the blocks hold all values. */
+export async function writeBlocks(
+  history: HistoryFiles,
+  blocks: readonly EventBlock[],
+  referrals: Referrals | undefined,
+  pause: () => Promise<void>,
+): Promise<readonly StoredBlock[]> {
+  const writer = new ByteWriter()
+  const stored: StoredBlock[] = []
+  let waiting: NewBlock[] = []
+  let waitingBytes = 0
+  for (const block of blocks) {
+    const { events, bytes } = block
+    const referred = events.map((event) => referrals?.of(event))
+    const segments = new Set<number>()
+    for (const referral of referred) {
+      if (referral?.value !== undefined) segments.add(referral.value.segment.number)
+      if (referral?.prevValue !== undefined) segments.add(referral.prevValue.segment.number)
+    }
+    writer.rewind()
+    const content = encodeBlock(writer, events, referred)
+    waiting.push({ runs: runsOf(events), bytes, segments: [...segments], content })
+    waitingBytes += content.length
+    if (waitingBytes < WAITING_BYTES_MAX && block !== blocks.at(-1)) {
+      await pause()
+      continue
+    }
+    stored.push(...(await history.append(waiting)))
+    waiting = []
+    waitingBytes = 0
+  }
+  return stored
+}
+
+/** Of rows of events, as a snapshot carries them. */
+export function writeRows(history: HistoryFiles, rows: readonly Buffer[]): Promise<readonly StoredBlock[]> {
+  const blocks = rows.map((row): NewBlock => {
+    const runs = decodeEventRuns(row)
+    const count = runs.reduce((sum, [first, last]) => sum + last - first + 1, 0)
+    return { runs, bytes: row.length, segments: [], content: blockOfRow(row, count) }
+  })
+  return history.append(blocks)
+}

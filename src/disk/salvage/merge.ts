@@ -1,0 +1,145 @@
+/**
+ * A state made of what is left of a damaged one.
+ *
+ * Owns: which copy of a key is believed, and what stands in for what is missing. A key comes from its row, from a later event, or from an
+ * entry that the lost row came of. Past events are left behind, since nobody could tell which are missing: a watcher that asks for them is
+ * told that they are gone. Leaves to others: the files (`remains.ts`), founding a cluster with the state (`server/recovery/salvage.ts`).
+ */
+import { crc32 } from 'node:zlib'
+import { type Entry, EntryKind } from '../../raft/types.ts'
+import { ByteWriter } from '../../store/bytes.ts'
+import { Children } from '../../store/children.ts'
+import type { Command } from '../../store/command.ts'
+import { decodeCommand } from '../../store/command-codec.ts'
+import { takeNodes } from '../../store/cut.ts'
+import { StoreError } from '../../store/errors.ts'
+import type { Event } from '../../store/event.ts'
+import { makeDirectory, makeFile, type Node } from '../../store/node.ts'
+import { Rebuilder } from '../../store/rebuild.ts'
+import { encodeNode, type Marks, nodeKey, zeroMarks } from '../../store/rows.ts'
+import { StateMachine } from '../../store/state-machine.ts'
+import type { Remains } from './remains.ts'
+
+export interface Salvaged {
+  readonly store: StateMachine
+  /** Keys of the users in it. */
+  readonly keys: number
+  /** Writes that it does not hold yet, without those that are lost between them. They are numbered anew, without a hole. */
+  readonly entries: readonly Entry[]
+}
+
+/** @param wallMs now. An event tells only the wall time at which its key expires. */
+export function mergeRemains(remains: Remains, wallMs: number): Salvaged {
+  const marks = remains.marks ?? zeroMarks()
+  const nodes = new Map(remains.nodes)
+  /** The index at which a path was last removed, as far as events tell. */
+  const removals = new Map<string, number>()
+  for (const event of remains.events.toSorted((a, b) => a.index - b.index)) {
+    const { key } = event.node
+    if (isRemoval(event)) removals.set(key, event.index)
+    else if (isNewer(event, nodes)) nodes.set(key, nodeOf(event, marks.stampMs - wallMs))
+  }
+  for (const [path, node] of replayed(remains.entries, marks)) {
+    if (!nodes.has(path) && !pathsAbove(path, true).some((one) => removals.has(one))) nodes.set(path, node)
+  }
+  const kept = [...nodes.values()]
+    .filter((node) => node !== undefined)
+    .filter((node) => !isRemoved(node, nodes, removals))
+  const store = rebuild(kept, marks)
+  const keys = kept.filter(({ key, dir }) => !dir && key.startsWith('/')).length
+  return { store, keys, entries: laterEntries(remains.entries, marks) }
+}
+
+function isRemoval({ action }: Event): boolean {
+  return action === 'delete' || action === 'compareAndDelete' || action === 'expire'
+}
+
+/** A row that says "deleted" has no index, and is believed. */
+function isNewer({ index, node }: Event, nodes: Remains['nodes']): boolean {
+  return !nodes.has(node.key) || index > (nodes.get(node.key)?.modifiedIndex ?? Number.POSITIVE_INFINITY)
+}
+
+function nodeOf({ node }: Event, clockAheadMs: number): Node {
+  const { key, value, createdIndex, modifiedIndex, expirationMs } = node
+  const deadlineMs = expirationMs === undefined ? 0 : Math.max(1, expirationMs + clockAheadMs)
+  return value === undefined
+    ? makeDirectory(key, createdIndex, deadlineMs, expirationMs ?? 0, new Children())
+    : makeFile(key, value, createdIndex, modifiedIndex, deadlineMs, expirationMs ?? 0)
+}
+
+/**
+ * The keys that the last applied entries leave in an empty store. Only writes count whose outcome does not depend on what was there before
+ * these entries. Their indexes are not known, and become that of the state.
+ */
+function replayed(entries: readonly Entry[], marks: Marks): ReadonlyMap<string, Node> {
+  const to = entries.findIndex(({ index }) => index === marks.appliedIndex) + 1
+  // A hole may have held a delete.
+  const from = entries.slice(0, to).findLastIndex((entry, at) => entry.index !== marks.appliedIndex - (to - 1 - at)) + 1
+  const store = new StateMachine()
+  const unsure = new Set<string>()
+  for (const entry of entries.slice(from, to)) {
+    const command = commandOf(entry)
+    const isUnsure = command !== undefined && 'prevIndex' in command && command.prevIndex !== 0
+    if (isUnsure) unsure.add(command.path)
+    else if (command?.kind === 'set') unsure.delete(command.path)
+    store.apply(entry, isUnsure || command?.kind === 'create' ? undefined : command)
+  }
+  const nodes = new Map<string, Node>()
+  for (const [path, node] of takeNodes(store.tree)) {
+    if (node?.value === undefined || unsure.has(path) || !path.startsWith('/')) continue
+    nodes.set(path, makeFile(path, node.value, marks.storeIndex, marks.storeIndex, node.deadlineMs, node.expirationMs))
+  }
+  return nodes
+}
+
+/** From the top down. The two roots have no rows: `/` of the keys, and `0` of what the cluster notes itself. */
+function pathsAbove(path: string, withItself = false): string[] {
+  const paths: string[] = []
+  for (let end = path.indexOf('/', path.startsWith('/') ? 1 : 2); end !== -1; end = path.indexOf('/', end + 1)) {
+    paths.push(path.slice(0, end))
+  }
+  return withItself ? [...paths, path] : paths
+}
+
+function isRemoved(node: Node, nodes: Remains['nodes'], removals: ReadonlyMap<string, number>): boolean {
+  return pathsAbove(node.key, true).some(
+    (path) => (removals.get(path) ?? -1) > node.modifiedIndex || (nodes.has(path) && nodes.get(path) === undefined),
+  )
+}
+
+/** Directories that were lost are made anew around what was in them. Nothing can be looked back to. */
+function rebuild(nodes: readonly Node[], marks: Marks): StateMachine {
+  const byPath = new Map(nodes.map((node) => [node.key, node]))
+  for (const path of nodes.flatMap(({ key }) => pathsAbove(key))) {
+    if (!byPath.has(path)) byPath.set(path, makeDirectory(path, 0, 0, 0, new Children()))
+  }
+  const rebuilder = new Rebuilder({})
+  const writer = new ByteWriter()
+  for (const path of [...byPath.keys()].sort()) {
+    rebuilder.add(nodeKey(writer, path), encodeNode(writer, byPath.get(path) as Node))
+  }
+  const storeIndex = nodes.reduce((highest, { modifiedIndex }) => Math.max(highest, modifiedIndex), marks.storeIndex)
+  return rebuilder.finish({ ...marks, storeIndex, clearedTo: storeIndex })
+}
+
+function laterEntries(all: readonly Entry[], marks: Marks): readonly Entry[] {
+  const entries: Entry[] = []
+  let { appliedTerm: term, stampMs } = marks
+  for (const entry of all) {
+    if (entry.index <= marks.appliedIndex || (entry.kind !== EntryKind.noop && commandOf(entry) === undefined)) continue
+    term = Math.max(term, entry.term)
+    stampMs = Math.max(stampMs, entry.stampMs)
+    entries.push({ ...entry, index: marks.appliedIndex + entries.length + 1, term, stampMs })
+  }
+  return entries
+}
+
+/** Undefined: the entry holds none, or a damaged one. */
+function commandOf({ kind, data, checksum }: Entry): Command | undefined {
+  try {
+    return kind === EntryKind.command && crc32(data) === checksum ? decodeCommand(data) : undefined
+  } catch (error) {
+    if (error instanceof StoreError) return undefined
+    throw error
+  }
+}

@@ -1,0 +1,91 @@
+/**
+ * What can still be read of damaged data.
+ *
+ * Owns: finding it in the files of the present format: every row, block and record whose checksum is right. Changes nothing. Leaves to
+ * others: older formats (`../formats/old-remains.ts`), making a state of it (`merge.ts`).
+ */
+import { join } from 'node:path'
+import type { Entry } from '../../raft/types.ts'
+import type { Facts } from '../../replica/disk.ts'
+import type { Event } from '../../store/event.ts'
+import type { Node } from '../../store/node.ts'
+import { decodeNode, type Marks, pathOfKey, Section } from '../../store/rows.ts'
+import { folderOf, generationsIn, type Head } from '../checkpoint/head.ts'
+import { unseal } from '../checkpoint/row-checksum.ts'
+import { STORE_FOLDER } from '../data-directory.ts'
+import { emptyIfDamaged } from '../errors.ts'
+import type { Files } from '../files.ts'
+import type { StoredBlock } from '../history/block.ts'
+import { HistoryFiles } from '../history/history-files.ts'
+import { salvageFiles } from '../leveldb/salvage.ts'
+import { systemFiles } from '../system-files.ts'
+import { readSegment, segmentPath, segmentsIn, WAL_FOLDER } from '../wal/record.ts'
+import { withChanges } from '../wal/recover.ts'
+
+export interface Remains {
+  /** By their paths. Undefined: known to be deleted. */
+  readonly nodes: ReadonlyMap<string, Node | undefined>
+  readonly marks: Marks | undefined
+  /** Past events, in any order. */
+  readonly events: readonly Event[]
+  /** In order, and maybe with holes. */
+  readonly entries: readonly Entry[]
+  readonly facts: Pick<Facts, 'identity' | 'hardState'>
+  /** Blocks, records and rows that are not what was written, as far as they can be counted. */
+  readonly lost: number
+}
+
+export async function readRemains(directory: string): Promise<Remains> {
+  const files = systemFiles(directory, STORE_FOLDER)
+  const { facts, entries, holes } = await readLog(files)
+  const generations = generationsIn(await files.list(''))
+  // Later ones than that which counts were still being staged.
+  const generation = generations.find((one) => one === facts.generation) ?? Math.min(...generations)
+  const found =
+    generations.length === 0 ? undefined : await salvageFiles(join(directory, STORE_FOLDER, folderOf(generation)))
+  const history = new HistoryFiles(files, 0)
+  const nodes = new Map<string, Node | undefined>()
+  const events: Event[] = []
+  let marks: Marks | undefined
+  let lost = holes + (found?.lost ?? 1)
+  for (const [name, stored] of found?.rows ?? []) {
+    const key = Buffer.from(name, 'latin1')
+    const value = stored && unseal(key, stored)
+    if (stored !== undefined && value === undefined) lost += 1
+    else if (key[0] === Section.nodes) nodes.set(pathOfKey(key), value && decodeNode(pathOfKey(key), value))
+    else if (value === undefined) continue
+    else if (key[0] === Section.marks) marks = (JSON.parse(value.toString()) as Head).marks
+    else for (const event of (await history.read(JSON.parse(value.toString()) as StoredBlock)) ?? []) events.push(event)
+  }
+  return { nodes, marks, events, entries, facts, lost }
+}
+
+/** Adds entries in the order in which they were written. They replace those of the same index and later. */
+export function addEntries(entries: Entry[], more: readonly Entry[]): void {
+  const from = more[0]?.index ?? Number.POSITIVE_INFINITY
+  entries.length = entries.findLastIndex(({ index }) => index < from) + 1
+  for (const entry of more) entries.push(entry)
+}
+
+async function readLog(files: Files): Promise<{ facts: Facts; entries: Entry[]; holes: number }> {
+  let facts: Facts = {}
+  const entries: Entry[] = []
+  let holes = 0
+  let next: number | undefined
+  let firstSegment = 0
+  const records = []
+  for (const segment of segmentsIn(await files.list(WAL_FOLDER))) {
+    const contents = readSegment(await files.read(segmentPath(segment)).catch(emptyIfDamaged), segment.salt)
+    for (const record of contents.records) records.push({ ...record, segment: segment.number })
+    firstSegment = contents.records.at(-1)?.firstSegment ?? firstSegment
+  }
+  // Earlier segments are kept for their values. They may hold entries that a snapshot has made void.
+  for (const record of records.filter(({ segment }) => segment >= firstSegment)) {
+    if (next === undefined ? record.from > 0 : record.sequence !== next) holes += 1
+    next = record.sequence + 1
+    facts = withChanges(facts, record.facts)
+    addEntries(entries, record.entries)
+  }
+  const isCut = ((await files.readMark(WAL_FOLDER)) ?? 0) >= (next ?? 1)
+  return { facts, entries, holes: holes + Number(isCut) }
+}

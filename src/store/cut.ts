@@ -1,0 +1,54 @@
+/**
+ * A state at one applied index, taken in one step and read at any pace.
+ *
+ * Owns: the two forms. A cut is what a checkpoint writes, and an image is what a snapshot sends. Nodes are immutable, so both hold only
+ * references, and the tree moves on meanwhile.
+ */
+import type { Change } from './changed.ts'
+import type { Event } from './event.ts'
+import type { EventBlock } from './event-blocks.ts'
+import type { Keyspace } from './keyspace.ts'
+import { type Listing, takeListing } from './listing.ts'
+import type { Node } from './node.ts'
+import { RESERVED_ROOT, ROOT } from './path.ts'
+import type { ProofData } from './proof.ts'
+import type { Marks } from './rows.ts'
+
+/** What a state has gained and lost since the cut before. */
+export interface Cut {
+  readonly marks: Marks
+  /** Of all nodes. */
+  readonly proof: ProofData
+  /** Whether `changes` has every node, changed or not. */
+  readonly isWhole: boolean
+  /** To be read once. Of two changes of one path the later counts. */
+  readonly changes: Iterable<Change>
+  /** The new events. */
+  readonly blocks: readonly EventBlock[]
+  /** To be called when those can be read from the disk. Until then they stay in memory. */
+  saved(): void
+}
+
+export interface Image {
+  readonly marks: Marks
+  readonly proof: ProofData
+  /** Each directory before what is in it. To be read once. */
+  readonly nodes: Iterable<Change>
+  /** The newest events. Older ones after `marks.clearedTo` are on the disk. */
+  readonly recent: readonly Event[]
+  /** Says that events up to `index` could not be read there. */
+  lost(index: number): void
+}
+
+/** Every node of this moment but the two roots. */
+export function takeNodes(tree: Keyspace): Iterable<Change> {
+  const take = (path: string): Listing => takeListing(tree.find(path) as Node, { recursive: true, hidden: true })
+  return nodesIn([take(ROOT), take(RESERVED_ROOT)])
+}
+
+function* nodesIn(pending: Listing[]): Generator<Change, void, void> {
+  for (let level = pending.pop(); level !== undefined; level = pending.pop()) {
+    for (const node of level.nodes) yield [node.key, node]
+    for (const below of level.below?.values() ?? []) pending.push(below)
+  }
+}
