@@ -48,10 +48,13 @@ export class Nemesis {
   #damage(member: SimMember): void {
     const { members } = this.#world
     if (this.operator !== undefined || members.length < 3 || members.some(({ disk }) => disk.isDamaged)) return
-    this.#world.crash(member)
-    this.#world.note(`a bit changes on the disk of ${member.name}`)
+    const isStopped = this.#random.chance(0.5)
+    if (isStopped) this.#world.crash(member)
+    this.#world.note(`the disk of ${member.name} changes what it holds`)
+    this.#world.judge.watches.mayLoseEvents = true
     member.disk.damage()
-    this.#world.restart(member)
+    if (isStopped) this.#world.restart(member)
+    else member.scrub()
   }
 
   /** Everything is well again from now on, but what stays down. Returns the members that are to make progress. */

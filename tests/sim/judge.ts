@@ -6,7 +6,6 @@
 import type { Message } from '../../src/raft/message.ts'
 import type { RaftStatus } from '../../src/raft/raft.ts'
 import type { Entry } from '../../src/raft/types.ts'
-import { decodePage, PAGE_KIND, PAGE_SECTION } from '../../src/replica/log-pages.ts'
 import type { DiskWrite } from '../../src/replica/turn.ts'
 import type { Event } from '../../src/store/event.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
@@ -81,12 +80,7 @@ export class Judge {
   }
 
   turned(member: WatchedMember, write: DiskWrite, { role, term, commitIndex }: RaftStatus, nowMs: number): void {
-    const entries: Entry[] = []
-    for (const row of write.rows) {
-      if (row.type === 'del' || row.key[0] !== PAGE_SECTION || row.key[1] !== PAGE_KIND) continue
-      entries.push(...decodePage(row.key, row.value).entries)
-    }
-    const view: TurnView = { leads: role === 'leader', term, commitIndex, nowMs, entries }
+    const view: TurnView = { leads: role === 'leader', term, commitIndex, nowMs, entries: write.entries }
     for (const checker of this.#watching.turned) checker.turned?.(member, write, view)
   }
 

@@ -1,24 +1,22 @@
 /**
  * One simulated member: a true replica and its true driver, on a disk, clocks and an event loop of the simulator.
  *
- * Owns: start from rows, crash, pause, and what checkers see of a turn. Leaves to others: the network, clients, which fault comes
+ * Owns: start from the disk, crash, pause, the scrub, and what checkers see of a turn. Leaves to others: the network, clients, which fault comes
  * when.
  */
-import { restoreStore } from '../../src/disk/load-store.ts'
+import type { Storage } from '../../src/disk/storage.ts'
 import { isMember } from '../../src/raft/membership.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { MemberId } from '../../src/raft/types.ts'
-import type { Bootstrap } from '../../src/replica/bootstrap.ts'
-import { Driver, readRaftState } from '../../src/replica/driver.ts'
+import type { MemberState } from '../../src/replica/disk.ts'
+import { Driver } from '../../src/replica/driver.ts'
 import { refound } from '../../src/replica/force-new-cluster.ts'
 import type { Log, Transport } from '../../src/replica/ports.ts'
-import { initialRows } from '../../src/replica/raft-rows.ts'
 import { Replica } from '../../src/replica/replica.ts'
 import { loneRoster } from '../../src/replica/roster.ts'
+import { saveState } from '../../src/replica/save-state.ts'
 import type { DiskWrite } from '../../src/replica/turn.ts'
-import { diskHistoryReader } from '../../src/store/history-reader.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
-import { currentGenerationRow, FIRST_GENERATION } from '../../src/store/rows.ts'
 import type { WatchedMember } from './checker.ts'
 import type { SimMachineClock } from './clocks.ts'
 import type { SimDisk } from './disk.ts'
@@ -37,7 +35,6 @@ export interface SimMemberParts {
   readonly timeline: Timeline
   readonly random: Prng
   readonly disk: SimDisk
-  readonly platter: Platter
   readonly clock: SimMachineClock
   /** For the process that starts now. */
   readonly settings: () => WorldSettings
@@ -57,10 +54,12 @@ export interface SimMemberParts {
 const TURNS_MAX = 2000
 /** Requests of one process; the numbers of the next begin behind. */
 const SEQS_PER_LIFE = 1_000_000
+const SCRUB_MS_MAX = 300
 
 /** What there is while a process runs. */
 interface Running {
   readonly process: SimProcess
+  readonly storage: Storage
   readonly driver: Driver
   readonly replica: Replica
 }
@@ -77,6 +76,8 @@ export class SimMember implements WatchedMember {
   #life = 0
   #lives = 0
   #running: Running | undefined
+  /** Its first state, until that is on its disk. */
+  #fresh: MemberState | undefined
   /** How many turns were taken at which moment. */
   #turns = { atMs: 0, count: 0 }
 
@@ -94,7 +95,7 @@ export class SimMember implements WatchedMember {
   }
 
   get platter(): Platter {
-    return this.#parts.platter
+    return this.disk.platter
   }
 
   get isUp(): boolean {
@@ -115,19 +116,24 @@ export class SimMember implements WatchedMember {
     return this.#running?.driver
   }
 
-  /** Writes the first rows of a data directory, as `server/start/start-state.ts` does. */
-  format(fresh: Bootstrap): void {
-    this.disk.writeNow([...initialRows(fresh.raft), ...fresh.store.drainRows(), currentGenerationRow(FIRST_GENERATION)])
+  /** Its first start writes this to the disk, as `server/start/start-state.ts` does. */
+  format(fresh: MemberState): void {
+    this.#fresh = fresh
+  }
+
+  /** Which saved state counts; another one after each snapshot. */
+  get generation(): number | undefined {
+    return this.#running?.storage.facts.generation
   }
 
   /** What its disk holds becomes a cluster of its own, as `server/start/start-state.ts` has it with `--force-new-cluster`. */
   async refound(peerUrls: readonly string[]): Promise<void> {
-    const { random, timeline, settings } = this.#parts
-    const disk = this.disk.port(new SimProcess(timeline, random, this.clock.rate))
-    const restored = await readRaftState(disk)
-    if (restored === undefined) throw new TypeError('a member is formatted before it is refounded')
-    const { stateMachine } = await restoreStore(disk, { history: settings().history })
-    this.disk.writeNow(refound(restored, stateMachine, peerUrls, timeline.nowMs).rows)
+    const { timeline, settings } = this.#parts
+    const disk = await this.disk.offline()
+    const state = await disk.load({ history: settings().history })
+    if (state === undefined) throw new TypeError('a member is formatted before it is refounded')
+    await saveState(disk, { ...state, raft: refound(state.raft, state.store, peerUrls, timeline.nowMs) })
+    await disk.close()
   }
 
   /** A process starts from what the disk holds. Returns false when it refuses to: the member was removed, and is let go. */
@@ -135,26 +141,29 @@ export class SimMember implements WatchedMember {
     const { random, timeline, judge, log } = this.#parts
     const settings = this.#parts.settings()
     const process = new SimProcess(timeline, random, this.clock.rate)
-    const disk = this.disk.port(process)
-    const storeOptions: StoreOptions = {
-      history: settings.history,
-      historyReader: diskHistoryReader(disk),
-      nextPass: process.next,
+    if (this.#fresh !== undefined) {
+      const first = await this.disk.offline()
+      await first.load()
+      await saveState(first, this.#fresh)
+      await first.close()
+      this.#fresh = undefined
     }
-    const restored = await readRaftState(disk)
-    if (restored === undefined) throw new TypeError('a member is formatted before it starts')
-    const { stateMachine: store, generation } = await restoreStore(disk, storeOptions)
+    const disk = await this.disk.open(process)
+    const storeOptions: StoreOptions = { history: settings.history, historyReader: disk, nextPass: process.next }
+    const state = await disk.load(storeOptions)
+    if (state === undefined) throw new TypeError('a member is formatted before it starts')
+    const { raft: restored, store } = state
+    this.platter.begin(disk.facts, restored)
     if (store.members.isRemoved(this.id) && !isMember(restored.membership, this.id)) return false
     this.#life = ++this.#lives
     judge.started(this, store, restored.entries, () => timeline.nowMs)
-    const driver = new Driver({ disk, tickMs: TICK_MS, log, storeOptions, onFatal: this.#parts.failed, loop: process })
+    const driver = new Driver({ disk, tickMs: TICK_MS, storeOptions, onFatal: this.#parts.failed, loop: process })
     const replica = new Replica({
       settings: replicaSettings(settings, this.id, random.float),
       restored,
       // Disks keep their ids here. `lifecycle/` is where they do not.
       roster: loneRoster('f1', this.id, 'd1'),
       store,
-      generation,
       transport: {
         send: (messages) => this.#parts.network.send(messages.filter(({ to }) => this.#mayReach(to))),
         setRemotes: (remotes) => this.#setRemotes(remotes.keys()),
@@ -170,13 +179,32 @@ export class SimMember implements WatchedMember {
     this.#guests.clear()
     this.#setRemotes(replica.members.remotes().keys())
     this.#observe(replica)
-    this.#running = { process, driver, replica }
+    this.#running = { process, storage: disk, driver, replica }
     driver.start(replica)
+    if (this.disk.isDamaged) this.scrub()
     return true
   }
 
-  /** The process is gone, with everything that was not on the platter. */
-  crash(): { readonly survived: number; readonly of: number } {
+  /** Soon the running process reads its disk again, and repairs it until it is whole, as `server/health/scrub.ts` does. */
+  scrub(): void {
+    if (this.#running === undefined) return
+    const { process, storage, driver, replica } = this.#running
+    const pass = async (): Promise<void> => {
+      const { history } = replica.store
+      const { damage, lostTo } = await storage.verify(() => new Promise((resolve) => process.next(resolve)))
+      history.clear(lostTo)
+      if (damage !== undefined) return driver.repair().then(later)
+      this.disk.isDamaged = false
+      this.#parts.log.info({}, 'the data on the disk are whole')
+    }
+    const later = (): void => {
+      process.after(this.#parts.random.between(0, SCRUB_MS_MAX), () => void pass().catch(this.#parts.failed))
+    }
+    later()
+  }
+
+  /** The process is gone, with everything that was not on the platter. Returns how many writes were under way. */
+  crash(): number {
     this.#running?.process.end()
     this.#running = undefined
     this.#life = 0

@@ -231,16 +231,16 @@ describe('reads', () => {
   })
 
   test('a read that waits for entries which a snapshot covers is answered when it is installed', async () => {
-    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, unflushedEntriesMax: 1 })
+    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers
     if (behind === undefined) return
     await loseSightOf(world, behind)
     await fill(world, leader, 60)
     world.network.mendAll()
-    const generation = behind.replica?.generation
+    const generation = behind.generation
     expect(await readQuorum(world, behind, '/fill/9')).toEqual({ value: `${leader.name}-59` })
-    expect(behind.replica?.generation).not.toBe(generation)
+    expect(behind.generation).not.toBe(generation)
     await end(world)
   })
 
@@ -263,7 +263,7 @@ describe('reads', () => {
 
 describe('snapshots', () => {
   test('a follower that fell behind gets a snapshot under load', async () => {
-    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, unflushedEntriesMax: 5 })
+    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 5 })
     const { leader, followers } = roles(world)
     const [behind] = followers
     if (behind === undefined) return
@@ -280,7 +280,7 @@ describe('snapshots', () => {
   })
 
   test('two snapshots in quick succession are installed', async () => {
-    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, unflushedEntriesMax: 1 })
+    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers
     if (behind === undefined) return
@@ -295,7 +295,7 @@ describe('snapshots', () => {
 
   test('a crash right after a snapshot was installed keeps it or what was there before, whole', async () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const world = await calmWorld(seed, 3, { logEntriesMax: 20, unflushedEntriesMax: 1 })
+      const world = await calmWorld(seed, 3, { logEntriesMax: 20, checkpointEntries: 1 })
       const { leader, followers } = roles(world)
       const [behind] = followers
       if (behind === undefined) return
@@ -303,8 +303,8 @@ describe('snapshots', () => {
       await loseSightOf(world, behind)
       await fill(world, leader, 60)
       world.network.mendAll()
-      const before = behind.replica?.generation
-      await world.mustReach('no snapshot', () => behind.replica?.generation !== before, SOON_MS)
+      const before = behind.generation
+      await world.mustReach('no snapshot', () => behind.generation !== before, SOON_MS)
       world.crash(behind)
       world.restart(behind)
       await end(world)
@@ -312,7 +312,7 @@ describe('snapshots', () => {
   })
 
   test('a crash in the middle of receiving one leaves nothing behind', async () => {
-    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, unflushedEntriesMax: 1 })
+    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers
     if (behind === undefined) return
@@ -330,7 +330,7 @@ describe('snapshots', () => {
   })
 
   test('a damaged one is not taken, and the next is', async () => {
-    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, unflushedEntriesMax: 1 })
+    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers
     if (behind === undefined) return
@@ -349,7 +349,7 @@ describe('snapshots', () => {
 describe('crashes', () => {
   test('a crash between a turn and its rows leaves tree and log in agreement, whatever landed', async () => {
     for (let seed = 1; seed <= 20; seed++) {
-      const world = await calmWorld(seed, 3, { unflushedEntriesMax: 3 })
+      const world = await calmWorld(seed, 3, { checkpointEntries: 3 })
       const { leader, followers } = roles(world)
       const victim = seed % 2 === 0 ? leader : (followers[0] ?? leader)
       world.diskSpeeds.fill({ msMin: 4, msMax: 8 })
@@ -380,7 +380,7 @@ describe('crashes', () => {
 
   test('all crash at once, in the middle of writes: what was acknowledged is there', async () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const world = await calmWorld(seed, seed % 2 === 0 ? 3 : 5, { unflushedEntriesMax: 7 })
+      const world = await calmWorld(seed, seed % 2 === 0 ? 3 : 5, { checkpointEntries: 7 })
       world.diskSpeeds.fill({ msMin: 2, msMax: 10 })
       const { writes, stop } = load(world, world.members, 1)
       await world.run(100)
@@ -393,7 +393,7 @@ describe('crashes', () => {
 
   test('a member alone loses nothing that it acknowledged', async () => {
     for (let seed = 1; seed <= 10; seed++) {
-      const world = await calmWorld(seed, 1, { unflushedEntriesMax: 3 })
+      const world = await calmWorld(seed, 1, { checkpointEntries: 3 })
       const member = world.member(0)
       const { writes, stop } = load(world, world.members, 1)
       await world.run(30 + seed)
@@ -544,7 +544,7 @@ describe('watchers', () => {
   })
 
   test('live through a snapshot at their member, and look back for what it skipped', async () => {
-    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, unflushedEntriesMax: 1 })
+    const world = await calmWorld(SEED, 3, { logEntriesMax: 20, checkpointEntries: 1 })
     const { leader, followers } = roles(world)
     const [behind] = followers
     if (behind === undefined) return

@@ -38,8 +38,8 @@ export interface WorldSettings {
   readonly proposeBytesMax: number
   readonly readsMax: number
   readonly inboxMax: number
-  readonly unflushedEntriesMax: number
-  readonly unflushedBytesMax: number
+  readonly checkpointEntries: number
+  readonly checkpointBytes: number
   readonly history: HistoryLimits
 }
 
@@ -60,8 +60,8 @@ export const ROOMY: WorldSettings = {
   proposeBytesMax: 64 * 1024,
   readsMax: 1000,
   inboxMax: 10_000,
-  unflushedEntriesMax: 64,
-  unflushedBytesMax: 64 * 1024,
+  checkpointEntries: 64,
+  checkpointBytes: 64 * 1024,
   history: { eventsMax: 10_000, eventsBytesMax: 4 * 1024 * 1024, memoryEventsMax: 1000, memoryBytesMax: 1024 * 1024 },
 }
 
@@ -86,8 +86,8 @@ export function drawSettings(random: Prng, isHasty = false): WorldSettings {
     proposeBytesMax: random.pick([200, 64 * 1024]),
     readsMax: tight ? 2 : 1000,
     inboxMax: tight ? random.pick([8, 40]) : 10_000,
-    unflushedEntriesMax: Math.min(memoryEventsMax, random.pick([1, 5, 20, 64])),
-    unflushedBytesMax: random.pick([200, 64 * 1024]),
+    checkpointEntries: random.pick([3, 20, 64, 200]),
+    checkpointBytes: random.pick([4 * 1024, 64 * 1024]),
     history: {
       eventsMax: random.pick([10, 60, 1000, 1000]),
       eventsBytesMax: random.pick([4 * 1024, 1024 * 1024, 1024 * 1024]),
@@ -100,8 +100,7 @@ export function drawSettings(random: Prng, isHasty = false): WorldSettings {
 /** Other bounds, as a member may have after it was set up anew. What a cluster has in common stays, and what its clients are promised. */
 export function redrawSettings(random: Prng, { electionTicks, heartbeatTicks, requestMsMax, history }: WorldSettings) {
   const drawn = drawSettings(random)
-  const unflushedEntriesMax = Math.min(drawn.unflushedEntriesMax, history.memoryEventsMax)
-  return { ...drawn, electionTicks, heartbeatTicks, requestMsMax, history, unflushedEntriesMax }
+  return { ...drawn, electionTicks, heartbeatTicks, requestMsMax, history }
 }
 
 /** One member's settings. */
@@ -130,7 +129,6 @@ export function replicaSettings(settings: WorldSettings, id: MemberId, random: (
     awayMsMax: settings.electionTicks * TICK_MS,
     farewellMs: FAREWELL_MS,
     inboxMax: settings.inboxMax,
-    unflushedEntriesMax: settings.unflushedEntriesMax,
-    unflushedBytesMax: settings.unflushedBytesMax,
+    checkpoint: { entries: settings.checkpointEntries, bytes: settings.checkpointBytes },
   }
 }

@@ -42,7 +42,7 @@ const deed = fc.oneof(
 const steps: fc.Arbitrary<Step[]> = fc.array(fc.tuple(deed, fc.nat(250), fc.nat(250)), { maxLength: 120 })
 
 async function play(seed: number, members: number, schedule: readonly Step[]): Promise<void> {
-  const settings = { ...ROOMY, logEntriesMax: 20, unflushedEntriesMax: 4 }
+  const settings = { ...ROOMY, logEntriesMax: 20, checkpointEntries: 4 }
   const world = await World.create({ seed, members, settings })
   try {
     for (const [name, a, b] of schedule) await DEEDS[name](world, a, b)

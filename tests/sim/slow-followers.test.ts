@@ -14,7 +14,7 @@ const stateOf = (leader: SimMember, follower: SimMember) =>
 
 /** A follower that was away comes back, and needs a snapshot that takes four election timeouts. */
 async function comeBack(seed: number, settings: Partial<WorldSettings>) {
-  const world = await calmWorld(seed, 3, { unflushedEntriesMax: 5, history: HISTORY, ...settings })
+  const world = await calmWorld(seed, 3, { checkpointEntries: 5, history: HISTORY, ...settings })
   const { leader, followers } = roles(world)
   const [behind] = followers as [SimMember]
   world.isolate(behind)

@@ -4,6 +4,7 @@
  * Owns: what the network and crashes do to a stream of chunks, and that its sender hears of the end once, as the transport
  * promises. What is sent and staged, and how, is the product's (replica/driver.ts).
  */
+import { isDamage } from '../../src/disk/errors.ts'
 import type { InstallSnapshot } from '../../src/raft/message.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import { SimFailure, wrong } from './failure.ts'
@@ -129,8 +130,7 @@ export class SnapshotCarrier {
     const outgoing = await from.driver?.openSnapshot(offer)
     if (outgoing === undefined) throw new Broken('the term of the offer is over')
     const { offer: message } = outgoing
-    // A process that is ending flushes no more.
-    if (message.snapshot.index < offer.snapshot.index && !from.disk.hasRefused) {
+    if (message.snapshot.index < offer.snapshot.index) {
       throw wrong('a snapshot shows less than was offered')
     }
     this.#parts.sent(from, message)
@@ -198,6 +198,7 @@ export class SnapshotCarrier {
     if (error instanceof Broken || inner instanceof Broken) return
     const isBroken = error instanceof StoreError && error.code === 'MUSTER_SNAPSHOT_BROKEN'
     if (isBroken && transfer.isHarmed) return
+    if (isDamage(inner) && transfer.from.disk.wasDamaged) return
     if (transfer.from.disk.hasRefused || transfer.to.disk.hasRefused) return
     this.#parts.failed(new SimFailure('crash', `a snapshot could not be taken in: ${String(error)}`, { cause: inner }))
   }

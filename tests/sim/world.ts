@@ -4,8 +4,10 @@
  * Owns: the members, the order of everything, what is asked and answered, and the trace. Leaves to others: which faults
  * come (faults.ts), what clients want (clients.ts, watchers.ts), what must hold (judge.ts).
  */
+import { isDamage } from '../../src/disk/errors.ts'
 import type { MemberId } from '../../src/raft/types.ts'
-import { type Bootstrap, bootstrap, initialMemberId } from '../../src/replica/bootstrap.ts'
+import { bootstrap, initialMemberId } from '../../src/replica/bootstrap.ts'
+import type { MemberState } from '../../src/replica/disk.ts'
 import type { ConditionCode, Log } from '../../src/replica/ports.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import type { Command } from '../../src/store/command.ts'
@@ -17,7 +19,6 @@ import { SimFailure } from './failure.ts'
 import { Judge } from './judge.ts'
 import { SimMember } from './member.ts'
 import { SimNetwork } from './network.ts'
-import { Platter } from './platter.ts'
 import { Prng } from './prng.ts'
 import { DRIFT_MAX, ROOMY, type WorldSettings } from './settings.ts'
 import { SnapshotCarrier } from './snapshot-carrier.ts'
@@ -196,8 +197,8 @@ export class World {
   crash(member: SimMember): void {
     if (!member.isUp) return
     const { id } = member
-    const { survived, of } = member.crash()
-    this.note(`${member.name} crashes; ${survived} of ${of} unsynced batches landed`)
+    const count = member.crash()
+    this.note(`${member.name} crashes; ${count} writes were under way`)
     this.snapshots.ended(member)
     for (const [request, asked] of this.#waiting) if (asked === member) this.#waiting.delete(request)
     for (const one of this.connected) one.disconnected(member)
@@ -218,13 +219,10 @@ export class World {
       try {
         if (await member.start()) this.note(`${member.name} starts: applied ${member.replica?.store.appliedIndex}`)
         else this.retire(member)
-        member.disk.clearDamage()
         for (const other of this.others(member)) if (other.isUp) other.when((replica) => replica.connected())
       } catch (error) {
-        const code = error instanceof StoreError ? error.code : undefined
-        const isDamaged = code === 'MUSTER_DATA_DAMAGED' && member.disk.isDamaged
-        if (!isDamaged && !(code === 'MUSTER_DISK_FAILED' && member.disk.hasRefused)) throw error
-        this.note(`${member.name} does not start: ${isDamaged ? 'its data are damaged' : 'its disk refuses'}`)
+        if (!isDamage(error) || !member.disk.isDamaged) throw error
+        this.note(`${member.name} does not start: its data are damaged`)
       }
     })
   }
@@ -250,7 +248,7 @@ export class World {
   }
 
   /** A member that was added starts. Clients and most faults find it when it has a state. */
-  enlist(name: string, id: MemberId, fresh: Bootstrap): SimMember {
+  enlist(name: string, id: MemberId, fresh: MemberState): SimMember {
     const member = this.#make(name, id)
     member.format(fresh)
     this.#others.push(member)
@@ -383,15 +381,12 @@ export class World {
   #make(name: string, id: MemberId): SimMember {
     const place = this.diskSpeeds.push(this.diskSpeeds[0] ?? FAST_DISK) - 1
     const diskRandom = this.random.fork()
-    const platter = new Platter()
     const member: SimMember = new SimMember({
       id,
       name,
       timeline: this.timeline,
       random: this.random.fork(),
-      platter,
       disk: new SimDisk({
-        landed: (rows) => platter.landed(rows),
         timeline: this.timeline,
         random: diskRandom,
         latencyMs: () => {

@@ -104,7 +104,7 @@ export class MemoryFiles {
         this.mark ??= 0
         return {
           note: (count) => change(() => this.#note(count)),
-          sync: () => change(() => this.#syncMark()),
+          sync: () => change(() => this.syncMark()),
           close: () => DONE,
         }
       }),
@@ -125,7 +125,8 @@ export class MemoryFiles {
     if (this.mark !== undefined) this.mark = count
   }
 
-  #syncMark(): void {
+  /** As the system does by itself after a while. */
+  syncMark(): void {
     this.#syncedMark = this.mark ?? 0
   }
 

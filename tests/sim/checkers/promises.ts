@@ -1,7 +1,7 @@
 /**
  * What a member promises is on its disk when the promise leaves, and stays there (Raft paper, figure 2: persistent state).
  *
- * Promises are votes, acknowledgements, and the membership by which it counts majorities.
+ * Promises are votes, acknowledgements, and that the membership by which it counts majorities is committed.
  */
 import type { Message } from '../../../src/raft/message.ts'
 import type { RaftStatus } from '../../../src/raft/raft.ts'
@@ -14,7 +14,7 @@ export class PromisesChecker implements Checker {
   /** The most that each running member has acknowledged in its latest term. */
   readonly #acknowledged = new Map<WatchedMember, { readonly term: number; readonly index: number }>()
   /** As each member's last turn left it. That turn is written when the next one begins. */
-  readonly #counted = new Map<WatchedMember, { readonly membership: Membership; isChecked: boolean }>()
+  readonly #counted = new Map<WatchedMember, { readonly membership: Membership; commitIndex: number }>()
 
   crashed(member: WatchedMember): void {
     this.#acknowledged.delete(member)
@@ -33,7 +33,7 @@ export class PromisesChecker implements Checker {
     if (before?.term !== term || before.index < index) this.#acknowledged.set(member, { term, index })
   }
 
-  polled(member: WatchedMember, { term, lastIndex, membership }: RaftStatus): void {
+  polled(member: WatchedMember, { term, lastIndex, commitIndex, membership }: RaftStatus): void {
     const acknowledged = this.#acknowledged.get(member)
     if (acknowledged?.term === term && lastIndex < acknowledged.index) {
       throw wrong(
@@ -41,13 +41,13 @@ export class PromisesChecker implements Checker {
       )
     }
     const counted = this.#counted.get(member)
-    if (counted?.isChecked === false) {
-      counted.isChecked = true
-      const [now, afterCrash] = [counted.membership, member.platter.state.membership].map(({ voters }) => voters.join())
-      if (now !== afterCrash)
-        throw wrong(`${member.name} counts votes of ${now}, and after a crash those of ${afterCrash}`)
+    if (counted !== undefined && counted.commitIndex > member.platter.state.hardState.commitIndex) {
+      throw wrong(
+        `${member.name} counts votes of ${counted.membership.voters}, and after a crash would not know of that change`,
+      )
     }
-    if (counted?.membership !== membership) this.#counted.set(member, { membership, isChecked: false })
+    if (counted?.membership !== membership)
+      this.#counted.set(member, { membership, commitIndex: counted ? commitIndex : 0 })
   }
 }
 

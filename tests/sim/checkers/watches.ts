@@ -34,6 +34,8 @@ type Match = 'must' | 'may' | 'no'
 
 export class WatchesChecker implements Checker {
   readonly name = 'watches'
+  /** A disk was damaged, and may have taken past events along. */
+  mayLoseEvents = false
   readonly #limits: HistoryLimits
   readonly #events: Happened[] = []
   readonly #files = new Set<string>()
@@ -69,7 +71,7 @@ export class WatchesChecker implements Checker {
 
   /** A member refused to look back to `since`. */
   checkCleared(name: string, since: number): void {
-    if (since <= this.#begunAfter) return
+    if (since <= this.#begunAfter || this.mayLoseEvents) return
     const { eventsMax, eventsBytesMax } = this.#limits
     const wanted = this.#events.length - this.#firstAt(since)
     // How many fit the bound in bytes depends on how the turns grouped them, but so many always do.

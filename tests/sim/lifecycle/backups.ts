@@ -1,25 +1,23 @@
 /** Backups of simulated disks, and data directories made of them as `muster snapshot restore` makes them. */
 import { restoredState } from '../../../src/disk/backup/restore.ts'
-import { restoreStore } from '../../../src/disk/load-store.ts'
 import type { InitialMember } from '../../../src/replica/bootstrap.ts'
-import { initialRows, restoredRow } from '../../../src/replica/raft-rows.ts'
-import { type Row, Section } from '../../../src/store/rows.ts'
+import { saveState } from '../../../src/replica/save-state.ts'
+import { receiveState, sendState } from '../../../src/store/snapshot.ts'
+import { StateMachine } from '../../../src/store/state-machine.ts'
+import { MemoryFiles } from '../../support/memory-files.ts'
 import { keysIn } from '../checkers/surviving-copy.ts'
 import type { Machine } from './machine.ts'
 
 export interface Backup {
-  readonly rows: readonly Row[]
+  readonly chunks: readonly Buffer[]
   readonly digest: string
 }
 
+/** Of the last checkpoint. It is read from a copy, since a process may be running on the disk. */
 export async function takeBackup(machine: Machine, digest: string): Promise<Backup> {
-  const view = machine.offline().view()
-  const entries = await view.entries(Buffer.from([0]), Buffer.from([0xff]), { limit: 1_000_000 })
-  await view.close()
-  const rows = entries
-    .filter(([key]) => key[0] !== Section.raft)
-    .map(([key, value]): Row => ({ type: 'put', key, value }))
-  return { rows, digest }
+  const disk = await new MemoryFiles().copyFrom(machine.disk.files).open()
+  const store = (await disk.load())?.store ?? new StateMachine()
+  return { chunks: await Array.fromAsync(sendState(store.image(), disk, async () => {})), digest }
 }
 
 /** Replaces the disk of `machine`. Returns the keys of the backup. */
@@ -29,10 +27,17 @@ export async function restoreBackup(
   members: readonly InitialMember[],
 ): Promise<readonly string[]> {
   machine.lose('disk')
-  machine.disk.writeNow(backup.rows)
-  const { stateMachine: store } = await restoreStore(machine.offline(), {})
+  const disk = await machine.disk.offline()
+  await disk.load()
+  const staging = disk.stage(false)
+  const store = await receiveState(streamOf(backup.chunks), staging)
   const options = { members, name: machine.name, token: 'sim', indexAhead: 1000 }
   const raft = restoredState({ store, head: { clockMs: 0 }, fileDigest: backup.digest }, options)
-  machine.disk.writeNow([...store.drainRows(), ...initialRows(raft), restoredRow(raft)])
+  await saveState(disk, { raft, store }, { isRestored: true }, staging)
+  await disk.close()
   return keysIn(store)
+}
+
+async function* streamOf(chunks: readonly Buffer[]): AsyncGenerator<Buffer> {
+  yield* chunks
 }

@@ -4,15 +4,13 @@
  * Owns: a start as `server/start/open-data.ts` and `server/start/start-state.ts` order it, with the true `admission/` on simulated ports. Leaves to
  * `running.ts` the member that comes of it.
  */
-import { restoreStore } from '../../../src/disk/load-store.ts'
+import type { Storage } from '../../../src/disk/storage.ts'
 import { isMember } from '../../../src/raft/membership.ts'
 import type { Applicant } from '../../../src/replica/admission/charter.ts'
 import { enroll, newApplication, type Past, type StartFlags, seekerOf } from '../../../src/replica/admission/enroll.ts'
 import { type SeekPorts, seek } from '../../../src/replica/admission/seek.ts'
 import type { Answer, SeatAnswer } from '../../../src/replica/admission/seeker.ts'
-import { readRaftState } from '../../../src/replica/driver.ts'
 import type { StartState } from '../../../src/server/start/start-state.ts'
-import type { Disk } from '../../../src/store/ports.ts'
 import { SurvivingCopy } from '../checkers/surviving-copy.ts'
 import { SimDisk } from '../disk.ts'
 import { SimProcess } from '../process.ts'
@@ -71,11 +69,6 @@ export class Machine {
     if (what === 'disk') this.past = undefined
   }
 
-  /** The disk, for somebody who is no member. */
-  offline(): Disk {
-    return this.disk.port(new SimProcess(this.#site.timeline, this.#site.random, 1))
-  }
-
   start(flags: StartFlags): void {
     if (this.isUp) return
     const site = this.#site
@@ -109,7 +102,7 @@ export class Machine {
   }
 
   /** @returns why it does not start, if so. */
-  async #stateOf(process: SimProcess, flags: StartFlags): Promise<StartState | string> {
+  async #stateOf(process: SimProcess, flags: StartFlags): Promise<(StartState & { readonly disk: Storage }) | string> {
     const ports = this.#ports(process)
     const { past } = this
     let hadData = past !== undefined
@@ -126,21 +119,22 @@ export class Machine {
       this.isDamaged = false
       hadData = true
     }
-    const disk = this.disk.port(process)
-    const options = { history: this.#site.settings.history, nextPass: process.next }
-    const raft = await readRaftState(disk)
-    if (raft === undefined) {
+    const disk = await this.disk.open(process)
+    const options = { history: this.#site.settings.history, historyReader: disk, nextPass: process.next }
+    const state = await disk.load(options)
+    if (state === undefined) {
       if (hadData && !flags.mayRejoin) return 'its data are lost'
       const found = await enroll(disk, flags, hadData ? { holds: 'lost', past } : { holds: 'nothing' }, options, ports)
-      return found.kind === 'refuse' ? found.code : { ...found, generation: found.store.generation }
+      return found.kind === 'refuse' ? found.code : { ...found, disk }
     }
-    const { stateMachine: store, generation } = await restoreStore(disk, options)
+    const { raft, store } = state
     if (!process.isOver) this.copy.found(this.name, store)
     const { memberId } = raft.identity
     if (store.members.isRemoved(memberId) && !isMember(raft.membership, memberId)) return 'it was removed'
-    if (raft.roster !== undefined) return { raft, store, generation, roster: raft.roster }
+    const { roster } = disk.facts
+    if (roster !== undefined) return { raft, store, disk, roster }
     const found = await enroll(disk, flags, { holds: 'backup', restored: { raft, store } }, options, ports)
-    return found.kind === 'refuse' ? found.code : { ...found, generation }
+    return found.kind === 'refuse' ? found.code : { ...found, disk }
   }
 
   #ports(process: SimProcess): SeekPorts {

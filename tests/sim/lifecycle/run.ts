@@ -4,8 +4,6 @@
  * After a careful operator every member has to serve again, with all that was acknowledged. After a reckless one no disk may have
  * lost what it held.
  */
-import { restoreStore } from '../../../src/disk/load-store.ts'
-import { readRaftState } from '../../../src/replica/driver.ts'
 import { NothingLost } from '../checkers/nothing-lost.ts'
 import { WRITTEN } from '../checkers/surviving-copy.ts'
 import { asFailure, report, SimFailure } from '../failure.ts'
@@ -74,9 +72,8 @@ async function live(site: Site): Promise<LifeCounts> {
   const foundings = new Set(machines.flatMap(({ running }) => running?.founding ?? []))
   for (const machine of machines) machine.stop()
   for (const machine of machines) {
-    const disk = machine.offline()
-    if ((await readRaftState(disk)) === undefined) continue
-    machine.copy.found(machine.name, (await restoreStore(disk, {})).stateMachine)
+    const state = await (await machine.disk.offline()).load()
+    if (state !== undefined) machine.copy.found(machine.name, state.store)
   }
   return { ...operator.counts, acknowledged: ledger.count, foundedTwice: foundings.size > 1 ? 1 : 0 }
 }

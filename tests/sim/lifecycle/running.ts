@@ -3,6 +3,7 @@
  *
  * Owns: its streams, which go to URLs and stand only after a handshake, and what a member does by itself: catch up, publish, leave.
  */
+import type { Storage } from '../../../src/disk/storage.ts'
 import { checkGreeting, greetingHeaders, type Membership } from '../../../src/peer/handshake.ts'
 import type { InstallSnapshot, Message } from '../../../src/raft/message.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
@@ -30,7 +31,7 @@ export interface RunningParts {
   readonly machine: Machine
   readonly process: SimProcess
   readonly flags: StartFlags
-  readonly state: StartState
+  readonly state: StartState & { readonly disk: Storage }
   readonly life: number
 }
 
@@ -60,12 +61,12 @@ export class Running {
     const { identity } = state.raft
     const log = site.logOf(machine.name)
     const storeOptions = { history: site.settings.history, nextPass: process.next }
-    const disk = machine.disk.port(process)
-    const driver = new Driver({ disk, tickMs: TICK_MS, log, storeOptions, onFatal: site.fail, loop: process })
+    const { disk } = state
+    const driver = new Driver({ disk, tickMs: TICK_MS, storeOptions, onFatal: site.fail, loop: process })
     this.#driver = driver
     this.clusterId = identity.clusterId
     this.replica = new Replica({
-      ...{ restored: state.raft, store: state.store, generation: state.generation, roster: state.roster, log },
+      ...{ restored: state.raft, store: state.store, roster: state.roster, log },
       settings: replicaSettings(site.settings, identity.memberId, site.random.float),
       transport: {
         send: (messages) => this.#send(messages),

@@ -36,7 +36,7 @@ export class Site {
     this.settings = {
       ...ROOMY,
       logEntriesMax: random.pick([5, 20, 1000]),
-      unflushedEntriesMax: random.pick([1, 5]),
+      checkpointEntries: random.pick([5, 20]),
       requestMsMax: 600,
     }
   }
