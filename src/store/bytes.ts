@@ -7,6 +7,8 @@
 import { StoreError } from './errors.ts'
 
 const BLOCK_BYTES = 64 * 1024
+/** A block that one long value has made larger is not used again. */
+const KEPT_BYTES_MAX = 1024 * 1024
 const MEASURED_CHARS_MIN = 4 * 1024
 /** Where eight bytes become a number. */
 const DOUBLE = new DataView(new ArrayBuffer(8))
@@ -92,6 +94,7 @@ export class ByteWriter {
   rewind(): void {
     this.#start = 0
     this.#end = 0
+    if (this.#block.length > KEPT_BYTES_MAX) this.#moveTo(BLOCK_BYTES)
   }
 
   #reserve(bytes: number): void {

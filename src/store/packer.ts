@@ -23,6 +23,9 @@ export interface PackingBounds {
  */
 export const PACKING_BOUNDS: PackingBounds = { filesMax: 128 * 1024, bytesMax: 32 * 1024 * 1024 }
 
+/** More than most rows take that can be packed. */
+const ROW_BYTES = 1024
+
 const SLASH = 47
 const UNDERSCORE = 95
 
@@ -31,7 +34,7 @@ export class Packer {
   readonly directories: Children<Node>[] = []
   /** For the tree that these files belong to. */
   readonly tally: Tally = { bytes: 0 }
-  readonly #bytesMax: number
+  #bytesMax: number
   #packing: Packing | undefined
   /** How many more may be packed. None once the bytes are used up. */
   #filesLeft: number
@@ -42,6 +45,11 @@ export class Packer {
   constructor(bounds: PackingBounds) {
     this.#bytesMax = bounds.bytesMax
     this.#filesLeft = bounds.filesMax
+  }
+
+  /** So many rows will come. Room for many more would only make V8 collect its garbage. */
+  expect(rows: number): void {
+    this.#bytesMax = Math.min(this.#bytesMax, rows * ROW_BYTES)
   }
 
   /**

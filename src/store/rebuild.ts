@@ -67,6 +67,11 @@ export class Rebuilder {
     return this.#siblings !== undefined
   }
 
+  /** So many nodes will come. */
+  expect(nodes: number): void {
+    this.#packer?.expect(nodes)
+  }
+
   /** Takes the next rows as far as they can stay packed. They may be of any section. @returns the first that is left. */
   pack(rows: RowBlock, from: number, to: number): number {
     if (this.#packer === undefined || this.#siblings === undefined) return from

@@ -19,6 +19,9 @@ const ROW_COST_BYTES = 1024
 /** A generation that does not count yet need not be written atomically, and goes in batches of so many slices. */
 const STAGED_SLICES = 8
 
+/** Each row is handed to its table before the next is begun. */
+const writer = new ByteWriter()
+
 export interface GenerationParts {
   readonly files: Files
   /** Lets others have the loop. */
@@ -32,7 +35,6 @@ export class Generation {
   /** Its LevelDB cannot be written any more. */
   isBroken = false
   readonly #parts: GenerationParts
-  readonly #writer = new ByteWriter()
   /** Those of the blocks that have their rows. Undefined: there is no checkpoint yet. */
   #savedBlocks: ReadonlySet<StoredBlock> | undefined
   #table: Table | undefined
@@ -60,8 +62,8 @@ export class Generation {
   async addRows(rows: readonly StateRow[]): Promise<void> {
     const table = await this.#open()
     for (const [key, value] of rows) {
-      this.#writer.rewind()
-      this.#writer.bytes(value)
+      writer.rewind()
+      writer.bytes(value)
       this.#put(table, key)
     }
     await table.write()
@@ -70,7 +72,6 @@ export class Generation {
   /** The new blocks of the checkpoint have to be among `blocks` by now. */
   async write({ changes, marks, membership, proof }: Checkpoint): Promise<void> {
     const table = await this.#open()
-    const writer = this.#writer
     let cost = 0
     let slices = 0
     for (const [path, node] of changes) {
@@ -108,13 +109,13 @@ export class Generation {
   }
 
   #putJson(table: Table, key: Buffer, content: Head | StoredBlock): void {
-    this.#writer.text(JSON.stringify(content))
+    writer.text(JSON.stringify(content))
     this.#put(table, key)
   }
 
   /** Its value is what the writer is building. @returns the length of the row. */
   #put(table: Table, key: Buffer): number {
-    const value = seal(key, this.#writer)
+    const value = seal(key, writer)
     table.put(key, value)
     this.#writtenBytes += key.length + value.length
     return key.length + value.length

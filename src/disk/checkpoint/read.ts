@@ -47,8 +47,11 @@ export async function readCheckpoint(files: Files, generation: number, options: 
     let at = from
     for (; at < to && rows.sectionOf(at) !== Section.nodes; at += 1) {
       const content: unknown = JSON.parse(rows.span(at).value().toString())
-      if (rows.sectionOf(at) === Section.marks) head = content as Head
-      else blocks.push(content as StoredBlock)
+      if (rows.sectionOf(at) === Section.events) blocks.push(content as StoredBlock)
+      else {
+        head = content as Head
+        rebuilder?.expect(head.nodes.count)
+      }
     }
     for (let row = at; row < to; row += 1) proveRow(proof, rows.values, rows.valueFrom[row] as number)
     while (rebuilder !== undefined && at < to) {

@@ -13,6 +13,8 @@ import type { Referrals } from './referrals.ts'
 /** Encoded blocks wait until there are so many bytes of them, and then share one sync. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024
 
+const writer = new ByteWriter()
+
 /** @param referrals Without them the blocks hold all values. */
 export async function writeBlocks(
   history: HistoryFiles,
@@ -20,7 +22,6 @@ export async function writeBlocks(
   referrals: Referrals | undefined,
   pause: () => Promise<void>,
 ): Promise<readonly StoredBlock[]> {
-  const writer = new ByteWriter()
   const stored: StoredBlock[] = []
   let waiting: NewBlock[] = []
   let waitingBytes = 0

@@ -33,7 +33,7 @@ export class PromisesChecker implements Checker {
     if (before?.term !== term || before.index < index) this.#acknowledged.set(member, { term, index })
   }
 
-  polled(member: WatchedMember, { term, lastIndex, commitIndex, membership }: RaftStatus): void {
+  polled(member: WatchedMember, { term, lastIndex, appliedIndex, membership }: RaftStatus): void {
     const acknowledged = this.#acknowledged.get(member)
     if (acknowledged?.term === term && lastIndex < acknowledged.index) {
       throw wrong(
@@ -47,7 +47,7 @@ export class PromisesChecker implements Checker {
       )
     }
     if (counted?.membership !== membership)
-      this.#counted.set(member, { membership, commitIndex: counted ? commitIndex : 0 })
+      this.#counted.set(member, { membership, commitIndex: counted ? appliedIndex : 0 })
   }
 }
 
