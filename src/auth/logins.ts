@@ -83,6 +83,11 @@ export class Logins {
     return this.#remembered.size
   }
 
+  /** The user of a login that is remembered and still counts, if the header spells it as all do. Nothing is checked or queued. */
+  remembered(header: string): User | undefined {
+    return this.#recall(this.#keyOf(header))
+  }
+
   /**
    * Finds the user of a header that is there.
    *
@@ -92,7 +97,7 @@ export class Logins {
    * brought this login are gone.
    */
   find(header: string, address: string, isGone: () => boolean, done: (login: Login) => void): void {
-    const known = this.#recall(this.#keyOf(header))
+    const known = this.remembered(header)
     if (known !== undefined) {
       done(known)
       return

@@ -5,6 +5,7 @@
  */
 import { once } from 'node:events'
 import { createConnection, type Socket } from 'node:net'
+import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 
 const WAIT_MS_MAX = 10_000
 
@@ -33,6 +34,13 @@ export class RawConnection {
     const socket = createConnection({ port, host: '127.0.0.1', noDelay: true })
     const connection = new RawConnection(socket)
     await once(socket, 'connect')
+    return connection
+  }
+
+  static async openSecure(port: number, options: ConnectionOptions): Promise<RawConnection> {
+    const socket = connectTls({ port, host: '127.0.0.1', ...options }).setNoDelay(true)
+    const connection = new RawConnection(socket)
+    await once(socket, 'secureConnect')
     return connection
   }
 

@@ -7,6 +7,7 @@
  * With auth off a request costs one look at a flag. With it on, one whose login is remembered is judged at once, without a promise.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { isRoot, type KeyQuestion, mayGuest, mayUser } from '../../auth/access.ts'
 import { LOGIN_LIMITS, Logins } from '../../auth/logins.ts'
 import { AuthRecords, type User } from '../../auth/records.ts'
@@ -53,15 +54,24 @@ export class Guard {
   judgeKey(request: IncomingMessage, question: KeyQuestion, done: (verdict: Verdict) => void): void {
     const header = request.headers.authorization
     if (header === undefined || header === '') {
-      const user = this.#userOfCertificate(request)
-      const may = user === undefined ? mayGuest(this.records, question) : mayUser(this.records, user, question)
-      done(may ? 'granted' : 'refused')
+      done(this.#mayWithoutLogin(request.socket, question) ? 'granted' : 'refused')
       return
     }
     this.#login(request, header, (user) => {
       if (user === 'busy') done('busy')
       else done(user !== undefined && mayUser(this.records, user, question) ? 'granted' : 'refused')
     })
+  }
+
+  /**
+   * Whether `judgeKey` would grant it without checking a password. False is no refusal: only `judgeKey` can tell.
+   *
+   * @param header `Authorization`; empty where there is none.
+   */
+  grantsAtOnce(socket: Socket, header: string, question: KeyQuestion): boolean {
+    if (header === '') return this.#mayWithoutLogin(socket, question)
+    const user = this.logins.remembered(header)
+    return user !== undefined && mayUser(this.records, user, question)
   }
 
   /**
@@ -93,7 +103,7 @@ export class Guard {
       else then(user)
     }
     const header = request.headers.authorization
-    if (header === undefined || header === '') settle(this.#userOfCertificate(request))
+    if (header === undefined || header === '') settle(this.#userOfCertificate(request.socket))
     else this.#login(request, header, guarded(response, settle))
   }
 
@@ -137,8 +147,13 @@ export class Guard {
     )
   }
 
-  #userOfCertificate(request: IncomingMessage): User | undefined {
-    const name = this.#clientCertAuth ? verifiedCommonName(request.socket) : undefined
+  #mayWithoutLogin(socket: Socket, question: KeyQuestion): boolean {
+    const user = this.#userOfCertificate(socket)
+    return user === undefined ? mayGuest(this.records, question) : mayUser(this.records, user, question)
+  }
+
+  #userOfCertificate(socket: Socket): User | undefined {
+    const name = this.#clientCertAuth ? verifiedCommonName(socket) : undefined
     return name === undefined ? undefined : this.records.user(name)
   }
 }

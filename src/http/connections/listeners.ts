@@ -9,7 +9,6 @@ import { once } from 'node:events'
 import { createServer, type Server, type ServerOptions } from 'node:http'
 import { type AddressInfo, Socket } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
-import { TLSSocket } from 'node:tls'
 import { PlainConnections, type PlainHandler, type Successor } from '../fast-path/connections.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { HttpLog } from '../ports.ts'
@@ -35,7 +34,7 @@ export interface ListenersOptions {
   readonly log: HttpLog
   /** Missing: https URLs cannot be listened at. */
   readonly makeSecureServer?: MakeSecureServer | undefined
-  /** Serves plain requests without TLS. Missing: they are like any other. */
+  /** Serves plain requests. Missing: they are like any other. */
   readonly servePlain?: PlainHandler | undefined
 }
 
@@ -190,7 +189,7 @@ export class Listeners {
     })
     logFailures(server, this.#log)
     handleParseErrors(server)
-    if (protocols.has('http:') && this.#plain !== undefined) servePlainFirst(server, this.#plain)
+    if (this.#plain !== undefined) servePlainFirst(server, this.#plain)
     return server
   }
 
@@ -210,7 +209,7 @@ function portOf({ port, protocol }: URL): number {
   return Number(port === '' ? DEFAULT_PORTS[protocol] : port)
 }
 
-/** Has connections without TLS begin with `plain`. They go on with `server` when a request is not plain. */
+/** Has connections begin with `plain`, after their handshake if there is one. They go on with `server` when a request is not plain. */
 function servePlainFirst(server: Server, plain: PlainConnections): void {
   const event = httpEvent(server)
   // Behind https, others have a look at each connection before the library does.
@@ -232,7 +231,7 @@ function servePlainFirst(server: Server, plain: PlainConnections): void {
   }
   server.on(event, (socket: Duplex) => {
     if (socket.destroyed) return
-    if (socket instanceof Socket && !(socket instanceof TLSSocket)) plain.take(socket, successor)
+    if (socket instanceof Socket) plain.take(socket, successor)
     else serve.call(server, socket)
   })
 }

@@ -109,7 +109,7 @@ class PlainConnection implements PlainClient, Paced {
     socket.on('end', this.#onEnd)
     socket.on('drain', this.#onDrain)
     socket.on('close', this.#onClose)
-    socket.on('error', ignore)
+    socket.on('error', destroy)
   }
 
   closeIfIdle(): void {
@@ -236,8 +236,11 @@ class PlainConnection implements PlainClient, Paced {
     socket.off('end', this.#onEnd)
     socket.off('drain', this.#onDrain)
     socket.off('close', this.#onClose)
-    socket.off('error', ignore)
+    socket.off('error', destroy)
   }
 }
 
-function ignore(): void {}
+/** TLS reports a damaged record, or too many renegotiations, and leaves the socket open. */
+function destroy(this: Socket): void {
+  this.destroy()
+}

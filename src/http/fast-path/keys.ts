@@ -4,6 +4,7 @@
  * Owns: which of them are served here. Leaves to others: recognising them (request), their connections (connections), parameters and answers
  * (`../keys/`), and everything that is declined: it goes on by way of `node:http` as if it had never been here.
  */
+import type { Socket } from 'node:net'
 import type { RequestMeter } from '../../platform/metrics.ts'
 import { cleanPath } from '../../store/path.ts'
 import type { Guard } from '../access/guard.ts'
@@ -18,6 +19,8 @@ import type { PlainRequest } from './request.ts'
 
 /** Who sent a plain request. One of these is called once for each. */
 export interface PlainClient {
+  /** Its certificate may name a user. */
+  readonly socket: Socket
   answer(answer: Answer): void
   /** The request is not served here, and nothing was done for it. */
   decline(): void
@@ -41,20 +44,32 @@ export class PlainKeys {
     this.#parts = parts
   }
 
-  serve({ method, path, query, body }: PlainRequest, client: PlainClient): void {
+  serve({ method, path, query, body, authorization }: PlainRequest, client: PlainClient): void {
     const { guard, limits, member } = this.#parts
     const isTooLong = body.length > limits.bodyBytesMax || exceededKeyLimit(method, path, limits) !== undefined
-    if (guard.enabled || isTooLong) {
+    if (isTooLong) {
       client.decline()
       return
     }
     const startMs = performance.now()
     const key = path === '' ? '/' : cleanPath(path)
     const request = withinValueLimit(parseKeysRequest(method, key, query, body, member), limits)
+    if (request.kind === 'watch' || request.kind === 'invalid') {
+      client.decline()
+      return
+    }
+    if (guard.enabled) {
+      const question = { key: path, write: method !== 'GET', recursive: request.recursive }
+      // Passwords are checked, and refusals worded and logged, in one place only.
+      if (!guard.grantsAtOnce(client.socket, authorization, question)) {
+        client.decline()
+        return
+      }
+    }
     const found = member.store.tree.get(key)
     // Long values go in pieces, also when an answer shows what was there before.
     const isLong = 'value' in found && !isShort(found.value)
-    if (isLong || request.kind === 'watch' || request.kind === 'invalid') client.decline()
+    if (isLong) client.decline()
     else if (request.kind === 'write') this.#write(request, method, startMs, client)
     else if ('dir' in found && found.dir) client.decline()
     else if (request.quorum) this.#readWithQuorum(request, startMs, client)

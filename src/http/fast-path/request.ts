@@ -19,6 +19,8 @@ export interface PlainRequest {
   readonly query: string
   /** A form as Latin-1 text; empty where there is none. */
   readonly body: string
+  /** The header; empty where there is none. */
+  readonly authorization: string
 }
 
 /** Packets beyond this are not looked at. Bytes. */
@@ -27,14 +29,15 @@ const PACKET_BYTES_MAX = SMALL_BYTES_MAX + 4096
 const REQUEST_LINE = /^(GET|PUT|POST|DELETE) (\/v2\/keys[!-~]*) HTTP\/1\.1\r\n/
 const HEADER = /^([A-Za-z0-9-]+): ([ -~]*)$/
 const LENGTH = /^(?:0|[1-9][0-9]{0,8})$/
-/** Nobody here looks at these: `authorization` counts while there are users, and then no request comes this way. */
-const WITHOUT_EFFECT = new Set(['accept', 'accept-encoding', 'authorization', 'cache-control'])
+/** Nobody looks at these. */
+const WITHOUT_EFFECT = new Set(['accept', 'accept-encoding', 'cache-control'])
 
 /** What a head says that matters here. */
 interface Head {
   readonly text: string
   /** Of the body, which is a form where there is any. */
   readonly bytes: number
+  readonly authorization: string
 }
 
 /** Reads the packets of one connection. */
@@ -58,12 +61,14 @@ export class PlainReader {
     const target = parseTarget(line[2] as string)
     const path = target.kind === 'path' ? keyIn(target.path) : undefined
     if (target.kind !== 'path' || path === undefined) return undefined
-    return { method, path, query: target.query, body: head.bytes > 0 ? text.slice(bodyAt) : '' }
+    const body = head.bytes > 0 ? text.slice(bodyAt) : ''
+    return { method, path, query: target.query, body, authorization: head.authorization }
   }
 
   #headOf(text: string): Head | undefined {
     if (this.#head?.text === text) return this.#head
-    const head = parseHead(text)
+    // What is kept of it must not keep the packet.
+    const head = parseHead(ownString(text))
     if (head !== undefined) this.#head = head
     return head
   }
@@ -74,6 +79,7 @@ function parseHead(text: string): Head | undefined {
   let hasLength = false
   let isForm = false
   let hasHost = false
+  let authorization: string | undefined
   for (const line of text.slice(0, -4).split('\r\n')) {
     const [, name = '', value = ''] = HEADER.exec(line) ?? []
     switch (name.toLowerCase()) {
@@ -90,6 +96,10 @@ function parseHead(text: string): Head | undefined {
         if (isForm || value !== FORM) return undefined
         isForm = true
         break
+      case 'authorization':
+        if (authorization !== undefined) return undefined
+        authorization = value
+        break
       case 'connection':
         if (value.toLowerCase() !== 'keep-alive') return undefined
         break
@@ -102,5 +112,5 @@ function parseHead(text: string): Head | undefined {
     }
   }
   if (!hasHost || (bytes > 0 && !isForm)) return undefined
-  return { text: ownString(text), bytes }
+  return { text, bytes, authorization: authorization ?? '' }
 }

@@ -5,14 +5,13 @@
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Prng } from '../../sim/prng.ts'
+import { comparable, drawRequest, NOT_PLAIN } from '../../support/both-ways.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer } from '../../support/raw-http.ts'
 
 const SEED = Number(process.env['PLAIN_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
 const ROUNDS = 500
-/** Nobody has a use for it, but a request with it is not plain. */
-const NOT_PLAIN = ['X-Other: 1']
 
 let http: HttpMember
 let other: HttpMember
@@ -26,58 +25,6 @@ afterEach(async () => {
   await http.close()
   await other.close()
 })
-
-function pick<T>(random: Prng, all: readonly T[]): T {
-  return all[random.below(all.length)] as T
-}
-
-function drawRequest(random: Prng): readonly [method: string, target: string, body: string | undefined] {
-  const method = pick(random, ['GET', 'GET', 'PUT', 'PUT', 'POST', 'DELETE'])
-  const path = pick(random, [
-    '',
-    '/',
-    '/a',
-    '/b',
-    '/d',
-    '/d/a',
-    '/d/b/',
-    '/_h',
-    '/%C3%A9',
-    '/x y'.replace(' ', '+'),
-    '/none',
-  ])
-  const query = pick(random, [
-    '',
-    '',
-    '',
-    '?recursive=true',
-    '?dir=true',
-    '?quorum=true',
-    '?sorted=x',
-    '?prevExist=true',
-    '?prevValue=v',
-    '?noValueOnSuccess=true',
-    '?%zz',
-  ])
-  const value = pick(random, [
-    'v',
-    '',
-    'w%20%C3%A9',
-    '<&>',
-    'x'.repeat(1500),
-    'y'.repeat(3000),
-    'z'.repeat(15_000),
-    'q'.repeat(70_000),
-  ])
-  const isRead = method === 'GET' || method === 'DELETE'
-  return [method, `/v2/keys${path}${query}`, isRead || random.float() < 0.1 ? undefined : `value=${value}`]
-}
-
-/** Head and text without what may differ: the date, and where chunks end. Long runs are shortened, for the eye. */
-function comparable(answer: string): string {
-  const head = answer.slice(0, answer.indexOf('\r\n\r\n')).replace(/\r\nDate: [^\r]*/, '\r\nDate:')
-  return `${head}\n${parseAnswer(answer).body}`.replace(/(.)\1{50,}/g, (run, char) => `${char}*${run.length}`)
-}
 
 test(`${ROUNDS} requests from seed ${SEED} on have the same answers both ways`, async () => {
   const random = new Prng(SEED)

@@ -26,7 +26,14 @@ test.each([
     { method: 'DELETE', path: '/a/', query: '', body: '' },
   ],
 ])('%j is plain', (text, request) => {
-  expect(read(text)).toEqual(request)
+  expect(read(text)).toEqual({ ...request, authorization: '' })
+})
+
+test('credentials are those of each request, and not those of the one before', () => {
+  const reader = new PlainReader()
+  const shown = (line: string) =>
+    reader.read(Buffer.from(`GET /v2/keys/a HTTP/1.1\r\n${HEAD}${line}\r\n`))?.authorization
+  expect(['Authorization: a\r\n', 'authorization: b\r\n', ''].map(shown)).toEqual(['a', 'b', ''])
 })
 
 test.each([
@@ -40,6 +47,7 @@ test.each([
   ['no host', 'GET /v2/keys/a HTTP/1.1\r\nAccept: */*\r\n\r\n'],
   ['no headers', 'GET /v2/keys/a HTTP/1.1\r\n\r\n'],
   ['two hosts', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Host: b\r\n\r\n`],
+  ['two logins', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Authorization: a\r\nAuthorization: b\r\n\r\n`],
   ['a host that is none', 'GET /v2/keys/a HTTP/1.1\r\nHost: a/b\r\n\r\n'],
   ['a header that may mean something', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Origin: http://b\r\n\r\n`],
   ['a header over two lines', `GET /v2/keys/a HTTP/1.1\r\n${HEAD} more\r\n\r\n`],
