@@ -96,7 +96,7 @@ export class HttpServer {
     const hosts = options.hostWhitelist ?? []
     const listener = onlyHosts(hosts, front, { ownNames: options.ownNames, cors })
     const limits = this.#limits
-    const parts = { limits, log, makeSecureServer: options.makeSecureServer }
+    const parts = { limits, log, makeSecureServer: options.makeSecureServer, answersHalfClosed: true }
     // Others are told apart by headers that a plain request has no use for.
     const isPlain = !bindsEveryClient(hosts) && (options.cors === undefined || options.cors.length === 0)
     const plain = new PlainKeys({ member, limits, meter, guard, inFlight: this.#keys.inFlight })

@@ -15,7 +15,8 @@ import type { HttpLog } from '../ports.ts'
 import { logFailures } from '../response/internal-errors.ts'
 import type { Listener } from '../routing/request-listener.ts'
 import { ConnectionLimit } from './connection-limit.ts'
-import { handleParseErrors, httpEvent, isReparsed } from './parser-fallback.ts'
+import { allowHalfClose, allowsHalfClose, answerBeforeEnd } from './half-close.ts'
+import { handleParseErrors, httpEvent, isReparsed, readAgain } from './parser-fallback.ts'
 import { inOrder } from './pipelining.ts'
 
 /** TCP asks a silent client after this long whether it is still there. Milliseconds. */
@@ -36,6 +37,8 @@ export interface ListenersOptions {
   readonly makeSecureServer?: MakeSecureServer | undefined
   /** Serves plain requests. Missing: they are like any other. */
   readonly servePlain?: PlainHandler | undefined
+  /** Whether a client that stops sending still gets its answers. Then all that wait without a bound must call `endWithClient`. */
+  readonly answersHalfClosed?: boolean
 }
 
 /** Any number of listeners for one purpose. */
@@ -46,6 +49,7 @@ export class Listeners {
   readonly #connections: ConnectionLimit
   readonly #makeSecureServer: MakeSecureServer | undefined
   readonly #plain: PlainConnections | undefined
+  readonly #answersHalfClosed: boolean
   /** In the order of their URLs; one with two URLs is there twice. */
   readonly #listening: { readonly server: Server; readonly protocol: string }[] = []
   /** Whose addresses were taken over. Connections may be left there. */
@@ -53,7 +57,8 @@ export class Listeners {
   /** Our ends of connections from within this process. */
   readonly #inner = new Set<Duplex>()
 
-  constructor({ listener, limits, log, makeSecureServer, servePlain }: ListenersOptions) {
+  constructor({ listener, limits, log, makeSecureServer, servePlain, answersHalfClosed = false }: ListenersOptions) {
+    this.#answersHalfClosed = answersHalfClosed
     this.#listener = inOrder(listener, limits.pipelinedMax)
     this.#limits = limits
     this.#log = log
@@ -189,7 +194,8 @@ export class Listeners {
     })
     logFailures(server, this.#log)
     handleParseErrors(server)
-    if (this.#plain !== undefined) servePlainFirst(server, this.#plain)
+    if (this.#answersHalfClosed) allowHalfClose(server)
+    if (this.#answersHalfClosed || this.#plain !== undefined) receiveConnections(server, this.#plain)
     return server
   }
 
@@ -209,16 +215,29 @@ function portOf({ port, protocol }: URL): number {
   return Number(port === '' ? DEFAULT_PORTS[protocol] : port)
 }
 
-/** Has connections begin with `plain`, after their handshake if there is one. They go on with `server` when a request is not plain. */
-function servePlainFirst(server: Server, plain: PlainConnections): void {
+/**
+ * Takes connections before `node:http` does, after their handshake if there is one. They may be half-closed, and they begin with `plain`
+ * until a request is not plain.
+ */
+function receiveConnections(server: Server, plain: PlainConnections | undefined): void {
   const event = httpEvent(server)
   // Behind https, others have a look at each connection before the library does.
   const serve = server.listeners(event).at(event === 'connection' ? 0 : -1) as ((socket: Duplex) => void) | undefined
   assert(serve !== undefined, 'an HTTP server serves connections')
   server.off(event, serve)
+  const serveOrdinary = (socket: Duplex): void => {
+    serve.call(server, socket)
+    if (allowsHalfClose(server)) answerBeforeEnd(socket)
+  }
   const successor: Successor = {
-    takeOver: (socket) => {
-      serve.call(server, socket)
+    takeOver: (socket, packet) => {
+      // Nothing can be put back into a stream that has ended.
+      if (socket.readableEnded) {
+        readAgain(server, socket, packet)
+        return
+      }
+      socket.unshift(packet)
+      serveOrdinary(socket)
       socket.resume()
     },
     tooSlow: (socket) => {
@@ -231,7 +250,9 @@ function servePlainFirst(server: Server, plain: PlainConnections): void {
   }
   server.on(event, (socket: Duplex) => {
     if (socket.destroyed) return
-    if (socket instanceof Socket) plain.take(socket, successor)
-    else serve.call(server, socket)
+    // An https server does not allow it, which is right until the handshake is done.
+    socket.allowHalfOpen = true
+    if (plain !== undefined && socket instanceof Socket) plain.take(socket, successor)
+    else serveOrdinary(socket)
   })
 }

@@ -13,7 +13,8 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { type PeerCertificate, TLSSocket } from 'node:tls'
 import { httpDate } from '../response/date.ts'
-import { answerOf, endAfterLast } from './pipelining.ts'
+import { allowsHalfClose } from './half-close.ts'
+import { answerOf, endAfterAnswers, endAfterLast } from './pipelining.ts'
 
 const REQUEST_LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]{1,64}) ([^\x00-\x20\x7f]+) HTTP\/1\.[01]\r\n/
 /** Methods that the parser knows. Any other is as good as one that nothing here serves. */
@@ -34,7 +35,7 @@ export function handleParseErrors(server: Server): void {
     // The parser that failed goes on to count the time, and to complain.
     if (taken.has(socket)) return
     const again = rewritten(error, socket)
-    if (again === undefined) refuseConnection(error, socket)
+    if (again === undefined) refuseConnection(server, error, socket)
     else readAgain(server, socket, again)
   })
   server.on('connect', (request: IncomingMessage, socket: Duplex, rest: Buffer) => {
@@ -42,7 +43,7 @@ export function handleParseErrors(server: Server): void {
     socket.on('error', ignore)
     if (answerOf(socket) !== undefined) {
       // What follows is thrown away, but the end of the client must be seen.
-      socket.on('end', () => socket.end())
+      if (!allowsHalfClose(server)) socket.on('end', () => socket.end())
       socket.resume()
       endAfterAnswers(socket)
       return
@@ -75,13 +76,6 @@ export function httpEvent(server: Server): 'connection' | 'secureConnection' {
 /** Sockets whose bytes somebody else reads now. */
 const taken = new WeakSet<Duplex>()
 
-/** Ends a connection once it was given the answers that it is owed. */
-function endAfterAnswers(socket: Duplex): void {
-  const answer = answerOf(socket)
-  if (answer === undefined) (socket as Socket).destroySoon()
-  else answer.once('close', () => endAfterAnswers(socket))
-}
-
 /** The bytes as the parser accepts them, or undefined: nothing is to be done for them. */
 function rewritten({ code, rawPacket }: ParseError, socket: Duplex): Buffer | undefined {
   if (code === undefined || !LINE_FAULTS.includes(code) || rawPacket === undefined) return undefined
@@ -103,7 +97,7 @@ function rewritten({ code, rawPacket }: ParseError, socket: Duplex): Buffer | un
 }
 
 /** Lets `server` read the connection anew, beginning with `first`. */
-function readAgain(server: Server, socket: Duplex, first: Buffer): void {
+export function readAgain(server: Server, socket: Duplex, first: Buffer): void {
   taken.add(socket)
   const base = socket instanceof SecondReading ? socket.release() : socket
   base.removeAllListeners('data')
@@ -130,6 +124,7 @@ class SecondReading extends Duplex {
     super()
     this.#socket = socket
     this.push(first)
+    if (socket.readableEnded) this.push(null)
     socket.on('data', this.#onData)
     socket.on('end', this.#onEnd)
     socket.on('close', this.#onClose)
@@ -205,7 +200,7 @@ function ignore(): void {}
 const refused = new WeakSet<ServerResponse>()
 
 /** Answers bytes that are no request of HTTP/1.1, or that come too slowly, and closes. */
-function refuseConnection(error: ParseError, socket: Duplex): void {
+function refuseConnection(server: Server, error: ParseError, socket: Duplex): void {
   const answer = answerOf(socket)
   if (answer?.writableEnded === true) {
     // The request was refused by its head already, and what came of its body is of no interest.
@@ -222,7 +217,7 @@ function refuseConnection(error: ParseError, socket: Duplex): void {
     // An earlier request is being served; its answer must not be taken for that to these bytes, nor the other way round.
     endAfterLast(socket)
     // The client has left in the middle of a request. node:http closes only after complete ones, and a watch would stay for ever.
-    if (socket.readableEnded) socket.end()
+    if (socket.readableEnded && !allowsHalfClose(server)) socket.end()
     return
   }
   const status =

@@ -66,6 +66,13 @@ export function answerOf(socket: Duplex): ServerResponse | undefined {
   return (socket as { readonly _httpMessage?: ServerResponse | null })._httpMessage ?? undefined
 }
 
+/** Ends a connection once it was given the answers that it is owed. */
+export function endAfterAnswers(socket: Duplex): void {
+  const answer = answerOf(socket)
+  if (answer === undefined) (socket as Socket).destroySoon()
+  else answer.once('close', () => endAfterAnswers(socket))
+}
+
 /** Has a connection, of which nothing more can be read, end with the answer to its last whole request. */
 export function endAfterLast(socket: Duplex): void {
   const line = lines.get(socket) ?? []

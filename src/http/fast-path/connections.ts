@@ -27,8 +27,8 @@ export interface PlainConnectionsParts {
 
 /** What becomes of a connection that is served here no longer. */
 export interface Successor {
-  /** Reads on. What was read and not served is there again. */
-  takeOver(socket: Socket): void
+  /** Reads on, beginning with `packet`, which was read and not served. */
+  takeOver(socket: Socket, packet: Buffer): void
   /** Nothing was heard since it was opened: ends it. */
   tooSlow(socket: Socket): void
 }
@@ -96,10 +96,6 @@ class PlainConnection implements PlainClient, Paced {
   #packet: Buffer | undefined
   /** To that request, while it waits for its turn to be sent. */
   #answer: Answer | undefined
-  /** What came behind it. Nothing more is read meanwhile. */
-  #next: Buffer | undefined
-  /** The client has said all it had to say. */
-  #hasEnded = false
 
   constructor(owner: PlainConnections, socket: Socket, successor: Successor) {
     this.#owner = owner
@@ -143,22 +139,12 @@ class PlainConnection implements PlainClient, Paced {
     const { socket } = this
     if (socket.destroyed) return
     this.#write(answer, this.#owner.isClosing)
-    if (this.#hasEnded || this.#owner.isClosing) {
-      socket.end()
-      return
-    }
-    const next = this.#next
-    if (next !== undefined) {
-      this.#next = undefined
-      this.#take(next)
-    }
-    if (socket.isPaused()) this.#onDrain()
+    if (socket.readableEnded || this.#owner.isClosing) socket.end()
+    else if (socket.isPaused()) this.#onDrain()
   }
 
   decline(): void {
-    const packet = this.#packet as Buffer
-    if (this.#hasEnded) this.socket.destroy()
-    else this.#handOver(this.#next === undefined ? packet : Buffer.concat([packet, this.#next]))
+    if (!this.socket.destroyed) this.#handOver(this.#packet as Buffer)
   }
 
   fail(error: unknown): void {
@@ -174,18 +160,18 @@ class PlainConnection implements PlainClient, Paced {
       this.#take(packet)
       return
     }
-    this.#next = this.#next === undefined ? packet : Buffer.concat([this.#next, packet])
+    // It waits in the socket, which then does not tell of the client's end before it.
     this.socket.pause()
+    this.socket.unshift(packet)
   }
 
   readonly #onEnd = (): void => {
-    this.#hasEnded = true
     if (!this.#isBusy) this.socket.end()
   }
 
-  /** Reads on, unless there is something to be done first. */
+  /** Reads on, unless the client has to read first. */
   readonly #onDrain = (): void => {
-    if (this.#next === undefined && !this.socket.writableNeedDrain) this.socket.resume()
+    if (!this.socket.writableNeedDrain) this.socket.resume()
   }
 
   readonly #onClose = (): void => this.#owner.leave(this)
@@ -224,8 +210,7 @@ class PlainConnection implements PlainClient, Paced {
 
   #handOver(packet: Buffer): void {
     this.#release()
-    this.socket.unshift(packet)
-    this.#successor.takeOver(this.socket)
+    this.#successor.takeOver(this.socket, packet)
   }
 
   #release(): void {

@@ -4,8 +4,7 @@
  * Owns: how many answers a pass sends, and the line of those that wait. Node.js accepts one connection in a pass, and hears of the disk
  * and of other members once in a pass. If a pass sent every answer that is ready, the last of 256 new clients would wait for a second.
  *
- * Sending is most of what a request costs. Requests themselves do not wait here: one that has to go on to `node:http` must do so before
- * its client closes its half of the connection.
+ * Sending is most of what a request costs. Requests themselves do not wait here.
  */
 
 /** Waiting answers that one pass sends. Too low: more system calls for each. Too high: commits and new clients wait. */

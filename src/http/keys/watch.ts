@@ -8,6 +8,7 @@ import type { ServerResponse } from 'node:http'
 import { ErrorCode } from '../../api.ts'
 import type { Watcher } from '../../store/watcher.ts'
 import type { HeaderPairs } from '../access/cors.ts'
+import { endWithClient } from '../connections/half-close.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { failRequest } from '../response/internal-errors.ts'
@@ -89,6 +90,7 @@ export class Watches {
     this.#open.add(response)
     // A body means nothing here. Left unread, it would stop the reading of the connection, and its end would never be seen.
     response.req.resume()
+    endWithClient(response)
     response.on('close', () => {
       this.#open.delete(response)
       watcher.cancel()

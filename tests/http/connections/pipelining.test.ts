@@ -82,13 +82,13 @@ test('a long poll holds what is behind it', async () => {
   expect(await answers(connection, 2)).toEqual(['200 2', '201 1'])
 })
 
-test('what waits on a connection that closes is not carried out', async () => {
+test('what waits on a connection that is reset is not carried out', async () => {
   const http = await server()
   http.member.holds = true
   const connection = await http.connect()
   connection.send(requestText('PUT', '/v2/keys/f', 'value=1') + requestText('PUT', '/v2/keys/g', 'value=1'))
   await eventually('a write that waits', () => http.member.held.length === 1)
-  connection.close()
+  connection.socket.resetAndDestroy()
   // The server has heard of it after some passes of its loop.
   for (let n = 0; n < 5; n++) await http.ask('GET', '/version')
   http.member.release()

@@ -65,12 +65,6 @@ test('what comes behind a write waits for it, plain or not', async () => {
   expect(parseAnswer(await connection.answer()).body).toContain('"value":"1"')
 })
 
-test('a client that half-closes has its answer, and then the end', async () => {
-  const connection = await http.connect()
-  connection.socket.end(requestText('PUT', '/v2/keys/a', 'value=1'))
-  expect(parseAnswer(await connection.untilClosed()).status).toBe(201)
-})
-
 test('a request that comes in pieces is served', async () => {
   const connection = await http.connect()
   const text = requestText('PUT', '/v2/keys/a', 'value=1')

@@ -86,7 +86,8 @@ test('those that wait count as bodies, until their clients go away', async () =>
     return answer
   })
   expect(refused).toContain('bodiesBytesMax reached')
-  waiting.close()
+  // One that only closes may still wait for its answer.
+  waiting.socket.resetAndDestroy()
   await settle()
   const last = await write('d', 190_000)
   await settle()

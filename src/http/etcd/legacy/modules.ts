@@ -9,6 +9,7 @@ import { ErrorCode } from '../../../api.ts'
 import { cleanPath } from '../../../store/path.ts'
 import type { Cors, HeaderPairs } from '../../access/cors.ts'
 import type { Guard, Verdict } from '../../access/guard.ts'
+import { endWithClient } from '../../connections/half-close.ts'
 import { BodyBudget, readBody } from '../../keys/body.ts'
 import { exceededKeyLimit } from '../../keys/key-limits.ts'
 import { sendError, sendFailure, sendOverloaded, sendRefusal } from '../../keys/reply.ts'
@@ -128,6 +129,8 @@ function module(
     const go = (form: URLSearchParams): void => {
       const client = new AbortController()
       response.on('close', () => client.abort())
+      // Only a POST waits for a lock, and one that has gone must not get it.
+      if (response.req.method === 'POST') endWithClient(response)
       const answer = serve({ directory, form, gone: AbortSignal.any([client.signal, closing]) })
       if ('code' in answer) sendError(response, member, pairs, answer.code, answer.cause, 0)
       else {

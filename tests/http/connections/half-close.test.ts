@@ -1,0 +1,71 @@
+/** A client that closes its sending side gets its answers and then the end, whichever way its requests take. Watches are released. */
+import { describe, expect, test } from 'vitest'
+import { type BothWays, NOT_PLAIN, startBothWays, type Transport } from '../../support/both-ways.ts'
+import { eventually } from '../../support/eventually.ts'
+import { requestText } from '../../support/http-member.ts'
+import type { RawConnection } from '../../support/raw-http.ts'
+
+const PUT = requestText('PUT', '/v2/keys/a', 'value=1')
+const OTHER_PUT = requestText('PUT', '/v2/keys/a', 'value=1', NOT_PLAIN)
+const GET = requestText('GET', '/v2/keys/a')
+const WATCH = requestText('GET', '/v2/keys/w?wait=true')
+
+/** Sends `first`, and while the member holds it, `behind` and the end. Returns when the server has read that end. */
+async function halfClose(ways: BothWays, first: string, behind = ''): Promise<RawConnection> {
+  ways.member.holds = true
+  const connection = (await ways.connect()).send(first)
+  await eventually('the request to be held', () => ways.member.held.length === 1)
+  await new Promise<void>((sent) => connection.socket.end(behind, sent))
+  const other = await ways.connect()
+  for (let count = 0; count < 3; count++) await other.send(GET).answer()
+  return connection
+}
+
+async function statusesOf(connection: RawConnection): Promise<string> {
+  await eventually('the server to end the connection', () => connection.closed)
+  return [...connection.text.matchAll(/HTTP\/1\.1 (\d+)/g)].map(([, status]) => status).join(' ')
+}
+
+describe.for<Transport>(['tcp', 'shared port', 'tls'])('over %s', (transport) => {
+  test.for([
+    ['a plain write', PUT, '', '201'],
+    ['a write that is not plain', OTHER_PUT, '', '201'],
+    ['a write that ends its connection', requestText('PUT', '/v2/keys/a', 'value=1', ['Connection: close']), '', '201'],
+    ['a large write', requestText('PUT', '/v2/keys/a', `value=${'x'.repeat(200_000)}`), '', '201'],
+    ['a write that is read again', requestText('PUT', '/v2/keys/\xc3\xa4', 'value=1'), '', '201'],
+    ['a plain request behind a write', PUT, GET, '201 200'],
+    ['several requests behind a write', PUT, OTHER_PUT + GET, '201 200 200'],
+    ['a write before half a request', OTHER_PUT, 'GET /v2/ke', '201'],
+  ] as const)('%s is answered', async ([, first, behind, statuses]) => {
+    const ways = await startBothWays(transport)
+    const connection = await halfClose(ways, first, behind)
+    ways.member.release()
+    expect(await statusesOf(connection)).toBe(statuses)
+  })
+
+  test('a quorum read that finds a directory only after the end is answered', async () => {
+    const ways = await startBothWays(transport)
+    const connection = await halfClose(ways, requestText('GET', '/v2/keys/d?quorum=true'))
+    ways.member.apply({ kind: 'set', path: '/d', value: '', dir: true, ttl: undefined, refresh: false })
+    ways.member.release()
+    expect(await statusesOf(connection)).toBe('200')
+    expect(connection.text).toContain('"dir":true')
+  })
+
+  test('a watch that waits is released', async () => {
+    const { member, connect } = await startBothWays(transport)
+    const connection = (await connect()).send(WATCH)
+    await eventually('the watcher', () => member.store.watchers.count === 1)
+    connection.socket.end()
+    expect(await statusesOf(connection)).toBe('200')
+    await eventually('no watcher', () => member.store.watchers.count === 0)
+  })
+
+  test('a watch that begins after the end is released', async () => {
+    const ways = await startBothWays(transport)
+    const connection = await halfClose(ways, OTHER_PUT, WATCH)
+    ways.member.release()
+    expect(await statusesOf(connection)).toBe('201 200')
+    await eventually('no watcher', () => ways.member.store.watchers.count === 0)
+  })
+})
