@@ -12,6 +12,9 @@ import { type BodyBudget, SMALL_BYTES_MAX } from './body.ts'
 
 export type LargeWorkLimits = Pick<HttpLimits, 'largeBytesMax' | 'largeWaitMsMax'>
 
+/** Bytes of forms after which a pass of the loop begins no further one. Writes that begin together share a sync. */
+const PASS_BYTES_MAX = 256 * 1024
+
 interface Waiting {
   readonly response: ServerResponse
   readonly bytes: number
@@ -85,16 +88,24 @@ export class LargeWork {
   }
 
   #next(): void {
-    const [first] = this.#waiting
-    if (first === undefined || !this.#hasRoom(first.bytes)) return
-    this.#remove(first)
-    this.#bytes += first.bytes
-    const { response } = first
-    this.#underWay.set(response, first.bytes)
+    let begunBytes = 0
+    for (const waiting of this.#waiting) {
+      if (!this.#hasRoom(waiting.bytes)) return
+      if (begunBytes >= PASS_BYTES_MAX) break
+      begunBytes += waiting.bytes
+      this.#begin(waiting)
+    }
+    this.#schedule()
+  }
+
+  #begin(waiting: Waiting): void {
+    const { response, bytes } = waiting
+    this.#remove(waiting)
+    this.#bytes += bytes
+    this.#underWay.set(response, bytes)
     response.on('prefinish', () => this.decided(response))
     response.on('close', () => this.decided(response))
-    first.begin()
-    this.#schedule()
+    waiting.begin()
   }
 
   /** One that is larger than the limit is carried out alone. */

@@ -1,6 +1,11 @@
 /** Writes of large values: a few at a time, and small requests between them. */
+import { EventEmitter } from 'node:events'
+import type { ServerResponse } from 'node:http'
+import { setImmediate as nextPass } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
-import type { HttpLimits } from '../../../src/http/limits.ts'
+import { BodyBudget } from '../../../src/http/keys/body.ts'
+import { LargeWork } from '../../../src/http/keys/large-work.ts'
+import { HTTP_LIMITS, type HttpLimits } from '../../../src/http/limits.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer, type RawConnection } from '../../support/raw-http.ts'
@@ -57,6 +62,20 @@ test('those that fit go together', async () => {
   expect(http.member.held).toHaveLength(2)
   http.member.release()
   for (const connection of connections) expect(parseAnswer(await connection.answer()).status).toBe(201)
+})
+
+test('a pass of the loop begins several, up to a bound', async () => {
+  await start()
+  const large = new LargeWork(HTTP_LIMITS, new BodyBudget(HTTP_LIMITS.bodiesBytesMax))
+  let begun = 0
+  const count = (): void => {
+    begun += 1
+  }
+  for (let n = 0; n < 10; n++) large.add(new EventEmitter() as ServerResponse, 32 * 1024, count, () => {})
+  await nextPass()
+  expect(begun).toBe(8)
+  await nextPass()
+  expect(begun).toBe(10)
 })
 
 test('one that waits too long is refused, and nothing is done', async () => {

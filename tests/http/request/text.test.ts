@@ -1,0 +1,36 @@
+/** Forms are decoded as if byte by byte, wherever an escape stands in a word of four. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { decodeFormText, decodeUtf8, unescapeBytes } from '../../../src/http/request/text.ts'
+
+const PIECES = [
+  'a',
+  'abcde',
+  '+',
+  '%2B',
+  '%2f',
+  '%25',
+  '%00',
+  '%C3%A9',
+  '%EF%BB%BF',
+  '%ff',
+  '\xc3\xa9',
+  '\xa5',
+  '\xab',
+  '$',
+  '*',
+  '\0',
+]
+
+test('any text of a form reads as its bytes do, one at a time', () => {
+  const texts = fc.tuple(
+    fc.array(fc.constantFrom(...PIECES), { maxLength: 30 }),
+    fc.constantFrom('', '', '%', '%2', '%+1abc', '%g0'),
+  )
+  const property = fc.property(texts, ([pieces, end]) => {
+    const text = pieces.join('') + end
+    const bytes = unescapeBytes(text.replaceAll('+', ' '))
+    expect(decodeFormText(text)).toEqual(typeof bytes === 'string' ? decodeUtf8(bytes) : unescapeBytes(text))
+  })
+  fc.assert(property, { numRuns: 2000 })
+})
