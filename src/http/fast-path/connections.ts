@@ -8,6 +8,7 @@
 import { AssertionError } from 'node:assert'
 import { STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
+import { TLSSocket } from 'node:tls'
 import type { Answer } from '../keys/reply.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { HttpLog } from '../ports.ts'
@@ -92,6 +93,8 @@ class PlainConnection implements PlainClient, Paced {
   #isSilent = true
   /** A request waits for its answer. */
   #isBusy = false
+  /** That request asked for the end of the connection. */
+  #isLast = false
   /** Of that request, while it may be declined. */
   #packet: Buffer | undefined
   /** To that request, while it waits for its turn to be sent. */
@@ -138,8 +141,9 @@ class PlainConnection implements PlainClient, Paced {
     this.#isBusy = false
     const { socket } = this
     if (socket.destroyed) return
-    this.#write(answer, this.#owner.isClosing)
-    if (socket.readableEnded || this.#owner.isClosing) socket.end()
+    this.#write(answer, this.#isLast || this.#owner.isClosing)
+    if (this.#isLast || socket.readableEnded) this.#close()
+    else if (this.#owner.isClosing) socket.end()
     else if (socket.isPaused()) this.#onDrain()
   }
 
@@ -156,6 +160,7 @@ class PlainConnection implements PlainClient, Paced {
 
   readonly #onData = (packet: Buffer): void => {
     this.#isSilent = false
+    if (this.#isLast) return
     if (!this.#isBusy) {
       this.#take(packet)
       return
@@ -166,7 +171,14 @@ class PlainConnection implements PlainClient, Paced {
   }
 
   readonly #onEnd = (): void => {
-    if (!this.#isBusy) this.socket.end()
+    if (!this.#isBusy) this.#close()
+  }
+
+  /** The client asks no more. Once the kernel has all of the answer, closing says all that a shutdown would. TLS has a last word. */
+  #close(): void {
+    const { socket } = this
+    if (socket.writableLength === 0 && !(socket instanceof TLSSocket)) socket.destroy()
+    else socket.destroySoon()
   }
 
   /** Reads on, unless the client has to read first. */
@@ -183,6 +195,7 @@ class PlainConnection implements PlainClient, Paced {
       return
     }
     this.#isBusy = true
+    this.#isLast = request.isLast
     this.#packet = packet
     try {
       this.#owner.parts.serve(request, this)
@@ -198,11 +211,11 @@ class PlainConnection implements PlainClient, Paced {
     let head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n`
     for (let at = 0; at < pairs.length; at += 2) head += `${pairs[at]}: ${pairs[at + 1]}\r\n`
     head += `Date: ${httpDate()}\r\n`
-    if (isLast) head += 'Connection: close\r\n'
+    const last = isLast ? 'Connection: close\r\n' : ''
     const text =
       bytes <= LENGTH_BYTES_MAX
-        ? `${head}Content-Length: ${bytes}\r\n\r\n${body}`
-        : `${head}Transfer-Encoding: chunked\r\n\r\n${bytes.toString(16)}\r\n${body}\r\n0\r\n\r\n`
+        ? `${head}Content-Length: ${bytes}\r\n${last}\r\n${body}`
+        : `${head}${last}Transfer-Encoding: chunked\r\n\r\n${bytes.toString(16)}\r\n${body}\r\n0\r\n\r\n`
     const { socket } = this
     if (!socket.write(text, bytes === body.length ? 'latin1' : 'utf8')) socket.pause()
     if (bytes > LARGE_BYTES) closeSocketIfUnread(socket, this.#owner.parts.limits.stallMsMax)

@@ -21,6 +21,8 @@ export interface PlainRequest {
   readonly body: string
   /** The header; empty where there is none. */
   readonly authorization: string
+  /** It says `Connection: close`. */
+  readonly isLast: boolean
 }
 
 /** Packets beyond this are not looked at. Bytes. */
@@ -37,6 +39,7 @@ interface Head {
   readonly text: string
   /** Of the body, which is a form where there is any. */
   readonly bytes: number
+  readonly isLast: boolean
   readonly authorization: string
 }
 
@@ -62,7 +65,7 @@ export class PlainReader {
     const path = target.kind === 'path' ? keyIn(target.path) : undefined
     if (target.kind !== 'path' || path === undefined) return undefined
     const body = head.bytes > 0 ? text.slice(bodyAt) : ''
-    return { method, path, query: target.query, body, authorization: head.authorization }
+    return { method, path, query: target.query, body, authorization: head.authorization, isLast: head.isLast }
   }
 
   #headOf(text: string): Head | undefined {
@@ -79,6 +82,7 @@ function parseHead(text: string): Head | undefined {
   let hasLength = false
   let isForm = false
   let hasHost = false
+  let isLast = false
   let authorization: string | undefined
   for (const line of text.slice(0, -4).split('\r\n')) {
     const [, name = '', value = ''] = HEADER.exec(line) ?? []
@@ -101,7 +105,8 @@ function parseHead(text: string): Head | undefined {
         authorization = value
         break
       case 'connection':
-        if (value.toLowerCase() !== 'keep-alive') return undefined
+        if (value.toLowerCase() === 'close') isLast = true
+        else if (value.toLowerCase() !== 'keep-alive') return undefined
         break
       case 'user-agent':
         // A browser's Host has to be checked. Its other signs are headers that are not known here.
@@ -112,5 +117,5 @@ function parseHead(text: string): Head | undefined {
     }
   }
   if (!hasHost || (bytes > 0 && !isForm)) return undefined
-  return { text, bytes, authorization: authorization ?? '' }
+  return { text, bytes, isLast, authorization: authorization ?? '' }
 }

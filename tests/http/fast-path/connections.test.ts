@@ -5,7 +5,7 @@
  */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Prng } from '../../sim/prng.ts'
-import { comparable, drawRequest, NOT_PLAIN } from '../../support/both-ways.ts'
+import { comparable, drawRequest, NOT_PLAIN, startBothWays } from '../../support/both-ways.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer } from '../../support/raw-http.ts'
@@ -63,6 +63,32 @@ test('what comes behind a write waits for it, plain or not', async () => {
   expect(parseAnswer(await connection.answer()).status).toBe(201)
   expect(parseAnswer(await connection.answer()).body).toContain('"value":"1"')
   expect(parseAnswer(await connection.answer()).body).toContain('"value":"1"')
+})
+
+test.for(['tcp', 'tls'] as const)(
+  'over %s, Connection: close has the same answers both ways, and then the end',
+  async (transport) => {
+    const [fast, control] = [await startBothWays(transport), await startBothWays(transport)]
+    for (const body of ['value=1', `value=${'x'.repeat(3000)}`]) {
+      const close = ['Connection: close']
+      const one = (await fast.connect()).send(requestText('PUT', '/v2/keys/a', body, close))
+      const two = (await control.connect()).send(requestText('PUT', '/v2/keys/a', body, [...close, ...NOT_PLAIN]))
+      await eventually('both ends', () => one.closed && two.closed)
+      expect(comparable(one.text)).toBe(comparable(two.text))
+    }
+    expect([fast.ordinary.count, control.ordinary.count]).toEqual([0, 2])
+  },
+)
+
+test('what comes behind a request that ends its connection is not carried out', async () => {
+  http.member.holds = true
+  const connection = (await http.connect()).send(requestText('PUT', '/v2/keys/a', 'value=1', ['Connection: close']))
+  await eventually('the write to be there', () => http.member.held.length === 1)
+  connection.send(requestText('PUT', '/v2/keys/b', 'value=1'))
+  await http.ask('GET', '/version')
+  http.member.release()
+  expect(parseAnswer(await connection.untilClosed()).status).toBe(201)
+  expect((await http.ask('GET', '/v2/keys/b')).status).toBe(404)
 })
 
 test('a request that comes in pieces is served', async () => {

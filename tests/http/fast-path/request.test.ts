@@ -26,7 +26,7 @@ test.each([
     { method: 'DELETE', path: '/a/', query: '', body: '' },
   ],
 ])('%j is plain', (text, request) => {
-  expect(read(text)).toEqual({ ...request, authorization: '' })
+  expect(read(text)).toEqual({ ...request, authorization: '', isLast: false })
 })
 
 test('credentials are those of each request, and not those of the one before', () => {
@@ -54,7 +54,7 @@ test.each([
   ['a header without a blank', 'GET /v2/keys/a HTTP/1.1\r\nHost:a\r\n\r\n'],
   ['a blank before the colon', 'GET /v2/keys/a HTTP/1.1\r\nHost : a\r\n\r\n'],
   ['line feeds alone', 'GET /v2/keys/a HTTP/1.1\nHost: a\n\n'],
-  ['an end of the connection', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: close\r\n\r\n`],
+  ['another wish for the connection', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: close, TE\r\n\r\n`],
   ['half a head', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}`],
   ['half a body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 7\r\n\r\nvalue=`],
   ['a second request', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\nGET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
