@@ -1,7 +1,7 @@
 /**
  * Plain requests, recognised in one packet.
  *
- * Owns: what clients of the key space send all day: a known method, a clean target, headers that change nothing, the whole body and nothing
+ * Owns: what clients of the key space send all day: a known method, a clean target, headers that are known, the whole body and nothing
  * behind it. Leaves to `node:http` everything else. What is not recognised beyond doubt was not touched.
  */
 import { ownString } from '../../store/path.ts'
