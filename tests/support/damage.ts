@@ -1,18 +1,16 @@
 /**
  * Damage to the data directory of a member that does not run.
  *
- * Owns: damage that every start finds. Leaves to others: random damage (`tests/e2e/`).
+ * Owns: damage that every start finds. Leaves to others: random damage (`random-damage.ts`).
  */
 import { readdir, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Database } from '../../src/disk/database.ts'
+import { STORE_FOLDER } from '../../src/disk/data-directory.ts'
 
-/** Cuts every table of the database to nothing. */
+/** Cuts every file that holds rows of the checkpoint to nothing: its tables, and its journals. */
 export async function emptyTables(dataDir: string): Promise<void> {
-  // Opening moves what the journal holds into a table.
-  await (await Database.open(dataDir)).close()
-  const folder = join(dataDir, 'db')
-  const tables = (await readdir(folder)).filter((name) => name.endsWith('.ldb'))
-  if (tables.length === 0) throw new Error(`${folder} holds no table`)
+  const folder = join(dataDir, STORE_FOLDER)
+  const tables = (await readdir(folder, { recursive: true })).filter((name) => /^keys-\d+.\d+\.(ldb|log)$/.test(name))
+  if (tables.length === 0) throw new Error(`${folder} holds no checkpoint`)
   for (const name of tables) await truncate(join(folder, name), 0)
 }
