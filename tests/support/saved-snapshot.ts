@@ -1,7 +1,6 @@
 /** The bytes of a snapshot file, made of a store that a test filled. */
 import { type SnapshotHead, writeSnapshot } from '../../src/disk/backup/format.ts'
-import { openSnapshot } from '../../src/store/snapshot.ts'
-import { FakeDisk } from './fake-disk.ts'
+import { sendState } from '../../src/store/snapshot.ts'
 import { StoreRig } from './store-rig.ts'
 
 /** @param head what differs from what the store says. */
@@ -11,14 +10,14 @@ export async function savedSnapshot(
 ): Promise<{ readonly rig: StoreRig; readonly bytes: Buffer }> {
   const rig = new StoreRig()
   fill(rig)
-  const disk = new FakeDisk()
-  disk.writeSync(rig.store.drainRows(), true)
-  const { marks, chunks } = await openSnapshot(disk.view())
+  const { marks } = rig.store
+  // No cut was taken, so all events are in memory.
+  const chunks = sendState(rig.store.image(), { read: async () => [] }, async () => {})
   const pieces: Buffer[] = []
   const said = {
     ...{ takenAt: '2026-11-21T17:25:00.000Z', version: '0.0.0', clusterId: 'c1', member: 'm1' },
     ...{ index: marks.storeIndex, clockMs: marks.stampMs, ...head },
   }
-  for await (const piece of writeSnapshot(said, chunks())) pieces.push(piece)
+  for await (const piece of writeSnapshot(said, chunks)) pieces.push(piece)
   return { rig, bytes: Buffer.concat(pieces) }
 }
