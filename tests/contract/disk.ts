@@ -1,205 +1,179 @@
 /**
- * What every `Disk` promises, as a suite that LevelDB and the simulator's fake both run.
+ * What every `Disk` promises, as a suite that true files and those of the simulator both run.
  */
-import { describe, expect, test } from 'vitest'
-import type { Disk, DiskEntry, DiskView } from '../../src/store/ports.ts'
-import { keyAfter, type Row } from '../../src/store/rows.ts'
+import assert from 'node:assert'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import type { Storage } from '../../src/disk/storage.ts'
+import { type Entry, memberId } from '../../src/raft/types.ts'
+import type { MemberState } from '../../src/replica/disk.ts'
+import { loneRoster } from '../../src/replica/roster.ts'
+import { saveState } from '../../src/replica/save-state.ts'
+import { decodeCommand } from '../../src/store/command-codec.ts'
+import { receiveState } from '../../src/store/snapshot.ts'
+import { StateMachine } from '../../src/store/state-machine.ts'
+import { ME, makeEntry, setCommand } from '../replica/builders.ts'
+import { chunksOf, loneState } from '../support/saved-store.ts'
+import { command, StoreRig } from '../support/store-rig.ts'
 
-/** Opens a fresh, empty disk for one test, and closes it when the test is over. */
-export type OpenDisk = () => Promise<Disk>
+/** Makes an empty place for one test. @returns what opens it, each time anew. */
+export type MakePlace = () => Promise<() => Promise<Storage>>
 
-function put(key: string, value: string): Row {
-  return { type: 'put', key: Buffer.from(key, 'latin1'), value: Buffer.from(value) }
+const MEMBERSHIP = { voters: [ME, memberId('b2')], learners: [memberId('c3')] }
+
+function entries(from: number, to: number, term: number): Entry[] {
+  return Array.from({ length: to - from + 1 }, (_, at) => makeEntry(from + at, term, {}, setCommand(`/k${from + at}`)))
 }
 
-function del(key: string): Row {
-  return { type: 'del', key: Buffer.from(key, 'latin1') }
-}
+const plain = (log: readonly Entry[]) =>
+  log.map((entry) => ({ ...entry, data: Buffer.from(entry.data).toString('latin1') }))
 
-function range(gte: string, lt: string): readonly [Buffer, Buffer] {
-  return [Buffer.from(gte, 'latin1'), Buffer.from(lt, 'latin1')]
-}
-
-function text(entries: readonly DiskEntry[]): string[] {
-  return entries.map(([key, value]) => `${key.toString('latin1')}=${value}`)
-}
-
-/** Every entry of a range, the way callers read one. */
-async function all(view: DiskView, gte: string, lt: string, limit = 1000): Promise<string[]> {
-  const [first, end] = range(gte, lt)
-  const found: DiskEntry[] = []
-  for (let from = first; ; ) {
-    const entries = await view.entries(from, end, { limit })
-    const last = entries.at(-1)
-    if (last === undefined) return text(found)
-    expect(entries.length).toBeLessThanOrEqual(limit)
-    found.push(...entries)
-    from = keyAfter(last[0])
+/** A disk that holds an empty store. */
+async function formatted(makePlace: MakePlace) {
+  const open = await makePlace()
+  const rig = {
+    disk: await open(),
+    store: new StateMachine(),
+    async restart(): Promise<MemberState> {
+      await rig.disk.close()
+      rig.disk = await open()
+      const state = await rig.disk.load()
+      assert(state !== undefined, 'a state was saved')
+      return state
+    },
+    /** Writes and applies entries, and saves a checkpoint of them. */
+    async commit(log: readonly Entry[], isWhole = false): Promise<boolean> {
+      for (const entry of log) rig.store.apply(entry, decodeCommand(entry.data))
+      const hardState = { term: rig.store.appliedTerm, vote: undefined, commitIndex: rig.store.appliedIndex }
+      await rig.disk.write({ facts: { hardState }, entries: log }, true)
+      return rig.disk.checkpoint({ ...rig.store.cut(isWhole), membership: MEMBERSHIP })
+    },
   }
+  onTestFinished(() => rig.disk.close())
+  expect(await rig.disk.load()).toBeUndefined()
+  await saveState(rig.disk, loneState(rig.store))
+  return rig
 }
 
-async function show(disk: Disk, gte = 'x', lt = 'y'): Promise<string[]> {
-  await disk.write([], true)
-  const view = disk.view()
-  try {
-    return await all(view, gte, lt)
-  } finally {
-    await view.close()
+export function diskContract(name: string, makePlace: MakePlace): void {
+  describe(`the log, ${name}`, () => logContract(makePlace))
+  describe(`the saved state, ${name}`, () => stateContract(makePlace))
+}
+
+function logContract(makePlace: MakePlace): void {
+  test('gives back every field of every entry', async () => {
+    const rig = await formatted(makePlace)
+    const log = [
+      makeEntry(1, 3, { seq: 0 }),
+      makeEntry(2, 3, { seq: 2 ** 47 - 1, stampMs: 2 ** 50 }, setCommand('/ä', 'väl')),
+      makeEntry(3, 2 ** 40, { origin: memberId('ffffffffffffffff') }, setCommand('/b', 'x'.repeat(700_000))),
+    ]
+    await rig.disk.write({ facts: {}, entries: log }, true)
+    expect(plain((await rig.restart()).raft.entries)).toEqual(plain(log))
+  })
+
+  test('tells no vote from a vote', async () => {
+    const rig = await formatted(makePlace)
+    for (const vote of [memberId('b2'), undefined]) {
+      const hardState = { term: 5, vote, commitIndex: 0 }
+      await rig.disk.write({ facts: { hardState } }, true)
+      expect((await rig.restart()).raft.hardState).toStrictEqual(hardState)
+    }
+  })
+
+  test('lets later writes win, synced or not, also when nobody waits between them', async () => {
+    const rig = await formatted(makePlace)
+    const hardStates = Array.from({ length: 200 }, (_, term) => ({ term, vote: undefined, commitIndex: 0 }))
+    const writes = hardStates.map((hardState, at) => rig.disk.write({ facts: { hardState } }, at % 3 === 0))
+    expect(rig.disk.facts.hardState?.term).toBe(199)
+    await Promise.all([...writes, rig.disk.write({ facts: {} }, true)])
+    expect((await rig.restart()).raft.hardState.term).toBe(199)
+  })
+
+  test('keeps a fact until null takes it away', async () => {
+    const rig = await formatted(makePlace)
+    const roster = loneRoster('f1', ME, 'd1')
+    await rig.disk.write({ facts: { roster, isRestored: true } }, true)
+    await rig.disk.write({ facts: { isRestored: null } }, true)
+    await rig.restart()
+    expect([rig.disk.facts.roster, rig.disk.facts.isRestored]).toEqual([roster, undefined])
+  })
+
+  test('forgets the tail that a write overwrites', async () => {
+    const rig = await formatted(makePlace)
+    for (const log of [entries(1, 3, 1), entries(4, 5, 1), entries(6, 9, 1), entries(5, 5, 2)]) {
+      await rig.disk.write({ facts: {}, entries: log }, true)
+    }
+    expect((await rig.restart()).raft.entries.map(({ term }) => term)).toEqual([1, 1, 1, 1, 2])
+    await rig.disk.write({ facts: {}, entries: entries(3, 3, 3) }, true)
+    expect((await rig.restart()).raft.entries.map(({ term }) => term)).toEqual([1, 1, 3])
+  })
+
+  test('begins where it was trimmed, also in the middle of a write, and goes on in fresh files', async () => {
+    const rig = await formatted(makePlace)
+    await rig.commit(entries(1, 6, 1))
+    rig.disk.renewLog()
+    const logStart = { index: 4, term: 1, stampMs: 40, membership: MEMBERSHIP }
+    await rig.disk.write({ facts: { logStart }, entries: entries(7, 7, 1) }, true)
+    const { raft } = await rig.restart()
+    expect([raft.logStart, plain(raft.entries)]).toEqual([logStart, plain(entries(5, 7, 1))])
+  })
+}
+
+function stateContract(makePlace: MakePlace): void {
+  test.each([false, true])(
+    'is that of the last checkpoint, with its members and events (whole: %s)',
+    async (isWhole) => {
+      const rig = await formatted(makePlace)
+      expect([await rig.commit(entries(1, 3, 1)), await rig.commit(entries(4, 5, 1), isWhole)]).toEqual([true, true])
+      await rig.disk.write({ facts: {}, entries: entries(6, 7, 1) }, true)
+      const { raft, store } = await rig.restart()
+      expect([store.digest(), store.marks]).toEqual([rig.store.digest(), rig.store.marks])
+      expect([raft.membership, raft.entries.length]).toEqual([MEMBERSHIP, 7])
+      expect(store.history.inMemory()).toEqual(rig.store.history.inMemory())
+      expect([await rig.disk.read(2), await rig.disk.read(6)]).toMatchObject([[{ index: 2 }, { index: 3 }], []])
+    },
+  )
+
+  /** A snapshot at entry 20 is staged beside three entries. */
+  async function staged() {
+    const rig = await formatted(makePlace)
+    await rig.commit(entries(1, 3, 1))
+    const other = new StoreRig()
+    for (let at = 0; at < 20; at += 1) other.do(command.set(`/other/${at}`, 'v'))
+    const staging = rig.disk.stage(false)
+    const store = await receiveState(chunksOf(other.store), staging)
+    const generation = await staging.finish({ ...store.cut(), membership: MEMBERSHIP })
+    const { hardState, logStart } = loneState(store).raft
+    const switchOver = () => rig.disk.write({ facts: { hardState, logStart, generation }, startsAnew: true }, true)
+    return { rig, other, switchOver }
   }
-}
 
-/** Runs the suite. Keys begin with `x`, so that an implementation may keep rows of its own. */
-export function diskContract(name: string, open: OpenDisk): void {
-  describe(`a disk, ${name}`, () => {
-    test('shows what was written, in byte order of the keys', async () => {
-      const disk = await open()
-      await disk.write([put('xb', '2'), put('x\xff', '4'), put('xa', '1'), put('xb\0', '3')], true)
-      expect(await show(disk)).toEqual(['xa=1', 'xb=2', 'xb\0=3', 'x\xff=4'])
-    })
+  test('is not touched by one that is staged', async () => {
+    const { rig } = await staged()
+    expect((await rig.restart()).store.digest()).toBe(rig.store.digest())
+  })
 
-    test('lets later rows of a batch win over earlier ones', async () => {
-      const disk = await open()
-      await disk.write([put('xa', '1'), put('xa', '2'), put('xb', '1'), del('xb'), del('xc'), put('xc', '1')], true)
-      expect(await show(disk)).toEqual(['xa=2', 'xc=1'])
-    })
+  test('is replaced by one write, and the log with it', async () => {
+    const { rig, other, switchOver } = await staged()
+    await rig.disk.write({ facts: {}, entries: entries(4, 30, 1) }, true)
+    await switchOver()
+    await rig.disk.write({ facts: {}, entries: entries(21, 21, 2) }, true)
+    const { raft, store } = await rig.restart()
+    expect([store.digest(), raft.logStart.index, plain(raft.entries)]).toEqual([
+      other.store.digest(),
+      20,
+      plain(entries(21, 21, 2)),
+    ])
+  })
 
-    test('lets later batches win over earlier ones, synced or not, also when nobody waits between them', async () => {
-      const disk = await open()
-      const writes: Promise<void>[] = []
-      for (let at = 0; at < 200; at += 1) {
-        writes.push(disk.write([put('xa', String(at)), put(`xb${at % 7}`, String(at))], at % 3 === 0))
-      }
-      await Promise.all(writes)
-      expect(await show(disk)).toEqual([
-        'xa=199',
-        'xb0=196',
-        'xb1=197',
-        'xb2=198',
-        'xb3=199',
-        'xb4=193',
-        'xb5=194',
-        'xb6=195',
-      ])
-    })
-
-    test('keeps batches in the order of the calls, also when a range is cleared meanwhile', async () => {
-      const disk = await open()
-      for (let round = 0; round < 300; round++) {
-        void disk.write([put('xa', 'old')], false)
-        const cleared = disk.clearRange(...range('xp', 'xq'))
-        await disk.write([put('xa', `new ${round}`)], true)
-        await cleared
-        expect(await show(disk)).toEqual([`xa=new ${round}`])
-      }
-    })
-
-    test('shows unsynced rows after an empty synced write', async () => {
-      const disk = await open()
-      await disk.write([put('xa', '1')], false)
-      await disk.write([], true)
-      expect(String(await disk.get(Buffer.from('xa')))).toBe('1')
-    })
-
-    test('takes an empty batch', async () => {
-      const disk = await open()
-      await disk.write([], false)
-      await disk.write([], true)
-      expect(await show(disk)).toEqual([])
-    })
-
-    test('keeps buffers to itself: the caller may use his again', async () => {
-      const disk = await open()
-      const value = Buffer.from('before')
-      const writing = disk.write([{ type: 'put', key: Buffer.from('xa'), value }], false)
-      value.fill('?')
-      await writing
-      expect(await show(disk)).toEqual(['xa=before'])
-    })
-
-    test('keeps empty values apart from missing rows', async () => {
-      const disk = await open()
-      await disk.write([put('xa', '')], true)
-      expect((await disk.get(Buffer.from('xa')))?.length).toBe(0)
-      expect(await disk.get(Buffer.from('xb'))).toBeUndefined()
-    })
-
-    test('reads half-open ranges', async () => {
-      const disk = await open()
-      await disk.write([put('xa', '1'), put('xb', '2'), put('xc', '3')], true)
-      expect(await show(disk, 'xb', 'xc')).toEqual(['xb=2'])
-      expect(await show(disk, 'xc', 'xc')).toEqual([])
-      expect(await show(disk, 'xd', 'xz')).toEqual([])
-    })
-
-    test('reads backwards, from the end of the range', async () => {
-      const disk = await open()
-      await disk.write([put('xa', '1'), put('xb', '2'), put('xc', '3'), put('xd', '4')], true)
-      const view = disk.view()
-      const [gte, lt] = range('xa', 'xd')
-      expect(text(await view.entries(gte, lt, { limit: 2, reverse: true }))).toEqual(['xc=3', 'xb=2'])
-      await view.close()
-    })
-
-    test('goes on behind the last key until nothing is left, in pieces bounded by count', async () => {
-      const disk = await open()
-      await disk.write(
-        Array.from({ length: 250 }, (_, at) => put(`x${String(at).padStart(3, '0')}`, 'v')),
-        true,
-      )
-      const view = disk.view()
-      expect((await all(view, 'x', 'y', 20)).length).toBe(250)
-      await view.close()
-    })
-
-    test('serves several readers of one view, whatever their ranges and limits', async () => {
-      const disk = await open()
-      const rows = Array.from({ length: 90 }, (_, at) => put(`x${at + 10}`, `${at}`))
-      await disk.write(rows, true)
-      const view = disk.view()
-      const whole = await all(view, 'x', 'y')
-      // Each of these goes on where the read before it stopped, but to another end or in another direction.
-      const next = async (lt: string, reverse: boolean): Promise<string[]> => {
-        await view.entries(...range('x', 'y'), { limit: 5 })
-        return text(await view.entries(...range('x14\0', lt), { limit: 5, reverse }))
-      }
-      expect(await next('x17', false)).toEqual(whole.slice(5, 7))
-      expect(await next('y', true)).toEqual(whole.slice(-5).reverse())
-      expect(await Promise.all([7, 7, 11].map((limit) => all(view, 'x', 'y', limit)))).toEqual([whole, whole, whole])
-      await view.close()
-    })
-
-    test('bounds pieces by bytes, and always gives at least one entry', async () => {
-      const disk = await open()
-      await disk.write(
-        Array.from({ length: 40 }, (_, at) => put(`x${at + 10}`, 'v'.repeat(10_000))),
-        true,
-      )
-      const view = disk.view()
-      const [gte, lt] = range('x', 'y')
-      const some = await view.entries(gte, lt, { limit: 40, bytesMax: 50_000 })
-      expect(some.length).toBeGreaterThanOrEqual(5)
-      expect(some.length).toBeLessThanOrEqual(7)
-      expect((await view.entries(gte, lt, { limit: 40, bytesMax: 1 })).length).toBe(1)
-      await view.close()
-    })
-
-    test('shows a view of one moment, whatever is written and cleared later', async () => {
-      const disk = await open()
-      await disk.write([put('xa', '1'), put('xb', '1')], true)
-      const view = disk.view()
-      await disk.write([put('xa', '2'), del('xb'), put('xc', '2')], true)
-      await disk.clearRange(...range('xa', 'xb'))
-      expect(await all(view, 'x', 'y')).toEqual(['xa=1', 'xb=1'])
-      await view.close()
-      expect(await show(disk)).toEqual(['xc=2'])
-    })
-
-    test('clears a range, half-open, with what waits unsynced, and nothing else', async () => {
-      const disk = await open()
-      await disk.write([put('xa', '1'), put('xb', '1'), put('xc', '1')], true)
-      await disk.write([put('xbb', '1'), put('xcc', '1')], false)
-      await disk.clearRange(...range('xb', 'xc'))
-      expect(await show(disk)).toEqual(['xa=1', 'xc=1', 'xcc=1'])
-    })
+  test('keeps events that are held, also when it is replaced', async () => {
+    const { rig, other, switchOver } = await staged()
+    const held = rig.disk.holdHistory()
+    await switchOver()
+    // It is done after the files that nothing refers to are deleted.
+    await rig.disk.compact()
+    expect(await held.read(1)).toEqual(rig.store.history.inMemory())
+    expect(await rig.disk.read(1)).toEqual(other.store.history.inMemory())
+    held.release()
   })
 }

@@ -20,7 +20,7 @@ function makeApplier(appliedTerm = 0) {
   const changes = new MemberChanges()
   const members = new Members({
     id: ME,
-    restored: { identity: { clusterId: 'c1', memberId: ME }, membership: { voters: [ME], learners: [] } },
+    restored: { membership: { voters: [ME], learners: [] } },
     roster: loneRoster('f1', ME, 'd1'),
     raft: { applyMembership: () => ({ voters: [ME], learners: [memberId('b2')] }), leave: () => {} },
     store,

@@ -1,4 +1,5 @@
 /** Entries, waiters, batches and a lone replica, for the tests of this folder. */
+
 import { crc32 } from 'node:zlib'
 import { RAFT_DEFAULTS } from '../../src/raft/config.ts'
 import type { Message } from '../../src/raft/message.ts'
@@ -7,14 +8,12 @@ import { type Entry, EntryKind, memberId } from '../../src/raft/types.ts'
 import { bootstrap } from '../../src/replica/bootstrap.ts'
 import type { ReplicaParts, ReplicaSettings } from '../../src/replica/parts.ts'
 import type { Log } from '../../src/replica/ports.ts'
-import { initialRows } from '../../src/replica/raft-rows.ts'
 import { Replica } from '../../src/replica/replica.ts'
 import { loneRoster } from '../../src/replica/roster.ts'
+import type { DiskWrite } from '../../src/replica/turn.ts'
 import type { WriteAnswer, WriteWaiter } from '../../src/replica/waiters.ts'
 import type { Command } from '../../src/store/command.ts'
 import { encodeCommand } from '../../src/store/command-codec.ts'
-import { currentGenerationRow, FIRST_GENERATION } from '../../src/store/rows.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
 
 export const SILENT: Log = { debug: () => {}, info: () => {}, warn: () => {}, error: () => {} }
 
@@ -60,12 +59,10 @@ export function makeWaiter(
   return { proposal, command, done: (answer) => heard.push(answer), startedMs: 0, deadlineMs, proposedTerm: 0, heard }
 }
 
-/** A member of a new cluster, its disk formatted, and everything that it sends. */
+/** A member of a new cluster, what it starts from, and everything that it sends. */
 export function makeReplica(names = ['a'], more: Partial<ReplicaParts> & { settings?: ReplicaSettings } = {}) {
   const members = names.map((name, i) => ({ name, peerUrls: [`http://127.0.0.1:${2380 + i}`] }))
   const fresh = bootstrap(members, names[0] ?? 'a', 'test', {})
-  const disk = new FakeDisk()
-  disk.writeSync([...initialRows(fresh.raft), ...fresh.store.drainRows(), currentGenerationRow(FIRST_GENERATION)], true)
   const sent: Message[] = []
   let nowMs = 0
   const parts: ReplicaParts = {
@@ -73,7 +70,6 @@ export function makeReplica(names = ['a'], more: Partial<ReplicaParts> & { setti
     restored: fresh.raft,
     roster: loneRoster('f1', fresh.raft.identity.memberId, 'd1'),
     store: fresh.store,
-    generation: FIRST_GENERATION,
     transport: { send: (messages) => sent.push(...messages), setRemotes: () => {}, sendSnapshot: () => {} },
     clock: { monotonicMs: () => nowMs, wallMs: () => 1_800_000_000_000 + nowMs },
     log: SILENT,
@@ -84,7 +80,7 @@ export function makeReplica(names = ['a'], more: Partial<ReplicaParts> & { setti
   const pass = (ms: number): void => {
     nowMs += ms
   }
-  return { replica: new Replica(parts), disk, sent, pass, voters: fresh.raft.membership.voters }
+  return { replica: new Replica(parts), fresh, sent, pass, voters: fresh.raft.membership.voters }
 }
 
 export function makeSettings(id = ME, more: Partial<ReplicaSettings> = {}): ReplicaSettings {
@@ -98,19 +94,21 @@ export function makeSettings(id = ME, more: Partial<ReplicaSettings> = {}): Repl
     awayMsMax: 1000,
     farewellMs: 1000,
     inboxMax: 10,
-    unflushedEntriesMax: 10,
-    unflushedBytesMax: 1024,
+    checkpoint: { entries: 10, bytes: 1024 * 1024 },
     ...more,
   }
 }
 
-/** Takes turns until there is nothing to do. */
-export function turns(replica: Replica): void {
+/** Takes turns until there is nothing to do. Checkpoints are saved at once. @returns what was written. */
+export function turns(replica: Replica): DiskWrite[] {
+  const writes: DiskWrite[] = []
   for (let turn = 0; turn < 100; turn++) {
     const write = replica.poll()
     replica.answer()
-    if (write === undefined) return
+    if (write === undefined) return writes
     replica.written()
+    write.checkpoint?.ended(true)
+    writes.push(write)
   }
   throw new Error('a replica does not come to rest')
 }

@@ -1,77 +1,18 @@
 /** The loop around a replica, on a disk that can break. */
-import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { restoreStore } from '../../src/disk/load-store.ts'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import type { InstallSnapshot } from '../../src/raft/message.ts'
-import { Driver, readRaftState } from '../../src/replica/driver.ts'
+import type { Driver } from '../../src/replica/driver.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import type { OutgoingSnapshot } from '../../src/replica/snapshots.ts'
 import type { WriteAnswer } from '../../src/replica/waiters.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
-import { makeReplica, makeSettings, SILENT, setCommand } from './builders.ts'
-
-/** Holds every synced write until it is let go. */
-class HeldDisk extends FakeDisk {
-  #held: (() => void)[] | undefined
-
-  hold(): void {
-    this.#held = []
-  }
-
-  letGo(): void {
-    const held = this.#held ?? []
-    this.#held = undefined
-    for (const go of held) go()
-  }
-
-  get heldCount(): number {
-    return this.#held?.length ?? 0
-  }
-
-  override async write(...args: Parameters<FakeDisk['write']>): Promise<void> {
-    const held = this.#held
-    if (held !== undefined && args[1]) await new Promise<void>((resolve) => held.push(resolve))
-    await super.write(...args)
-  }
-}
-
-const drivers: Driver[] = []
-afterEach(async () => {
-  for (const driver of drivers.splice(0)) await driver.stop()
-})
-
-async function start() {
-  const made = makeReplica()
-  const disk = new HeldDisk()
-  disk.writeSync(
-    made.disk.entriesSync(Buffer.alloc(0), Buffer.from([255])).map(([key, value]) => ({ type: 'put', key, value })),
-    true,
-  )
-  let fatal: (error: Error) => void = () => {}
-  const failed = new Promise<Error>((resolve) => {
-    fatal = resolve
-  })
-  const driver = new Driver({ disk, tickMs: 10, log: SILENT, storeOptions: {}, onFatal: fatal })
-  const restored = await readRaftState(disk)
-  if (restored === undefined) throw new Error('the disk was formatted')
-  const { stateMachine, generation } = await restoreStore(disk, {})
-  const settings = makeSettings(restored.identity.memberId)
-  const { replica } = makeReplica(['a'], { settings, restored, store: stateMachine, generation, wake: driver.wake })
-  drivers.push(driver)
-  driver.start(replica)
-  const write = (path: string) => new Promise<WriteAnswer>((resolve) => replica.write(setCommand(path), resolve))
-  return { driver, disk, replica, failed, write }
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  for (let pass = 0; !holds(); pass++) {
-    if (pass > 10_000) throw new Error('it does not come')
-    await new Promise<void>((resolve) => setImmediate(resolve))
-  }
-}
+import { received } from '../support/saved-store.ts'
+import { setCommand } from './builders.ts'
+import { startDriven, until } from './driven.ts'
 
 describe('the driver', () => {
   test('tells followers of a commit 2 ms after the latest one, however often it is reminded', async () => {
-    const { driver, replica } = await start()
+    const { driver, replica } = await startDriven()
     const told = vi.spyOn(replica, 'tellCommit')
     vi.useFakeTimers({ toFake: ['setTimeout'] })
     onTestFinished(() => void vi.useRealTimers())
@@ -84,7 +25,7 @@ describe('the driver', () => {
   })
 
   test('answers writes, also those that are asked from inside an answer', async () => {
-    const { replica, write } = await start()
+    const { replica, write } = await startDriven()
     expect(await write('/a')).toMatchObject({ ok: true })
     const second = await new Promise<WriteAnswer>((resolve) => {
       replica.write(setCommand('/b'), () => replica.write(setCommand('/c'), resolve))
@@ -93,22 +34,22 @@ describe('the driver', () => {
   })
 
   test('everything that comes while the disk is busy shares the next write', async () => {
-    const { disk, replica, write } = await start()
+    const { log, replica, write } = await startDriven()
     await write('/a')
-    disk.hold()
+    log.hold()
     const writes = [write('/b')]
-    await until(() => disk.heldCount === 1)
+    await until(() => log.heldCount === 1)
     for (let i = 0; i < 5; i++) writes.push(write(`/c/${i}`))
     const before = replica.status().lastIndex
-    disk.letGo()
+    log.letGo()
     await Promise.all(writes)
     expect(replica.status().lastIndex).toBe(before + 5)
   })
 
   test('acknowledges nothing that a failing disk refused, and says once that it is over', async () => {
-    const { disk, failed, write } = await start()
+    const { log, failed, write } = await startDriven()
     await write('/a')
-    disk.failWrites('no space left')
+    log.fail('no space left')
     let isAnswered = false
     void write('/b').then(() => {
       isAnswered = true
@@ -118,7 +59,7 @@ describe('the driver', () => {
   })
 
   test('ends on a broken invariant as on a failing disk', async () => {
-    const { replica, failed } = await start()
+    const { replica, failed } = await startDriven()
     replica.poll = () => {
       throw new Error('an assertion failed')
     }
@@ -127,39 +68,39 @@ describe('the driver', () => {
   })
 
   test('puts everything on disk before it stops', async () => {
-    const { driver, disk, replica, write } = await start()
+    const { driver, restart, replica, write } = await startDriven()
     await write('/kept')
     await driver.stop()
-    disk.crash(() => 0)
-    const { stateMachine } = await restoreStore(disk, {})
-    expect(stateMachine.appliedIndex).toBe(replica.store.appliedIndex)
-    expect(stateMachine.digest()).toBe(replica.store.digest())
+    const { store } = await restart()
+    expect(store.appliedIndex).toBe(replica.store.appliedIndex)
+    expect(store.digest()).toBe(replica.store.digest())
   })
 
   test('a snapshot to send holds all that was applied when it was asked for', async () => {
-    const { driver, replica, write } = await start()
+    const { driver, replica, write } = await startDriven()
     await write('/a')
     const { offer, chunks } = await opened(driver, replica)
     expect(offer).toMatchObject({
       ...{ kind: 'installSnapshot', from: replica.id, term: replica.term },
       snapshot: { index: replica.store.appliedIndex, term: replica.term, membership: { voters: [replica.id] } },
     })
-    let bytes = 0
-    for await (const chunk of chunks) bytes += chunk.length
-    expect(bytes).toBeGreaterThan(0)
+    expect((await received(chunks)).digest()).toBe(replica.store.digest())
   })
 
-  test('of a snapshot that the core does not take, nothing is left', async () => {
-    const { driver, disk, replica, write } = await start()
+  test('of a snapshot that the core does not take, no checkpoint is left', async () => {
+    const { driver, files, replica, write } = await startDriven()
     await write('/a')
     const { offer, chunks } = await opened(driver, replica)
-    const size = disk.size
+    const before = [...files.tables.keys(), ...files.files.keys()]
     expect(await driver.stage(offer, chunks)).toBe(false)
-    expect(disk.size).toBe(size)
+    // Its events went into the open file of the history, which later checkpoints go on with.
+    await expect
+      .poll(() => [...files.tables.keys(), ...files.files.keys()])
+      .toEqual([...before, 'history/00000001.events'])
   })
 
   test('nobody speaks of what was applied in a later term than that of the offer', async () => {
-    const { driver, replica, write } = await start()
+    const { driver, replica, write } = await startDriven()
     await write('/a')
     expect(await driver.openSnapshot({ ...offerOf(replica), term: replica.term - 1 })).toBeUndefined()
   })
@@ -177,6 +118,54 @@ async function opened(driver: Driver, replica: Replica): Promise<OutgoingSnapsho
   return outgoing
 }
 
-test('a fresh disk has no raft state', async () => {
-  expect(await readRaftState(new FakeDisk())).toBeUndefined()
+describe('checkpoints', () => {
+  const SMALL = { checkpoint: { entries: 5, bytes: 1e9 }, log: { entriesMax: 1, bytesMax: 1e9 }, requestsMax: 100 }
+
+  test('are written beside the turns, which wait only when the next one is overdue', async () => {
+    const { checkpoints, replica, write, restart } = await startDriven(SMALL)
+    checkpoints.hold()
+    let answered = 0
+    const writing = (async () => {
+      for (; answered < 60; answered++) await write(`/k/${answered}`)
+    })()
+    await until(() => answered >= 24)
+    for (let pass = 0; pass < 100; pass++) await nextTurn()
+    // The first entry is the leader's own. Five entries make the first checkpoint, and twenty more the overdue one.
+    expect([answered, checkpoints.heldCount]).toEqual([24, 1])
+    const { raft, store } = await restart()
+    expect([store.appliedIndex, raft.logStart.index, raft.entries.length]).toEqual([1, 1, 25])
+    checkpoints.letGo()
+    await writing
+    expect(replica.store.tree.find('/k')?.children?.size).toBe(60)
+    expect((await restart()).raft.logStart.index).toBeGreaterThan(25)
+  })
+
+  test('that the disk refuses end the process', async () => {
+    const { checkpoints, failed, write, driver } = await startDriven(SMALL)
+    checkpoints.fail('no space left')
+    for (let at = 0; at < 5; at++) void write(`/k/${at}`)
+    expect((await failed).message).toMatch(/no space left/)
+    await driver.stop()
+  })
+
+  test('a repair writes the state anew from memory, and drops the log that it covers', async () => {
+    const { driver, files, replica, write, restart } = await startDriven()
+    for (let at = 0; at < 15; at++) await write(`/k/${at}`)
+    for (const rows of files.tables.values()) rows.clear()
+    await expect(restart()).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
+    await driver.repair()
+    const { raft, store } = await restart()
+    expect([store.digest(), raft.logStart.index, raft.entries]).toEqual([
+      replica.store.digest(),
+      replica.store.appliedIndex,
+      [],
+    ])
+  })
+
+  test('damage in one reaches no snapshot', async () => {
+    const { driver, files, replica, write } = await startDriven(SMALL)
+    for (let at = 0; at < 15; at++) await write(`/k/${at}`)
+    for (const rows of files.tables.values()) rows.clear()
+    expect((await received((await driver.openState()).chunks)).digest()).toBe(replica.store.digest())
+  })
 })

@@ -3,11 +3,11 @@ import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { EntryKind } from '../../src/raft/types.ts'
 import { bootstrap } from '../../src/replica/bootstrap.ts'
+import type { RaftState } from '../../src/replica/disk.ts'
 import { refound } from '../../src/replica/force-new-cluster.ts'
-import { PAGE_SECTION, pageKey } from '../../src/replica/log-pages.ts'
 import { encodeMemberChange } from '../../src/replica/member-entry.ts'
-import type { RaftState } from '../../src/replica/raft-rows.ts'
-import { readRaftRows } from '../../src/replica/raft-rows.ts'
+import { saveState } from '../../src/replica/save-state.ts'
+import { MemoryFiles } from '../support/memory-files.ts'
 import { makeEntry, setCommand } from './builders.ts'
 
 const MEMBERS = ['a', 'b', 'c'].map((name, i) => ({ name, peerUrls: [`http://127.0.0.1:${2380 + i}`] }))
@@ -22,14 +22,14 @@ function deadMember() {
     makeEntry(3, 1, {}, setCommand('/only-in-the-log')),
     makeEntry(4, 1, { kind: EntryKind.membership, data, checksum: crc32(data) }),
   ]
-  const dead: RaftState = { ...raft, hardState: { term: 3, vote: undefined, commitIndex: 2 }, entries, pageStarts: [2] }
+  const dead: RaftState = { ...raft, hardState: { term: 3, vote: undefined, commitIndex: 2 }, entries }
   return { dead, store }
 }
 
 test('keeps the tree, with what only the log held, and its indexes; of the members nobody but itself', () => {
   const { dead, store } = deadMember()
   const before = store.storeIndex
-  const { raft } = refound(dead, store, URLS, 1)
+  const raft = refound(dead, store, URLS, 1)
   expect(store.tree.find('/committed')?.modifiedIndex).toBe(before + 1)
   expect(store.tree.find('/only-in-the-log')?.modifiedIndex).toBe(before + 2)
   expect(store.members.list()).toEqual([{ id: dead.identity.memberId, name: '', peerURLs: URLS, clientURLs: [] }])
@@ -45,15 +45,20 @@ test('keeps the tree, with what only the log held, and its indexes; of the membe
 test('is another cluster than the one that died, and than one made before', () => {
   const ids = [1, 2].map((wallMs) => {
     const { dead, store } = deadMember()
-    return { old: dead.identity.clusterId, now: refound(dead, store, URLS, wallMs).raft.identity.clusterId }
+    return { old: dead.identity.clusterId, now: refound(dead, store, URLS, wallMs).identity.clusterId }
   })
   expect(new Set([ids[0]?.old, ids[0]?.now, ids[1]?.now]).size).toBe(3)
 })
 
-test('stands on disk in one batch, without a page of the old log', () => {
+test('stands on disk without an entry of the old log', async () => {
   const { dead, store } = deadMember()
-  const { raft, rows } = refound(dead, store, URLS, 1)
-  const ours = rows.filter((row) => row.key[0] === PAGE_SECTION)
-  expect(ours.filter((row) => row.type === 'del').map(({ key }) => key)).toEqual([pageKey(2)])
-  expect(readRaftRows(ours.flatMap((row) => (row.type === 'put' ? [[row.key, row.value] as const] : [])))).toEqual(raft)
+  const files = new MemoryFiles()
+  const disk = await files.open()
+  await disk.load()
+  await saveState(disk, { raft: dead, store })
+  const raft = refound(dead, store, URLS, 1)
+  await saveState(disk, { raft, store })
+  await disk.close()
+  const found = await (await files.open()).load()
+  expect([found?.raft, found?.store.digest()]).toEqual([raft, store.digest()])
 })

@@ -1,51 +1,18 @@
 /** A disk that does not answer: who waits is told when the time is up, and a leader leads no longer. */
+
 import { expect, test } from 'vitest'
-import { restoreStore } from '../../src/disk/load-store.ts'
-import { Driver, readRaftState } from '../../src/replica/driver.ts'
 import type { Replica } from '../../src/replica/replica.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
-import { makeReplica, makeSettings, SILENT, setCommand, turns } from './builders.ts'
-
-class HungDisk extends FakeDisk {
-  /** Resolves when the disk answers again; undefined while it works. */
-  hangs: Promise<void> | undefined
-
-  override async write(...args: Parameters<FakeDisk['write']>): Promise<void> {
-    if (args[1]) await this.hangs
-    await super.write(...args)
-  }
-}
+import { makeReplica, setCommand, turns } from './builders.ts'
+import { startDriven } from './driven.ts'
 
 test('a request is answered when its time is up, also while the disk hangs', async () => {
-  const made = makeReplica()
-  const disk = new HungDisk()
-  const rows = made.disk.entriesSync(Buffer.alloc(0), Buffer.from([255]))
-  disk.writeSync(
-    rows.map(([key, value]) => ({ type: 'put', key, value })),
-    true,
-  )
-  const driver = new Driver({ disk, tickMs: 10, log: SILENT, storeOptions: {}, onFatal: () => {} })
-  const restored = await readRaftState(disk)
-  if (restored === undefined) throw new Error('the disk was formatted')
-  const { stateMachine, generation } = await restoreStore(disk, {})
-  const settings = makeSettings(restored.identity.memberId, { requestMsMax: 300 })
   const clock = { monotonicMs: () => performance.now(), wallMs: () => Date.now() }
-  const { replica } = makeReplica(['a'], {
-    ...{ settings, restored, store: stateMachine, generation, clock, wake: driver.wake },
-  })
-  driver.start(replica)
-  const ask = (path: string) => new Promise((resolve) => replica.write(setCommand(path), resolve))
-  expect(await ask('/a')).toMatchObject({ ok: true })
-
-  let answers = (): void => {}
-  disk.hangs = new Promise((resolve) => {
-    answers = resolve
-  })
-  expect(await Promise.all([ask('/b'), ask('/c')])).toMatchObject([{ ok: false }, { ok: false }])
+  const { replica, log, write } = await startDriven({ requestMsMax: 300 }, { clock })
+  await expect.poll(() => write('/a')).toMatchObject({ ok: true })
+  log.hold()
+  expect(await Promise.all([write('/b'), write('/c')])).toMatchObject([{ ok: false }, { ok: false }])
   const read = new Promise((resolve) => replica.quorumRead(resolve, 100))
   expect(await read).toMatchObject({ ok: false, condition: 'MUSTER_TIMEOUT' })
-  answers()
-  await driver.stop()
 })
 
 /** A member of a lone cluster whose disk was handed a write and says nothing. */

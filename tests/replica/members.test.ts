@@ -4,7 +4,6 @@ import { RAFT_DEFAULTS } from '../../src/raft/config.ts'
 import { memberId } from '../../src/raft/types.ts'
 import type { MemberAnswer } from '../../src/replica/member-changes.ts'
 import type { MemberRequest } from '../../src/replica/member-entry.ts'
-import { MEMBERSHIP_KEY, readMembershipRow } from '../../src/replica/raft-rows.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import { makeReplica, makeSettings, turns } from './builders.ts'
 
@@ -35,20 +34,13 @@ function change(replica: Replica, request: MemberRequest): MemberAnswer | undefi
 
 test('a member that is added is a learner, is listed, is talked to, and is on disk at once', () => {
   const { replica, told } = makeLoneReplica()
-  const rows: Buffer[] = []
   replica.changeMembers({ kind: 'add', id: NEW, peerUrls: URLS }, () => {})
-  for (let write = replica.poll(); write !== undefined; write = replica.poll()) {
-    for (const row of write.rows) {
-      if (row.type !== 'put' || !row.key.equals(MEMBERSHIP_KEY)) continue
-      expect(write.sync).toBe(true)
-      rows.push(row.value)
-    }
-    replica.answer()
-    replica.written()
-  }
+  const saving = turns(replica).filter(({ checkpoint }) => checkpoint !== undefined)
   const membership = { voters: [replica.id], learners: [NEW] }
   expect(replica.members.membership).toEqual(membership)
-  expect(rows.map(readMembershipRow)).toEqual([membership])
+  expect(saving).toMatchObject([
+    { sync: true, checkpoint: { membership }, facts: { hardState: { commitIndex: replica.commitIndex } } },
+  ])
   expect(replica.store.members.get(NEW)).toEqual({ id: NEW, name: '', peerURLs: URLS, clientURLs: [] })
   expect(told).toEqual([[[NEW, URLS]]])
   expect(replica.members.isAlone).toBe(true)
@@ -106,7 +98,6 @@ test('a removed learner that starts again may stand, though it never voted: the 
       logStart: { index, term, stampMs: 0, membership },
       membership,
       entries: [],
-      pageStarts: [],
     },
   })
   const wait = (timeouts: number): void => {

@@ -59,22 +59,9 @@ describe('a lone member', () => {
     expect([replica.store.storeIndex > 12_000, replica.store.sweeping]).toEqual([true, false])
   })
 
-  test('draws the rows of what was applied when enough is outstanding, or when asked', () => {
+  test('syncs a turn when it is asked to, and says so when that is on disk', () => {
     const { replica } = makeReplica()
     turns(replica)
-    const rowsOf = (count: number): number => {
-      let rows = 0
-      for (let i = 0; i < count; i++) replica.write(setCommand(`/k/${i}`), () => {})
-      for (let write = replica.poll(); write !== undefined; write = replica.poll()) {
-        rows += write.rows.filter((row) => row.key[0] === 0x6e).length
-        replica.answer()
-        replica.written()
-      }
-      return rows
-    }
-    expect(rowsOf(3)).toBe(0)
-    expect(rowsOf(7)).toBeGreaterThan(0)
-    expect(rowsOf(3)).toBe(0)
     let isFlushed = false
     replica.requestFlush(() => {
       isFlushed = true

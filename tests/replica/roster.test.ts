@@ -1,11 +1,8 @@
 /** Whose messages count, what is learned from whom, and what of it reaches the disk. */
 import { expect, test } from 'vitest'
 import { memberId } from '../../src/raft/types.ts'
-import { bootstrap } from '../../src/replica/bootstrap.ts'
 import { decodeMemberChange, encodeMemberChange } from '../../src/replica/member-entry.ts'
-import { applicationRow, initialRows, readRaftRows, restoredRow, rosterRow } from '../../src/replica/raft-rows.ts'
-import { DISKS_MAX, loneRoster, Roster, type RosterData, UNNAMED } from '../../src/replica/roster.ts'
-import type { Row } from '../../src/store/rows.ts'
+import { DISKS_MAX, Roster, type RosterData, UNNAMED } from '../../src/replica/roster.ts'
 import { makeReplica } from './builders.ts'
 
 const [A, B] = [memberId('a'), memberId('b')]
@@ -64,24 +61,11 @@ test('a claim is written as an addition, and a replacement as a removal, for rel
   }
 })
 
-test('rows that an older release has left behind count for nothing', () => {
-  const { raft } = bootstrap([{ name: 'a', peerUrls: ['http://a'] }], 'a', 't', {})
-  const read = (...rows: Row[]) =>
-    readRaftRows(rows.flatMap((row) => (row.type === 'put' ? [[row.key, row.value] as const] : [])))
-  const roster = loneRoster('f1', A, '1')
-  expect(read(...initialRows(raft), rosterRow(raft.identity.clusterId, roster))?.roster).toEqual(roster)
-  expect(read(...initialRows(raft), rosterRow('c0', roster))?.roster).toBeUndefined()
-  expect(read(...initialRows(raft), restoredRow(raft))?.isRestored).toBe(true)
-  const hasRun = { ...raft, hardState: { ...raft.hardState, term: 1 } }
-  expect(read(...initialRows(hasRun), restoredRow(raft))?.isRestored).toBeUndefined()
-  expect(read(applicationRow({ disk: '1' }))).toBeUndefined()
-})
-
-test('what a member has learned is in the rows of its next flush', () => {
+test('what a member has learned is in the facts of its next flush', () => {
   const { replica } = makeReplica(['a', 'b'])
   replica.members.roster.learn(data('f1', { b: '2' }))
   replica.requestFlush(() => {})
   const write = replica.poll()
   expect(write?.sync).toBe(true)
-  expect(write?.rows.some((row) => row.type === 'put' && row.value.includes('"b":"2"'))).toBe(true)
+  expect(JSON.stringify(write?.facts.roster)).toContain('"b":"2"')
 })

@@ -1,14 +1,10 @@
 /** The store index is taken further, and the past ends there. */
 import { expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../src/api.ts'
-import { restoreStore } from '../../src/disk/load-store.ts'
 import type { Event } from '../../src/store/event.ts'
-import { diskHistoryReader } from '../../src/store/history-reader.ts'
-import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
-import { Section, sectionRange } from '../../src/store/rows.ts'
 import type { WatchAnswer } from '../../src/store/watch.ts'
 import type { WatchEnd } from '../../src/store/watcher.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
+import { SavedStore } from '../support/saved-store.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
 
 function rigAt(writes: number): StoreRig {
@@ -103,36 +99,26 @@ test('who waits for an index that is passed over is told to begin anew; for a la
 })
 
 test('index and end of the past survive a restart', async () => {
-  const disk = new FakeDisk()
+  const disk = new SavedStore()
   const rig = rigAt(5)
-  disk.writeSync(rig.store.drainRows(), true)
+  await disk.save(rig.store)
   rig.apply({ kind: 'advanceIndex', to: 50 })
-  disk.writeSync(rig.store.drainRows(), true)
-  const options = { historyReader: diskHistoryReader(disk) }
-  const again = new StoreRig(options, (await restoreStore(disk, options)).stateMachine)
+  await disk.save(rig.store)
+  const options = { historyReader: disk }
+  const again = new StoreRig(options, await disk.restore(options))
   expect(again.store.digest()).toBe(rig.store.digest())
   expect(again.store.marks).toEqual(rig.store.marks)
   expect(watch(again, 5).answer).toMatchObject({ kind: 'cleared', oldest: 51 })
   expect(again.do(command.set('/k', 'v')).index).toBe(51)
 })
 
-test('the rows of a long history leave the disk bit by bit', () => {
-  const rowsMax = 6000
-  const disk = new FakeDisk()
-  const rig = new StoreRig({ history: { ...HISTORY_LIMITS_DEFAULT, memoryEventsMax: 10 } })
-  const { gte, lt } = sectionRange(Section.events, 1)
-  for (let at = 0; at < 2 * rowsMax; at += 1) {
-    rig.do(command.set('/k', 'v'))
-    disk.writeSync(rig.store.drainRows(), true)
-  }
-  expect(disk.entriesSync(gte, lt).length).toBe(2 * rowsMax)
+test('the events before it leave the disk with the next checkpoint', async () => {
+  const disk = new SavedStore()
+  const rig = rigAt(5)
+  await disk.save(rig.store)
+  expect(await disk.read(1)).toHaveLength(5)
   rig.apply({ kind: 'advanceIndex', to: 0 })
-  for (let turns = 0; turns < 4 && disk.entriesSync(gte, lt).length > 1; turns += 1) {
-    const rows = rig.store.drainRows()
-    expect(rows.length).toBeLessThan(rowsMax)
-    disk.writeSync(rows, true)
-    rig.do(command.set('/k', 'v'))
-  }
-  disk.writeSync(rig.store.drainRows(), true)
-  expect(disk.entriesSync(gte, lt).length).toBeLessThan(5)
+  const last = rig.do(command.set('/k', 'v'))
+  await disk.save(rig.store)
+  expect(await disk.read(1)).toEqual([last])
 })

@@ -1,11 +1,8 @@
 /** Users, roles and the auth flag as the auth command leaves them. */
 import { expect, test } from 'vitest'
-import { restoreStore } from '../../src/disk/load-store.ts'
 import type { AuthPut, Command } from '../../src/store/command.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
-import { currentGenerationRow, FIRST_GENERATION } from '../../src/store/rows.ts'
-import { openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
+import { chunksOf, received, SavedStore } from '../support/saved-store.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
 
 function change(prevAuthIndex: number, ...puts: readonly AuthPut[]): Command {
@@ -110,16 +107,14 @@ test('a restart and a snapshot bring users, roles and the flag along', async () 
   const rig = new StoreRig()
   rig.apply(change(0, user('a', 'A'), user('b', 'B'), { key: 'enabled', value: 'true' }))
   rig.apply(change(7, user('b', undefined)))
-  const disk = new FakeDisk()
-  await disk.write([...rig.store.drainRows(), currentGenerationRow(FIRST_GENERATION)], true)
-  const { stateMachine: restored } = await restoreStore(disk, {})
+  const disk = new SavedStore()
+  await disk.save(rig.store)
+  const restored = await disk.restore()
   expect([restored.auth.enabled, restored.auth.index, restored.auth.names('users')]).toEqual([true, 8, ['a']])
   expect(restored.digest()).toBe(rig.store.digest())
 
-  const snapshot = await openSnapshot(disk.view())
   const other = new StoreRig()
-  const staged = await stageSnapshot(new FakeDisk(), FIRST_GENERATION + 1, snapshot.chunks(), {})
-  other.store.install(staged.stateMachine)
+  other.store.install(await received(chunksOf(rig.store, disk)))
   expect([other.store.auth.enabled, other.store.auth.index, other.store.auth.get('users', 'a')]).toEqual([true, 8, 'A'])
 })
 

@@ -56,9 +56,8 @@ test('changed paths whose hashes collide each get their row, with their last nod
   changed.set(other, node)
   changed.set(one, node)
   changed.set(other, undefined)
-  expect([...changed.drain()]).toEqual([
+  expect([...changed.values()]).toEqual([
     [one, node],
     [other, undefined],
   ])
-  expect([...changed.drain()]).toEqual([])
 })

@@ -1,10 +1,9 @@
 /** Digests at an awaited index, and where two trees part. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { restoreStore } from '../../src/disk/load-store.ts'
 import { Landmarks } from '../../src/store/landmarks.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
+import { SavedStore } from '../support/saved-store.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
 
 function finish(steps: Generator<void, string, void>): string {
@@ -63,7 +62,7 @@ describe('an awaited index', () => {
     const follower = new StateMachine()
     const seen: boolean[] = []
     follower.atIndex(index, (isExact) => seen.push(isExact))
-    const source = new StateMachine({ generation: 2 })
+    const source = new StateMachine()
     const rig = new StoreRig(undefined, source)
     rig.do(command.set('/a'))
     rig.do(command.set('/b'))
@@ -75,10 +74,10 @@ describe('an awaited index', () => {
 test('a large directory has one digest, in whatever order its keys came', async () => {
   const keys = keysOf(7000).map((key, at) => (at % 2 === 0 ? key : `/z${7000 - at}`))
   const { store } = treeOf(keys)
-  const disk = new FakeDisk()
-  disk.writeSync(store.drainRows(), true)
+  const disk = new SavedStore()
+  await disk.save(store)
   // From the disk they come in the order of their names.
-  const { stateMachine } = await restoreStore(disk)
+  const stateMachine = await disk.restore()
   expect(stateMachine.digest()).toBe(store.digest())
 })
 

@@ -1,16 +1,11 @@
-/** One state, four ways: live, from its rows, from a snapshot of them, and from what a crash left plus the log. */
+/** One state, four ways: live, from its rows, from a snapshot of them, and from its last checkpoint plus the log. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { restoreStore } from '../../src/disk/load-store.ts'
-import { ByteWriter } from '../../src/store/bytes.ts'
 import type { Command } from '../../src/store/command.ts'
 import type { Event } from '../../src/store/event.ts'
-import { diskHistoryReader } from '../../src/store/history-reader.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../src/store/options.ts'
-import { nodeKey, Section, sectionRange } from '../../src/store/rows.ts'
-import { openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
+import { chunksOf, SavedStore } from '../support/saved-store.ts'
 import { anyStep, type Step } from '../support/store-arbitraries.ts'
 import { command, StoreRig, ttl } from '../support/store-rig.ts'
 
@@ -18,13 +13,13 @@ const options: StoreOptions = { history: { ...HISTORY_LIMITS_DEFAULT, eventsMax:
 
 type DiskStep =
   | Step
-  | { readonly kind: 'drain'; readonly sync: boolean }
+  | { readonly kind: 'save' }
   | { readonly kind: 'member'; readonly id: string }
   | { readonly kind: 'advance'; readonly to: number }
 
 const diskStep: fc.Arbitrary<DiskStep> = fc.oneof(
   { weight: 8, arbitrary: anyStep.map((step): DiskStep => step) },
-  { weight: 2, arbitrary: fc.boolean().map((sync): DiskStep => ({ kind: 'drain', sync })) },
+  { weight: 2, arbitrary: fc.constant<DiskStep>({ kind: 'save' }) },
   { weight: 1, arbitrary: fc.constantFrom('a', 'b').map((id): DiskStep => ({ kind: 'member', id })) },
   { weight: 1, arbitrary: fc.nat({ max: 60 }).map((to): DiskStep => ({ kind: 'advance', to })) },
 )
@@ -45,9 +40,9 @@ function commandOf(step: DiskStep): Command | undefined {
   }
 }
 
-function run(rig: StoreRig, disk: FakeDisk, step: DiskStep): void {
-  if (step.kind === 'drain') {
-    disk.writeSync(rig.store.drainRows(), step.sync)
+async function run(rig: StoreRig, disk: SavedStore, step: DiskStep): Promise<void> {
+  if (step.kind === 'save') {
+    await disk.save(rig.store)
     return
   }
   if (step.kind === 'expire' || step.kind === 'wait') rig.clockMs += step.elapsedMs
@@ -55,11 +50,11 @@ function run(rig: StoreRig, disk: FakeDisk, step: DiskStep): void {
 }
 
 /** Every event that can be looked back to, from disk where memory does not reach. */
-async function history(store: StateMachine, disk: FakeDisk): Promise<Event[]> {
+async function history(store: StateMachine, disk: SavedStore): Promise<Event[]> {
   const events: Event[] = []
-  const reader = diskHistoryReader(disk)
   for (let from = store.history.clearedTo + 1; from < store.history.memoryFrom; ) {
-    const some = await reader.read(store.generation, from)
+    const some = await disk.read(from)
+    if ('lostTo' in some) throw new Error(`events up to ${some.lostTo} are lost`)
     const last = some.at(-1)
     if (last === undefined) break
     events.push(...some.filter((event) => event.index < store.history.memoryFrom))
@@ -74,11 +69,12 @@ async function history(store: StateMachine, disk: FakeDisk): Promise<Event[]> {
 
 async function expectSame(
   found: StateMachine,
-  onDisk: FakeDisk,
+  onDisk: SavedStore,
   wanted: StateMachine,
-  wantedDisk: FakeDisk,
+  wantedDisk: SavedStore,
 ): Promise<void> {
   expect(found.digest()).toBe(wanted.digest())
+  expect(found.tree.proof.data).toEqual(wanted.tree.proof.data)
   expect(found.marks).toEqual(wanted.marks)
   expect(found.members.list()).toEqual(wanted.members.list())
   expect(found.nextDeadlineMs()).toBe(wanted.nextDeadlineMs())
@@ -86,60 +82,46 @@ async function expectSame(
   expect(await history(found, onDisk)).toEqual(await history(wanted, wantedDisk))
 }
 
-async function snapshotOf(disk: FakeDisk): Promise<Buffer[]> {
-  const chunks: Buffer[] = []
-  for await (const chunk of (await openSnapshot(disk.view())).chunks()) chunks.push(chunk)
-  return chunks
-}
-
-async function* streamed(chunks: readonly Buffer[]): AsyncIterable<Buffer> {
-  yield* chunks
-}
-
-test('a state from its rows, and one from a snapshot of those, are the live one', async () => {
+test('a state from its rows, and one from a snapshot, are the live one', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(diskStep, { maxLength: 60, size: 'max' }), async (steps) => {
-      const disk = new FakeDisk()
+      const disk = new SavedStore()
       const rig = new StoreRig(options)
-      for (const step of steps) run(rig, disk, step)
-      disk.writeSync(rig.store.drainRows(), true)
-      const restored = await restoreStore(disk, options)
-      await expectSame(restored.stateMachine, disk, rig.store, disk)
-
-      const elsewhere = new FakeDisk()
-      const staged = await stageSnapshot(elsewhere, 2, streamed(await snapshotOf(disk)), options)
-      await expectSame(staged.stateMachine, elsewhere, rig.store, disk)
+      for (const step of steps) await run(rig, disk, step)
+      // Its events are partly on the disk, and partly in memory only.
+      const chunks = chunksOf(rig.store, disk)
+      const elsewhere = new SavedStore()
+      const staged = await elsewhere.receive(chunks, options)
+      await disk.save(rig.store)
+      await expectSame(await disk.restore(options), disk, rig.store, disk)
+      await expectSame(staged, elsewhere, rig.store, disk)
+      await expectSame(await elsewhere.restore(options), elsewhere, rig.store, disk)
     }),
     { numRuns: 100 },
   )
 })
 
-test('what a crash leaves, and the log after its applied index, make the same state again', async () => {
+test('the last checkpoint, and the log after its applied index, make the same state again', async () => {
   await fc.assert(
-    fc.asyncProperty(
-      fc.array(diskStep, { maxLength: 60, size: 'max' }),
-      fc.double({ min: 0, max: 0.999, noNaN: true }),
-      async (steps, random) => {
-        const disk = new FakeDisk()
-        const rig = new StoreRig(options)
-        const log: { clockMs: number; asked: Command | undefined }[] = []
-        for (const step of steps) {
-          run(rig, disk, step)
-          if (rig.store.appliedIndex > log.length) log.push({ clockMs: rig.clockMs, asked: commandOf(step) })
-        }
-        disk.crash(() => random)
-        const again = new StoreRig(options, (await restoreStore(disk, options)).stateMachine)
-        for (const { clockMs, asked } of log.slice(again.store.appliedIndex)) {
-          again.clockMs = clockMs
-          again.apply(asked)
-        }
-        expect(again.store.digest()).toBe(rig.store.digest())
-        expect(again.store.marks).toEqual(rig.store.marks)
-        again.store.drainRows()
-        rig.store.drainRows()
-        expect(again.store.history.length).toBe(rig.store.history.length)
-      },
-    ),
+    fc.asyncProperty(fc.array(diskStep, { maxLength: 60, size: 'max' }), async (steps) => {
+      const disk = new SavedStore()
+      const rig = new StoreRig(options)
+      const log: { clockMs: number; asked: Command | undefined }[] = []
+      for (const step of steps) {
+        await run(rig, disk, step)
+        if (rig.store.appliedIndex > log.length) log.push({ clockMs: rig.clockMs, asked: commandOf(step) })
+      }
+      const again = new StoreRig(options, await disk.restore(options))
+      for (const { clockMs, asked } of log.slice(again.store.appliedIndex)) {
+        again.clockMs = clockMs
+        again.apply(asked)
+      }
+      expect(again.store.digest()).toBe(rig.store.digest())
+      expect(again.store.marks).toEqual(rig.store.marks)
+      again.store.cut()
+      rig.store.cut()
+      expect(again.store.history.length).toBe(rig.store.history.length)
+    }),
     { numRuns: 100 },
   )
 })
@@ -147,68 +129,55 @@ test('what a crash leaves, and the log after its applied index, make the same st
 describe('a removed directory with more in it than one sweep takes', () => {
   const count = 12_000
 
-  function filled(): { rig: StoreRig; disk: FakeDisk } {
+  async function filled(): Promise<{ rig: StoreRig; disk: SavedStore }> {
     const rig = new StoreRig()
-    const disk = new FakeDisk()
+    const disk = new SavedStore()
     for (let at = 0; at < count; at += 1) rig.do(command.set(`/d/${at % 10}/${at}`, 'old', { ttl: ttl(1000) }))
-    disk.writeSync(rig.store.drainRows(), true)
+    await disk.save(rig.store)
     rig.do(command.remove('/d', { recursive: true }))
     return { rig, disk }
   }
 
-  function nodesOn(disk: FakeDisk): number {
-    const { gte, lt } = sectionRange(Section.nodes, 1)
-    return disk.entriesSync(gte, lt).length
-  }
-
-  test('leaves disk and expiry bit by bit, and shows nothing meanwhile', () => {
-    const { rig, disk } = filled()
-    expect(rig.store.nextDeadlineMs()).toBeUndefined()
-    const left: number[] = []
-    for (let round = 0; round < 10 && rig.store.sweeping; round += 1) {
-      const rows = rig.store.drainRows()
-      expect(rows.length).toBeLessThan(6000)
-      disk.writeSync(rows, true)
-      left.push(nodesOn(disk))
+  test('leaves expiry bit by bit, shows nothing meanwhile, and leaves the disk with the next checkpoint', async () => {
+    const { rig, disk } = await filled()
+    let rounds = 0
+    for (; rounds < 10 && rig.store.sweeping; rounds += 1) {
+      expect(rig.store.nextDeadlineMs()).toBeUndefined()
+      rig.store.sweep()
     }
-    expect(left.at(-1)).toBe(0)
-    expect(left.length).toBeGreaterThan(2)
-    expect(rig.store.drainRows()).toEqual([])
+    expect([rounds > 2, rig.store.sweeping]).toEqual([true, false])
+    await disk.save(rig.store)
+    expect(disk.nodeCount).toBe(0)
+    expect([...rig.store.cut().changes]).toEqual([])
   })
 
-  test('is gone after a restart in the middle of it, and stays gone when its names come back', async () => {
-    const { rig, disk } = filled()
+  test('is gone from a checkpoint in the middle of it, and stays gone when its names come back', async () => {
+    const { rig, disk } = await filled()
+    rig.store.sweep()
     rig.do(command.set('/d/3/13', 'new'))
-    disk.writeSync(rig.store.drainRows(), true)
-    expect(nodesOn(disk)).toBeGreaterThan(5000)
-    const { stateMachine } = await restoreStore(disk)
-    expect(stateMachine.digest()).toBe(rig.store.digest())
-    expect(stateMachine.nextDeadlineMs()).toBeUndefined()
-    expect(nodesOn(disk)).toBe(3)
-    for (let round = 0; round < 10 && rig.store.sweeping; round += 1) disk.writeSync(rig.store.drainRows(), true)
-    expect(disk.getSync(nodeKey(new ByteWriter(), 1, '/d/3/13'))).toBeDefined()
-    expect((await restoreStore(disk)).stateMachine.digest()).toBe(rig.store.digest())
+    await disk.save(rig.store)
+    const restored = await disk.restore()
+    expect(restored.digest()).toBe(rig.store.digest())
+    expect([restored.nextDeadlineMs(), disk.nodeCount]).toEqual([undefined, 3])
   })
 
   test('is gone from a snapshot that was taken in the middle of it', async () => {
-    const { rig, disk } = filled()
-    disk.writeSync(rig.store.drainRows(), true)
-    const elsewhere = new FakeDisk()
-    const staged = await stageSnapshot(elsewhere, 2, streamed(await snapshotOf(disk)))
-    expect(staged.stateMachine.digest()).toBe(rig.store.digest())
-    const { gte, lt } = sectionRange(Section.nodes, 2)
-    expect(elsewhere.entriesSync(gte, lt).length).toBe(0)
+    const { rig, disk } = await filled()
+    rig.store.sweep()
+    const elsewhere = new SavedStore()
+    const staged = await elsewhere.receive(chunksOf(rig.store, disk))
+    expect([staged.digest(), elsewhere.nodeCount]).toEqual([rig.store.digest(), 0])
   })
 })
 
 test('events are the same to watchers after a restart, ttl and all', async () => {
-  const disk = new FakeDisk()
+  const disk = new SavedStore()
   const rig = new StoreRig()
   rig.do(command.set('/k', 'v', { ttl: ttl(2500) }))
   rig.clockMs = 1000
   rig.do(command.set('/k', 'w'))
-  disk.writeSync(rig.store.drainRows(), true)
-  const { stateMachine } = await restoreStore(disk)
+  await disk.save(rig.store)
+  const stateMachine = await disk.restore()
   expect(await history(stateMachine, disk)).toEqual(await history(rig.store, disk))
   expect((await history(stateMachine, disk))[1]?.prevNode?.ttlSeconds).toBe(2)
 })

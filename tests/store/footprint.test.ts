@@ -5,14 +5,10 @@ import { expect, test } from 'vitest'
 import { addedBytes } from '../../src/replica/growth.ts'
 import { nodeBytes } from '../../src/store/footprint.ts'
 import type { Node } from '../../src/store/node.ts'
-import { PACKING_BOUNDS, Packer } from '../../src/store/packer.ts'
 import { RESERVED_ROOT, ROOT as TREE_ROOT } from '../../src/store/path.ts'
-import { Rebuilder } from '../../src/store/rebuild.ts'
-import { RowBlock } from '../../src/store/row-block.ts'
-import { openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { NODE, ROOT } from '../support/child.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
+import { chunksOf, received, SavedStore } from '../support/saved-store.ts'
 import { startChild } from '../support/scratch.ts'
 import { anyCommand } from '../support/store-arbitraries.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
@@ -44,7 +40,7 @@ test('the count follows every command, and no write adds more than was foreseen'
       for (const each of commands) {
         const most = rig.store.tree.bytes + addedBytes(each, rig.store.tree)
         rig.apply(each)
-        rig.store.drainRows()
+        rig.store.sweep()
         expect(rig.store.tree.bytes).toBe(recounted(rig.store))
         if ('path' in each) expect(rig.store.tree.bytes).toBeLessThanOrEqual(most)
       }
@@ -52,15 +48,11 @@ test('the count follows every command, and no write adds more than was foreseen'
   )
 })
 
-test('a start counts the files that it leaves packed, and exactly once they are unpacked', () => {
+test('a start counts the files that it leaves packed, and exactly once they are unpacked', async () => {
   const { store } = filled()
-  const rebuilder = new Rebuilder({}, 1, new Packer(PACKING_BOUNDS, 1))
-  const block = RowBlock.of(store.drainRows())
-  for (let at = 0; at < block.count; at += 1) {
-    at = rebuilder.pack(block, at, block.count)
-    if (at < block.count) rebuilder.addSpan(block.span(at))
-  }
-  const { tree } = rebuilder.finish()
+  const disk = new SavedStore()
+  await disk.save(store)
+  const { tree } = await disk.restore()
   expect(tree.bytes / store.tree.bytes).toBeCloseTo(1, 1)
   expect(tree.unpack(1)).toBe(true)
   tree.unpack(Number.POSITIVE_INFINITY)
@@ -69,11 +61,8 @@ test('a start counts the files that it leaves packed, and exactly once they are 
 
 test('a snapshot is counted while it arrives, and given up as soon as it does not fit', async () => {
   const { store } = filled()
-  const disk = new FakeDisk()
-  disk.writeSync(store.drainRows(), true)
-  const stage = async (admitSnapshot: (bytes: number) => boolean) =>
-    stageSnapshot(new FakeDisk(), 2, (await openSnapshot(disk.view())).chunks(), { admitSnapshot })
-  expect((await stage(() => true)).stateMachine.tree.bytes).toBe(store.tree.bytes)
+  const stage = (admitSnapshot: (bytes: number) => boolean) => received(chunksOf(store), { admitSnapshot })
+  expect((await stage(() => true)).tree.bytes).toBe(store.tree.bytes)
   let most = 0
   const refused = stage((bytes) => {
     most = bytes

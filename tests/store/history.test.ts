@@ -1,8 +1,8 @@
 /** The window of events: exact by count, bounded by bytes, in memory and on disk. */
+
 import { describe, expect, test } from 'vitest'
-import { decodeEvents } from '../../src/store/event-rows.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits } from '../../src/store/options.ts'
-import { type Row, Section } from '../../src/store/rows.ts'
+import { SavedStore } from '../support/saved-store.ts'
 import { command, StoreRig, ttl } from '../support/store-rig.ts'
 
 function rigWith(more: Partial<HistoryLimits>): StoreRig {
@@ -13,20 +13,11 @@ function oldest(rig: StoreRig): number {
   return rig.store.history.clearedTo + 1
 }
 
-/** Applies the rows to what is on disk: event rows only, by key. */
-function keep(disk: Map<string, Row>, rows: readonly Row[]): void {
-  for (const row of rows) {
-    if (row.key[0] !== Section.events) continue
-    if (row.type === 'put') disk.set(row.key.toString('hex'), row)
-    else expect(disk.delete(row.key.toString('hex'))).toBe(true)
-  }
-}
-
-function indexesOnDisk(disk: ReadonlyMap<string, Row>): number[] {
-  return [...disk.keys()].sort().flatMap((key) => {
-    const row = disk.get(key)
-    return row?.type === 'put' ? decodeEvents(row.value).map(({ index }) => index) : []
-  })
+async function indexesOnDisk(disk: SavedStore): Promise<number[]> {
+  const { blocks, release } = (await disk.storage).holdHistory()
+  release()
+  const runs = blocks.flatMap((block) => block.runs)
+  return runs.flatMap(([first, last]) => Array.from({ length: last - first + 1 }, (_, at) => first + at))
 }
 
 describe('by count', () => {
@@ -35,7 +26,7 @@ describe('by count', () => {
       const rig = rigWith({ eventsMax: 1000 })
       for (let at = 1; at <= 2500; at += 1) {
         rig.do(command.set(`/k${at % 10}`, 'v'))
-        if (at % turn === 0) rig.store.drainRows()
+        if (at % turn === 0) rig.store.cut().saved()
         expect(oldest(rig)).toBe(Math.max(1, at - 999))
       }
     }
@@ -51,14 +42,14 @@ describe('by count', () => {
     expect([oldest(rig), rig.store.storeIndex]).toEqual([2, 10])
   })
 
-  test('rows that hold nothing wanted are deleted in the batch of the turn that made them so', () => {
-    const disk = new Map<string, Row>()
+  test('blocks that hold nothing wanted go with the next checkpoint', async () => {
+    const disk = new SavedStore()
     const rig = rigWith({ eventsMax: 20 })
     for (let at = 1; at <= 200; at += 1) {
       rig.do(command.set('/k', 'v'))
       if (at % 6 !== 0) continue
-      keep(disk, rig.store.drainRows())
-      const kept = indexesOnDisk(disk)
+      await disk.save(rig.store)
+      const kept = await indexesOnDisk(disk)
       expect(kept.at(-1)).toBe(at)
       expect(kept[0]).toBeLessThanOrEqual(oldest(rig))
       expect(kept.length).toBeLessThan(20 + 6)
@@ -67,56 +58,60 @@ describe('by count', () => {
 })
 
 describe('by bytes', () => {
-  test('the oldest rows go, whole, and what was in them can no longer be looked back to', () => {
-    const disk = new Map<string, Row>()
+  test('the oldest blocks go, whole, and what was in them can no longer be looked back to', async () => {
+    const disk = new SavedStore()
     const rig = rigWith({ eventsBytesMax: 10_000 })
     for (let at = 1; at <= 100; at += 1) {
       rig.do(command.create(`/k${at}`, 'v'.repeat(900)))
-      keep(disk, rig.store.drainRows())
+      await disk.save(rig.store)
     }
-    const kept = indexesOnDisk(disk)
+    const kept = await indexesOnDisk(disk)
     expect(kept[0]).toBe(oldest(rig))
     expect(kept.length).toBeGreaterThan(7)
     expect(kept.length).toBeLessThan(12)
     expect(rig.store.history.memoryLength).toBe(kept.length)
   })
 
-  test('the newest row stays however large it is', () => {
+  test('the newest block stays however large it is', () => {
     const rig = rigWith({ eventsBytesMax: 10 })
     rig.do(command.set('/k', 'v'.repeat(1000)))
-    rig.store.drainRows()
+    rig.store.cut().saved()
     expect(oldest(rig)).toBe(1)
   })
 
-  test('a turn with many large events makes several rows', () => {
-    const disk = new Map<string, Row>()
+  test('many large events make several blocks', async () => {
+    const disk = new SavedStore()
     const rig = rigWith({})
     for (let at = 1; at <= 30; at += 1) rig.do(command.create(`/k${at}`, 'v'.repeat(200_000)))
-    keep(disk, rig.store.drainRows())
-    expect(indexesOnDisk(disk)).toEqual(Array.from({ length: 30 }, (_, at) => at + 1))
-    expect(disk.size).toBeGreaterThan(4)
+    await disk.save(rig.store)
+    expect(await indexesOnDisk(disk)).toEqual(Array.from({ length: 30 }, (_, at) => at + 1))
+    expect(await disk.read(1)).toHaveLength(2)
   })
 })
 
 describe('in memory', () => {
-  test('is bounded by count and by bytes once rows were drawn', () => {
+  test('is bounded by count and by bytes once the disk has them', () => {
     const rig = rigWith({ memoryEventsMax: 50, memoryBytesMax: 20_000 })
     for (let at = 0; at < 500; at += 1) rig.do(command.create(`/a${at}`, 'v'))
-    rig.store.drainRows()
+    rig.store.cut().saved()
     expect(rig.store.history.memoryLength).toBe(50)
     expect(rig.store.history.memoryFrom).toBe(451)
     for (let at = 0; at < 500; at += 1) rig.do(command.create(`/b${at}`, 'v'.repeat(2000)))
-    rig.store.drainRows()
+    rig.store.cut().saved()
     expect(rig.store.history.memoryLength).toBeLessThanOrEqual(8)
     expect(rig.store.history.memoryLength).toBeGreaterThanOrEqual(7)
     expect(rig.store.history.length).toBe(1000)
   })
 
-  test('keeps what no row holds yet', () => {
+  test('keeps what the disk does not have yet, also when a cut has taken it', () => {
     const rig = rigWith({ memoryEventsMax: 10 })
     for (let at = 0; at < 100; at += 1) rig.do(command.set('/k', 'v'))
-    expect([rig.store.undrainedEvents, rig.store.history.memoryLength]).toEqual([100, 100])
-    rig.store.drainRows()
-    expect([rig.store.undrainedEvents, rig.store.history.memoryLength]).toEqual([0, 10])
+    const cut = rig.store.cut()
+    for (let at = 0; at < 30; at += 1) rig.do(command.set('/k', 'v'))
+    expect(rig.store.history.memoryLength).toBe(130)
+    cut.saved()
+    expect(rig.store.history.memoryLength).toBe(30)
+    rig.store.cut().saved()
+    expect(rig.store.history.memoryLength).toBe(10)
   })
 })

@@ -328,7 +328,7 @@ describe('time to live', () => {
       for (const key of ['/a', '/z']) rig.do(command.set(key, 'v', { ttl: ttl(1000) }))
       rig.do(command.remove('/d', { recursive: true }))
     }
-    swept.store.drainRows()
+    swept.store.sweep()
     for (const rig of [swept, behind]) rig.expireAt(1000)
     expect(behind.store.digest()).toBe(swept.store.digest())
     expect(behind.store.tree.find('/z')).toBeUndefined()

@@ -1,8 +1,9 @@
 /** Files that a start leaves packed: nobody can tell them from nodes, and their number is bounded. */
+
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Database } from '../../src/disk/database.ts'
-import { restoreStore } from '../../src/disk/load-store.ts'
+import { saveState } from '../../src/replica/save-state.ts'
 import { unpackInSlices } from '../../src/server/start/unpacking.ts'
 import { ByteWriter } from '../../src/store/bytes.ts'
 import { takeListing } from '../../src/store/listing.ts'
@@ -11,29 +12,41 @@ import { PACKING_BOUNDS, Packer, type PackingBounds } from '../../src/store/pack
 import { Rebuilder } from '../../src/store/rebuild.ts'
 import { DELETED, RowBlock } from '../../src/store/row-block.ts'
 import * as rowFormat from '../../src/store/rows.ts'
-import { nodeKey, type Row } from '../../src/store/rows.ts'
+import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, type Row } from '../../src/store/rows.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
+import { loneState } from '../support/saved-store.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { anyCommand, anyPath, anyStep } from '../support/store-arbitraries.ts'
 import { command, StoreRig, ttl } from '../support/store-rig.ts'
 
 /** The state of `rows`, of which later ones win. Without bounds nothing is packed. */
 function rebuild(rows: readonly Row[], bounds?: PackingBounds): StateMachine {
-  const rebuilder = new Rebuilder({}, 1, bounds && new Packer(bounds, 1))
+  const rebuilder = new Rebuilder({}, bounds && new Packer(bounds))
   const block = RowBlock.of(rows)
   for (let at = 0; at < block.count; at += 1) {
     const deleted = block.valueTo.subarray(0, block.count).indexOf(DELETED, at)
     const to = deleted === -1 ? block.count : deleted
     at = rebuilder.pack(block, at, to)
-    if (at < to) rebuilder.addSpan(block.span(at))
+    if (at < to) rebuilder.add(block.span(at).key(), block.span(at).value())
   }
   return rebuilder.finish()
+}
+
+/** What has changed since the last cut, with the marks. */
+function cutRows(store: StateMachine): Row[] {
+  const writer = new ByteWriter()
+  const { marks, changes } = store.cut()
+  const rows = Array.from(changes, ([path, node]): Row => {
+    const key = nodeKey(writer, path)
+    return node === undefined ? { type: 'del', key } : { type: 'put', key, value: encodeNode(writer, node) }
+  })
+  return [...rows, { type: 'put', key: MARKS_KEY, value: encodeMarks(writer, marks) }]
 }
 
 function rowsOf(names: readonly string[]): Row[] {
   const rig = new StoreRig()
   for (const name of names) rig.do(command.set(`/d/${name}`, name))
-  return rig.store.drainRows()
+  return cutRows(rig.store)
 }
 
 function packedIn(store: StateMachine, path: string): number {
@@ -55,7 +68,7 @@ test('a packed store does what an unpacked one does, whatever is asked of it and
       (before, after) => {
         const first = new StoreRig()
         for (const each of before.flat()) first.apply(each)
-        const rows = first.store.drainRows()
+        const rows = cutRows(first.store)
         const rigs = [new StoreRig({}, rebuild(rows)), new StoreRig({}, rebuild(rows, ROOMY))]
         packed += packedIn(rigs[1]?.store as StateMachine, '/')
         for (const [step, path, look] of after) {
@@ -71,7 +84,7 @@ test('a packed store does what an unpacked one does, whatever is asked of it and
           expect(seen).toEqual(expected)
         }
         const [expected, seen] = rigs.map(({ store }) => [
-          rebuild([...rows, ...store.drainRows()]).digest(),
+          rebuild([...rows, ...cutRows(store)]).digest(),
           store.digest(),
         ])
         expect(seen).toEqual(expected)
@@ -104,7 +117,7 @@ test('hidden files, directories, files with a TTL and names beyond ASCII become 
   for (const name of ['0', '_hidden', 'plain', 'ä', '\u{1f600}', '\uffff']) rig.do(command.set(`/d/${name}`, 'v'))
   rig.do(command.set('/d/dir', '', { dir: true }))
   rig.do(command.set('/d/lease', 'v', { ttl: ttl(500) }))
-  const store = rebuild(rig.store.drainRows(), ROOMY)
+  const store = rebuild(cutRows(rig.store), ROOMY)
   expect([packedIn(store, '/d'), store.nextDeadlineMs()]).toEqual([1, 500])
   expect(store.digest()).toBe(rig.store.digest())
 })
@@ -112,21 +125,11 @@ test('hidden files, directories, files with a TTL and names beyond ASCII become 
 test('what a removed directory left on the disk does not come back in a new one', () => {
   const rig = new StoreRig()
   rig.do(command.set('/d/old', 'v'))
-  const left = rig.store.drainRows()
+  const left = cutRows(rig.store)
   rig.do(command.remove('/d', { recursive: true }))
   rig.do(command.set('/d/new', 'v'))
-  const unswept = rig.store.drainRows().filter(({ type }) => type === 'put')
+  const unswept = cutRows(rig.store).filter(({ type }) => type === 'put')
   expect(rebuild([...left, ...unswept], ROOMY).digest()).toBe(rig.store.digest())
-})
-
-test('a file of another generation is left alone', () => {
-  const rebuilder = new Rebuilder({}, 1, new Packer(ROOMY, 1))
-  const block = RowBlock.of(rowsOf(['0', '1']))
-  const last = block.count - 1
-  for (let at = 0; at < last; at += 1) rebuilder.addSpan(block.span(at))
-  const other: Row = { type: 'put', key: nodeKey(new ByteWriter(), 2, '/d/1'), value: block.span(last).value() }
-  expect(rebuilder.pack(RowBlock.of([other]), 0, 1)).toBe(0)
-  expect(rebuilder.pack(block, last, block.count)).toBe(block.count)
 })
 
 test.each([
@@ -142,7 +145,7 @@ test.each([
 })
 
 test('a row that holds no node is refused at the start, and not when it is asked for', () => {
-  const key = nodeKey(new ByteWriter(), 1, '/d/7')
+  const key = nodeKey(new ByteWriter(), '/d/7')
   for (const value of [
     Buffer.alloc(3),
     Buffer.alloc(20, 255).fill(0, 0, 1),
@@ -165,11 +168,12 @@ test('a start packs files, and the member unpacks them all by itself', async () 
   const names = Array.from({ length: 2500 }, (_, at) => `${at}`)
   const directory = await scratchDir()
   const before = await Database.open(directory)
-  await before.write(rowsOf(names), true)
+  await before.load()
+  await saveState(before, loneState(rebuild(rowsOf(names))))
   await before.close()
   const disk = await Database.open(directory)
   onTestFinished(() => disk.close())
-  const { stateMachine: store } = await restoreStore(disk)
+  const store = (await disk.load())?.store as StateMachine
   expect(packedIn(store, '/d')).toBe(Math.min(names.length - 1, PACKING_BOUNDS.filesMax))
   unpackInSlices(store)
   await expect.poll(() => (store.tree.find('/d') as Node).children?.packed).toBeUndefined()

@@ -15,17 +15,13 @@ import {
 import { makeDirectory, makeFile, type NodeView } from '../../src/store/node.ts'
 import { NumberQueue } from '../../src/store/number-queue.ts'
 import {
-  currentGenerationRow,
   decodeMarks,
   decodeNode,
   encodeMarks,
   encodeNode,
-  generationRanges,
-  keyAfter,
   type Marks,
   nodeKey,
   pathOfKey,
-  readGeneration,
   zeroCounters,
 } from '../../src/store/rows.ts'
 
@@ -53,8 +49,8 @@ describe('nodes', () => {
     const writer = new ByteWriter()
     fc.assert(
       fc.property(text, text, (parent, child) => {
-        const above = nodeKey(writer, 3, `/${parent}`)
-        const below = nodeKey(writer, 3, `/${parent}/${child}`)
+        const above = nodeKey(writer, `/${parent}`)
+        const below = nodeKey(writer, `/${parent}/${child}`)
         expect(pathOfKey(below)).toBe(`/${parent}/${child}`)
         expect(Buffer.compare(above, below)).toBe(-1)
       }),
@@ -139,8 +135,8 @@ describe('events', () => {
   test('keys order as indexes do', () => {
     fc.assert(
       fc.property(index, index, (a, b) => {
-        expect(Buffer.compare(eventKey(1, a), eventKey(1, b))).toBe(Math.sign(a - b))
-        expect(indexOfEventKey(eventKey(1, a))).toBe(a)
+        expect(Buffer.compare(eventKey(a), eventKey(b))).toBe(Math.sign(a - b))
+        expect(indexOfEventKey(eventKey(a))).toBe(a)
       }),
     )
   })
@@ -152,34 +148,6 @@ describe('events', () => {
         expect.objectContaining({ code: 'MUSTER_DATA_DAMAGED' }),
       )
     }
-  })
-})
-
-describe('generations', () => {
-  test('the row that switches is read back, and no row means the first', () => {
-    const row = currentGenerationRow(70_000)
-    expect(row.type === 'put' && readGeneration(row.value)).toBe(70_000)
-    expect(readGeneration(undefined)).toBe(1)
-  })
-
-  test('ranges hold the keys of their generation and no others', () => {
-    const writer = new ByteWriter()
-    const holds = (key: Buffer): boolean =>
-      generationRanges(5).some(({ gte, lt }) => Buffer.compare(gte, key) <= 0 && Buffer.compare(key, lt) < 0)
-    expect([4, 5, 6].map((generation) => holds(nodeKey(writer, generation, '/\u{10ffff}')))).toEqual([
-      false,
-      true,
-      false,
-    ])
-    expect([4, 5, 6].map((generation) => holds(eventKey(generation, Number.MAX_SAFE_INTEGER)))).toEqual([
-      false,
-      true,
-      false,
-    ])
-  })
-
-  test('the key after a key is the next one there can be', () => {
-    expect(keyAfter(Buffer.from('ab'))).toEqual(Buffer.from('ab\0'))
   })
 })
 

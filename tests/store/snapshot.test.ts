@@ -1,24 +1,17 @@
 /** Snapshots: bounded chunks, and nothing of a damaged one is kept. */
-import { describe, expect, onTestFinished, test } from 'vitest'
-import { Database } from '../../src/disk/database.ts'
-import { restoreStore } from '../../src/disk/load-store.ts'
-import type { Disk } from '../../src/store/ports.ts'
-import { currentGenerationRow, generationRanges, keyAfter, type Row } from '../../src/store/rows.ts'
-import { CHUNK_BYTES_MAX, openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
-import { scratchDir } from '../support/scratch.ts'
+import { describe, expect, test } from 'vitest'
+import { StoreError } from '../../src/store/errors.ts'
+import { CHUNK_BYTES_MAX, receiveState, sendState } from '../../src/store/snapshot.ts'
+import { chunksOf, received, SavedStore } from '../support/saved-store.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
+import { limits } from '../support/watch-rig.ts'
 
-async function source(fill: (rig: StoreRig) => void): Promise<{ rig: StoreRig; disk: FakeDisk; chunks: Buffer[] }> {
+async function source(fill: (rig: StoreRig) => void): Promise<{ rig: StoreRig; chunks: Buffer[] }> {
   const rig = new StoreRig()
-  const disk = new FakeDisk()
   fill(rig)
-  disk.writeSync(rig.store.drainRows(), true)
   const chunks: Buffer[] = []
-  const snapshot = await openSnapshot(disk.view())
-  expect(snapshot.marks).toEqual(rig.store.marks)
-  for await (const chunk of snapshot.chunks()) chunks.push(chunk)
-  return { rig, disk, chunks }
+  for await (const chunk of chunksOf(rig.store)) chunks.push(chunk)
+  return { rig, chunks }
 }
 
 function some(rig: StoreRig): void {
@@ -27,23 +20,6 @@ function some(rig: StoreRig): void {
 
 async function* inPieces(bytes: Buffer, size: number): AsyncIterable<Buffer> {
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
-}
-
-async function rowsOf(disk: Disk, generation: number): Promise<number> {
-  await disk.write([], true)
-  const view = disk.view()
-  let count = 0
-  for (const { gte, lt } of generationRanges(generation)) {
-    for (let from = gte; ; ) {
-      const entries = await view.entries(from, lt, { limit: 1000 })
-      const last = entries.at(-1)
-      if (last === undefined) break
-      count += entries.length
-      from = keyAfter(last[0])
-    }
-  }
-  await view.close()
-  return count
 }
 
 describe('sending', () => {
@@ -56,14 +32,35 @@ describe('sending', () => {
     expect(chunks.length).toBeGreaterThan(8)
   })
 
-  test('shows the view, not what is written meanwhile', async () => {
-    const { rig, disk } = await source(some)
+  test('shows its moment, not what is written meanwhile', async () => {
+    const { rig } = await source(some)
     const digest = rig.store.digest()
-    const snapshot = await openSnapshot(disk.view())
+    const chunks = chunksOf(rig.store)
+    rig.do(command.set('/k/1/1', 'new'))
     rig.do(command.remove('/k', { recursive: true }))
-    disk.writeSync(rig.store.drainRows(), true)
-    const staged = await stageSnapshot(new FakeDisk(), 2, snapshot.chunks())
-    expect(staged.stateMachine.digest()).toBe(digest)
+    rig.store.cut().saved()
+    expect((await received(chunks)).digest()).toBe(digest)
+  })
+
+  test('lets others have the loop after each chunk', async () => {
+    const { rig, chunks } = await source(some)
+    let pauses = 0
+    await received(sendState(rig.store.image(), new SavedStore(), async () => void pauses++))
+    expect(pauses).toBeGreaterThan(chunks.length / 3)
+  })
+
+  test('fails once when past events are damaged, and then does without them', async () => {
+    const disk = new SavedStore()
+    const rig = new StoreRig({ history: limits({ memoryEventsMax: 5 }) })
+    for (let at = 1; at <= 20; at += 1) rig.do(command.set('/k', String(at)))
+    await disk.save(rig.store)
+    const damaged = { read: async (from: number) => (from <= 10 ? { lostTo: 10 } : disk.read(from)) }
+    await expect(received(chunksOf(rig.store, damaged))).rejects.toMatchObject({
+      code: 'MUSTER_SNAPSHOT_BROKEN',
+      cause: { code: 'MUSTER_DATA_DAMAGED' },
+    })
+    const store = await received(chunksOf(rig.store, damaged))
+    expect([store.digest(), store.history.clearedTo, store.history.length]).toEqual([rig.store.digest(), 10, 10])
   })
 })
 
@@ -72,71 +69,27 @@ describe('staging', () => {
     const { rig, chunks } = await source((filled) => {
       for (let at = 0; at < 40; at += 1) filled.do(command.set(`/k${at}`, 'v'.repeat(at)))
     })
-    const staged = await stageSnapshot(new FakeDisk(), 2, inPieces(Buffer.concat(chunks), size))
-    expect(staged.stateMachine.digest()).toBe(rig.store.digest())
-    expect([staged.generation, staged.marks.storeIndex, staged.rows]).toEqual([2, 40, 42])
-  })
-
-  test('on LevelDB leaves the live rows alone, and one row switches', async () => {
-    const { rig, chunks } = await source(some)
-    const directory = await scratchDir()
-    const disk = await Database.open(directory)
-    const live = new StoreRig()
-    live.do(command.set('/live', 'v'))
-    await disk.write(live.store.drainRows(), true)
-    const staged = await stageSnapshot(disk, 2, inPieces(Buffer.concat(chunks), 5000))
-    expect((await restoreStore(disk)).stateMachine.digest()).toBe(live.store.digest())
-    expect(await rowsOf(disk, 2)).toBe(0)
-    const again = await stageSnapshot(disk, 3, inPieces(Buffer.concat(chunks), 5000))
-    expect(again.rows).toBe(staged.rows)
-    await disk.write([currentGenerationRow(3)], true)
-    await disk.close()
-    const reopened = await Database.open(directory)
-    onTestFinished(() => reopened.close())
-    const { stateMachine, generation } = await restoreStore(reopened)
-    expect([generation, stateMachine.digest()]).toEqual([3, rig.store.digest()])
-    expect(await rowsOf(reopened, 1)).toBe(0)
-  })
-
-  test('deletes what a removed directory left in batches as small as all others', async () => {
-    const { disk } = await source((rig) => {
-      for (let at = 0; at < 9000; at += 1) rig.do(command.set(`/d/${at}`, 'v'))
-    })
-    const rig = new StoreRig({}, (await restoreStore(disk)).stateMachine)
-    rig.do(command.remove('/d', { recursive: true }))
-    disk.writeSync(rig.store.drainRows(), true)
-    const batches: number[] = []
-    class CountingDisk extends FakeDisk {
-      override async write(rows: readonly Row[], sync: boolean): Promise<void> {
-        batches.push(rows.length)
-        await super.write(rows, sync)
-      }
-    }
-    const target = new CountingDisk()
-    const staged = await stageSnapshot(target, 2, (await openSnapshot(disk.view())).chunks())
-    expect(staged.stateMachine.digest()).toBe(rig.store.digest())
-    expect(batches.reduce((sum, rows) => sum + rows)).toBeGreaterThan(8000)
-    expect(Math.max(...batches)).toBeLessThanOrEqual(1000)
-    expect(await rowsOf(target, 2)).toBeLessThan(20)
+    const disk = new SavedStore()
+    const store = await disk.receive(inPieces(Buffer.concat(chunks), size))
+    expect([store.digest(), store.marks, disk.nodeCount]).toEqual([rig.store.digest(), rig.store.marks, 40])
   })
 
   test('an empty state is sent and taken too', async () => {
-    const disk = new FakeDisk()
-    const snapshot = await openSnapshot(disk.view())
-    const staged = await stageSnapshot(disk, 2, snapshot.chunks())
-    expect([staged.marks.appliedIndex, staged.rows]).toEqual([0, 0])
+    const disk = new SavedStore()
+    const store = await disk.receive(chunksOf(new StoreRig().store))
+    expect([store.appliedIndex, disk.nodeCount]).toEqual([0, 0])
   })
 })
 
 describe('a damaged stream is refused, and nothing of it stays', () => {
   async function refused(chunks: AsyncIterable<Buffer>): Promise<void> {
-    const disk = new FakeDisk()
+    const disk = new SavedStore()
     const live = new StoreRig()
     live.do(command.set('/live', 'v'))
-    disk.writeSync(live.store.drainRows(), true)
-    await expect(stageSnapshot(disk, 2, chunks)).rejects.toMatchObject({ code: 'MUSTER_SNAPSHOT_BROKEN' })
-    expect(await rowsOf(disk, 2)).toBe(0)
-    expect((await restoreStore(disk)).stateMachine.digest()).toBe(live.store.digest())
+    await disk.save(live.store)
+    await expect(disk.receive(chunks)).rejects.toMatchObject({ code: 'MUSTER_SNAPSHOT_BROKEN' })
+    expect([disk.files.tables.size, disk.nodeCount]).toEqual([1, 1])
+    expect((await disk.restore()).digest()).toBe(live.store.digest())
   }
 
   test('cut short anywhere', async () => {
@@ -183,14 +136,13 @@ describe('a damaged stream is refused, and nothing of it stays', () => {
       throw gone
     }
     await refused(failing())
-    await expect(stageSnapshot(new FakeDisk(), 2, failing())).rejects.toMatchObject({ cause: gone })
+    await expect(received(failing())).rejects.toMatchObject({ cause: gone })
   })
 
   test('a failing disk is reported as such', async () => {
     const { chunks } = await source(some)
-    const disk = new FakeDisk()
-    disk.failWrites('no space')
-    await expect(stageSnapshot(disk, 2, inPieces(Buffer.concat(chunks), 1e6))).rejects.toMatchObject({
+    const full = { add: () => Promise.reject(new StoreError('MUSTER_DISK_FAILED', 'no space')) }
+    await expect(receiveState(inPieces(Buffer.concat(chunks), 1e6), full)).rejects.toMatchObject({
       code: 'MUSTER_DISK_FAILED',
     })
   })

@@ -1,14 +1,11 @@
 /** Watchers that look back: order, pacing, sharing the loop, the disk, and moving to an installed snapshot. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
-import { restoreStore } from '../../src/disk/load-store.ts'
 import { StoreError } from '../../src/store/errors.ts'
-import type { HistoryReader } from '../../src/store/history-reader.ts'
-import { diskHistoryReader } from '../../src/store/history-reader.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
-import { currentGenerationRow, generationRanges } from '../../src/store/rows.ts'
-import { openSnapshot, stageSnapshot } from '../../src/store/snapshot.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
+import type { HistoryReader } from '../../src/store/ports.ts'
+import { chunksOf, received, SavedStore } from '../support/saved-store.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
 import { limits, record, settled } from '../support/watch-rig.ts'
 
@@ -64,10 +61,10 @@ describe('a live stream whose sink is full', () => {
 describe('a stream from the past', () => {
   test('whose sink fills up in the middle goes on from there, in memory and on disk', async () => {
     for (const memoryEventsMax of [1000, 5]) {
-      const disk = new FakeDisk()
-      const rig = new StoreRig({ history: limits({ memoryEventsMax }), historyReader: diskHistoryReader(disk) })
+      const disk = new SavedStore()
+      const rig = new StoreRig({ history: limits({ memoryEventsMax }), historyReader: disk })
       for (let at = 1; at <= 200; at += 1) rig.do(set('/a', String(at)))
-      disk.writeSync(rig.store.drainRows(), true)
+      await disk.save(rig.store)
       let room = 0
       const { log } = record(rig, '/a', {
         since: 1,
@@ -176,37 +173,35 @@ describe('a stream from the past', () => {
 })
 
 describe('events on disk only', () => {
-  function withDisk(reader?: (disk: FakeDisk) => HistoryReader): { rig: StoreRig; disk: FakeDisk; drain: () => void } {
-    const disk = new FakeDisk()
+  function withDisk(reader?: (disk: SavedStore) => HistoryReader): { rig: StoreRig; drain: () => Promise<void> } {
+    const disk = new SavedStore()
     const rig = new StoreRig({
       history: limits({ memoryEventsMax: 5 }),
-      historyReader: reader?.(disk) ?? diskHistoryReader(disk),
+      historyReader: reader?.(disk) ?? disk,
     })
-    return { rig, disk, drain: () => disk.writeSync(rig.store.drainRows(), false) }
+    return { rig, drain: () => disk.save(rig.store) }
   }
 
   test('are read back, for a stream and for a single answer', async () => {
     const { rig, drain } = withDisk()
     for (let at = 1; at <= 300; at += 1) {
       rig.do(set(at % 100 === 7 ? '/rare' : '/a', String(at)))
-      if (at % 10 === 0) drain()
+      if (at % 10 === 0) await drain()
     }
     const stream = record(rig, '/rare', { since: 1 })
     const single = record(rig, '/rare', { since: 8, stream: false })
     expect(single.answer.kind).toBe('registered')
-    await settled()
-    expect(stream.log).toEqual(['set /rare 7', 'set /rare 107', 'set /rare 207'])
+    await expect.poll(() => stream.log).toEqual(['set /rare 7', 'set /rare 107', 'set /rare 207'])
     expect(single.log).toEqual(['set /rare 107'])
   })
 
   test('are searched only for watchers of keys that changed since', async () => {
     let reads = 0
     const { rig, drain } = withDisk((disk) => {
-      const reader = diskHistoryReader(disk)
       return {
-        read: (generation, from) => {
+        read: (from) => {
           reads += 1
-          return reader.read(generation, from)
+          return disk.read(from)
         },
       }
     })
@@ -214,7 +209,7 @@ describe('events on disk only', () => {
     rig.do(remove('/d', { recursive: true }))
     rig.do(set('/d/back', 'again'))
     for (let at = 6; at <= 50; at += 1) rig.do(set('/busy', String(at)))
-    drain()
+    await drain()
     const quiet = [true, false].map((stream) => record(rig, '/quiet', { since: 2, stream }))
     await settled()
     expect([reads, ...quiet.map(({ log }) => log.length)]).toEqual([0, 0, 0])
@@ -238,19 +233,18 @@ describe('events on disk only', () => {
   })
 
   test('that leave the window while they are read end the watcher: it would miss some', async () => {
-    const disk = new FakeDisk()
-    const reader = diskHistoryReader(disk)
+    const disk = new SavedStore()
     const historyReader: HistoryReader = {
-      read: async (generation, from) => {
+      read: async (from) => {
         for (let at = 1; at <= 90; at += 1) rig.do(set('/a', String(at)))
-        disk.writeSync(rig.store.drainRows(), true)
-        return reader.read(generation, from)
+        await disk.save(rig.store)
+        return disk.read(from)
       },
     }
     const rig = new StoreRig({ history: limits({ eventsMax: 100, memoryEventsMax: 5 }), historyReader })
     for (let at = 1; at <= 100; at += 1) {
       rig.do(set('/a', String(at)))
-      disk.writeSync(rig.store.drainRows(), true)
+      await disk.save(rig.store)
     }
     const { log } = record(rig, '/a', { since: 50 })
     await settled()
@@ -258,34 +252,43 @@ describe('events on disk only', () => {
   })
 
   test('are read again when the state was replaced while they were read', async () => {
+    const disk = new SavedStore()
+    let reads = 0
     const options: StoreOptions = {
       history: limits({ memoryEventsMax: 5 }),
       historyReader: {
-        read: async (generation, from) => {
-          if (rig.store.generation === 1) {
-            rig.store.install(
-              (await stageSnapshot(disk, 2, (await openSnapshot(disk.view())).chunks(), options)).stateMachine,
-            )
-            for (const { gte, lt } of generationRanges(1)) await disk.clearRange(gte, lt)
-          }
-          return diskHistoryReader(disk).read(generation, from)
+        read: async (from) => {
+          if (reads++ > 0) return disk.read(from)
+          rig.store.install(await disk.receive(chunksOf(rig.store, disk), options))
+          return []
         },
       },
     }
-    const disk = new FakeDisk()
     const rig = new StoreRig(options)
     for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
-    disk.writeSync([currentGenerationRow(1), ...rig.store.drainRows()], true)
+    await disk.save(rig.store)
     const { log } = record(rig, '/a', { since: 1 })
     await settled()
     expect(log).toEqual(Array.from({ length: 20 }, (_, at) => `set /a ${at + 1}`))
+  })
+
+  test('that are damaged end their watcher with cleared, and later ones are still read', async () => {
+    const { rig, drain } = withDisk((disk) => ({
+      read: async (from) => (from <= 10 ? { lostTo: 10 } : disk.read(from)),
+    }))
+    for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
+    await drain()
+    const [early, late] = [record(rig, '/a', { since: 1 }), record(rig, '/a', { since: 11 })]
+    await settled()
+    expect([early.log, late.log.length]).toEqual([['closed cleared'], 10])
+    expect(record(rig, '/a', { since: 10 }).answer).toMatchObject({ kind: 'cleared', oldest: 11 })
   })
 
   test('a disk that cannot be read ends the watcher, not the store', async () => {
     const failing: HistoryReader = { read: () => Promise.reject(new StoreError('MUSTER_DISK_FAILED', 'broken disk')) }
     const { rig, drain } = withDisk(() => failing)
     for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
-    drain()
+    await drain()
     const { log } = record(rig, '/a', { since: 1 })
     await settled()
     expect(log).toEqual(['closed failed'])
@@ -296,20 +299,19 @@ describe('events on disk only', () => {
     let now = 0
     let most = 0
     const { rig, drain } = withDisk((disk) => {
-      const reader = diskHistoryReader(disk)
       return {
-        read: async (generation, from) => {
+        read: async (from) => {
           now += 1
           most = Math.max(most, now)
           await nextTurn()
-          const events = await reader.read(generation, from)
+          const events = await disk.read(from)
           now -= 1
           return events
         },
       }
     })
     for (let at = 1; at <= 50; at += 1) rig.do(set('/a', String(at)))
-    drain()
+    await drain()
     const watchers = Array.from({ length: 40 }, () => record(rig, '/a', { since: 1 }))
     for (let turn = 0; turn < 200 && watchers.some(({ log }) => log.length < 50); turn += 1) await nextTurn()
     expect(watchers.map(({ log }) => log.length)).toEqual(watchers.map(() => 50))
@@ -319,7 +321,7 @@ describe('events on disk only', () => {
   test('cannot be looked back to without a reader', () => {
     const rig = new StoreRig({ history: limits({ memoryEventsMax: 5 }) })
     for (let at = 1; at <= 20; at += 1) rig.do(set('/a', String(at)))
-    rig.store.drainRows()
+    rig.store.cut().saved()
     expect(record(rig, '/a', { since: 15 }).answer).toMatchObject({ kind: 'cleared', oldest: 16 })
   })
 })
@@ -327,8 +329,8 @@ describe('events on disk only', () => {
 describe('installing a snapshot', () => {
   test('keeps watchers, which see what they missed, once, and go on live', async () => {
     const ahead = new StoreRig()
-    const disk = new FakeDisk()
-    const options: StoreOptions = { history: limits({ memoryEventsMax: 3 }), historyReader: diskHistoryReader(disk) }
+    const disk = new SavedStore()
+    const options: StoreOptions = { history: limits({ memoryEventsMax: 3 }), historyReader: disk }
     const behind = new StoreRig(options)
     for (const rig of [ahead, behind]) rig.do(set('/a', '1'))
     const stream = record(behind, '/a')
@@ -336,12 +338,7 @@ describe('installing a snapshot', () => {
     const future = record(behind, '/a', { since: 30 })
     for (let at = 2; at <= 20; at += 1) ahead.do(set(at === 9 ? '/b' : '/a', String(at)))
 
-    const source = new FakeDisk()
-    source.writeSync(ahead.store.drainRows(), true)
-    const { chunks } = await openSnapshot(source.view())
-    const staged = await stageSnapshot(disk, 2, chunks(), options)
-    behind.store.install(staged.stateMachine)
-    disk.writeSync([currentGenerationRow(2), ...behind.store.drainRows()], true)
+    behind.store.install(await disk.receive(chunksOf(ahead.store), options))
     expect(behind.store.digest()).toBe(ahead.store.digest())
     await settled()
     behind.do(set('/a', 'live'))
@@ -349,7 +346,7 @@ describe('installing a snapshot', () => {
     expect(stream.log).toEqual(missed.map((index) => `set /a ${index}`))
     expect(single.log).toEqual(['set /b 9'])
     expect(future.log).toEqual([])
-    expect((await restoreStore(disk, options)).stateMachine.storeIndex).toBe(20)
+    expect((await disk.restore(options)).storeIndex).toBe(20)
   })
 
   test('does not tell watchers of what they saw, or were not to see, before', async () => {
@@ -360,10 +357,7 @@ describe('installing a snapshot', () => {
     const { log } = record(behind, '/d/never')
     for (const rig of [ahead, behind]) rig.do(remove('/d', { recursive: true }))
     ahead.do(set('/d/never', '1'))
-    const source = new FakeDisk()
-    source.writeSync(ahead.store.drainRows(), true)
-    const { chunks } = await openSnapshot(source.view())
-    behind.store.install((await stageSnapshot(new FakeDisk(), 2, chunks())).stateMachine)
+    behind.store.install(await received(chunksOf(ahead.store)))
     await settled()
     expect(log).toEqual(['set /d/never 3'])
   })
@@ -373,11 +367,7 @@ describe('installing a snapshot', () => {
     const behind = new StoreRig({ history: limits({ eventsMax: 3 }) })
     const { log } = record(behind, '/a')
     for (let at = 1; at <= 20; at += 1) ahead.do(set('/a', String(at)))
-    const source = new FakeDisk()
-    source.writeSync(ahead.store.drainRows(), true)
-    const { chunks } = await openSnapshot(source.view())
-    const staged = await stageSnapshot(new FakeDisk(), 2, chunks())
-    behind.store.install(staged.stateMachine)
+    behind.store.install(await received(chunksOf(ahead.store)))
     await settled()
     expect(log).toEqual(['closed cleared'])
   })

@@ -6,10 +6,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { diskHistoryReader } from '../../src/store/history-reader.ts'
 import type { Watcher } from '../../src/store/watcher.ts'
-import { FakeDisk } from '../support/fake-disk.ts'
 import { type NaiveEvent, NaiveStore } from '../support/naive-store.ts'
+import { SavedStore } from '../support/saved-store.ts'
 import { anyPath, anyStep, type Step } from '../support/store-arbitraries.ts'
 import { StoreRig } from '../support/store-rig.ts'
 
@@ -92,7 +91,7 @@ function expected(watch: Watched, events: readonly NaiveEvent[]): number[] {
 }
 
 class World {
-  readonly disk = new FakeDisk()
+  readonly disk = new SavedStore()
   readonly rig = new StoreRig({
     history: {
       eventsMax: EVENTS_MAX,
@@ -100,7 +99,7 @@ class World {
       memoryEventsMax: MEMORY_EVENTS_MAX,
       memoryBytesMax: 1e9,
     },
-    historyReader: diskHistoryReader(this.disk),
+    historyReader: this.disk,
   })
   readonly naive = new NaiveStore()
   readonly watches: Watched[] = []
@@ -120,7 +119,7 @@ class World {
         this.naive.expire()
         return
       case 'drain':
-        this.disk.writeSync(this.rig.store.drainRows(), false)
+        await this.disk.save(this.rig.store)
         return
       case 'cancel': {
         const watch = this.watches[step.which]
@@ -164,7 +163,7 @@ class World {
   }
 }
 
-/** Catching up is over: every read of the fake disk is a few microtasks, and every piece of the history one pass. */
+/** Catching up is over: every read of the disk in memory is a few microtasks, and every piece of the history one pass. */
 async function settled(): Promise<void> {
   for (let pass = 0; pass < EVENTS_MAX; pass += 1) await nextTurn()
 }

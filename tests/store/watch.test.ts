@@ -156,7 +156,7 @@ describe('removing a directory', () => {
   test('finds watchers at any depth', () => {
     const depth = 100_000
     const history = new History(HISTORY_LIMITS_DEFAULT, 0)
-    const hub = new WatchHub({ storeIndex: 1, generation: 1, history, tree: new Keyspace() }, {})
+    const hub = new WatchHub({ storeIndex: 1, history, tree: new Keyspace() }, {})
     let removed = makeFile('/a', 'v', 1, 1, 0, 0)
     for (let level = 0; level < depth; level += 1) {
       const children = new Children<Node>()

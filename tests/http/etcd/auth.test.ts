@@ -251,7 +251,7 @@ describe('what is not a key but writes or shows keys', () => {
 })
 
 test('a snapshot that is installed brings its own users', async () => {
-  const other = new FakeMember({ generation: 2 })
+  const other = new FakeMember()
   other.apply({ kind: 'auth', prevAuthIndex: 0, puts: [] })
   for (let count = 0; count < 20; count += 1) other.apply(undefined as never)
   http.member.store.install(other.store)

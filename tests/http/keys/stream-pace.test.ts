@@ -1,13 +1,12 @@
 /** Streams that get more at once than may wait for them, from clients that read and from clients that do not. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { diskHistoryReader } from '../../../src/store/history-reader.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../../src/store/options.ts'
 import { eventually } from '../../support/eventually.ts'
-import { FakeDisk } from '../../support/fake-disk.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import type { RawConnection } from '../../support/raw-http.ts'
+import { SavedStore } from '../../support/saved-store.ts'
 
 let http: HttpMember
 
@@ -52,13 +51,13 @@ describe('a stream whose client reads gets everything, once and in order', () =>
 
   test('of a past that is on disk', async () => {
     await http.close()
-    const disk = new FakeDisk()
+    const disk = new SavedStore()
     const history = { ...HISTORY_LIMITS_DEFAULT, memoryEventsMax: 10 }
-    const member = new FakeMember({ history, historyReader: diskHistoryReader(disk) })
+    const member = new FakeMember({ history, historyReader: disk })
     http = await startHttp({}, member)
     for (let n = 0; n < 800; n++) {
       put(`/d/${n % 7}`, 'x'.repeat(1500))
-      if (n % 50 === 49) disk.writeSync(member.store.drainRows(), true)
+      if (n % 50 === 49) await disk.save(member.store)
     }
     const connection = await stream('/d?wait=true&stream=true&recursive=true&waitIndex=2')
     expect(await indexes(connection, 800)).toEqual(upFrom(2, 800))
