@@ -7,8 +7,7 @@ import { Database } from '../../src/disk/database.ts'
 import { greetingHeaders, STREAM_PATH, STREAM_PROTOCOL } from '../../src/peer/handshake.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { bootstrap } from '../../src/replica/bootstrap.ts'
-import { initialRows } from '../../src/replica/raft-rows.ts'
-import { currentGenerationRow, FIRST_GENERATION } from '../../src/store/rows.ts'
+import { saveState } from '../../src/replica/save-state.ts'
 import { type Cluster, clusterOfFile, startCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { freePort } from '../support/free-port.ts'
@@ -50,9 +49,9 @@ async function fillFromAnotherCluster({ spec }: MemberProcess): Promise<void> {
     .split(',')
     .map((member) => member.split('='))
   const initial = members.map(([name = '', url = '']) => ({ name, peerUrls: [url] }))
-  const { raft, store } = bootstrap(initial, spec.name, 'another', {})
   const disk = await Database.open(spec.dataDir)
-  await disk.write([...initialRows(raft), ...store.drainRows(), currentGenerationRow(FIRST_GENERATION)], true)
+  await disk.load()
+  await saveState(disk, bootstrap(initial, spec.name, 'another', {}))
   await disk.close()
 }
 

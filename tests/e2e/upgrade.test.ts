@@ -57,7 +57,7 @@ test('where one member is new, it and an old one each get a new place from the o
   await cluster.untilEqual()
 })
 
-test('a member of 1.0.0 joins a new cluster, applies what gives disks their seats, and is upgraded there', async () => {
+test('a member of 1.0.0 joins a new cluster, applies what gives disks their seats, and is upgraded for good', async () => {
   const { cluster, members, again, start, put, has } = await planThree({ args: [REJOIN] })
   const [a, b] = members
   await Promise.all([a.start(), b.start()])
@@ -72,10 +72,45 @@ test('a member of 1.0.0 joins a new cluster, applies what gives disks their seat
   await upgraded.start()
   expect(await has(upgraded, '/k')).toBe(true)
 
-  // The way back is open too.
+  // Its data were migrated. So the way back leads over an empty directory.
   await upgraded.terminate()
   const back = again(upgraded, old.spec)
+  back.spawn()
+  await back.child.untilOutput(/its data has format 3, this release knows \d; a newer muster wrote it/)
+  expect((await back.child.exited).code).not.toBe(0)
+  await wipe(back)
   await back.start()
   await put(back, '/back')
   await cluster.untilEqual()
+})
+
+test.for(['new', 'old'] as const)('a member that is %s gets a snapshot with history from the others', async (age) => {
+  const old = { program: await releasedServer('1.0.0') }
+  const [senders, receiver] = age === 'new' ? [old, NEW] : [NEW, old]
+  const { cluster, members, again, start, put } = await planThree({ ...senders, args: ['--snapshot-count', '100'] })
+  const [a] = members
+  const away = again(members[2], receiver)
+  const { client } = cluster
+  await start()
+  await put(a, '/before')
+  await away.terminate()
+  await put(a, '/alone')
+  const first = await client.put(a.url, '/past', { value: 'p'.repeat(30_000), ttl: 3600 })
+  await client.delete(a.url, '/before')
+  for (let batch = 0; batch < 10; batch += 1) {
+    const value = String(batch).repeat(batch % 2 === 0 ? 30_000 : 10)
+    await Promise.all(Array.from({ length: 60 }, (_, at) => client.put(a.url, `/trims/${at}`, { value })))
+  }
+
+  await away.start()
+  await away.child.untilOutput(/installed a snapshot/)
+  await put(away, '/after')
+  await cluster.untilEqual()
+  // What it was sent is on its disk.
+  await away.kill()
+  await away.start()
+  await cluster.untilEqual()
+  const past = await client.get(away.url, '/past', { wait: true, waitIndex: first.etcdIndex })
+  expect(past.body?.node?.value).toBe(first.body?.node?.value)
+  expect(past.body?.node?.modifiedIndex).toBe(first.etcdIndex)
 })

@@ -3,34 +3,78 @@
  *
  *     node tests/support/disk-writer.ts DIRECTORY ACKNOWLEDGED
  *
- * Owns: writes that follow from their number alone, so that the next life knows what has to be there. Says `open`, then the number of each write
- * that the disk has.
+ * Owns: entries that follow from their index alone, so that the next life knows what has to be there. Checkpoints and trims go on beside them.
+ * Says `open`, then the index of each entry that the disk has.
  */
+import { crc32 } from 'node:zlib'
 import { Database } from '../../src/disk/database.ts'
-import type { Row } from '../../src/store/rows.ts'
+import { type Entry, EntryKind } from '../../src/raft/types.ts'
+import { bootstrap } from '../../src/replica/bootstrap.ts'
+import type { MemberState } from '../../src/replica/disk.ts'
+import { saveState } from '../../src/replica/save-state.ts'
+import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
 
 const KEYS = 50
-const LAST = Buffer.from('x-last')
+const SEGMENT_BYTES = 256 * 1024
+const CHECKPOINT_ENTRIES = 7
+const WHOLE_ENTRIES = 5 * CHECKPOINT_ENTRIES
 
-function valueAt(write: number): Buffer {
-  // Most are small; some fill several blocks, so that journals and tables change often.
-  return Buffer.alloc(write % 10 === 0 ? (write * 7919) % 400_000 : write % 300, `${write} `)
+const pathAt = (index: number): string => `/k${index % KEYS}`
+
+function valueAt(index: number): string {
+  // Most are small; some fill several blocks, so that segments, journals and tables change often.
+  return ''.padEnd(index % 10 === 0 ? (index * 7919) % 400_000 : index % 300, `${index} `)
+}
+
+async function found(): Promise<MemberState> {
+  const state = bootstrap([{ name: 'a', peerUrls: ['http://127.0.0.1:1'] }], 'a', 'test', {})
+  await saveState(disk, state)
+  return state
+}
+
+function entryAt(index: number): Entry {
+  const value = valueAt(index)
+  const data = encodeCommand({ kind: 'set', path: pathAt(index), value, dir: false, ttl: undefined, refresh: false })
+  const origin = raft.identity.memberId
+  return { kind: EntryKind.command, origin, seq: index, data, checksum: crc32(data), index, term: 1, stampMs: index }
+}
+
+async function saveAndTrim(isWhole: boolean): Promise<void> {
+  const { membership } = raft
+  const cut = store.cut(isWhole)
+  if (!(await disk.checkpoint({ ...cut, membership }))) throw new Error('the checkpoint is damaged')
+  cut.saved()
+  const { appliedIndex: index, appliedTerm: term, stampMs } = cut.marks
+  await disk.write({ facts: { logStart: { index, term, stampMs, membership } } }, true)
 }
 
 const [directory = '', acknowledged = '0'] = process.argv.slice(2)
-const disk = await Database.open(directory)
-const last = Number((await disk.get(LAST)) ?? 0)
-if (last < Number(acknowledged)) throw new Error(`write ${acknowledged} was acknowledged, and the last one is ${last}`)
-for (let write = Math.max(1, last - KEYS + 1); write <= last; write += 1) {
-  const found = await disk.get(Buffer.from(`x${write % KEYS}`))
-  if (found?.equals(valueAt(write)) !== true) throw new Error(`write ${write} of ${last} is not there`)
+const log = {
+  info() {},
+  warn(fields: object, message: string) {
+    console.error(message, fields)
+    process.exit(1)
+  },
+}
+const disk = await Database.open(directory, { segmentBytes: SEGMENT_BYTES, log })
+const { raft, store } = (await disk.load()) ?? (await found())
+for (const entry of raft.entries) if (entry.index > store.appliedIndex) store.apply(entry, decodeCommand(entry.data))
+const last = store.appliedIndex
+if (last < Number(acknowledged)) throw new Error(`entry ${acknowledged} was acknowledged, and the last one is ${last}`)
+// The first entry founded the cluster.
+for (let index = Math.max(2, last - KEYS + 1); index <= last; index += 1) {
+  if (store.tree.find(pathAt(index))?.value !== valueAt(index))
+    throw new Error(`entry ${index} of ${last} is not there`)
 }
 console.log('open')
-for (let write = last + 1; ; write += 1) {
-  const rows: Row[] = [
-    { type: 'put', key: Buffer.from(`x${write % KEYS}`), value: valueAt(write) },
-    { type: 'put', key: LAST, value: Buffer.from(String(write)) },
-  ]
-  await disk.write(rows, true)
-  console.log(write)
+let saving: Promise<void> | undefined
+for (let index = last + 1; ; index += 1) {
+  const entry = entryAt(index)
+  await disk.write({ facts: { hardState: { term: 1, vote: undefined, commitIndex: index } }, entries: [entry] }, true)
+  console.log(index)
+  store.apply(entry, decodeCommand(entry.data))
+  if (index % CHECKPOINT_ENTRIES !== 0) continue
+  saving ??= saveAndTrim(index % WHOLE_ENTRIES === 0).then(() => {
+    saving = undefined
+  })
 }

@@ -3,11 +3,11 @@ import pino from 'pino'
 import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
+import type { MemberState } from '../../../src/replica/disk.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import type { Member } from '../../../src/server/running.ts'
 import { startMember } from '../../../src/server/start/start-member.ts'
-import { ByteWriter } from '../../../src/store/bytes.ts'
-import { decodeNode, encodeNode, FIRST_GENERATION, nodeKey } from '../../../src/store/rows.ts'
+import type { Change } from '../../../src/store/changed.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { scratchDir } from '../../support/scratch.ts'
@@ -132,7 +132,7 @@ test('equal members raise no alarm, one whose disk was changed does, and its lea
   expect(await Promise.all(homes.map((home) => home.alarms()))).toEqual([[], [], []])
 
   await odd.stop()
-  const undo = await change(`${folder}/m3`, '/kept')
+  await change(`${folder}/m3`, '/kept', 'wrong')
   await odd.start()
   const leads = await Promise.all(homes.map((home) => home.leads()))
   const concerned = homes.filter((home, at) => home === odd || leads[at])
@@ -144,7 +144,7 @@ test('equal members raise no alarm, one whose disk was changed does, and its lea
   expect(alarmed[0]).toMatch(/^m3 holds other data than m1 and m2 at index \d+ of the log: remove it from the cluster/)
 
   await odd.stop()
-  await undo()
+  await change(`${folder}/m3`, '/kept', 'right')
   await odd.start()
   await eventually('no alarm', async () => {
     return (await Promise.all(homes.map((home) => home.alarms()))).flat().length === 0
@@ -152,25 +152,15 @@ test('equal members raise no alarm, one whose disk was changed does, and its lea
   await endWriting()
 })
 
-/** Gives a key another value on disk, in rows that are whole. @returns puts the old one back. */
-async function change(folder: string, path: string): Promise<() => Promise<void>> {
-  const writeRow = async (key: Buffer, value: Buffer): Promise<void> => {
-    const disk = await Database.open(folder)
-    await disk.write([{ type: 'put', key, value }], true)
-    await disk.close()
-  }
+/** Gives a key another value on disk, in a checkpoint that is whole. */
+async function change(folder: string, path: string, value: string): Promise<void> {
   const disk = await Database.open(folder)
-  let key: Buffer
-  let value: Buffer | undefined
-  let generation = FIRST_GENERATION - 1
-  do {
-    generation += 1
-    key = nodeKey(new ByteWriter(), generation, path)
-    value = await disk.get(key)
-  } while (value === undefined && generation < 100)
+  const { raft, store } = (await disk.load()) as MemberState
+  const cut = store.cut(true)
+  const changes = Array.from(cut.changes, ([key, node]): Change => {
+    return [key, key === path && node !== undefined ? { ...node, value } : node]
+  })
+  const generation = await disk.stage(true).finish({ ...cut, changes, membership: raft.membership })
+  await disk.write({ facts: { generation } }, true)
   await disk.close()
-  if (value === undefined) throw new Error(`${path} is not on the disk`)
-  const old = value
-  await writeRow(key, encodeNode(new ByteWriter(), { ...decodeNode(path, old), value: 'wrong' }))
-  return () => writeRow(key, old)
 }

@@ -16,7 +16,7 @@ class FakeDisk {
   garbageBytes = 0
   compactions = 0
   room = async (): Promise<Room> => ({ freeBytes: 2 * GIB - this.storeBytes, allBytes: 2 * GIB })
-  tableBytes = async (): Promise<number> => this.storeBytes
+  storedBytes = async (): Promise<number> => this.storeBytes
   compact = async (): Promise<void> => {
     this.compactions += 1
     this.storeBytes -= this.garbageBytes
@@ -34,7 +34,7 @@ function watchOver(disk: FakeDisk) {
   const stages: string[] = []
   const watch = new SpaceWatch({
     ...{ disk, room: disk.room, log: SILENT, quotaBytes: 0 },
-    replica: { alarms, requestFlush: (done) => done() },
+    replica: { alarms, requestCheckpoint: (done) => done() },
     changed: () => void stages.push(watch.stage),
   })
   onTestFinished(() => watch.end())

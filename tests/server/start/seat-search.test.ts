@@ -5,11 +5,11 @@ import { expect, onTestFinished, test } from 'vitest'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
 import { lookAt } from '../../../src/peer/listing.ts'
 import { memberId } from '../../../src/raft/types.ts'
-import { enroll, readApplication } from '../../../src/replica/admission/enroll.ts'
+import { applicationOf, enroll } from '../../../src/replica/admission/enroll.ts'
 import { SeatSearch, startFlags } from '../../../src/server/start/seat-search.ts'
 import { eventually } from '../../support/eventually.ts'
-import { FakeDisk } from '../../support/fake-disk.ts'
 import { freePort } from '../../support/free-port.ts'
+import { MemoryFiles } from '../../support/memory-files.ts'
 import { RecordedLog, TestMember } from '../../support/peer-members.ts'
 
 const OLD = memberId('c3')
@@ -25,10 +25,11 @@ async function serve(listener: RequestListener): Promise<string> {
 }
 
 /** The member `c`, whose cluster has the member `a` at `otherUrl`. */
-function seeker(peer: number, otherUrl: string) {
+async function seeker(peer: number, otherUrl: string) {
   const initialCluster = { a: otherUrl, c: `http://127.0.0.1:${peer}` }
   const config = serverConfig({ name: 'c', initialCluster, damagedData: 'rejoin' }, '', { peer, client: 1 })
-  const [log, disk, over] = [new RecordedLog(), new FakeDisk(), new AbortController()]
+  const [log, disk, over] = [new RecordedLog(), await new MemoryFiles().open(), new AbortController()]
+  await disk.load()
   const search = new SeatSearch({ config, log, tls: undefined, signal: over.signal })
   onTestFinished(() => {
     over.abort()
@@ -53,7 +54,7 @@ async function olderCluster(status: number) {
     return response.writeHead(status).end(JSON.stringify({ code, message: 'no' }))
   })
   const replace = () => Object.assign(own, { id: 0xd4, clientURLs: [] })
-  return { peer, agains, replace, ...seeker(peer, url) }
+  return { peer, agains, replace, ...(await seeker(peer, url)) }
 }
 
 test('an older member is told that this one may have asked before, also by its next start', async () => {
@@ -61,10 +62,10 @@ test('an older member is told that this one may have asked before, also by its n
   const asking = rejoin()
   await eventually('two wishes', () => agains.length >= 2)
   expect(agains.slice(0, 2)).toEqual(['false', 'true'])
-  expect(await readApplication(disk)).toMatchObject({ replaces: OLD })
+  expect(applicationOf(disk)).toMatchObject({ replaces: OLD })
   replace()
   expect(await asking).toMatchObject({ raft: { identity: { memberId: 'd4' } } })
-  expect(await readApplication(disk)).toBeUndefined()
+  expect(applicationOf(disk)).toBeUndefined()
 })
 
 test('one that an older member calls removed ends', async () => {
@@ -95,19 +96,20 @@ test('one that hangs counts as silent where another has answered, and so does on
   const member = await new TestMember({ id: 'a1' }).listen()
   onTestFinished(() => member.close())
   const nonsense = await serve((_, response) => response.writeHead(503, { 'muster-applicant': '{"disk":1}' }).end())
-  const answers = await seeker(await freePort(), member.url).search.look([await serve(() => {}), nonsense, member.url])
+  const { search } = await seeker(await freePort(), member.url)
+  const answers = await search.look([await serve(() => {}), nonsense, member.url])
   expect(answers.map((answer) => 'silence' in answer)).toEqual([true, true, false])
 })
 
 test('a founder that waits shows the disk that it has kept, until its signal ends the wait', async () => {
   const peer = await freePort()
-  const { found, disk, over } = seeker(peer, `http://127.0.0.1:${await freePort()}`)
+  const { found, disk, over } = await seeker(peer, `http://127.0.0.1:${await freePort()}`)
   const waiting = found()
   const shown = await eventually('its answer', async () => {
     const answer = await lookAt(`http://127.0.0.1:${peer}`, undefined, 5000)
     return 'applicant' in answer && answer.applicant
   })
-  expect(await readApplication(disk)).toEqual({ disk: shown.disk })
+  expect(applicationOf(disk)).toEqual({ disk: shown.disk })
   over.abort(new Error('enough'))
   await expect(waiting).rejects.toThrow('enough')
 })

@@ -1,18 +1,17 @@
-/** What a member starts from: its own rows, a new cluster, the data of a dead one; and from what it does not start. */
+/** What a member starts from: its own data, a new cluster, the data of a dead one; and from what it does not start. */
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { type Entry, EntryKind, type MemberId, type Membership } from '../../../src/raft/types.ts'
 import { bootstrap } from '../../../src/replica/bootstrap.ts'
+import type { MemberState } from '../../../src/replica/disk.ts'
 import { joining } from '../../../src/replica/joining.ts'
-import { addPages } from '../../../src/replica/log-pages.ts'
 import { encodeMemberChange } from '../../../src/replica/member-entry.ts'
-import { initialRows } from '../../../src/replica/raft-rows.ts'
+import { saveState } from '../../../src/replica/save-state.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { startState } from '../../../src/server/start/start-state.ts'
-import { currentGenerationRow, FIRST_GENERATION, type Row } from '../../../src/store/rows.ts'
 import { makeEntry } from '../../replica/builders.ts'
-import { FakeDisk } from '../../support/fake-disk.ts'
+import { MemoryFiles } from '../../support/memory-files.ts'
 
 const URL_A = 'http://127.0.0.1:1'
 const FORCE = '--force-new-cluster'
@@ -24,12 +23,18 @@ function configOf(...more: string[]): Config {
   return loaded.config
 }
 
-async function start(disk: FakeDisk, ...more: string[]) {
+async function start(files: MemoryFiles, ...more: string[]) {
   const warned: string[] = []
   const nothing = (): void => {}
   const warn = (_: object, message: string): number => warned.push(message)
   const log = { debug: nothing, info: nothing, warn, error: nothing }
-  return { warned, ...(await startState(disk, {}, { config: configOf(...more), log, tls: undefined })) }
+  const disk = await files.open()
+  try {
+    const parts = { config: configOf(...more), log, tls: undefined }
+    return { warned, ...(await startState(disk, await disk.load(), {}, parts)) }
+  } finally {
+    await disk.close()
+  }
 }
 
 interface Past {
@@ -40,7 +45,7 @@ interface Past {
 }
 
 /** A disk as a member leaves it that was in a cluster of two. */
-async function diskAfter({ isRemoved = false, membership, unapplied }: Past): Promise<FakeDisk> {
+async function diskAfter({ isRemoved = false, membership, unapplied }: Past): Promise<MemoryFiles> {
   const names = ['a', 'b'].map((name, i) => ({ name, peerUrls: [`http://127.0.0.1:${i + 1}`] }))
   const { raft, store } = bootstrap(names, 'a', 'test', {})
   const self = raft.identity.memberId
@@ -49,21 +54,23 @@ async function diskAfter({ isRemoved = false, membership, unapplied }: Past): Pr
   const logStart = { ...raft.logStart, index: store.appliedIndex, term: store.appliedTerm }
   const hardState = { term: 1, vote: undefined, commitIndex: store.appliedIndex }
   const applied = membership?.(self, other) ?? raft.membership
-  const rows: Row[] = initialRows({ ...raft, hardState, logStart, membership: applied }).slice()
-  if (unapplied !== undefined) addPages([unapplied(other)], rows)
-  return diskOf([...rows, ...store.drainRows()])
+  const entries = unapplied === undefined ? [] : [unapplied(other)]
+  return diskOf({ raft: { ...raft, hardState, logStart, membership: applied, entries }, store })
 }
 
-async function diskOf(rows: readonly Row[]): Promise<FakeDisk> {
-  const disk = new FakeDisk()
-  await disk.write([...rows, currentGenerationRow(FIRST_GENERATION)], true)
-  return disk
+async function diskOf(state: MemberState): Promise<MemoryFiles> {
+  const files = new MemoryFiles()
+  const disk = await files.open()
+  await disk.load()
+  await saveState(disk, state)
+  await disk.close()
+  return files
 }
 
 const alone = (self: MemberId): Membership => ({ voters: [self], learners: [] })
 
 test('an empty directory founds a cluster, and the next start finds the same', async () => {
-  const disk = new FakeDisk()
+  const disk = new MemoryFiles()
   const first = await start(disk)
   const again = await start(disk)
   expect(again.raft.identity).toEqual(first.raft.identity)
@@ -91,7 +98,7 @@ test('of a member of a dead cluster a new one is made, and made only once', asyn
 })
 
 test('a copy of the data of a single member is made a cluster of its own, at its own peer URLs', async () => {
-  const disk = new FakeDisk()
+  const disk = new MemoryFiles()
   const original = await start(disk)
   const url = 'http://127.0.0.1:9'
   const copy = await start(disk, FORCE, '--listen-peer-urls', url, '--initial-advertise-peer-urls', url)
@@ -105,7 +112,7 @@ test('a copy of the data of a single member is made a cluster of its own, at its
 })
 
 test('the option is meant anew once it was away', async () => {
-  const disk = new FakeDisk()
+  const disk = new MemoryFiles()
   const ids: string[] = []
   for (const words of [[], [FORCE], [FORCE], [], [FORCE]])
     ids.push((await start(disk, ...words)).raft.identity.clusterId)
@@ -128,7 +135,7 @@ test('one that is alone as far as it has applied, but not when its log is, is ma
 test('nothing is made of a member that joined and was never sent the data: there is nothing to keep', async () => {
   const { raft, store } = bootstrap([{ name: 'a', peerUrls: [URL_A] }], 'a', 'test', {})
   const newcomer = joining('cafe', raft.identity.memberId, store.members.list(), {})
-  const disk = await diskOf([...initialRows(newcomer.raft), ...newcomer.store.drainRows()])
+  const disk = await diskOf(newcomer)
   await expect(start(disk, FORCE)).rejects.toMatchObject({ code: 'MUSTER_NOTHING_TO_KEEP' })
   expect((await start(disk)).store.appliedIndex).toBe(0)
 })
