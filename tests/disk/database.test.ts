@@ -1,11 +1,13 @@
 /** The data directory: what can be wrong with it, and the sentence for it. */
 import { chmod, mkdir, readdir, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Level } from 'level'
+import { ClassicLevel } from 'classic-level'
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { FORMAT_KEY } from '../../src/disk/data-directory.ts'
 import { Database } from '../../src/disk/database.ts'
-import { FORMAT_KEY, keyAfter, type Row } from '../../src/store/rows.ts'
 import { scratchDir } from '../support/scratch.ts'
+import { command } from '../support/store-rig.ts'
+import { DiskRig } from './disk-rig.ts'
 
 async function open(directory: string): Promise<Database> {
   const disk = await Database.open(directory)
@@ -13,7 +15,24 @@ async function open(directory: string): Promise<Database> {
   return disk
 }
 
-const row: Row = { type: 'put', key: Buffer.from('xa'), value: Buffer.from('1') }
+async function start(directory: string): Promise<DiskRig> {
+  return DiskRig.on(await open(directory))
+}
+
+/** A directory whose key `/a` is in a table of the checkpoint, and no more in the log. */
+async function written(): Promise<string> {
+  const directory = await scratchDir()
+  for (const key of ['/a', '/b']) {
+    // When LevelDB opens again, it moves what the journal holds into a table.
+    const rig = await start(directory)
+    await rig.do(command.set(key, '1'))
+    await rig.trim()
+    await rig.disk.close()
+  }
+  return directory
+}
+
+const KEYS = join('db', 'store', 'keys-1')
 
 test('a directory that does not exist is made, for this user only, parents too', async () => {
   const directory = join(await scratchDir(), 'deep', 'down')
@@ -21,13 +40,14 @@ test('a directory that does not exist is made, for this user only, parents too',
   expect((await stat(directory)).mode & 0o777).toBe(0o700)
 })
 
-test('what was written is there after closing and opening again, unsynced rows too', async () => {
+test('what was written is there after closing and opening again, unsynced facts too', async () => {
   const directory = await scratchDir()
-  const disk = await open(directory)
-  await disk.write([row], false)
-  await disk.close()
-  const again = await open(directory)
-  expect(String(await again.get(row.key))).toBe('1')
+  const rig = await start(directory)
+  await rig.do(command.set('/a', '1'))
+  await rig.disk.write({ facts: { isRestored: true } }, false)
+  await rig.disk.close()
+  const { disk, store } = await start(directory)
+  expect([store.tree.find('/a')?.value, disk.facts.isRestored, disk.needsRepair]).toEqual(['1', true, false])
 })
 
 test('a directory that another process has open is refused, and says so', async () => {
@@ -60,7 +80,7 @@ test('a data directory of etcd is recognised', async () => {
 
 test('a LevelDB of somebody else is refused', async () => {
   const directory = await scratchDir()
-  const level = new Level(join(directory, 'db'))
+  const level = new ClassicLevel(join(directory, 'db'))
   await level.put('theirs', 'rows')
   await level.close()
   await expect(Database.open(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DIR_FOREIGN' })
@@ -75,7 +95,7 @@ test('what a fresh volume holds is no obstacle', async () => {
 
 test('an attempt that ended before anything was stored is no obstacle', async () => {
   const directory = await scratchDir()
-  const level = new Level(join(directory, 'db'))
+  const level = new ClassicLevel(join(directory, 'db'))
   await level.open()
   await level.close()
   await open(directory)
@@ -84,12 +104,15 @@ test('an attempt that ended before anything was stored is no obstacle', async ()
 test('data of a newer format is refused, with both numbers', async () => {
   const directory = await scratchDir()
   await (await open(directory)).close()
-  const level = new Level<Buffer, Buffer>(join(directory, 'db'), { keyEncoding: 'buffer', valueEncoding: 'buffer' })
+  const level = new ClassicLevel<Buffer, Buffer>(join(directory, 'db'), {
+    keyEncoding: 'buffer',
+    valueEncoding: 'buffer',
+  })
   await level.put(FORMAT_KEY, Buffer.from([0, 0, 0, 9]))
   await level.close()
   await expect(Database.open(directory)).rejects.toMatchObject({
     code: 'MUSTER_DATA_FORMAT_NEWER',
-    message: expect.stringContaining('has format 9, this release knows 2'),
+    message: expect.stringContaining('has format 9, this release knows 3'),
   })
 })
 
@@ -130,36 +153,30 @@ test.skipIf(process.getuid?.() === 0)('a file that belongs to somebody else is n
   }
 })
 
-test('where no MANIFEST is left, the sentence names what is missing, and every table stays', async () => {
-  const directory = await scratchDir()
-  const disk = await open(directory)
-  await disk.write([row], true)
-  await disk.close()
-  await (await open(directory)).close()
-  const folder = join(directory, 'db')
+test('where no MANIFEST of the checkpoint is left, the sentence names what is missing, and every table stays', async () => {
+  const directory = await written()
+  const folder = join(directory, KEYS)
   for (const name of await readdir(folder)) if (/^(CURRENT|MANIFEST)/.test(name)) await rm(join(folder, name))
   const before = await readdir(folder)
-  await expect(Database.open(directory)).rejects.toMatchObject({
+  await expect(start(directory)).rejects.toMatchObject({
     code: 'MUSTER_DATA_DAMAGED',
-    message: expect.stringContaining('db/CURRENT: it is missing, and there is no MANIFEST'),
-    damage: { file: 'db/CURRENT' },
+    message: expect.stringContaining('CURRENT: it is missing, or names no file that is there'),
+    damage: { file: join(KEYS, 'CURRENT') },
   })
-  expect(await readdir(folder)).toEqual(expect.arrayContaining(before))
+  expect(await readdir(folder)).toEqual(before)
 })
 
-test.each([
+describe.each([
   ['missing', (path: string) => rm(path)],
   ['naming a file that is not there', (path: string) => writeFile(path, 'MANIFEST-999999\n')],
   ['empty', (path: string) => truncate(path, 0)],
-])('CURRENT, %s, is written anew when one MANIFEST fits the other files', async (_, damage) => {
-  const directory = await scratchDir()
-  const disk = await open(directory)
-  await disk.write([row], true)
-  await disk.close()
-  await damage(join(directory, 'db', 'CURRENT'))
-  const again = await open(directory)
-  expect(String(await again.get(row.key))).toBe('1')
-  expect(again.notices).toEqual([expect.stringContaining('CURRENT was missing or damaged')])
+])('CURRENT, %s, costs nothing', (_, damage) => {
+  test.each(['db', KEYS])('in %s', async (folder) => {
+    const directory = await written()
+    await damage(join(directory, folder, 'CURRENT'))
+    const { disk, store } = await start(directory)
+    expect([store.tree.find('/a')?.value, disk.needsRepair]).toEqual(['1', folder === KEYS])
+  })
 })
 
 describe('a table file that is not what was written', () => {
@@ -171,51 +188,25 @@ describe('a table file that is not what was written', () => {
   }
 
   test.each(Object.keys(damages))('%s: the sentence names the file and what may be missing', async (which) => {
-    const directory = await scratchDir()
-    const disk = await open(directory)
-    await disk.write([row], true)
-    await disk.close()
-    // Opening again moves what the journal holds into a table.
-    await (await open(directory)).close()
-    const folder = join(directory, 'db')
+    const directory = await written()
+    const folder = join(directory, KEYS)
     for (const name of (await readdir(folder)).filter((file) => file.endsWith('.ldb'))) {
       await damages[which]?.(join(folder, name), (await stat(join(folder, name))).size)
     }
-    await expect(Database.open(directory)).rejects.toMatchObject({
+    await expect(start(directory)).rejects.toMatchObject({
       name: 'StoreError',
       code: 'MUSTER_DATA_DAMAGED',
       message: expect.stringMatching(
         new RegExp(
-          `^cannot read the data in "${directory}": it is damaged \\(db/0000\\d\\d\\.ldb: .+; any keys may be missing or have old values\\)$`,
+          `^cannot read the data in "${directory}": it is damaged \\(${KEYS}/0000\\d\\d\\.ldb: .+; any keys may be missing or have old values\\)$`,
         ),
       ),
     })
   })
 })
 
-test.each([
-  ['a value that changed', row.key, (sealed: Buffer) => sealed.fill('2', 0, 1)],
-  ['a value under the key of another row', Buffer.from('xb'), (sealed: Buffer) => sealed],
-  ['a value without a checksum', row.key, () => Buffer.from('1')],
-])('%s in a table with good sums is noticed when it is read', async (_, key, change) => {
-  const directory = await scratchDir()
-  const disk = await open(directory)
-  await disk.write([row], true)
-  await disk.close()
-  const level = new Level<Buffer, Buffer>(join(directory, 'db'), { keyEncoding: 'buffer', valueEncoding: 'buffer' })
-  await level.put(key, change((await level.get(row.key)) as Buffer))
-  await level.close()
-  const again = await open(directory)
-  const damaged = { code: 'MUSTER_DATA_DAMAGED', message: expect.stringContaining(directory) }
-  await expect(again.get(key)).rejects.toMatchObject(damaged)
-  const view = again.view()
-  await expect(view.entries(key, keyAfter(key), { limit: 1 })).rejects.toMatchObject(damaged)
-  await view.close()
-})
-
-test('a disk that is closed refuses reads and writes with the code of a failed disk', async () => {
-  const disk = await open(await scratchDir())
-  await disk.close()
-  await expect(disk.get(row.key)).rejects.toMatchObject({ code: 'MUSTER_DISK_FAILED' })
-  await expect(disk.write([row], true)).rejects.toMatchObject({ code: 'MUSTER_DISK_FAILED' })
+test('a disk that is closed refuses writes with the code of a failed disk', async () => {
+  const rig = await start(await scratchDir())
+  await rig.disk.close()
+  await expect(rig.do(command.set('/a', '1'))).rejects.toMatchObject({ code: 'MUSTER_DISK_FAILED' })
 })

@@ -1,32 +1,36 @@
 /**
- * What a power cut may leave is never taken for damage: the files as they were synced, and of the last write any sectors.
+ * What a power cut may leave of real files is never taken for damage: the files as they were synced, and of the last write any sectors.
  *
  * `POWER_CUTS=1000` tries more of them than usual; a failure names its seed, `POWER_SEED=n` replays it.
  */
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../src/disk/database.ts'
-import { RING_BATCH_BYTES_MAX } from '../../src/disk/ring/ring-file.ts'
-import type { Row } from '../../src/store/rows.ts'
-import { allRows, below, type Random, seeded } from '../support/data-damage.ts'
 import { eventually } from '../support/eventually.ts'
-import { aroundLevelWrites } from '../support/level-writes.ts'
+import type { Chance } from '../support/memory-files.ts'
 import { scratchDir } from '../support/scratch.ts'
+import { command } from '../support/store-rig.ts'
+import { chanceOf } from './chance.ts'
+import { DiskRig, eventsOn } from './disk-rig.ts'
 
 const CUTS = Number(process.env['POWER_CUTS'] ?? 30)
 const SEED = Number(process.env['POWER_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
 /** Of one pair of copies. */
-const CUTS_OF_ONE_WRITE = 10
+const CUTS_OF_ONE_WRITE = 5
+const OPTIONS = { segmentBytes: 128 * 1024 }
 
 type Files = ReadonlyMap<string, Buffer>
 
-/** What LevelDB and the mark have on the disk, once nothing moves any more. */
+/** What is on the disk, once nothing moves any more. */
 async function settled(folder: string): Promise<Files> {
   let before = ''
   return eventually('files that stand still', async () => {
     const files = new Map<string, Buffer>()
-    for (const name of await readdir(folder)) files.set(name, await readFile(join(folder, name)))
+    for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
+      const path = join(entry.parentPath, entry.name)
+      if (entry.isFile()) files.set(relative(folder, path), await readFile(path))
+    }
     const now = [...files].map(([name, bytes]) => `${name} ${bytes.toString('latin1')}`).join()
     const isStill = now === before
     before = now
@@ -35,102 +39,70 @@ async function settled(folder: string): Promise<Files> {
 }
 
 /** A file of which everything behind `synced` may be missing: the end, or any sectors. */
-function torn(bytes: Buffer, synced: number, random: Random): Buffer {
-  const end = random() < 0.5 ? synced + below(random, bytes.length - synced + 1) : bytes.length
+function torn(bytes: Buffer, synced: number, { below }: Chance): Buffer {
+  const end = below(2) === 0 ? synced + below(bytes.length - synced + 1) : bytes.length
   const left = Buffer.from(bytes.subarray(0, end))
-  if (random() < 0.3) return left
+  if (below(3) === 0) return left
   for (let at = synced; at < end; ) {
     const next = Math.min(at - (at % 512) + 512, end)
-    if (random() < 0.5) left.fill(0, at, next)
+    if (below(2) === 0) left.fill(0, at, next)
     at = next
   }
   return left
 }
 
-/** The ring, of which any sectors may still be as they were before the write. */
-function tornRing(before: Buffer, after: Buffer, random: Random): Buffer {
-  const left = Buffer.from(after)
-  const lost = random() ** 3
-  for (let at = 0; at < left.length; at += 512) if (random() < lost) before.copy(left, at, at, at + 512)
-  return left
+/** From a few bytes to a segment, with zeros as any value may have them. */
+function someValue({ below }: Chance): string {
+  return ''.padEnd(below(10 ** (1 + below(5))), below(5) === 0 ? '\0' : `${below(1e9)} `)
 }
 
-/** From a few bytes to more than the ring takes, with zeros as any value may have them. */
-function someValue(random: Random): Buffer {
-  const bytes = below(random, 2 * 10 ** (1 + below(random, 5)))
-  if (random() < 0.2) return Buffer.alloc(bytes)
-  // What can be compressed would always fit into the ring.
-  return Buffer.from(Array.from({ length: bytes }, () => below(random, 256)))
-}
-
-test('a torn last write is dropped, and everything before it is there', {
+test('a torn record or checkpoint is dropped, and everything before it is there', {
   timeout: 60_000 + CUTS * 5_000,
 }, async () => {
-  const random = seeded(SEED)
+  const random = chanceOf(SEED)
   const live = await scratchDir()
-  const scratch = await scratchDir()
-  let disk = await Database.open(live)
-  onTestFinished(() => disk.close())
-  let levelWrite = Promise.resolve()
-  aroundLevelWrites((write) => (levelWrite = write()))
-  const files = async (): Promise<Files> => {
-    // One write may wait behind another.
-    for (let waited: unknown; waited !== levelWrite; ) {
-      waited = levelWrite
-      await levelWrite
-      await new Promise(setImmediate)
-    }
-    return settled(join(live, 'db'))
-  }
-  // The database is not asked: a read would move the rows from the ring to LevelDB.
-  const written = new Map<string, string>()
-  const writtenRows = (): string =>
-    [...written.keys()]
-      .sort()
-      .map((key) => `${key}=${written.get(key)}`)
-      .join('\n')
+  const directory = join(await scratchDir(), 'cut')
+  let rig = await DiskRig.on(await Database.open(live, OPTIONS))
+  onTestFinished(() => rig.disk.close())
+  const write = (): Promise<void> => rig.do(command.set(`/${random.below(20)}`, someValue(random)))
   for (let cut = 0, round = 0; cut < CUTS; round += 1) {
-    const write = (value = someValue(random)): Promise<void> => {
-      const keys = [0, 1, 2].map((at) => `x${round % 50}-${at}`)
-      for (const key of keys) written.set(key, value.toString('latin1'))
-      return disk.write(
-        keys.map((key): Row => ({ type: 'put', key: Buffer.from(key), value })),
-        true,
-      )
+    if (random.below(4) === 0) {
+      await rig.disk.close()
+      rig = await DiskRig.on(await Database.open(live, OPTIONS))
     }
-    for (let some = below(random, 20); some > 0; some -= 1) await write()
-    if (random() < 0.2) {
-      await disk.close()
-      disk = await Database.open(live)
-    }
-    const last = someValue(random)
-    // A batch that may pass the ring would take two steps of LevelDB, and a cut tears only one. A read makes it take the first.
-    if (last.length > RING_BATCH_BYTES_MAX / 4) await disk.get(Buffer.from('x'))
-    const before = await files()
-    const rowsBefore = writtenRows()
-    await write(last)
-    const after = await files()
-    const rowsAfter = writtenRows()
+    await write()
+    await rig.trim()
+    for (let some = 1 + random.below(10); some > 0; some -= 1) await write()
+    const before = await settled(live)
+    const digests = [rig.store.digest()]
+    await (round % 2 === 0 ? write() : rig.save())
+    const after = await settled(live)
+    digests.push(rig.store.digest())
     for (let one = 0; one < CUTS_OF_ONE_WRITE; one += 1, cut += 1) {
-      const directory = join(scratch, 'cut')
-      const folder = join(directory, 'db')
-      await mkdir(folder, { recursive: true })
-      // The mark is the old one: nobody waits for it.
-      for (const [name, bytes] of before) await writeFile(join(folder, name), bytes)
+      const left = new Map(before)
+      // The mark is the old one: nobody waits for it. The history is synced before its checkpoint begins.
       for (const [name, bytes] of after) {
-        const synced = before.get(name)?.length ?? 0
-        // A table is synced before the MANIFEST names it.
-        if (name.endsWith('.ldb')) await writeFile(join(folder, name), bytes)
-        if (name === 'RING') await writeFile(join(folder, name), tornRing(before.get(name) as Buffer, bytes, random))
-        if (!/^(\d+\.log|MANIFEST-\d+)$/.test(name) || bytes.length === synced) continue
-        await writeFile(join(folder, name), torn(bytes, synced, random))
+        if (name.endsWith('.events')) left.set(name, bytes)
+        if (/\.(wal|log)$/.test(name)) left.set(name, torn(bytes, before.get(name)?.length ?? 0, random))
       }
-      const again = await Database.open(directory).catch((error: unknown) => {
+      for (const [name, bytes] of left) {
+        await mkdir(dirname(join(directory, name)), { recursive: true })
+        await writeFile(join(directory, name), bytes)
+      }
+      let disk: Database | undefined
+      try {
+        disk = await Database.open(directory, OPTIONS)
+        const again = await DiskRig.on(disk)
+        expect(digests).toContain(again.store.digest())
+        expect(disk.needsRepair).toBe(false)
+        await again.save()
+        expect(await eventsOn(disk, 0)).toHaveLength(again.store.storeIndex)
+        expect(await disk.verify(async () => {})).toEqual({ damage: undefined, lostTo: 0 })
+      } catch (error) {
         throw new Error(`POWER_SEED=${SEED}, cut ${cut}`, { cause: error })
-      })
-      const rows = await allRows(again)
-      await again.close()
-      expect(rows === rowsBefore || rows === rowsAfter, `POWER_SEED=${SEED}, cut ${cut}`).toBe(true)
+      } finally {
+        await disk?.close()
+      }
       await rm(directory, { recursive: true })
     }
   }

@@ -1,62 +1,101 @@
-/** What LevelDB is told when rows are written: to sync each batch, one after the other. */
-import { randomBytes } from 'node:crypto'
+/** What the system is told, so that writes to a real disk survive a power cut. */
+import { constants, fstatSync, statSync } from 'node:fs'
+import { type FileHandle, open, readdir, readFile, readlink, realpath } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Level } from 'level'
-import { afterEach, expect, test, vi } from 'vitest'
+import { ClassicLevel } from 'classic-level'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { Database } from '../../src/disk/database.ts'
-import { RING_BATCH_BYTES_MAX } from '../../src/disk/ring/ring-file.ts'
-import type { Row } from '../../src/store/rows.ts'
-import { aroundLevelWrites } from '../support/level-writes.ts'
+import { systemFiles } from '../../src/disk/system-files.ts'
+import { syncFolder } from '../../src/platform/sync-folder.ts'
 import { scratchDir } from '../support/scratch.ts'
+import { command } from '../support/store-rig.ts'
+import { DiskRig } from './disk-rig.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
-/** Sees every batch that any database writes from now on. */
-function watchBatches(): { readonly synced: unknown[]; most: number } {
-  const seen = { synced: [] as unknown[], most: 0 }
-  let underWay = 0
-  aroundLevelWrites(async (write, sync) => {
-    seen.synced.push(sync)
-    seen.most = Math.max(seen.most, ++underWay)
-    await write()
-    underWay--
-  })
-  return seen
+async function handlePrototype(): Promise<FileHandle> {
+  await using file = await open(import.meta.filename)
+  return Object.getPrototypeOf(file)
 }
 
-test('each batch is synced before the next begins, since LevelDB writes on several threads', async () => {
-  const folder = await scratchDir()
-  const disk = await Database.open(join(folder, 'data'))
-  const seen = watchBatches()
-  const row: Row = { type: 'put', key: Buffer.from('ra'), value: Buffer.from('x') }
-  // Too large for the ring.
-  const large: Row = { ...row, value: randomBytes(RING_BATCH_BYTES_MAX) }
-  await Promise.all([disk.write([row], true), disk.write([large], true), disk.write([row], true)])
-  await disk.close()
-  expect(seen).toEqual({ synced: [true, true, true], most: 1 })
+/** The inodes of the files and folders that are synced from here on. */
+async function watchSyncs(): Promise<readonly number[]> {
+  const prototype = await handlePrototype()
+  const { sync } = prototype
+  const synced: number[] = []
+  vi.spyOn(prototype, 'sync').mockImplementation(function (this: FileHandle) {
+    synced.push(fstatSync(this.fd).ino)
+    return sync.call(this)
+  })
+  return synced
+}
+
+async function start(directory: string): Promise<DiskRig> {
+  const disk = await Database.open(directory)
+  onTestFinished(() => disk.close())
+  return DiskRig.on(disk)
+}
+
+test.runIf(process.platform === 'linux')('the log and the history are open so that each write is synced', async () => {
+  const directory = await realpath(await scratchDir())
+  const rig = await start(directory)
+  await rig.do(command.set('/a', '1'))
+  await rig.save()
+  const flags: Record<string, number> = {}
+  for (const file of await readdir('/proc/self/fd')) {
+    const path = await readlink(`/proc/self/fd/${file}`).catch(() => '')
+    const [, kind] = /\.(wal|events)$/.exec(path) ?? []
+    if (kind === undefined || !path.startsWith(directory)) continue
+    const info = await readFile(`/proc/self/fdinfo/${file}`, 'utf8')
+    flags[kind] = Number.parseInt(/flags:\s*(\d+)/.exec(info)?.[1] ?? '', 8) & constants.O_DSYNC
+  }
+  expect(flags).toEqual({ wal: constants.O_DSYNC, events: constants.O_DSYNC })
 })
 
-test('a range is cleared by such batches too, so that a power cut does not bring old rows back behind later writes', async () => {
-  const folder = await scratchDir()
-  const disk = await Database.open(join(folder, 'data'))
-  const rows = Array.from(
-    { length: 2500 },
-    (_, at): Row => ({ type: 'put', key: Buffer.from(`xa${at}`), value: Buffer.from('1') }),
-  )
-  const seen = watchBatches()
-  await disk.write(rows, true)
-  const clear = vi.spyOn(Level.prototype, 'clear')
-  await disk.clearRange(Buffer.from('xa'), Buffer.from('xb'))
-  await disk.write([{ type: 'put', key: Buffer.from('xc'), value: Buffer.from('1') }], true)
-  expect(clear).not.toHaveBeenCalled()
-  expect(await disk.get(rows[2400]?.key as Buffer)).toBeUndefined()
-  expect(seen).toEqual({ synced: [true, true], most: 1 })
-  await disk.close()
+test('a new file is synced with its name and that of its new folder, before anything is appended', async () => {
+  const directory = await scratchDir()
+  const synced = await watchSyncs()
+  await (await systemFiles(directory, '').openToAppend('wal/1', 0)).close()
+  const inodes = ['', 'wal', 'wal/1'].map((path) => statSync(join(directory, path)).ino)
+  expect(synced.toSorted()).toEqual(inodes.toSorted())
 })
 
-test('a write after the close is refused', async () => {
-  const disk = await Database.open(join(await scratchDir(), 'data'))
-  await disk.close()
-  const row: Row = { type: 'put', key: Buffer.from('ra'), value: Buffer.from('x') }
-  await expect(disk.write([row], true)).rejects.toMatchObject({ code: 'MUSTER_DISK_FAILED' })
+test('a file is cut to its length, and appends go on there', async () => {
+  const files = systemFiles(await scratchDir(), '')
+  for (const [length, text] of [[0, 'whole, torn'] as const, [5, '!'] as const]) {
+    const file = await files.openToAppend('wal/1', length)
+    await file.append(Buffer.from(text))
+    await file.close()
+  }
+  expect(String(await files.read('wal/1'))).toBe('whole!')
+  expect((await files.readRanges('wal/1', [{ from: 4, length: 9 }])).map(String)).toEqual(['e!'])
+})
+
+test('a checkpoint is one batch that LevelDB is told to sync, and its folder is synced too', async () => {
+  const directory = await scratchDir()
+  const rig = await start(directory)
+  const probe = new ClassicLevel(await scratchDir())
+  await probe.open()
+  const prototype = Object.getPrototypeOf(probe.batch()) as { _write(options: object): Promise<void> }
+  await probe.close()
+  const write = vi.spyOn(prototype, '_write')
+  const synced = await watchSyncs()
+  await rig.do(...Array.from({ length: 5000 }, (_, at) => command.set(`/${at}`, 'v')))
+  await rig.save()
+  expect(write.mock.calls).toEqual([[{ sync: true }]])
+  expect(synced).toContain(statSync(join(directory, 'db', 'store', 'keys-1')).ino)
+})
+
+test.each(['EPERM', 'EISDIR'])('Windows alone may answer the sync of a folder with %s', async (code) => {
+  const folder = await scratchDir()
+  vi.spyOn(await handlePrototype(), 'sync').mockRejectedValue(Object.assign(new Error(code), { code }))
+  await expect(syncFolder(folder, 'win32')).resolves.toBeUndefined()
+  await expect(syncFolder(folder, 'linux')).rejects.toMatchObject({ code })
+})
+
+test('other failures to sync a folder count on Windows too', async () => {
+  const folder = await scratchDir()
+  await expect(syncFolder(join(folder, 'none'), 'win32')).rejects.toMatchObject({ code: 'ENOENT' })
+  vi.spyOn(await handlePrototype(), 'sync').mockRejectedValue(Object.assign(new Error('EIO'), { code: 'EIO' }))
+  await expect(syncFolder(folder, 'win32')).rejects.toMatchObject({ code: 'EIO' })
 })

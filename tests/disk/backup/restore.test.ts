@@ -4,11 +4,8 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { type RestoreOptions, restore } from '../../../src/disk/backup/restore.ts'
 import { Database } from '../../../src/disk/database.ts'
-import { restoreStore } from '../../../src/disk/load-store.ts'
 import { initialMemberId } from '../../../src/replica/bootstrap.ts'
-import { readRaftState } from '../../../src/replica/driver.ts'
-import type { RaftState } from '../../../src/replica/raft-rows.ts'
-import type { StateMachine } from '../../../src/store/state-machine.ts'
+import type { MemberState } from '../../../src/replica/disk.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { command, type StoreRig, ttl } from '../../support/store-rig.ts'
@@ -25,12 +22,12 @@ async function options(fill: (rig: StoreRig) => void, clockMs?: number): Promise
 }
 
 /** What a member finds when it starts there. */
-async function started(dataDir: string): Promise<{ readonly raft: RaftState; readonly store: StateMachine }> {
+async function started(dataDir: string): Promise<MemberState> {
   const disk = await Database.open(dataDir)
   try {
-    const raft = await readRaftState(disk)
-    if (raft === undefined) throw new Error('there are no raft rows')
-    return { raft, store: (await restoreStore(disk)).stateMachine }
+    const state = await disk.load()
+    if (state === undefined) throw new Error('there is no state')
+    return state
   } finally {
     await disk.close()
   }

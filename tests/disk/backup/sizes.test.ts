@@ -6,13 +6,13 @@ import { expect, test } from 'vitest'
 import { readContents, rebuildContents } from '../../../src/disk/backup/contents.ts'
 import { OPTIONS } from '../../../src/server/config/options.ts'
 import { Section } from '../../../src/store/rows.ts'
-import { stageSnapshot } from '../../../src/store/snapshot.ts'
-import { FakeDisk } from '../../support/fake-disk.ts'
+import { receiveState } from '../../../src/store/snapshot.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { command } from '../../support/store-rig.ts'
 
 const MIB = 1024 * 1024
+const NOWHERE = { add: async () => {} }
 
 async function* once(...pieces: readonly Buffer[]): AsyncGenerator<Buffer> {
   yield* pieces
@@ -36,7 +36,7 @@ test.each([
   ['marks', claim(Section.marks, 0, MIB), 'impossible size'],
   ['a row of no kind', claim(0x7a, 1, MIB), 'unknown kind'],
 ])('too much for %s is refused before its first byte', async (_, bytes, why) => {
-  await expect(stageSnapshot(new FakeDisk(), 2, once(bytes))).rejects.toThrow(why)
+  await expect(receiveState(once(bytes), NOWHERE)).rejects.toThrow(why)
 })
 
 test('a row of more events than any member writes is refused before they are counted', async () => {
@@ -44,7 +44,7 @@ test('a row of more events than any member writes is refused before they are cou
   value[0] = 1
   value.writeUInt32BE(200_000, 1)
   const stream = once(claim(Section.events, 8, value.length), Buffer.alloc(8), value)
-  await expect(stageSnapshot(new FakeDisk(), 2, stream)).rejects.toThrow('impossible number of events')
+  await expect(receiveState(stream, NOWHERE)).rejects.toThrow('impossible number of events')
 })
 
 test('the largest value passes, also in an event with the previous one', async () => {
@@ -65,7 +65,7 @@ test('a damaged file is refused before any row of it is unpacked', async () => {
   const file = join(await scratchDir(), 'x.snap')
   await writeFile(file, bytes.fill(0, bytes.length - 32))
   let batches = 0
-  const disk = { write: async () => void ++batches, clearRange: async () => {} }
+  const disk = { add: async () => void ++batches }
   await expect(readContents(file, disk)).rejects.toMatchObject({ code: 'MUSTER_BACKUP_DAMAGED' })
   expect(batches).toBe(0)
 })

@@ -1,21 +1,14 @@
-/** The format of the ring: what is written is read, and nothing else is. */
+/** The ring of format 2: what was written is read, and nothing else is. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { BLOCK_BYTES, bytesInRing, readSectors, SECTOR_BYTES, SectorWriter } from '../../../src/disk/ring/sectors.ts'
+import { readSectors } from '../../../src/disk/formats/ring.ts'
 import type { Row } from '../../../src/store/rows.ts'
+import { BLOCK_BYTES, SECTOR_BYTES, writeBatch as write } from './old-writer.ts'
 
 const FILE_BYTES = 16 * BLOCK_BYTES
 
 function put(value: Buffer): Row {
   return { type: 'put', key: Buffer.from('x'), value }
-}
-
-/** Writes a batch into `file`, from memory that holds something else. */
-function write(file: Buffer, rows: readonly Row[], count: number, position: number): number {
-  const memory = new Uint8Array(FILE_BYTES).fill(0xa5)
-  const bytes = new SectorWriter(memory).write(rows, count, position)
-  file.set(memory.subarray(0, bytes), position)
-  return bytes
 }
 
 const someBytes = fc.tuple(fc.nat(1100), fc.nat(255)).map(([length, step]) => {
@@ -26,14 +19,13 @@ const someRow: fc.Arbitrary<Row> = fc.oneof(
   someBytes.map((key): Row => ({ type: 'del', key })),
 )
 
-test('batches come back as they were written, in whole blocks and in the order of their counts', () => {
+test('batches come back as they were written, in the order of their counts', () => {
   const someRows = fc.array(someRow, { minLength: 1, maxLength: 8 })
   fc.assert(
     fc.property(someRows, someRows, (later, earlier) => {
       const file = Buffer.alloc(FILE_BYTES)
       const bytes = write(file, later, 8, 0)
       write(file, earlier, 7, bytes)
-      expect([bytes, bytes % BLOCK_BYTES]).toEqual([bytesInRing(later), 0])
       const batches = [
         { count: 7, rows: earlier },
         { count: 8, rows: later },

@@ -1,16 +1,16 @@
 /** When the mark of synced writes reaches its file. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { MARK_FILE, readMark, SyncMark } from '../../src/disk/sync-mark.ts'
-import { scratchDir } from '../support/scratch.ts'
+import { MARK_FILE, readMark, SyncMark } from '../../../src/disk/wal/sync-mark.ts'
+import { scratchDir } from '../../support/scratch.ts'
 
 const [QUICK_MS, SLOW_MS] = [0.2, 20]
 
 test('after a quick sync the mark is in its file before anything else happens, in its two places by turns', async () => {
   const folder = await scratchDir()
-  const mark = await SyncMark.open(folder, undefined)
+  const mark = await SyncMark.open(folder)
   for (const count of [1, 2, 3]) {
     mark.note(count, QUICK_MS)
     const place = readFileSync(join(folder, MARK_FILE)).subarray((count % 2) * 512)
@@ -21,10 +21,23 @@ test('after a quick sync the mark is in its file before anything else happens, i
 
 test.each([QUICK_MS, SLOW_MS])('counts that come while another thread writes one are not lost (%d ms)', async (ms) => {
   const folder = await scratchDir()
-  const mark = await SyncMark.open(folder, undefined)
+  const mark = await SyncMark.open(folder)
   mark.note(1, SLOW_MS)
   mark.note(2, ms)
   mark.note(3, ms)
   await mark.close()
   expect(await readMark(folder)).toEqual({ count: 3, place: 0 })
+})
+
+test('a place that has changed leaves the other, and with both changed the mark says nothing', async () => {
+  const folder = await scratchDir()
+  const mark = await SyncMark.open(folder)
+  for (const count of [1, 2]) mark.note(count, QUICK_MS)
+  mark.sync()
+  await mark.close()
+  const path = join(folder, MARK_FILE)
+  writeFileSync(path, readFileSync(path).fill(0xff, 3, 4))
+  expect(await readMark(folder)).toEqual({ count: 1, place: 1 })
+  writeFileSync(path, readFileSync(path).fill(0xff, 515, 516))
+  expect(await readMark(folder)).toBeUndefined()
 })
