@@ -1,6 +1,6 @@
 /**
- * What processes cost, as the kernel counts it: processor time from /proc/PID/stat, resident memory from /proc/PID/statm.
- * Linux only, like the numbers that the benchmark is compared with.
+ * What processes cost, as the kernel counts it: processor time from /proc/PID/stat, resident memory from /proc/PID/statm,
+ * writes from /proc/PID/io. Linux only, like the numbers that the benchmark is compared with.
  */
 import { readFileSync } from 'node:fs'
 
@@ -17,6 +17,11 @@ export function cpuMicros(pids: readonly number[]): number {
 export function residentBytes(pid: number): number {
   const pages = readFileSync(`/proc/${pid}/statm`, 'utf8').split(' ')[1]
   return Number(pages) * PAGE_BYTES
+}
+
+/** Bytes that one process has sent to the disk, in whole pages. The file system's own journal is not among them. */
+export function writtenBytes(pid: number): number {
+  return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])
 }
 
 function ticksOf(pid: number): number {

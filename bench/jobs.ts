@@ -2,13 +2,22 @@
 import type { Job, Row } from './row.ts'
 import { bulkJob } from './rows/bulk.ts'
 import { failoverJobs } from './rows/failover.ts'
-import { freshJob, requestJobs } from './rows/requests.ts'
+import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
 import { startJob } from './rows/start.ts'
 import { ttlJob } from './rows/ttl.ts'
 import { watchJob } from './rows/watch.ts'
 
 /** What can be measured. */
-export const JOBS: readonly Job[] = [...requestJobs, watchJob, ttlJob, freshJob, startJob, bulkJob, ...failoverJobs]
+export const JOBS: readonly Job[] = [
+  ...requestJobs,
+  watchJob,
+  ttlJob,
+  ...longValueJobs,
+  freshJob,
+  startJob,
+  bulkJob,
+  ...failoverJobs,
+]
 
 /** The rows of all jobs. */
 export const ROWS: readonly Row[] = JOBS.flatMap((job) => job.rows)

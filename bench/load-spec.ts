@@ -8,7 +8,7 @@ export interface LoadSpec {
   readonly method: 'PUT' | 'GET' | 'mixed'
   readonly connections: number
   readonly seconds: number
-  /** Requests go round over so many keys. */
+  /** Requests go round over so many keys. 0: each names a new one. */
   readonly keys: number
   /** `flat`: `/v2/keys/bench/N`. `nested`: `/v2/keys/bulk/N/1000/N`, which only our worker can do. */
   readonly layout: 'flat' | 'nested'
@@ -17,8 +17,10 @@ export interface LoadSpec {
   readonly query: string
   /** The header of that name; missing: none is sent. */
   readonly authorization?: string
-  /** The body of each PUT, instead of a value of `valueBytes`. `random`: values of that length which cannot be compressed. */
+  /** The body of each PUT, instead of a value of `valueBytes`. */
   readonly form?: string
+  /** Each request has a connection of its own. */
+  readonly closes?: boolean
   /** Ends after so many operations and not by the time. Only our worker can do this. */
   readonly operationsMax?: number
 }

@@ -2,7 +2,6 @@
  * Our load generator, a process of its own: closed loops on undici, one connection each. Used where wrk is missing, and
  * wherever a number of operations is asked for instead of a time. Prints one line of JSON.
  */
-import { randomBytes } from 'node:crypto'
 import { performance } from 'node:perf_hooks'
 import process from 'node:process'
 import { Client } from 'undici'
@@ -15,12 +14,12 @@ const KEYS_PER_DIRECTORY = 1000
 
 const spec = JSON.parse(process.argv[2] ?? '') as LoadSpec
 const { authorization } = spec
-const read = { method: 'GET', headers: authorization === undefined ? {} : { authorization } }
-const write = {
-  method: 'PUT',
-  headers: { ...read.headers, ...FORM_HEADERS },
-  body: spec.form ?? formOf(fillerOf(spec.valueBytes)),
+const read = {
+  method: 'GET',
+  headers: authorization === undefined ? {} : { authorization },
+  reset: spec.closes ?? false,
 }
+const write = { ...read, method: 'PUT', headers: { ...read.headers, ...FORM_HEADERS } }
 const latenciesMs: number[] = []
 let started = 0
 let errors = 0
@@ -57,9 +56,8 @@ async function loop(): Promise<void> {
   await client.close()
 }
 
-function nextWrite(): typeof write {
-  if (spec.form !== 'random') return write
-  return { ...write, body: formOf(randomBytes(spec.valueBytes).toString('base64url').slice(0, spec.valueBytes)) }
+function nextWrite(): typeof write & { readonly body: string } {
+  return { ...write, body: spec.form ?? formOf(fillerOf(spec.valueBytes)) }
 }
 
 function mayStart(): boolean {
@@ -67,6 +65,7 @@ function mayStart(): boolean {
 }
 
 function pathOf(at: number): string {
+  if (spec.keys === 0) return `/v2/keys/bench/${process.pid}-${at}${spec.query}`
   const key = at % spec.keys
   const path = spec.layout === 'flat' ? `bench/${key}` : `bulk/${Math.floor(key / KEYS_PER_DIRECTORY)}/${key}`
   return `/v2/keys/${path}${spec.query}`

@@ -29,7 +29,6 @@ export class OpenWriter {
   /** Turns left out because too many writes were under way. */
   skipped = 0
   readonly #targets: readonly { readonly member: ClusterMember; readonly pool: Pool }[]
-  readonly #value = fillerOf(VALUE_BYTES)
   readonly #timer: NodeJS.Timeout
   #started = 0
   #underWay = 0
@@ -74,7 +73,7 @@ export class OpenWriter {
       this.#underWay -= 1
       this.writes.push({ member, beganMs, endedMs: performance.now(), end })
     }
-    put(`${member.clientUrl}/v2/keys/bench/${this.#started % KEYS}`, this.#value, undefined, pool).then(
+    put(`${member.clientUrl}/v2/keys/bench/${this.#started % KEYS}`, fillerOf(VALUE_BYTES), undefined, pool).then(
       (status) => note(status < 300 ? 'written' : 'refused'),
       () => note('lost'),
     )

@@ -12,8 +12,6 @@ export interface BenchOptions {
   readonly wanted: ReadonlySet<string>
   /** Whether the run only checks that every row works. */
   readonly quick: boolean
-  /** Of writes to a cluster that rows share, before the first of them. */
-  readonly settleSeconds: number
   readonly jsonFile: string | undefined
 }
 
@@ -21,6 +19,8 @@ export interface BenchOptions {
 export const FULL_EFFORT: Effort = {
   seconds: 5,
   warmUpSeconds: 3,
+  // V8 has compiled the write path by then, and the heap has its lasting size.
+  settleSeconds: 10,
   watchers: 1000,
   bulkKeys: 100_000,
   ttlKeys: 100,
@@ -31,14 +31,12 @@ export const FULL_EFFORT: Effort = {
 const QUICK_EFFORT: Effort = {
   seconds: 1,
   warmUpSeconds: 1,
+  settleSeconds: 1,
   watchers: 100,
   bulkKeys: 2000,
   ttlKeys: 20,
   failovers: 1,
 }
-
-/** V8 has compiled the write path by then, and the heap has its lasting size. */
-const SETTLE_SECONDS = 10
 
 const ROUNDS_MAX = 1000
 const SECONDS_MAX = 600
@@ -91,7 +89,6 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
     effort: quick ? { ...QUICK_EFFORT, seconds } : { ...FULL_EFFORT, seconds, warmUpSeconds: Math.min(3, seconds) },
     wanted: wantedRows(values.only, rowNames),
     quick,
-    settleSeconds: quick ? 1 : SETTLE_SECONDS,
     jsonFile: values.json,
   }
 }

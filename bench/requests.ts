@@ -1,6 +1,7 @@
 /**
  * Single requests of the benchmark's own process: small, patient, and never what is being measured by rate.
  */
+import { randomBytes } from 'node:crypto'
 import { Agent, type Dispatcher, request } from 'undici'
 
 /** Longer than etcd's own 7 s, so that its answer is seen and not our impatience. Milliseconds. */
@@ -47,7 +48,7 @@ export async function getSize(url: string): Promise<{ readonly status: number; r
   return { status: answer.statusCode, bytes }
 }
 
-/** A value of so many bytes that needs no escaping in a form or in JSON. */
+/** A new value of so many bytes that does not compress, and needs no escaping in a form or in JSON. */
 export function fillerOf(bytes: number): string {
-  return 'v'.repeat(bytes)
+  return randomBytes(bytes).toString('base64url').slice(0, bytes)
 }

@@ -43,6 +43,8 @@ export interface Effort {
   readonly seconds: number
   /** Of load before it, not measured. */
   readonly warmUpSeconds: number
+  /** Of writes to a new cluster, before its first row. */
+  readonly settleSeconds: number
   readonly watchers: number
   readonly bulkKeys: number
   readonly ttlKeys: number

@@ -84,7 +84,7 @@ export class Runner {
     if (running !== undefined) return running
     const cluster = await this.#start(at)
     this.#shared.set(at, cluster)
-    await settle(cluster, this.#workspace, this.#options.settleSeconds)
+    await settle(cluster, this.#workspace, this.#options.effort.settleSeconds)
     return cluster
   }
 
@@ -105,8 +105,8 @@ export class Runner {
 }
 
 /** How much was done, for the head of the table. */
-export function effortText({ effort, rounds, settleSeconds }: BenchOptions): string {
+export function effortText({ effort, rounds }: BenchOptions): string {
   const { seconds, warmUpSeconds, bulkKeys, watchers } = effort
-  const times = `${seconds} s each after ${warmUpSeconds} s of warm-up; shared clusters first settle for ${settleSeconds} s`
+  const times = `${seconds} s each after ${warmUpSeconds} s of warm-up; shared clusters first settle for ${effort.settleSeconds} s`
   return `${rounds} rounds, ${times}; ${bulkKeys} keys, ${watchers} watchers`
 }

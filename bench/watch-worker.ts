@@ -26,7 +26,6 @@ const DRAIN_MS_MAX = 10_000
 process.title = 'watchers'
 const spec = JSON.parse(process.argv[2] ?? '') as WatchSpec
 const { hostname, port } = new URL(spec.url)
-const body = formOf(fillerOf(spec.valueBytes))
 const client = new Client(spec.url, { pipelining: 1 })
 const errors: string[] = []
 const buffer = Buffer.allocUnsafe(256 * 1024)
@@ -120,6 +119,7 @@ function nextRead(): Promise<void> {
 }
 
 async function write(): Promise<void> {
+  const body = formOf(fillerOf(spec.valueBytes))
   const answer = await client.request({ method: 'PUT', path: KEY_PATH, headers: FORM_HEADERS, body })
   await answer.body.dump()
   if (answer.statusCode >= 300) errors.push(`a write was answered with ${answer.statusCode}`)

@@ -1,9 +1,9 @@
 /**
- * Rates and latencies of reads and writes: to the leader with 1, 64 and 256 connections, through a follower, and reads with
- * and without quorum.
+ * Rates and latencies of reads and writes: to the leader with 1, 64 and 256 connections, through a follower, with long values,
+ * and reads with and without quorum.
  */
 import type { Cluster } from '../cluster.ts'
-import { cpuMicros } from '../cpu.ts'
+import { cpuMicros, writtenBytes } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
 import type { Goal, Job, JobContext, Measure, Row, Sample } from '../row.ts'
@@ -19,8 +19,8 @@ interface Work {
   readonly connections: number
   readonly at: 'leader' | 'follower'
   readonly query: string
-  readonly form?: 'random'
-  readonly goals: { readonly rate?: number; readonly cpu?: number; readonly p50?: number; readonly p99?: number }
+  readonly load?: Partial<Pick<LoadSpec, 'valueBytes' | 'keys' | 'closes'>>
+  readonly goals: Readonly<Partial<Record<'rate' | 'cpu' | 'p50' | 'p99' | 'written', number>>>
 }
 
 const HALF = 0.5
@@ -35,16 +35,6 @@ const PUT_64: Work = {
 }
 const WORKS: readonly Work[] = [
   PUT_64,
-  {
-    name: 'putrandom64',
-    title: 'PUT of random values, 64',
-    method: 'PUT',
-    connections: 64,
-    at: 'leader',
-    query: '',
-    form: 'random',
-    goals: {},
-  },
   {
     name: 'put256',
     title: 'PUT, 256 connections',
@@ -91,6 +81,16 @@ const WORKS: readonly Work[] = [
     goals: { rate: 1.5, cpu: 0.6 },
   },
   {
+    name: 'getnew64',
+    title: 'GET, a new connection each, 64',
+    method: 'GET',
+    connections: 64,
+    at: 'leader',
+    query: '',
+    load: { closes: true },
+    goals: { rate: 1 },
+  },
+  {
     name: 'mixed64',
     title: '9 GETs to a PUT, 64',
     method: 'mixed',
@@ -109,6 +109,34 @@ const WORKS: readonly Work[] = [
     goals: { rate: 3 },
   },
 ]
+
+const LONG_WORKS: readonly Work[] = [
+  { ...PUT_64, name: 'put4k', title: 'PUT of 4 KiB, 64', load: { valueBytes: 4096 }, goals: { rate: 1.5, written: 4 } },
+  {
+    ...PUT_64,
+    name: 'put4knew',
+    title: 'PUT of 4 KiB to new keys, 64',
+    load: { valueBytes: 4096, keys: 0 },
+    goals: { written: 4 },
+  },
+  {
+    ...PUT_64,
+    name: 'put32k',
+    title: 'PUT of 32 KiB, 16',
+    connections: 16,
+    load: { valueBytes: 32_768 },
+    goals: { rate: 1 },
+  },
+]
+
+/** Each has a cluster of its own, whose heap and disk would weigh on other rows. */
+export const longValueJobs: readonly Job[] = LONG_WORKS.map((work) => ({
+  ...jobOf(work, true),
+  async run(context) {
+    await settle(context.cluster, context.workspace, context.effort.settleSeconds)
+    return [await run(work, context)]
+  },
+}))
 
 /** One job a row: each puts its load on a cluster that others use too. */
 export const requestJobs: readonly Job[] = WORKS.map((work) => jobOf(work, false))
@@ -129,9 +157,8 @@ function jobOf(work: Work, ownCluster: boolean): Job {
   return { rows: [row], ownCluster, run: async (context) => [await run(work, context)] }
 }
 
-function specOf({ method, connections, query, form }: Work, url: string, seconds: number): LoadSpec {
-  const values = { valueBytes: VALUE_BYTES, ...(form === undefined ? {} : { form }) }
-  return { url, method, connections, query, seconds, keys: KEYS, layout: 'flat', ...values }
+function specOf({ method, connections, query, load }: Work, url: string, seconds: number): LoadSpec {
+  return { url, method, connections, query, seconds, keys: KEYS, layout: 'flat', valueBytes: VALUE_BYTES, ...load }
 }
 
 async function run(work: Work, { cluster, workspace, effort }: JobContext): Promise<Sample> {
@@ -143,9 +170,11 @@ async function run(work: Work, { cluster, workspace, effort }: JobContext): Prom
   await runLoad(workspace, { ...spec, seconds: effort.warmUpSeconds })
   const before = cpuMicros(cluster.pids)
   const leaderBefore = cpuMicros([leader.pid])
+  const writtenBefore = writtenBytes(leader.pid)
   const result = await runLoad(workspace, spec)
   const cpu = cpuMicros(cluster.pids) - before
   const cpuOfLeader = cpuMicros([leader.pid]) - leaderBefore
+  const written = writtenBytes(leader.pid) - writtenBefore
   const errors: string[] = []
   if (result.errors > 0) errors.push(`${result.errors} of ${result.operations} requests failed`)
   if ((await cluster.leader()) !== leader) errors.push('the leader changed under load')
@@ -158,12 +187,19 @@ async function run(work: Work, { cluster, workspace, effort }: JobContext): Prom
       p999Ms: result.p999Ms,
       cpuMicros: cpu / result.operations,
       leaderCpuMicros: cpuOfLeader / result.operations,
+      writtenShare: written / (result.operations * spec.valueBytes),
     },
     errors,
   }
 }
 
-function measuresOf({ goals }: Work): readonly Measure[] {
+function measuresOf({ goals, load }: Work): readonly Measure[] {
+  const written: Measure = {
+    id: 'writtenShare',
+    label: 'bytes written/byte',
+    digits: 2,
+    ...(goals.written === undefined ? {} : { goal: { of: 'value', bound: 'max', limit: goals.written } }),
+  }
   return [
     { id: 'rate', label: 'operations/s', digits: 0, ...goal(goals.rate, 'min') },
     { id: 'p50Ms', label: 'p50 ms', digits: 2, ...goal(goals.p50, 'max') },
@@ -171,6 +207,7 @@ function measuresOf({ goals }: Work): readonly Measure[] {
     { id: 'p999Ms', label: 'p99.9 ms', digits: 2 },
     { id: 'cpuMicros', label: 'CPU us/operation', digits: 1, ...goal(goals.cpu, 'max') },
     { id: 'leaderCpuMicros', label: 'of which the leader', digits: 1 },
+    ...(load?.valueBytes === undefined ? [] : [written]),
   ]
 }
 

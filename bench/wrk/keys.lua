@@ -1,36 +1,47 @@
--- Requests for wrk: one method, or nine GETs to a PUT, over a round of keys, all built before the start. Prints one line of JSON at the end.
--- Arguments: method, number of keys, bytes of the value, query string, Authorization header, body of a PUT instead of a value. The
--- last three may be empty or missing. The body `random` stands for values of random letters, which change with each write.
+-- Requests for wrk: one method, or nine GETs to a PUT, over a round of keys. Prints one line of JSON at the end.
+-- Arguments: method, number of keys, bytes of the value, query string, Authorization header, body of a PUT instead of a value,
+-- Connection header. The last four may be empty. With 0 keys, each request names a new one.
+
+local LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
+-- Values are slices of so many random letters. That is far more than a compressor looks back.
+local POOL_BYTES = 1024 * 1024
+-- So that a write never brings the value that its key has.
+local ROUNDS = 2
 
 local requests, count, at = {}, 0, 0
+local build
 
--- Random values come again only after so many rounds over the keys.
-local RANDOM_ROUNDS = 8
-
-local function random_body(bytes)
+local function random_letters(bytes)
   local letters = {}
-  for i = 1, bytes do letters[i] = string.char(math.random(0, 1) * 32 + math.random(65, 90)) end
-  return 'value=' .. table.concat(letters)
+  for i = 1, bytes do
+    local n = math.random(#LETTERS)
+    letters[i] = LETTERS:sub(n, n)
+  end
+  return table.concat(letters)
 end
 
 function init(args)
-  local method, keys, bytes, query = args[1], tonumber(args[2]), tonumber(args[3]), args[4] or ''
-  local body = (args[6] or '') ~= '' and args[6] or 'value=' .. string.rep('v', bytes)
-  if (args[5] or '') ~= '' then wrk.headers['Authorization'] = args[5] end
-  local is_random = body == 'random'
-  count = is_random and keys * RANDOM_ROUNDS or keys
-  for i = 0, count - 1 do
-    if is_random then body = random_body(bytes) end
+  local method, keys, bytes, query, form = args[1], tonumber(args[2]), tonumber(args[3]), args[4], args[6]
+  if args[5] ~= '' then wrk.headers['Authorization'] = args[5] end
+  if args[7] ~= '' then wrk.headers['Connection'] = args[7] end
+  local pool = random_letters(POOL_BYTES + bytes)
+  local run = os.time()
+  build = function(i)
+    local path = '/v2/keys/bench/' .. (keys > 0 and i % keys or run .. '-' .. i) .. query
     local writes = method == 'PUT' or (method == 'mixed' and i % 10 == 0)
     wrk.headers['Content-Type'] = writes and 'application/x-www-form-urlencoded' or nil
-    requests[i] = wrk.format(writes and 'PUT' or 'GET', '/v2/keys/bench/' .. i % keys .. query, nil, writes and body or nil)
+    if not writes then return wrk.format('GET', path) end
+    local from = math.random(POOL_BYTES)
+    return wrk.format('PUT', path, nil, form ~= '' and form or 'value=' .. pool:sub(from, from + bytes - 1))
   end
+  -- Built before the start where they can be, so that wrk takes little of the machine.
+  count = keys * ROUNDS
+  for i = 0, count - 1 do requests[i] = build(i) end
 end
 
 function request()
   at = at + 1
-  if at >= count then at = 0 end
-  return requests[at]
+  return count > 0 and requests[at % count] or build(at)
 end
 
 function done(summary, latency)
