@@ -8,7 +8,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { Listener } from '../routing/request-listener.ts'
+
+type Listener = (request: IncomingMessage, response: ServerResponse) => void
 
 interface Waiting {
   readonly request: IncomingMessage
