@@ -67,14 +67,15 @@ for (let index = Math.max(2, last - KEYS + 1); index <= last; index += 1) {
     throw new Error(`entry ${index} of ${last} is not there`)
 }
 console.log('open')
-let saving: Promise<void> | undefined
+let isSaving = false
 for (let index = last + 1; ; index += 1) {
   const entry = entryAt(index)
   await disk.write({ facts: { hardState: { term: 1, vote: undefined, commitIndex: index } }, entries: [entry] }, true)
   console.log(index)
   store.apply(entry, decodeCommand(entry.data))
-  if (index % CHECKPOINT_ENTRIES !== 0) continue
-  saving ??= saveAndTrim(index % WHOLE_ENTRIES === 0).then(() => {
-    saving = undefined
+  if (index % CHECKPOINT_ENTRIES !== 0 || isSaving) continue
+  isSaving = true
+  void saveAndTrim(index % WHOLE_ENTRIES === 0).then(() => {
+    isSaving = false
   })
 }
