@@ -9,7 +9,7 @@ import { syncFolder } from '../../platform/sync-folder.ts'
 import { ANY_KEY, dataDamaged, diskFailed } from '../errors.ts'
 import type { Table } from '../files.ts'
 import { roomOf } from '../usage.ts'
-import { CURRENT, namesIn, type Place } from './verify.ts'
+import { CURRENT, namesIn, type Place, readCurrent } from './verify.ts'
 
 export type LevelDb = ClassicLevel<Buffer, Buffer>
 
@@ -52,8 +52,9 @@ export function levelAt({ directory, folder }: Place, options: OpenOptions): Lev
 
 export async function openTable(place: Place, isNew: boolean): Promise<Table> {
   const { directory, folder } = place
-  if (!isNew && !(await namesIn(place)).includes(CURRENT)) {
-    throw dataDamaged(directory, { file: join(folder, CURRENT), what: 'it is missing', missing: ANY_KEY })
+  if (!isNew && (await readCurrent(place, await namesIn(place))) === undefined) {
+    const what = 'it is missing, or names no file'
+    throw dataDamaged(directory, { file: join(folder, CURRENT), what, missing: ANY_KEY })
   }
   const part = Math.floor(((await roomOf(directory))?.allBytes ?? Number.POSITIVE_INFINITY) * WRITE_BUFFER_PART)
   const writeBufferSize = Math.max(WRITE_BUFFER_BYTES_MIN, Math.min(WRITE_BUFFER_BYTES_MAX, part))

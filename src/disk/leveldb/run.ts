@@ -86,9 +86,10 @@ export class Run {
     this.#file = undefined
   }
 
-  /** Damage gets the `path` of its table, as errors of the system have it. */
+  /** Damage gets the `path` of its table. The system names it when an open fails, and not when a read does. */
   #named(error: unknown): unknown {
-    return error instanceof FieldError ? Object.assign(error, { path: this.#path }) : error
+    const isOfFile = error instanceof FieldError || (error instanceof Error && 'syscall' in error)
+    return isOfFile ? Object.assign(error, { path: this.#path }) : error
   }
 
   #open(block: Block): Buffer {

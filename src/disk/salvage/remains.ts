@@ -86,6 +86,6 @@ async function readLog(files: Files): Promise<{ facts: Facts; entries: Entry[]; 
     facts = withChanges(facts, record.facts)
     addEntries(entries, record.entries)
   }
-  const isCut = ((await files.readMark(WAL_FOLDER)) ?? 0) >= (next ?? 1)
+  const isCut = next === undefined || ((await files.readMark(WAL_FOLDER)) ?? 0) >= next
   return { facts, entries, holes: holes + Number(isCut) }
 }
