@@ -1,35 +1,54 @@
-/** Reading all rows from the tables of a database shows what LevelDB itself would, whatever was written over, deleted and merged before. */
+/** Reading all rows from the files of a table shows what LevelDB itself would, whatever was written over, deleted and merged before. */
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { Database } from '../../src/disk/database.ts'
+import type { Files } from '../../src/disk/files.ts'
 import { FieldError } from '../../src/disk/leveldb/fields.ts'
+import { levelAt } from '../../src/disk/leveldb/level-table.ts'
 import { unsnap } from '../../src/disk/leveldb/snappy.ts'
-import { keyAfter, type Row } from '../../src/store/rows.ts'
+import { systemFiles } from '../../src/disk/system-files.ts'
+import type { Row } from '../../src/store/rows.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 type Entry = readonly [key: string, value: string]
 
-async function scanned(disk: Database): Promise<readonly Entry[] | undefined> {
-  const rows: Entry[] = []
-  const isAll = await disk.scan((row) => rows.push([row.key().toString('latin1'), row.value().toString('latin1')]))
-  return isAll ? rows : undefined
+const FOLDER = 'keys-1'
+
+async function scanned(files: Files): Promise<readonly Entry[]> {
+  const found: Entry[] = []
+  const flaw = await files.readTable(FOLDER, (rows, from, to) => {
+    for (let at = from; at < to; at += 1) {
+      const row = rows.span(at)
+      found.push([row.key().toString('latin1'), row.value().toString('latin1')])
+    }
+  })
+  expect(flaw).toBeUndefined()
+  return found
 }
 
-/** What a view shows of all that `scanned` sees. */
-async function viewed(disk: Database): Promise<readonly Entry[]> {
-  const view = disk.view()
-  const rows: Entry[] = []
-  for (let from: Buffer = Buffer.from('g'); ; ) {
-    const entries = await view.entries(from, Buffer.from([255]), { limit: 1000 })
-    const last = entries.at(-1)
-    if (last === undefined) break
-    for (const [key, value] of entries) rows.push([key.toString('latin1'), value.toString('latin1')])
-    from = keyAfter(last[0])
+/** What LevelDB shows. Opening it moves the journal into a table. */
+async function viewed(directory: string): Promise<readonly Entry[]> {
+  await using db = levelAt({ directory, folder: FOLDER }, { createIfMissing: false })
+  return (await db.iterator().all()).map(([key, value]) => [key.toString('latin1'), value.toString('latin1')])
+}
+
+/** A table that was opened once for each life, and given its batches. Those of the last life are in the journal. */
+async function written(lives: readonly (readonly (readonly Row[])[])[]): Promise<{ directory: string; files: Files }> {
+  const directory = await scratchDir()
+  const files = systemFiles(directory, '')
+  for (const [life, batches] of lives.entries()) {
+    const table = await files.openTable(FOLDER, life === 0)
+    for (const batch of batches) {
+      for (const row of batch) {
+        if (row.type === 'put') table.put(row.key, row.value)
+        else table.del(row.key)
+      }
+      await table.write()
+    }
+    await table.close()
   }
-  await view.close()
-  return rows
+  return { directory, files }
 }
 
 /** Few and similar keys, so that many are written again; some longer than any room; values from nothing to many blocks. */
@@ -53,78 +72,40 @@ const ROW: fc.Arbitrary<Row> = fc.oneof(
   { weight: 1, arbitrary: fc.record({ type: fc.constant('del' as const), key: KEY.map(Buffer.from) }) },
 )
 
-test('a scan shows what a view does', async () => {
+test('a scan shows what LevelDB does', async () => {
   const lives = fc.array(fc.array(fc.array(ROW, { maxLength: 40 }), { maxLength: 8 }), { minLength: 1, maxLength: 6 })
   await fc.assert(
     fc.asyncProperty(lives, async (batches) => {
-      const directory = await scratchDir()
-      for (const life of batches) {
-        const disk = await Database.open(directory)
-        for (const batch of life) await disk.write(batch, true)
-        await disk.close()
-      }
-      const disk = await Database.open(directory)
-      try {
-        expect(await scanned(disk)).toEqual(await viewed(disk))
-      } finally {
-        await disk.close()
-      }
+      const { directory, files } = await written(batches)
+      expect(await scanned(files)).toEqual(await viewed(directory))
     }),
     { numRuns: 10 },
   )
 })
 
 test('tables that were merged into deeper levels are read in the order of their keys', async () => {
-  const directory = await scratchDir()
-  const lives = 6
-  for (let life = 0; life < lives; life += 1) {
-    const disk = await Database.open(directory)
-    for (let batch = 0; batch < 30; batch += 1) {
-      const rows = Array.from({ length: 200 }, (_, at): Row => {
-        const number = (batch * 200 + at) * 7919 + life
-        const key = Buffer.from(`n${number % 20_011}`)
-        return number % 9 === 0 ? { type: 'del', key } : { type: 'put', key, value: Buffer.alloc(1000, `${number} `) }
-      })
-      await disk.write(rows, true)
-    }
-    await disk.close()
+  const rowOf = (number: number): Row => {
+    const key = Buffer.from(`n${number % 20_011}`)
+    return number % 9 === 0 ? { type: 'del', key } : { type: 'put', key, value: Buffer.alloc(1000, `${number} `) }
   }
-  const disk = await Database.open(directory)
-  const rows = await scanned(disk)
-  expect(rows?.length).toBeGreaterThan(5_000)
-  expect(rows).toEqual(await viewed(disk))
-  await disk.close()
+  const batchOf = (life: number): Row[] => Array.from({ length: 6000 }, (_, at) => rowOf(at * 7919 + life))
+  const { directory, files } = await written(Array.from({ length: 6 }, (_, life) => [batchOf(life)]))
+  const rows = await scanned(files)
+  expect(rows.length).toBeGreaterThan(5_000)
+  expect(rows).toEqual(await viewed(directory))
 })
 
-test('there is no scan behind a write, whose rows are in no table yet', async () => {
-  const directory = await scratchDir()
-  const disk = await Database.open(directory)
-  // What makes a database new is a write, too.
-  expect(await scanned(disk)).toBeUndefined()
-  await disk.close()
-  const again = await Database.open(directory)
-  expect(await scanned(again)).toEqual([])
-  await again.write([{ type: 'put', key: Buffer.from('na'), value: Buffer.from('1') }], false)
-  expect(await scanned(again)).toBeUndefined()
-  await again.close()
-})
-
-test('a table that changed or went behind the checks is no reason to leave out rows', async () => {
-  const directory = await scratchDir()
-  const first = await Database.open(directory)
-  await first.write([{ type: 'put', key: Buffer.from('na'), value: Buffer.from('1') }], true)
-  await first.close()
-  const disk = await Database.open(directory)
-  const folder = join(directory, 'db')
-  const [table = ''] = (await readdir(folder)).filter((name) => name.endsWith('.ldb'))
-  const path = join(folder, table)
+test('a table that changed or went is no reason to leave out rows', async () => {
+  const { directory, files } = await written([[[{ type: 'put', key: Buffer.from('na'), value: Buffer.from('1') }]], []])
+  const [table = ''] = (await readdir(join(directory, FOLDER))).filter((name) => name.endsWith('.ldb'))
+  const path = join(directory, FOLDER, table)
+  const refusal = { code: 'MUSTER_DATA_DAMAGED', damage: { file: join(FOLDER, table) } }
   await writeFile(path, Buffer.alloc((await stat(path)).size))
-  await expect(scanned(disk)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
+  await expect(scanned(files)).rejects.toMatchObject(refusal)
   await rm(path)
-  expect(await scanned(disk)).toBeUndefined()
+  await expect(scanned(files)).rejects.toMatchObject(refusal)
   await mkdir(path)
-  await expect(scanned(disk)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
-  await disk.close()
+  await expect(scanned(files)).rejects.toMatchObject(refusal)
 })
 
 test('what is no packed block is refused, and read no further than it goes', () => {

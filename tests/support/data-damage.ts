@@ -1,17 +1,29 @@
 /**
- * Data directories as a killed member leaves them, and what a bad disk does to them.
+ * A member that is alone, on a real data directory and without ports: the disk, the replica and the scrub of a server.
  *
- * Owns: making one with everything in it that a store writes, copying it, single faults chosen by a seed. Leaves to others: what a start on it
- * should come to.
+ * Owns: its lives, with bounds so small that few writes make every kind of file, and what it shows of its state. Leaves to others: the
+ * damage (`random-damage.ts`), and what should come of it.
  */
-import { cp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
 import { Database } from '../../src/disk/database.ts'
-import { readMark } from '../../src/disk/sync-mark.ts'
-import type { DiskEntry } from '../../src/store/ports.ts'
-import { keyAfter, type Row } from '../../src/store/rows.ts'
-import { eventually } from './eventually.ts'
-import { command, StoreRig } from './store-rig.ts'
+import { serverConfig } from '../../src/entry/server-settings.ts'
+import { bootstrap } from '../../src/replica/bootstrap.ts'
+import type { Disk, MemberState } from '../../src/replica/disk.ts'
+import { Driver } from '../../src/replica/driver.ts'
+import { Replica } from '../../src/replica/replica.ts'
+import { loneRoster, UNNAMED } from '../../src/replica/roster.ts'
+import { saveState, seatFacts } from '../../src/replica/save-state.ts'
+import type { WriteAnswer } from '../../src/replica/waiters.ts'
+import { systemClock } from '../../src/server/clock.ts'
+import { Scrub } from '../../src/server/health/scrub.ts'
+import { replicaSettings } from '../../src/server/start/settings.ts'
+import type { Command } from '../../src/store/command.ts'
+import { takeNodes } from '../../src/store/cut.ts'
+import type { Event } from '../../src/store/event.ts'
+import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../src/store/options.ts'
+import { receiveState } from '../../src/store/snapshot.ts'
+import type { StateMachine } from '../../src/store/state-machine.ts'
+import { RecordedLog } from './peer-members.ts'
+import { command } from './store-rig.ts'
 
 /** Numbers from 0 up to, but not including, 1, that a seed decides. */
 export type Random = () => number
@@ -30,102 +42,205 @@ export function below(random: Random, end: number): number {
   return Math.floor(random() * end)
 }
 
-export interface Written {
-  /** As the kill left it. To be copied, not opened. */
-  readonly directory: string
-  /** Everything that was acknowledged. */
-  readonly rows: string
-  readonly digest: string
+/** Text that does not compress, so that it stands in the files as it is. */
+export function noise(random: Random, length: number): string {
+  const bytes = Buffer.alloc(length).map(() => below(random, 256))
+  return Buffer.from(bytes).toString('base64url').slice(0, length)
 }
 
-export interface Life {
-  /** Synced writes, each of a few keys. */
-  readonly writes: number
-  readonly valueBytes: number
+export interface Bounds {
+  readonly segmentBytes: number
+  /** Entries from one checkpoint to the next. */
+  readonly checkpointEntries: number
+  /** Entries that the log keeps. */
+  readonly logEntries: number
 }
 
-/** Lives one life after the other in `directory`, each ended by a kill, and keeps a copy of the files as the last one left them. */
-export async function writeLives(directory: string, lives: readonly Life[], random: Random): Promise<Written> {
-  const rig = new StoreRig()
-  let at = 0
-  for (const [life, { writes, valueBytes }] of lives.entries()) {
-    const disk = await Database.open(directory)
-    for (let write = 0; write < writes; write += 1) {
-      const value = String.fromCharCode(97 + below(random, 26)).repeat(1 + below(random, valueBytes))
-      rig.do(command.set(`/keys/${below(random, 200)}`, value))
-      rig.do(command.post('/queue', value.slice(0, 20)))
-      const log: Row = {
-        type: 'put',
-        key: Buffer.from(`rp${String(at++).padStart(6, '0')}`),
-        value: Buffer.from(value),
-      }
-      await disk.write([...rig.store.drainRows(), log], true)
+const BOUNDS: Bounds = { segmentBytes: 8 * 1024, checkpointEntries: 40, logEntries: 10_000 }
+const CONFIG = serverConfig({}, 'unused', { client: 1, peer: 2 })
+
+/** Every node of the users with its indexes, and the index of the store. */
+export function contentOf(store: StateMachine): readonly string[] {
+  const nodes = [...takeNodes(store.tree)].filter(([path]) => path.startsWith('/'))
+  const lines = nodes.map(([path, node]) => `${path} ${node?.createdIndex} ${node?.modifiedIndex} ${node?.value}`)
+  return [...lines.sort(), `index ${store.storeIndex}`]
+}
+
+/** The keys of the users with their values. */
+export function valuesOf(store: StateMachine): ReadonlyMap<string, string> {
+  const values = new Map<string, string>()
+  for (const [path, node] of takeNodes(store.tree)) {
+    if (path.startsWith('/') && node?.value !== undefined) values.set(path, node.value)
+  }
+  return values
+}
+
+export class LoneMember {
+  readonly disk: Database
+  readonly log: RecordedLog
+  readonly replica: Replica
+  readonly scrub: Scrub
+  /** Those of the writes of this life. */
+  readonly events: Event[] = []
+  readonly #driver: Driver
+  #isKilled = false
+  #fatal: Error | undefined
+  #ending: Promise<void> | undefined
+  #passEnded = (): void => {}
+
+  private constructor(disk: Database, log: RecordedLog, state: MemberState, options: StoreOptions, bounds: Bounds) {
+    this.disk = disk
+    this.log = log
+    const alive = (): Disk => {
+      if (this.#isKilled) throw new Error('killed')
+      return disk
     }
-    const rows = await allRows(disk)
-    if (life < lives.length - 1) {
-      await disk.close()
-      continue
-    }
-    // Nobody waits for the mark. Once it is there, the files are what a kill leaves.
-    const folder = join(directory, 'db')
-    let count = -1
-    await eventually('a mark that stands still', async () => {
-      const before = count
-      count = (await readMark(folder))?.count ?? -1
-      return before === count
+    const driver = new Driver({
+      disk: {
+        get facts() {
+          return disk.facts
+        },
+        write: (write, sync) => alive().write(write, sync),
+        checkpoint: (checkpoint) => alive().checkpoint(checkpoint),
+        stage: (keepsHistory) => disk.stage(keepsHistory),
+        holdHistory: () => disk.holdHistory(),
+        renewLog: () => disk.renewLog(),
+      },
+      tickMs: 20,
+      storeOptions: options,
+      onFatal: (error) => {
+        if (!this.#isKilled) this.#fatal = error
+        this.replica.stop()
+      },
     })
-    const copy = `${directory}.killed`
-    await cp(directory, copy, { recursive: true })
-    await disk.close()
-    return { directory: copy, rows, digest: rig.store.digest() }
-  }
-  throw new RangeError('at least one life')
-}
-
-/** Every row that a disk shows, as one text. */
-export async function allRows(disk: Database): Promise<string> {
-  const view = disk.view()
-  const found: DiskEntry[] = []
-  try {
-    for (let from: Buffer = Buffer.from('g'); ; ) {
-      const entries = await view.entries(from, Buffer.from([0xff]), { limit: 1000 })
-      const last = entries.at(-1)
-      if (last === undefined) break
-      found.push(...entries)
-      from = keyAfter(last[0])
+    const settings = replicaSettings(CONFIG, state.raft.identity.memberId, Number.POSITIVE_INFINITY, 2 ** 32)
+    const replica = new Replica({
+      settings: {
+        ...settings,
+        log: { ...settings.log, entriesMax: bounds.logEntries },
+        checkpoint: { ...settings.checkpoint, entries: bounds.checkpointEntries },
+        // A busy machine must not end its office, or a request.
+        ...{ awayMsMax: 600_000, requestMsMax: 600_000 },
+      },
+      ...{ restored: state.raft, store: state.store, roster: rosterOf(state) },
+      transport: { send: () => {}, setRemotes: () => {} },
+      ...{ clock: systemClock, log, firstSeq: systemClock.wallMs() * 100, wake: driver.wake },
+    })
+    const alarms: Pick<Replica['alarms'], 'raise' | 'clear'> = {
+      raise: (code, text) => {
+        replica.alarms.raise(code, text)
+        this.#passEnded()
+      },
+      clear: (code) => {
+        replica.alarms.clear(code)
+        this.#passEnded()
+      },
     }
-  } finally {
-    await view.close()
+    const pace = { restMs: 3_600_000, bytesPerSecond: Number.POSITIVE_INFINITY }
+    this.scrub = new Scrub({ disk, driver, replica: { alarms, store: state.store }, log, pace })
+    this.replica = replica
+    this.#driver = driver
   }
-  return found.map(([key, value]) => `${key.toString('latin1')}=${value.toString('latin1')}`).join('\n')
+
+  /**
+   * Resolves when all of the log is applied. A directory without data is founded.
+   *
+   * @throws StoreError as a start does.
+   */
+  static async start(directory: string, given: Partial<Bounds> = {}): Promise<LoneMember> {
+    const bounds = { ...BOUNDS, ...given }
+    const log = new RecordedLog()
+    const disk = await Database.open(directory, { log, segmentBytes: bounds.segmentBytes })
+    const options = { history: { ...HISTORY_LIMITS_DEFAULT, memoryEventsMax: 16 }, historyReader: disk }
+    let member: LoneMember
+    try {
+      member = new LoneMember(disk, log, (await disk.load(options)) ?? (await found(disk, options)), options, bounds)
+    } catch (error) {
+      await disk.close()
+      throw error
+    }
+    member.#driver.start(member.replica)
+    member.scrub.begin()
+    const refused = await new Promise((done) => member.replica.quorumRead(done))
+    if (refused !== undefined)
+      throw new Error(`it does not serve: ${JSON.stringify(refused)}`, { cause: member.#fatal })
+    return member
+  }
+
+  get store(): StateMachine {
+    return this.replica.store
+  }
+
+  /** Writes that must succeed. Those of one call share a record of the log. */
+  async do(...commands: readonly Command[]): Promise<void> {
+    const asked = commands.map((one) => new Promise<WriteAnswer>((done) => this.replica.write(one, done)))
+    for (const answer of await Promise.all(asked)) {
+      if (!answer.ok) throw this.#fatal ?? new Error(`refused: ${JSON.stringify(answer)}`)
+      this.events.push(answer.event)
+    }
+  }
+
+  /** So many records, each of a few writes: new keys, keys that are written again, and deletions. */
+  async work(records: number, valueBytes: number, random: Random): Promise<void> {
+    for (let record = 0; record < records; record += 1) {
+      const key = (): string => `/keys/${below(random, 5)}/${below(random, 20)}`
+      const value = (): string => noise(random, 1 + below(random, valueBytes))
+      const third = key()
+      const last = random() < 0.5 ? command.remove(third) : command.set(key(), value())
+      await this.do(command.set(key(), value()), command.post('/queue', value()), command.set(third, value()), last)
+    }
+  }
+
+  /** Resolves when a checkpoint holds all that was written. */
+  checkpoint(): Promise<void> {
+    return new Promise((done) => this.replica.requestCheckpoint(done))
+  }
+
+  /** Resolves when a pass of the scrub has ended, with its repairs. */
+  async pass(): Promise<void> {
+    const ended = new Promise<void>((done) => {
+      this.#passEnded = done
+    })
+    this.scrub.hurry()
+    await ended
+    if (this.#fatal !== undefined) throw this.#fatal
+  }
+
+  /** What another member makes of a snapshot of this one. */
+  async snapshot(): Promise<StateMachine> {
+    return receiveState((await this.#driver.openState()).chunks, { add: async () => {} })
+  }
+
+  /** Ends without a last checkpoint. */
+  kill(): Promise<void> {
+    this.#isKilled = true
+    return this.stop()
+  }
+
+  stop(): Promise<void> {
+    this.#ending ??= this.#end()
+    return this.#ending
+  }
+
+  /** A turn that failed was told to whoever waited for it. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.kill().catch(() => {})
+  }
+
+  async #end(): Promise<void> {
+    await this.#driver.stop()
+    await this.scrub.stop()
+    await this.disk.close()
+    if (this.#fatal !== undefined) throw this.#fatal
+  }
 }
 
-/** Does what a bad disk, or a bad copy, may do to the files in `folder`. @returns it in words. */
-export async function damage(folder: string, random: Random): Promise<string> {
-  const names = (await readdir(folder)).sort()
-  const pick = (): string => join(folder, names[below(random, names.length)] as string)
-  const path = pick()
-  const kind = random()
-  if (kind < 0.1) {
-    await rm(path)
-    return `removed ${path}`
-  }
-  if (kind < 0.25) {
-    const { size } = await stat(path)
-    const left = below(random, size + 1)
-    await truncate(path, left)
-    return `cut ${path} from ${size} to ${left}`
-  }
-  const first = await flip(path, random)
-  return kind < 0.75 ? first : `${first}, ${await flip(random() < 0.5 ? path : pick(), random)}`
+function rosterOf({ raft }: MemberState) {
+  return loneRoster(UNNAMED, raft.identity.memberId, 'd15c')
 }
 
-async function flip(path: string, random: Random): Promise<string> {
-  const bytes = await readFile(path)
-  if (bytes.length === 0) return `nothing in ${path}`
-  const at = below(random, bytes.length)
-  const bit = below(random, 8)
-  bytes[at] = (bytes[at] as number) ^ (1 << bit)
-  await writeFile(path, bytes)
-  return `changed bit ${bit} of byte ${at} in ${path}`
+async function found(disk: Database, options: StoreOptions): Promise<MemberState> {
+  const state = bootstrap([{ name: 'default', peerUrls: ['http://127.0.0.1:2'] }], 'default', 'test', options)
+  await saveState(disk, state, seatFacts(rosterOf(state)))
+  return state
 }

@@ -1,7 +1,7 @@
 /** LevelDB's log format: what LevelDB writes is read, a tear is told from a change, and the sums are right. */
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Level } from 'level'
+import { ClassicLevel } from 'classic-level'
 import { describe, expect, test } from 'vitest'
 import { crc32c, masked } from '../../../src/disk/leveldb/crc32c.ts'
 import { readLogFile } from '../../../src/disk/leveldb/log-file.ts'
@@ -12,7 +12,7 @@ const BLOCK_BYTES = 32_768
 /** The file that LevelDB writes for some batches, one row each, with values of so many bytes. */
 async function journalOf(sizes: readonly number[]): Promise<Buffer> {
   const folder = await scratchDir()
-  const level = new Level(folder)
+  const level = new ClassicLevel(folder)
   for (const [at, size] of sizes.entries()) await level.put(`key${at}`, 'v'.repeat(size))
   await level.close()
   const name = (await readdir(folder)).find((each) => each.endsWith('.log')) ?? ''

@@ -1,39 +1,43 @@
 /** Rows laid over a scan give what writing them would. */
+
+import { ClassicLevel } from 'classic-level'
 import fc from 'fast-check'
-import { Level } from 'level'
 import { expect, test } from 'vitest'
+import type { TableFile } from '../../../src/disk/leveldb/run.ts'
 import { scanTables } from '../../../src/disk/leveldb/scan.ts'
-import { liveRuns } from '../../../src/disk/leveldb/verify.ts'
+import { namesIn, readCurrent, readManifestFile, runsOf } from '../../../src/disk/leveldb/verify.ts'
 import type { TakeRows } from '../../../src/store/row-block.ts'
 import type { Row } from '../../../src/store/rows.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 /** Few, and often the beginning of one another. */
 const KEY = fc.string({ unit: fc.constantFrom('a', 'b', 'é'), minLength: 1, maxLength: 3 })
-const SECTION_MAX = 'b'.charCodeAt(0)
 
 function bytes(text: string): Buffer {
   return Buffer.from(text, 'latin1')
 }
 
 function wantedOf(rows: ReadonlyMap<string, string>): (readonly [string, string])[] {
-  return [...rows].filter(([key]) => key.charCodeAt(0) <= SECTION_MAX).sort(([a], [b]) => (a < b ? -1 : 1))
+  return [...rows].sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
 /** Tables that hold `keys`, each written twice, in two lives of a database. */
-async function tablesOf(keys: readonly string[]): Promise<Awaited<ReturnType<typeof liveRuns>>> {
+async function tablesOf(keys: readonly string[]): Promise<readonly (readonly TableFile[])[]> {
   const directory = await scratchDir()
   // Each start writes a table of what the life before has left.
   for (const values of [['older'], ['old', 'stored'], []]) {
-    const db = new Level<Buffer, string>(directory, { keyEncoding: 'buffer' })
+    const db = new ClassicLevel<Buffer, string>(directory, { keyEncoding: 'buffer' })
     await db.open()
     await db.batch(values.flatMap((value) => keys.map((key) => ({ type: 'put' as const, key: bytes(key), value }))))
     await db.close()
   }
-  return liveRuns({ directory, folder: '' })
+  const place = { directory, folder: '' }
+  const names = await namesIn(place)
+  const { manifest } = await readManifestFile(place, (await readCurrent(place, names)) ?? '')
+  return runsOf(place, manifest, names)
 }
 
-test('later rows win, deletions hide, keys stay in order, and later sections are left out', async () => {
+test('later rows win, deletions hide, and keys stay in order', async () => {
   const storedKeys = ['a', 'aa', 'ab', 'abé', 'aéb', 'b', 'bb', 'bba', 'bé', 'é', 'éa']
   const runs = await tablesOf(storedKeys)
   await fc.assert(
@@ -51,7 +55,7 @@ test('later rows win, deletions hide, keys stay in order, and later sections are
           seen.push([row.key().toString('latin1'), String(row.value())])
         }
       }
-      await scanTables(runs, take, { newer, sectionMax: SECTION_MAX })
+      await scanTables(runs, take, { newer })
       expect(seen).toEqual(wantedOf(model))
     }),
     { numRuns: 300 },

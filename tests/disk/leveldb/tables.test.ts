@@ -3,44 +3,29 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { TableFile } from '../../../src/disk/leveldb/run.ts'
-import { scanTables } from '../../../src/disk/leveldb/scan.ts'
-import { checkFiles, liveRuns, type Place } from '../../../src/disk/leveldb/verify.ts'
+import { readLevel } from '../../../src/disk/leveldb/read.ts'
+import { checkFiles, namesIn, readCurrent, readManifestFile, runsOf } from '../../../src/disk/leveldb/verify.ts'
 import { NODE } from '../../support/child.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 import { openSmallLevel } from '../../support/small-level.ts'
 
 type Entry = readonly [key: Buffer, value: Buffer]
 
-interface Scan {
-  readonly runs: readonly (readonly TableFile[])[]
-  readonly scanned: readonly Entry[]
-}
-
-async function scan(place: Place): Promise<Scan> {
-  const scanned: Entry[] = []
-  try {
-    const runs = await liveRuns(place)
-    await scanTables(runs, (rows, from, to) => {
-      for (let at = from; at < to; at += 1)
-        scanned.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
-    })
-    return { runs, scanned }
-  } catch (error) {
-    // Tables were merged twice meanwhile: that comes to an end.
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return scan(place)
-    throw error
-  }
-}
-
-/** Opens what a killed process left, and reads it both ways while LevelDB merges tables. */
+/** Reads what a killed process left, from its files and then through LevelDB. */
 async function compare(directory: string): Promise<{ readonly runs: number; readonly tables: number }> {
   const place = { directory, folder: 'db' }
   expect(await checkFiles(place, false)).toEqual({ isNew: false, mendings: [] })
+  const scanned: Entry[] = []
+  const flaw = await readLevel(place, (rows, from, to) => {
+    for (let at = from; at < to; at += 1)
+      scanned.push([Buffer.from(rows.span(at).key()), Buffer.from(rows.span(at).value())])
+  })
+  expect(flaw).toBeUndefined()
+  const names = await namesIn(place)
+  const { manifest } = await readManifestFile(place, (await readCurrent(place, names)) ?? '')
+  const runs = runsOf(place, manifest, names)
   const db = await openSmallLevel(directory)
-  const hold = db.keys()
   try {
-    const { runs, scanned } = await scan(place)
     const shown = await db.iterator().all()
     expect(scanned.length).toBe(shown.length)
     // `toEqual` takes minutes for so many bytes.
@@ -51,7 +36,6 @@ async function compare(directory: string): Promise<{ readonly runs: number; read
     expect(differs).toBe(-1)
     return { runs: runs.length, tables: Math.max(...runs.map((tables) => tables.length)) }
   } finally {
-    await hold.close()
     await db.close()
   }
 }

@@ -1,85 +1,136 @@
-/** Tables are read again while the member runs: damage is an alarm, and merging tables is none. */
-import { randomBytes } from 'node:crypto'
-import { readdir, readFile, writeFile } from 'node:fs/promises'
+/** Data are read again while the member runs: damage is mended from memory, an alarm is the last resort, and merging tables is neither. */
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { Database } from '../../../src/disk/database.ts'
 import { Metrics } from '../../../src/platform/metrics.ts'
+import { Alarms } from '../../../src/replica/alarms.ts'
 import { Scrub } from '../../../src/server/health/scrub.ts'
-import type { Row } from '../../../src/store/rows.ts'
+import type { Damage } from '../../../src/store/errors.ts'
+import { StateMachine } from '../../../src/store/state-machine.ts'
+import { contentOf, LoneMember, noise, seeded } from '../../support/data-damage.ts'
 import { eventually } from '../../support/eventually.ts'
+import { RecordedLog } from '../../support/peer-members.ts'
+import { filesOf, flipBit, flipIn } from '../../support/random-damage.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { command } from '../../support/store-rig.ts'
 
-interface Rig {
-  readonly disk: Database
-  readonly folder: string
-  readonly alarms: string[]
-  readonly warnings: unknown[]
-  /** The two counts. */
-  counts(): Promise<readonly number[]>
-}
-
-async function start(): Promise<Rig> {
+/** A running member with 300 keys in a table. Its LevelDB is closed, since it has written no checkpoint in this life. */
+async function start() {
   const directory = await scratchDir()
-  const first = await Database.open(directory)
-  const rows = Array.from(
-    { length: 3000 },
-    (_, at): Row => ({
-      type: 'put',
-      key: Buffer.from(`x${at}`),
-      value: Buffer.from(`${Math.sin(at)}`.repeat(20)),
-    }),
-  )
-  await first.write(rows, true)
-  await first.close()
-  const disk = await Database.open(directory)
-  const alarms: string[] = []
-  const warnings: unknown[] = []
-  const metrics = new Metrics({ ofProcess: false })
-  const scrub = new Scrub({
-    directory,
-    alarms: { raise: (code, text) => alarms.push(`${code} ${text}`) },
-    log: { debug: () => {}, info: () => {}, warn: (about) => warnings.push(about), error: () => {} },
-    pace: { restMs: 1, bytesPerSecond: 1e9 },
-  })
-  scrub.measure(metrics)
-  onTestFinished(async () => {
-    await scrub.stop()
-    await disk.close()
-  })
-  const counts = async (): Promise<readonly number[]> => {
-    const text = await metrics.text()
-    return [...text.matchAll(/^muster_disk_\w+ (\d+)$/gm)].map((match) => Number(match[1]))
+  const random = seeded(1)
+  const values = Array.from({ length: 300 }, () => noise(random, 256))
+  for (const writes of [values.map((value, at) => command.set(`/keep/${at}`, value)), [command.set('/other')]]) {
+    const life = await LoneMember.start(directory)
+    await life.do(...writes)
+    await life.stop()
   }
-  return { disk, folder: join(directory, 'db'), alarms, warnings, counts }
+  const member = await LoneMember.start(directory)
+  onTestFinished(() => member.kill())
+  const metrics = new Metrics({ ofProcess: false })
+  member.scrub.measure(metrics)
+  /** Bytes that were checked, and passes that found damage. */
+  const counts = async (): Promise<readonly number[]> =>
+    [...(await metrics.text()).matchAll(/^muster_disk_\w+ (\d+)$/gm)].map((match) => Number(match[1]))
+  const expectWholeRestart = async (): Promise<void> => {
+    const content = contentOf(member.store)
+    await member.kill()
+    await using again = await LoneMember.start(directory)
+    expect(again.disk.needsRepair).toBe(false)
+    expect(contentOf(again.store)).toEqual(content)
+  }
+  return { directory, member, value: values[100] ?? '', counts, expectWholeRestart }
 }
 
-test('a block that changes while the member runs is an alarm that names the file', async () => {
-  const { folder, alarms, counts } = await start()
-  await eventually('a whole pass', async () => ((await counts())[0] ?? 0) > 0)
-  expect(alarms).toEqual([])
-  const table = (await readdir(folder)).find((name) => name.endsWith('.ldb')) ?? ''
-  const bytes = await readFile(join(folder, table))
-  bytes[1000] = (bytes[1000] as number) ^ 4
-  await writeFile(join(folder, table), bytes, { flag: 'r+' })
-  const alarm = await eventually('an alarm', () => alarms[0])
-  expect(alarm).toMatch(/^MUSTER_DATA_DAMAGED db\/\d+\.ldb has changed on the disk \(the block at byte \d+ is not what/)
-  expect((await counts())[1]).toBeGreaterThan(0)
+test.each([
+  ['table', /^db\/store\/keys-1\/\d+\.ldb$/],
+  ['segment', /^db\/store\/wal\/.*\.wal$/],
+] as const)('a %s that changes is named, and written anew from memory', async (kind, file) => {
+  const { directory, member, value, counts, expectWholeRestart } = await start()
+  await member.pass()
+  expect(await counts()).toEqual([expect.toSatisfy((bytes: number) => bytes > 200_000), 0])
+  await flipIn(directory, kind, value)
+  await member.pass()
+  expect(member.log.matching('error', 'written anew from memory')).toMatchObject([
+    { fields: { file: expect.stringMatching(file), what: expect.stringMatching(/is not what was written/) } },
+  ])
+  expect(member.replica.alarms.list()).toEqual([])
+  expect((await counts())[1]).toBe(1)
+  await expectWholeRestart()
 })
 
-test('tables that come and go while others are read are no damage', async () => {
-  const { disk, folder, alarms, warnings, counts } = await start()
-  const before = new Set(await readdir(folder))
-  // 24 MB that cannot be compressed, so that LevelDB merges tables and deletes the old ones.
-  for (let at = 0; at < 80; at += 1) {
-    const value = randomBytes(300_000)
-    await disk.write([{ type: 'put', key: Buffer.from(`x${at % 7}`), value }], true)
+test('a row that is gone stays damage when a merge has given the loss good checksums', async () => {
+  const { directory, member, expectWholeRestart } = await start()
+  // The first key of a block stands there whole. The byte behind it says that the row holds a value.
+  const path = join(directory, (await filesOf(directory, 'table'))[0] ?? '')
+  const whole = /\/keep\/\d+/.exec((await readFile(path)).toString('latin1').slice(10_000))
+  await flipBit(path, 10_000 + (whole?.index ?? 0) + (whole?.[0].length ?? 0))
+  await member.do(command.set('/keep/new'))
+  await member.checkpoint()
+  await member.disk.compact()
+  expect(contentOf(await member.snapshot())).toEqual(contentOf(member.store))
+  await member.pass()
+  expect(member.log.matching('error', 'written anew from memory')).toMatchObject([
+    { fields: { what: expect.stringMatching(/^it has \d+ keys and directories, and had \d+$/) } },
+  ])
+  await expectWholeRestart()
+})
+
+test('a checkpoint that LevelDB cannot open is written anew without the scrub', async () => {
+  const { directory, member, expectWholeRestart } = await start()
+  await flipIn(directory, 'current', 'MANIFEST')
+  await member.do(command.set('/keep/new'))
+  await member.checkpoint()
+  expect(member.log.matching('warn', 'the checkpoint is damaged')).toHaveLength(1)
+  await expectWholeRestart()
+})
+
+test('damaged past events are given up: one snapshot fails, and keys are not harmed', async () => {
+  const { directory, member, value } = await start()
+  await flipIn(directory, 'history', value)
+  await expect(member.snapshot()).rejects.toThrow(/past events up to index \d+ are damaged/)
+  expect(member.store.history.clearedTo).toBeGreaterThan(100)
+  expect(contentOf(await member.snapshot())).toEqual(contentOf(member.store))
+  await member.pass()
+  expect(member.replica.alarms.list()).toEqual([])
+})
+
+test('files that come and go while others are read are no damage', async () => {
+  const { member, counts } = await start()
+  const random = seeded(2)
+  let isWriting = true
+  const passes = (async () => {
+    while (isWriting) await member.pass()
+  })()
+  for (let round = 0; round < 10; round += 1) {
+    await member.work(12, 2000, random)
+    await member.disk.compact()
   }
-  await eventually('merged tables', async () => {
-    const now = await readdir(folder)
-    return [...before].some((name) => name.endsWith('.ldb') && !now.includes(name))
+  isWriting = false
+  await passes
+  expect(member.log.lines.filter(({ level }) => level === 'warn' || level === 'error')).toEqual([])
+  expect((await counts())[1]).toBe(0)
+})
+
+test('damage that outlasts its repairs is an alarm that names the file, until a pass finds none', async () => {
+  let damage: Damage | undefined = { file: 'db/store/wal/SYNCED', what: 'it is missing', missing: '' }
+  let repairs = 0
+  const log = new RecordedLog()
+  const alarms = new Alarms(log)
+  const scrub = new Scrub({
+    disk: { needsRepair: false, verify: async () => ({ damage, lostTo: 0 }) },
+    driver: { repair: async () => void repairs++ },
+    replica: { alarms, store: new StateMachine() },
+    log,
   })
-  const [checked = 0] = await counts()
-  await eventually('another pass', async () => ((await counts())[0] ?? 0) > checked)
-  expect([alarms, warnings]).toEqual([[], []])
+  scrub.begin()
+  onTestFinished(() => scrub.stop())
+  scrub.hurry()
+  expect(await eventually('an alarm', () => alarms.list()[0])).toMatchObject({
+    code: 'MUSTER_DATA_DAMAGED',
+    text: expect.stringMatching(/^db\/store\/wal\/SYNCED has changed on the disk \(it is missing\)/),
+  })
+  expect(repairs).toBe(3)
+  damage = undefined
+  scrub.hurry()
+  await eventually('its end', () => alarms.list().length === 0)
 })

@@ -1,15 +1,13 @@
 /** A member that is alone and finds damage: it stops, or goes on with what can be read, if its owner says so. */
-import { cp, mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
-import { BLOCK_BYTES } from '../../../src/disk/ring/sectors.ts'
 import { type EmbeddedServer, startServer } from '../../../src/entry/server.ts'
 import { bootstrap } from '../../../src/replica/bootstrap.ts'
-import { initialRows } from '../../../src/replica/raft-rows.ts'
-import { hasDirectWrites } from '../../support/direct-writes.ts'
+import { saveState } from '../../../src/replica/save-state.ts'
 import { randomFrom } from '../../support/fence-rig.ts'
-import { damageAtRandom } from '../../support/random-damage.ts'
+import { damageAtRandom, fingerprint, flipIn } from '../../support/random-damage.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const KEYS = 200
@@ -21,7 +19,7 @@ interface Killed {
   readonly clusterId: string
 }
 
-/** A data directory as a member leaves it that is killed after `KEYS` writes, half of them in a table. */
+/** A data directory as a member leaves it that is killed after `KEYS` writes, half of them in a checkpoint. */
 async function killed(): Promise<Killed> {
   const folder = await scratchDir()
   const live = join(folder, 'live')
@@ -51,27 +49,15 @@ async function countKeys(server: EmbeddedServer): Promise<number> {
   return leaves.length
 }
 
-/** Changes one bit among the last writes: in the ring, or in the journal on a system that has none. */
-async function damageLastWrites(dataDir: string): Promise<string> {
-  const names = await readdir(join(dataDir, 'db'))
-  const journal =
-    names
-      .filter((file) => file.endsWith('.log'))
-      .sort()
-      .at(-1) ?? ''
-  const hasRing = await hasDirectWrites()
-  const path = join(dataDir, 'db', hasRing ? 'RING' : journal)
-  const bytes = await readFile(path)
-  const at = hasRing ? (KEYS / 4) * BLOCK_BYTES : bytes.length >> 1
-  bytes[at] = (bytes[at] as number) ^ 4
-  await writeFile(path, bytes)
-  return path
+/** Changes one bit among the last writes, which only the log holds. */
+function damageLastWrites(dataDir: string): Promise<string> {
+  return flipIn(dataDir, 'last segment', 'value 101')
 }
 
 test('one changed bit: it names the file and the way on, and then loses one write of all', async () => {
   const { dataDir, clusterId } = await killed()
   const path = await damageLastWrites(dataDir)
-  const before = await readdir(join(dataDir, 'db'))
+  const before = await fingerprint(dataDir)
   const sentence = new RegExp(
     `may be missing: ${path}: .*Restore a backup.*is no backup.* or start it with --damaged-data=use`,
   )
@@ -79,7 +65,7 @@ test('one changed bit: it names the file and the way on, and then loses one writ
     code: 'MUSTER_DATA_DAMAGED',
     message: expect.stringMatching(sentence),
   })
-  expect(await readdir(join(dataDir, 'db'))).toEqual(before)
+  expect(await fingerprint(dataDir)).toEqual(before)
 
   const server = await startOn(dataDir, 'use')
   expect(await countKeys(server)).toBeGreaterThanOrEqual(KEYS - 1)
@@ -87,7 +73,9 @@ test('one changed bit: it names the file and the way on, and then loses one writ
   await server.client().set('/d0/0', 'value 0')
   await server.stop()
   const [kept = ''] = await readdir(join(dataDir, 'damaged'))
-  expect(await readdir(join(dataDir, 'damaged', kept))).toEqual(before)
+  const aside = await scratchDir()
+  await cp(join(dataDir, 'damaged', kept), join(aside, 'db'), { recursive: true })
+  expect(await fingerprint(aside)).toEqual(before)
   const again = await startOn(dataDir, 'stop')
   expect(await countKeys(again)).toBeGreaterThanOrEqual(KEYS - 1)
   expect(again.clusterId).toBe(server.clusterId)
@@ -120,11 +108,11 @@ test('a database that is gone is not taken for a first start, unless the owner s
 test('one of several is not made a cluster of its own by this, but by --force-new-cluster', async () => {
   const dataDir = await scratchDir()
   const names = ['default', 'b'].map((name, at) => ({ name, peerUrls: [`http://127.0.0.1:${at + 1}`] }))
-  const { raft, store } = bootstrap(names, 'default', 'test', {})
   const disk = await Database.open(dataDir)
-  await disk.write([...initialRows(raft), ...store.drainRows()], true)
+  await disk.load()
+  await saveState(disk, bootstrap(names, 'default', 'test', {}))
   await disk.close()
-  await rm(join(dataDir, 'db', 'SYNCED'))
+  await rm(join(dataDir, 'db', 'store', 'wal', 'SYNCED'))
   await expect(startOn(dataDir, 'use')).rejects.toThrow(/start it with --damaged-data=rejoin/)
   const server = await startOn(dataDir, 'use', true)
   expect(await server.client().members.list()).toHaveLength(1)

@@ -1,0 +1,84 @@
+/** What is made of damaged data: a key stays if its row, a past event or the log has a sound copy, and a deleted one stays deleted. */
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { mergeRemains } from '../../src/disk/salvage/merge.ts'
+import { readRemains } from '../../src/disk/salvage/remains.ts'
+import { EntryKind } from '../../src/raft/types.ts'
+import { decodeCommand } from '../../src/store/command-codec.ts'
+import { type Bounds, LoneMember, noise, seeded, valuesOf } from '../support/data-damage.ts'
+import { flipIn } from '../support/random-damage.ts'
+import { scratchDir } from '../support/scratch.ts'
+import { command } from '../support/store-rig.ts'
+
+/** A member that was stopped in order. Its table has 300 keys, of which one was written again and one deleted afterwards. */
+async function stopped(bounds: Partial<Bounds> = {}, valueBytes = 256) {
+  const directory = await scratchDir()
+  const random = seeded(1)
+  const first = await LoneMember.start(directory, bounds)
+  for (let from = 100; from < 400; from += 20) {
+    await first.do(
+      ...Array.from({ length: 20 }, (_, at) => command.set(`/keep/${from + at}`, noise(random, valueBytes))),
+    )
+  }
+  await first.stop()
+  const second = await LoneMember.start(directory, bounds)
+  await second.do(
+    command.set('/keep/201', 'written again'),
+    command.remove('/keep/202'),
+    command.post('/keep', 'posted'),
+  )
+  await second.stop()
+  const values = valuesOf(second.store)
+  const remove = (folder: string): Promise<void> => rm(join(directory, 'db', 'store', folder), { recursive: true })
+  return { directory, values, remove, value: values.get('/keep/200') ?? '' }
+}
+
+/** The keys that a member has once it has applied what salvage left in its log. */
+async function salvaged(directory: string): Promise<ReadonlyMap<string, string>> {
+  await expect(LoneMember.start(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
+  const remains = await readRemains(directory)
+  expect(remains.lost).toBeGreaterThan(0)
+  const { store, entries } = mergeRemains(remains, Date.now())
+  for (const entry of entries)
+    store.apply(entry, entry.kind === EntryKind.command ? decodeCommand(entry.data) : undefined)
+  return valuesOf(store)
+}
+
+test.each([256, 2000])('the history has the keys of a damaged block, with values of %i bytes', async (valueBytes) => {
+  const { directory, values, value } = await stopped({ logEntries: 16 }, valueBytes)
+  await flipIn(directory, 'table', value)
+  expect(await salvaged(directory)).toEqual(values)
+})
+
+test('the log has the keys of a damaged block', async () => {
+  const { directory, values, value, remove } = await stopped()
+  await flipIn(directory, 'table', value)
+  await remove('history')
+  expect(await salvaged(directory)).toEqual(values)
+})
+
+test('a log that reaches back to the founding has every key of a checkpoint that is gone', async () => {
+  const { directory, values, remove } = await stopped()
+  await remove('keys-1')
+  // The index of the store went with the checkpoint, and a key that was posted is named by that index.
+  const unnumbered = (keys: ReadonlyMap<string, string>) =>
+    new Map([...keys].map(([key, text]) => [key.replace(/\d{20}$/, 'posted'), text]))
+  expect(unnumbered(await salvaged(directory))).toEqual(unnumbered(values))
+})
+
+test('the checkpoint has every key of a log that is gone', async () => {
+  const { directory, values, remove } = await stopped()
+  await remove('wal')
+  expect(await salvaged(directory)).toEqual(values)
+})
+
+test('without any other copy, the keys of a damaged block are lost, and no others', async () => {
+  const { directory, values, value, remove } = await stopped({ logEntries: 16 })
+  await flipIn(directory, 'table', value)
+  await remove('history')
+  const kept = await salvaged(directory)
+  expect(kept.has('/keep/200')).toBe(false)
+  expect(kept.size).toBeGreaterThan(values.size - 20)
+  expect([...kept].filter(([key, text]) => values.get(key) !== text)).toEqual([])
+})
