@@ -54,9 +54,9 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'the roster is not written to the disk',
-    file: 'src/replica/members.ts',
-    find: 'if (roster !== undefined) rows.push(',
-    put: 'if (roster?.hadOlder === true) rows.push(',
+    file: 'src/replica/turn.ts',
+    find: 'if (roster !== undefined) facts.roster',
+    put: 'if (roster?.hadOlder === true) facts.roster',
     risks: 'data',
     test: 'tests/replica/roster.test.ts',
   },

@@ -1,8 +1,9 @@
 /** All bugs that `npm run mutants` puts in, one at a time, in the order of the table. */
 import { ADMISSION_BUGS } from './admission-bugs.ts'
 import type { Bug } from './bug.ts'
+import { DISK_BUGS } from './disk-bugs.ts'
 import { RAFT_BUGS } from './raft-bugs.ts'
 import { REPLICA_BUGS } from './replica-bugs.ts'
 import { STORE_BUGS } from './store-bugs.ts'
 
-export const BUGS: readonly Bug[] = [...RAFT_BUGS, ...REPLICA_BUGS, ...STORE_BUGS, ...ADMISSION_BUGS]
+export const BUGS: readonly Bug[] = [...RAFT_BUGS, ...REPLICA_BUGS, ...STORE_BUGS, ...DISK_BUGS, ...ADMISSION_BUGS]

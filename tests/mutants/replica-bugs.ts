@@ -1,12 +1,11 @@
-/** Bugs of what joins core and store: answers to clients, rows, snapshots, expiry, members that come and go. */
+/** Bugs of what joins core and store: answers to clients, checkpoints, snapshots, expiry, members that come and go. */
 import type { Bug } from './bug.ts'
 
 const REPLICA = 'src/replica/replica.ts'
 const DRIVER = 'src/replica/driver.ts'
 const WAITERS = 'src/replica/waiters.ts'
 const TURN = 'src/replica/turn.ts'
-const PAGES = 'src/replica/log-pages.ts'
-const ROWS = 'src/replica/raft-rows.ts'
+const CHECKPOINTS = 'src/replica/checkpoints.ts'
 const TIME_OF_TURNS = 'src/replica/turn-time.ts'
 const SNAPSHOTS = 'src/replica/snapshots.ts'
 const STEWARDSHIP = 'src/replica/learner-promotion.ts'
@@ -80,89 +79,67 @@ const ANSWERS: readonly Bug[] = [
 
 const DISK: readonly Bug[] = [
   {
-    name: 'what a turn promises leaves before the disk has its rows',
+    name: 'what a turn promises leaves before the disk has it',
     file: DRIVER,
-    find: 'if (writing !== undefined) await writing',
-    put: 'writing?.catch(() => {})',
+    find: 'if (write.sync) await writing',
+    put: 'writing.catch(() => {})',
     risks: 'data',
   },
   {
-    name: 'a vote is left out of its row',
-    file: ROWS,
-    find: "[state.term, state.vote ?? '', state.commitIndex]",
-    put: "[state.term, '', state.commitIndex]",
-    risks: 'data',
-    seenToo: 'tests/replica/raft-rows.test.ts',
-  },
-  {
-    name: 'the log is trimmed before the disk has what its entries did',
-    file: REPLICA,
-    find: '    for (const row of this.#store.drainRows()) rows.push(row)\n',
-    put: '    if (this.#store.undrainedEvents > 3) for (const row of this.#store.drainRows()) rows.push(row)\n',
-    risks: 'data',
-  },
-  {
-    name: 'one page too many is trimmed',
+    name: 'a vote is not written to the log',
     file: TURN,
-    find: '(this.#pageStarts[gone + 1] ?? this.#lastIndex + 1) <= start.index + 1',
-    put: '(this.#pageStarts[gone] ?? this.#lastIndex + 1) <= start.index + 1',
-    risks: 'data',
-  },
-  {
-    name: 'entries that were overwritten come back after a restart',
-    file: PAGES,
-    find: 'if (entry.index <= logStart || entry.index >= nextIndex) continue',
-    put: 'if (entry.index <= logStart || nextIndex < 0) continue',
-    risks: 'data',
-    seenToo: 'tests/replica/log-pages.test.ts',
-  },
-  {
-    name: 'pages that a new leader made void stay on the disk',
-    file: TURN,
-    find: '      this.#dropPagesFrom(first.index, rows)\n',
-    put: '',
+    find: 'facts.hardState = ready.hardState',
+    put: 'facts.hardState = { ...ready.hardState, vote: undefined }',
     risks: 'data',
     seenToo: 'tests/replica/turn.test.ts',
   },
   {
-    name: 'the row of the members is not written with the state',
-    file: REPLICA,
-    find: '    this.#logRows.membership(this.members.membership, rows)\n',
+    name: 'the log is trimmed beyond the checkpoint',
+    file: TURN,
+    find: 'keeper.trimTo(raft.heldIndex, checkpoints.savedIndex)',
+    put: 'keeper.trimTo(raft.heldIndex, store.appliedIndex)',
+    risks: 'data',
+    seenToo: 'tests/replica/turn.test.ts',
+  },
+  {
+    name: 'a checkpoint counts as soon as it is cut',
+    file: CHECKPOINTS,
+    find: '    this.#underWay += 1\n',
+    put: '    this.#underWay += 1\n    this.#savedIndex = cut.marks.appliedIndex\n',
+    risks: 'data',
+    seenToo: 'tests/replica/checkpoints.test.ts',
+  },
+  {
+    name: 'a checkpoint that failed is followed by one that has only the later changes',
+    file: CHECKPOINTS,
+    find: '      this.#needsWhole = true\n',
+    put: '',
+    risks: 'data',
+    test: 'tests/replica/checkpoints.test.ts',
+  },
+  {
+    name: 'the log goes on after a snapshot as if nothing lay between',
+    file: TURN,
+    find: '      facts.logStart = ready.snapshot\n',
     put: '',
     risks: 'data',
   },
   {
     name: 'a change of the members that counts already may be forgotten in a crash',
     file: REPLICA,
-    find: 'if (this.members.tellTransport()) this.#flusher.request(() => {})',
-    put: 'this.members.tellTransport()',
+    find: '    this.#flusher.request(() => {})\n    // A start judges by the checkpoint whether this member was removed, and whom to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
+    put: '',
     risks: 'data',
     seenToo: 'tests/replica/members.test.ts',
-  },
-  {
-    name: 'a damaged page of the log is believed',
-    file: PAGES,
-    find: 'value.readUInt32BE(end) === crc32(value.subarray(0, end))',
-    put: 'value.readUInt32BE(end) >= 0',
-    risks: 'data',
-    test: 'tests/replica/log-pages.test.ts',
   },
 ]
 
 const SENT_SNAPSHOTS: readonly Bug[] = [
   {
-    name: 'a snapshot lacks what was applied a moment before',
-    file: DRIVER,
-    find: '    await this.#flushed()\n    return openOutgoing',
-    put: '    return openOutgoing',
-    risks: 'progress',
-    seenToo: 'tests/replica/driver.test.ts',
-  },
-  {
-    name: 'a snapshot is staged over the rows of the one before',
-    file: DRIVER,
-    find: 'this.#nextGeneration++',
-    put: 'this.#nextGeneration',
+    name: 'a snapshot is staged over the state that counts',
+    file: 'src/disk/storage.ts',
+    find: '++this.#lastGeneration',
+    put: 'Math.max(1, this.#lastGeneration)',
     risks: 'data',
     seenToo: 'tests/sim/scenarios.test.ts',
   },
@@ -177,7 +154,7 @@ const SENT_SNAPSHOTS: readonly Bug[] = [
   {
     name: 'a snapshot names the members of the moment when it was offered',
     file: SNAPSHOTS,
-    find: 'term: appliedTerm, stampMs, membership }',
+    find: 'term: appliedTerm, stampMs, membership: state.membership }',
     put: 'term: appliedTerm, stampMs, membership: offer.snapshot.membership }',
     risks: 'data',
   },

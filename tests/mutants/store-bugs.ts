@@ -1,9 +1,8 @@
-/** Bugs of the store: keys, expiry, rows, watchers, and the database itself. */
+/** Bugs of the store: keys, expiry, rows, watchers. */
 import type { Bug } from './bug.ts'
 
 const MACHINE = 'src/store/state-machine.ts'
 const KEYSPACE = 'src/store/keyspace.ts'
-const DATABASE = 'src/disk/database.ts'
 const WATCH = 'src/store/watch.ts'
 
 const KEYS: readonly Bug[] = [
@@ -41,10 +40,10 @@ const KEYS: readonly Bug[] = [
     risks: 'data',
   },
   {
-    name: 'sweeping a removed directory deletes what was made there since',
+    name: 'the rows of a removed directory stay',
     file: KEYSPACE,
-    find: 'if (this.find(node.key) === undefined) gone(node.key)',
-    put: 'gone(node.key)',
+    find: 'this.#changed.removeBelow(node)',
+    put: 'this.#changed.bytes += 0',
     risks: 'data',
   },
   {
@@ -68,8 +67,8 @@ const ROWS: readonly Bug[] = [
   {
     name: 'directories that a write made on its way have no row',
     file: KEYSPACE,
-    find: '      this.#changed.set(made.key, made)\n',
-    put: '',
+    find: '      this.#came(made, undefined)\n',
+    put: '      this.#tally.bytes += nodeBytes(made)\n      this.proof.add(made)\n',
     risks: 'data',
   },
   {
@@ -111,9 +110,9 @@ const WATCHERS: readonly Bug[] = [
     risks: 'data',
   },
   {
-    name: 'events leave memory before their rows are drawn',
+    name: 'events leave memory before they are saved',
     file: 'src/store/history.ts',
-    find: '      if ((this.#events[this.#head] as Event).index > this.#drawnTo) return\n',
+    find: '      if ((this.#events[this.#head] as Event).index > this.#savedTo) return\n',
     put: '',
     risks: 'data',
     seenToo: 'tests/store/history.test.ts',
@@ -127,79 +126,4 @@ const WATCHERS: readonly Bug[] = [
   },
 ]
 
-const LEVEL: readonly Bug[] = [
-  {
-    name: 'LevelDB is not told to sync',
-    file: 'src/disk/level-writer.ts',
-    find: 'const SYNCED = { sync: true }',
-    put: 'const SYNCED = { sync: false }',
-    risks: 'data',
-    test: 'tests/disk/synced.test.ts',
-  },
-  {
-    name: 'batches of LevelDB overtake each other',
-    file: 'src/disk/level-writer.ts',
-    find: 'this.#stored = this.#stored.then(async () => {',
-    put: 'this.#stored = Promise.resolve().then(async () => {',
-    risks: 'data',
-    test: 'tests/disk/synced.test.ts',
-  },
-  {
-    name: 'batches overtake each other in the ring',
-    file: DATABASE,
-    find: 'const isNext = this.#syncedCount === this.#count',
-    put: 'const isNext = true',
-    risks: 'data',
-    test: 'tests/disk/ring/order.test.ts',
-  },
-  {
-    name: 'the ring is not synced',
-    file: 'src/disk/ring/ring-file.ts',
-    find: 'constants.O_DSYNC | ',
-    put: '',
-    risks: 'data',
-    test: 'tests/disk/ring/order.test.ts',
-  },
-  {
-    name: 'the ring overwrites what LevelDB does not have yet',
-    file: DATABASE,
-    find: '    await this.#otherHalfStored\n',
-    put: '',
-    risks: 'data',
-    test: 'tests/disk/ring/order.test.ts',
-  },
-  {
-    name: 'the count of a torn batch is used again',
-    file: 'src/disk/ring/replay.ts',
-    find: 'usedCount: Math.max(count, countMax)',
-    put: 'usedCount: count',
-    risks: 'data',
-    test: 'tests/disk/ring/replay.test.ts',
-  },
-  {
-    name: 'a batch that is missing in the ring counts as its end',
-    file: 'src/disk/ring/replay.ts',
-    find: 'if (countMax > count + 1)',
-    put: 'if (countMax < 0)',
-    risks: 'data',
-    test: 'tests/disk/ring/replay.test.ts',
-  },
-  {
-    name: 'a database that ends before the last synced write is served',
-    file: 'src/disk/data-directory.ts',
-    find: 'if (noted !== undefined && replay.count < noted.count)',
-    put: 'if (noted !== undefined && replay.count < 0)',
-    risks: 'data',
-    test: 'tests/disk/missing-files.test.ts',
-  },
-  {
-    name: 'a damaged record of a journal counts as its end',
-    file: 'src/disk/leveldb/journals.ts',
-    find: '    if (damagedAt !== undefined) return',
-    put: '    if (damagedAt === -1) return',
-    risks: 'data',
-    test: 'tests/disk/missing-files.test.ts',
-  },
-]
-
-export const STORE_BUGS: readonly Bug[] = [...KEYS, ...ROWS, ...WATCHERS, ...LEVEL]
+export const STORE_BUGS: readonly Bug[] = [...KEYS, ...ROWS, ...WATCHERS]
