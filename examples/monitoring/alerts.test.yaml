@@ -313,7 +313,7 @@ tests:
         exp_alerts:
           - exp_labels: { instance: m1, code: MUSTER_DATA_DAMAGED, job: muster, severity: critical }
             exp_annotations:
-              summary: Files of m1 have changed on its disk; it will not start on them again
+              summary: Files of m1 have changed on its disk; it may not start on them again
               runbook: docs/monitoring.md#musterdatadamaged
 
   - name: data that differ are not damaged

@@ -115,7 +115,7 @@ groups:
         expr: muster_alarm{job="muster", code="MUSTER_DATA_DAMAGED"} > 0
         labels: { severity: critical }
         annotations:
-          summary: Files of {{ $labels.instance }} have changed on its disk; it will not start on them again
+          summary: Files of {{ $labels.instance }} have changed on its disk; it may not start on them again
           runbook: docs/monitoring.md#musterdatadamaged
 
       - alert: MusterDataDiffers

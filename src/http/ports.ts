@@ -137,7 +137,7 @@ export interface AlarmView {
 export interface SavedState {
   /** The store index at which it stands. */
   readonly index: number
-  /** The file's bytes. Begin to read them in any case: a view of the disk is open until they end or are left. */
+  /** The file's bytes. Begin to read them in any case: past events are kept on the disk until they end or are left. */
   readonly bytes: AsyncIterable<Buffer>
 }
 

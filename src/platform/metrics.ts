@@ -171,8 +171,8 @@ class SyncMeter {
         'Time until entries and votes of one turn were on the disk.',
         [['', this.#durations]],
       ) +
-      // The log and the keys go to the disk in one batch. etcd writes them apart, so it has two names, and so have its alerts.
-      histogramText('etcd_disk_backend_commit_duration_seconds', 'The same: keys are written together with the log.', [
+      // etcd has two names, and so have its alerts. Here a write waits only for the log, so both show that.
+      histogramText('etcd_disk_backend_commit_duration_seconds', 'The same: a write waits for nothing but the log.', [
         ['', this.#durations],
       ])
     )

@@ -65,7 +65,7 @@ export class LargeProposals {
   /**
    * Whether the next may be appended by the leader of `term`.
    *
-   * @param writtenIndex Up to here entries are applied, and what they changed is on disk.
+   * @param writtenIndex Up to here entries are applied, and their turn is over.
    */
   isOpen(term: Term, nowMs: number, writtenIndex: Index): boolean {
     if (term !== this.#term) this.#begin(term)

@@ -53,7 +53,7 @@ export interface ReplicaParts {
   readonly removed?: () => void
 }
 
-/** A snapshot that is saved on disk under a generation of their own. */
+/** A snapshot that is saved on disk under a generation of its own. */
 export interface Staged {
   readonly generation: number
   readonly store: StateMachine

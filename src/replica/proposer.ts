@@ -27,7 +27,7 @@ export class Proposer {
     if (now !== undefined) this.#raft.step(now)
   }
 
-  /** Proposes what waits and may go now. @param writtenIndex Up to here entries are applied, and what they changed is on disk. */
+  /** Proposes what waits and may go now. @param writtenIndex Up to here entries are applied, and their turn is over. */
   propose(leads: boolean, nowMs: number, writtenIndex: Index): void {
     const large = this.proposeSmall(leads)
     if (leads) this.#proposeLarge(large, nowMs, writtenIndex)

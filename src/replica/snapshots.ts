@@ -1,8 +1,8 @@
 /**
  * Snapshots beside the turns: an image of the state to be sent, and one that is received.
  *
- * Owns: which state of this member a snapshot shows, under which offer a received one is handed to the core, and that nothing is left of one
- * that was not taken. Leaves to others: the bytes (store/snapshot.ts), carrying them (peer/), the switch itself (replica.ts, in one write).
+ * Owns: which state of this member a snapshot shows, under which offer a received one is handed to the core, and that one that
+ * was not taken is discarded. Leaves to others: the bytes (store/snapshot.ts), carrying them (peer/), the switch itself (replica.ts, in one write).
  */
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { Membership } from '../raft/types.ts'
@@ -60,7 +60,7 @@ export function outgoingOf(state: OpenState, offer: InstallSnapshot): OutgoingSn
 /**
  * Saves what arrives beside the state that counts, and offers it to the core.
  *
- * @returns whether the core took it. Rejects when the stream is damaged or cut short. Of what was not taken nothing is left.
+ * @returns whether the core took it. Rejects when the stream is damaged or cut short. What was not taken is discarded.
  */
 export async function stageIncoming(
   replica: Replica,

@@ -20,7 +20,7 @@ const LOOK_MS = 1_000
  * that disk and data had together within this time. Milliseconds.
  */
 const DIP_MS_MAX = 3_000
-/** The disk is looked at again after writes of this part of what is left: LevelDB writes each byte several times. */
+/** The disk is looked at again after writes of this part of what is left: a byte goes into the log, the checkpoint and perhaps the history. */
 const LOOK_PART = 1 / 16
 const LOOK_BYTES_MIN = 256 * 1024
 /** Compaction rests so many times as long as it took, and at least so long. Who waits for room waits for it. */

@@ -32,7 +32,7 @@ const SEGMENT_PART = 1 / 8
 /** Bytes of commands that may wait in this member. */
 const REQUEST_BYTES_MAX = 256 * 1024 * 1024
 /**
- * Large writes at a leader. 5 MB cost each member some 100 ms of its loop and 20 MB on its disk, and what comes meanwhile waits. With a rest of
+ * Large writes at a leader. 5 MB cost each member some 100 ms of its loop, and what comes meanwhile waits. With a rest of
  * twice that time most small writes meet none.
  */
 const LARGE: LargeBounds = {

@@ -38,7 +38,7 @@ export const TIMING_ROWS = {
     min: 1,
     max: 10_000_000,
     scope: 'member',
-    help: 'How many applied entries the log keeps for members that fall behind. A member that is further behind gets a snapshot. Too low: every hiccup takes a snapshot. Too high: more memory.',
+    help: 'How many applied entries the log keeps for members that fall behind. A member that is further behind gets a snapshot. Too low: every hiccup takes a snapshot. Too high: more memory. A value below 10000 also makes checkpoints more frequent.',
   },
   eventHistory: {
     flag: 'event-history',
