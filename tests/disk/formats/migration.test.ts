@@ -1,81 +1,204 @@
-/** From format 1 to format 2: in pieces, and from wherever a crash ended it. */
-import { cp } from 'node:fs/promises'
+/** From formats 1 and 2 to the present one: whole, from wherever a crash ended it, or not at all. */
+import { cpSync, existsSync, readdirSync, statSync } from 'node:fs'
+import { cp, open, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { Level } from 'level'
-import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
+import { zstdCompressSync } from 'node:zlib'
+import { ClassicLevel } from 'classic-level'
+import { afterEach, describe, expect, test, vi } from 'vitest'
+import { FORMAT_KEY } from '../../../src/disk/data-directory.ts'
 import { Database } from '../../../src/disk/database.ts'
-import { FORMAT_KEY } from '../../../src/store/rows.ts'
+import { COUNT_KEY, countIn, FORMAT_SECTION, MIGRATED_KEY } from '../../../src/disk/formats/old-rows.ts'
+import { readSectors } from '../../../src/disk/formats/ring.ts'
+import { type LevelDb, levelAt } from '../../../src/disk/leveldb/level-table.ts'
+import { Section } from '../../../src/store/rows.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { eventsOn } from '../disk-rig.ts'
+import { BLOCK_BYTES, SECTOR_BYTES, sealed, writeBatch } from './old-writer.ts'
 
 afterEach(() => vi.restoreAllMocks())
 
-const ROWS = 3500
+type Methods = Record<string, (...given: unknown[]) => Promise<unknown>>
 
-function openLevel(directory: string): Level<Buffer, Buffer> {
-  return new Level(join(directory, 'db'), { keyEncoding: 'buffer', valueEncoding: 'buffer' })
-}
-
-/** As a release with format 1 wrote it: rows without checksums, on both sides of the row of the format. */
-async function formatOne(): Promise<string> {
+async function copyOf(fixture: string): Promise<string> {
   const directory = await scratchDir()
-  const level = openLevel(directory)
-  await level.open()
-  const batch = level.batch().put(FORMAT_KEY, Buffer.from([0, 0, 0, 1]))
-  for (let at = 0; at < ROWS; at += 1) {
-    const section = at % 2 === 0 ? 'e' : 'x'
-    batch.put(Buffer.from(`${section}${at}`), Buffer.alloc(at === 7 ? 3_000_000 : at % 50, at))
-  }
-  await batch.write({ sync: true })
-  await level.close()
+  await cp(join(import.meta.dirname, '../../old-data', fixture, 'data'), directory, { recursive: true })
   return directory
 }
 
-async function expectAll(directory: string): Promise<void> {
-  const disk = await Database.open(directory)
-  onTestFinished(() => disk.close())
-  const keys = Array.from({ length: ROWS }, (_, at) => Buffer.from(`${at % 2 === 0 ? 'e' : 'x'}${at}`))
-  const values = await Promise.all(keys.map((key) => disk.get(key)))
-  const wrong = values.findIndex(
-    (value, at) => value?.equals(Buffer.alloc(at === 7 ? 3_000_000 : at % 50, at)) !== true,
-  )
-  expect(wrong).toBe(-1)
+async function inLevel<T>(directory: string, use: (db: LevelDb) => Promise<T>): Promise<T> {
+  const db = levelAt({ directory, folder: 'db' }, { createIfMissing: false })
+  await db.open()
+  return use(db).finally(() => db.close())
 }
 
-test('every row has its checksum after the first start', async () => {
-  const directory = await formatOne()
-  await expectAll(directory)
+function formatOf(directory: string): Promise<number | undefined> {
+  return inLevel(directory, async (db) => (await db.get(FORMAT_KEY))?.readUInt32BE())
+}
+
+/** Everything that a member finds there. */
+async function found(directory: string): Promise<string> {
+  const disk = await Database.open(directory)
+  try {
+    const { raft, store } = (await disk.load()) ?? expect.fail('there is no state')
+    const events = await eventsOn(disk, store.history.clearedTo)
+    return JSON.stringify([raft, disk.facts, store.digest(), store.marks, events, disk.needsRepair])
+  } finally {
+    await disk.close()
+  }
+}
+
+/** Migrates `directory`. @returns a copy of each state that its files were in, before and after each sync and each call to LevelDB. */
+async function crashesOf(directory: string): Promise<string[]> {
+  const scratch = await scratchDir()
+  const copies = new Map<string, string>()
+  const copy = (): void => {
+    const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => !/LOG/.test(name))
+    const state = names
+      .map((name) => `${name} ${statSync(join(directory, name), { throwIfNoEntry: false })?.size}`)
+      .join()
+    if (copies.has(state)) return
+    const to = join(scratch, String(copies.size))
+    cpSync(directory, to, { recursive: true })
+    copies.set(state, to)
+  }
+  const probe = new ClassicLevel(join(scratch, 'probe'))
+  await probe.open()
+  const batch = Object.getPrototypeOf(probe.batch()) as Methods
+  await probe.close()
+  await using file = await open(import.meta.filename)
+  const level = ClassicLevel.prototype as unknown as Methods
+  const steps = [
+    [Object.getPrototypeOf(file) as Methods, 'sync'] as const,
+    [batch, '_write'] as const,
+    ...['_open', '_put', '_batch', '_close'].map((name) => [level, name] as const),
+  ]
+  for (const [owner, name] of steps) {
+    const original = owner[name] as Methods[string]
+    vi.spyOn(owner, name).mockImplementation(function (this: unknown, ...given) {
+      copy()
+      return original.apply(this, given).finally(copy)
+    })
+  }
+  await (await Database.open(directory)).close()
+  vi.restoreAllMocks()
+  return [...copies.values()]
+}
+
+describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
+  test('a migration that ends at any step is whole after the next start', { timeout: 120_000 }, async () => {
+    const directory = await copyOf(fixture)
+    const crashes = await crashesOf(directory)
+    const expected = await found(directory)
+    const has = (crash: string, name: string): boolean => existsSync(join(crash, 'db', name))
+    expect(crashes.filter((crash) => has(crash, 'store.new')).length).toBeGreaterThan(6)
+    // The old files go one by one, with no sync between them.
+    const switched = crashes.find((crash) => has(crash, 'store')) as string
+    const old = (await readdir(join(switched, 'db'))).filter((name) => !/^(store|LOCK|LOG.*)$/.test(name))
+    for (const gone of old.flatMap((name, at) => (at === 0 ? [[name]] : [[name], old.slice(0, at + 1)]))) {
+      const crash = await scratchDir()
+      await cp(switched, crash, { recursive: true })
+      for (const name of gone) await rm(join(crash, 'db', name))
+      crashes.push(crash)
+    }
+    expect(await formatOf(switched)).toBe(3)
+    for (const [step, crash] of crashes.entries()) {
+      expect((await found(crash)) === expected, `step ${step}`).toBe(true)
+      const rows = await inLevel(crash, (db) => db.values().all())
+      expect([rows, has(crash, 'store.new')], `step ${step}`).toEqual([[Buffer.from([0, 0, 0, 3])], false])
+    }
+  })
 })
 
-test('a migration that ended after any of its batches goes on there, and an older release refuses meanwhile', async () => {
-  const original = await formatOne()
-  for (let batches = 1; ; batches += 1) {
-    const directory = await scratchDir()
-    await cp(original, directory, { recursive: true })
-    const probe = openLevel(await scratchDir())
-    await probe.open()
-    const prototype = Object.getPrototypeOf(probe.batch()) as { _write(options: object): Promise<void> }
-    await probe.close()
-    const write = prototype._write
-    let left = batches
-    const spy = vi.spyOn(prototype, '_write').mockImplementation(async function (this: typeof prototype, options) {
-      if (left-- === 0) throw new Error('the process ended')
-      await write.call(this, options)
-    })
-    const isWhole = await Database.open(directory).then(
-      async (disk) => {
-        await disk.close()
-        return true
-      },
-      () => false,
-    )
-    spy.mockRestore()
-    const level = openLevel(directory)
-    expect((await level.get(FORMAT_KEY))?.readUInt32BE()).toBe(2)
-    await level.close()
-    await expectAll(directory)
-    if (isWhole) {
-      expect(batches).toBeGreaterThan(3)
-      return
+test('rows that a migration to format 2 had sealed in part, or compressed, are read', async () => {
+  const expected = await found(await copyOf('format-1/alone'))
+  const directory = await copyOf('format-1/alone')
+  await inLevel(directory, async (db) => {
+    const rows = (await db.iterator().all()).filter(([key]) => key[0] !== FORMAT_SECTION)
+    const done = rows.slice(0, rows.length >> 1)
+    const skippable = Buffer.from([0x50, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 7, 7])
+    for (const [at, [key, value]] of done.entries()) {
+      const frames = [...(at % 3 === 0 ? [skippable] : []), zstdCompressSync(value)]
+      await db.put(key, at % 3 === 2 ? sealed(key, value) : sealed(key, Buffer.concat(frames), true))
     }
+    await db.put(MIGRATED_KEY, done.at(-1)?.[0] as Buffer)
+    await db.put(FORMAT_KEY, Buffer.from([0, 0, 0, 2]))
+  })
+  const mark = Buffer.alloc(8)
+  await writeFile(join(directory, 'db', 'SYNCED'), sealed(Buffer.alloc(0), mark))
+  expect(await found(directory)).toBe(expected)
+})
+
+describe('format 2', () => {
+  /** Changes the ring. `count` is that of its last batch, and the blocks from `free` on hold nothing. */
+  async function changeRing(
+    directory: string,
+    act: (ring: Buffer, count: number, free: number) => unknown,
+  ): Promise<void> {
+    const path = join(directory, 'db', 'RING')
+    const ring = await readFile(path)
+    act(ring, readSectors(ring, 0).countMax, ring.length - 2 * BLOCK_BYTES)
+    await writeFile(path, ring)
   }
+
+  /** Its second sector is missing. */
+  function writeTorn(ring: Buffer, count: number, at: number): void {
+    writeBatch(ring, [{ type: 'put', key: Buffer.from('rx'), value: Buffer.alloc(600) }], count, at)
+    ring.fill(0, at + SECTOR_BYTES, at + BLOCK_BYTES)
+  }
+
+  const ringOf = (directory: string): string => join(directory, 'db', 'RING')
+  const LACKS = /it ends with write \d+, and write \d+ was on the disk/
+
+  test('the fixture has writes in its ring alone', async () => {
+    const directory = await copyOf('format-2/alone')
+    const stored = countIn(await inLevel(directory, (db) => db.get(COUNT_KEY))) as number
+    expect(readSectors(await readFile(ringOf(directory)), stored).batches.length).toBeGreaterThan(0)
+  })
+
+  test('a torn last write in the ring is dropped', async () => {
+    const directory = await copyOf('format-2/alone')
+    await changeRing(directory, (ring, count, free) => writeTorn(ring, count + 1, free))
+    expect(await found(directory)).toBe(await found(await copyOf('format-2/alone')))
+  })
+
+  test.each<readonly [string, (directory: string) => Promise<unknown>, RegExp]>([
+    ['a ring that is gone', (directory) => rm(ringOf(directory)), LACKS],
+    ['a ring that was cut', (directory) => truncate(ringOf(directory), BLOCK_BYTES), LACKS],
+    [
+      'a changed bit in the last write',
+      (directory) =>
+        changeRing(directory, (ring, count) => {
+          let at = 0
+          while (ring.readDoubleBE(at + 4) !== count) at += SECTOR_BYTES
+          ring.writeUInt8(ring.readUInt8(at + 30) ^ 1, at + 30)
+        }),
+      LACKS,
+    ],
+    [
+      'a missing write in front of a torn one',
+      (directory) => changeRing(directory, (ring, count, free) => writeTorn(ring, count + 2, free)),
+      LACKS,
+    ],
+    ['a missing mark', (directory) => rm(join(directory, 'db', 'SYNCED')), /SYNCED: it is missing or damaged/],
+    [
+      'a row that has changed in a table with good sums',
+      (directory) =>
+        inLevel(directory, async (db) => {
+          const [row] = await db.iterator({ gte: Buffer.from([Section.nodes]), limit: 1 }).all()
+          const [key, value] = row as [Buffer, Buffer]
+          await db.put(key, value.fill(0xee, 1, 2))
+        }),
+      /the row .* is not what was written/,
+    ],
+  ])('%s is damage at every start, and the data keep their format', async (_, damage, says) => {
+    const directory = await copyOf('format-2/alone')
+    await damage(directory)
+    for (let start = 0; start < 2; start += 1) {
+      await expect(found(directory)).rejects.toMatchObject({
+        code: 'MUSTER_DATA_DAMAGED',
+        message: expect.stringMatching(says),
+      })
+    }
+    expect(await formatOf(directory)).toBe(2)
+  })
 })
