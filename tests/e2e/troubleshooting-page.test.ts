@@ -76,7 +76,7 @@ test('each trouble of the page looks as it says', async () => {
   await d.run('systemctl start musterd; for n in 1 2 3 4 5 6 7 8 9; do muster set /k $n; done')
   const old = await fetch(`${d.url}/v2/keys/k?wait=true&waitIndex=3`)
   await hear(`error ${old.status === 400 ? 401 : old.status} ${await old.text()}`)
-  await d.run('systemctl stop musterd; truncate --size 20 /var/lib/musterd/db/MANIFEST-*')
+  await d.run('systemctl stop musterd; truncate --size 20 /var/lib/musterd/db/store/keys-*/MANIFEST-*')
   await hear(said(d, `${RUN}musterd`))
 
   // Users are on.
