@@ -62,6 +62,13 @@ global_command_serves() {
     with_new_node "$tests/serves.sh" '^musterd is ready' "$work/global/bin/musterd" --data-dir "$work/data-global"
 }
 
+# Only the packages that it names itself are within its reach.
+nested_command_serves() {
+  mkdir "$work/nested" && cd "$work/nested" && echo '{ "private": true }' >package.json || return 1
+  npm install --install-strategy=nested "$clone"/musterd-*.tgz &&
+    with_new_node "$tests/serves.sh" '^musterd is ready' node_modules/.bin/musterd --data-dir "$work/data-nested"
+}
+
 # npm prepares this clone as it prepares one for `npm install --global .`: without installing its tools.
 git_url_brings_global_commands() {
   local install=(npm install --global --prefix "$work/global-git" "git+file://$clone")
@@ -143,6 +150,7 @@ debian_package_goes() {
 check 200 'npm pack works in a fresh clone' clones_and_packs
 check 45 'npm pack takes seconds in a clone that is set up' packs_again
 check 60 'npm install --global of the packed file brings a musterd that serves' global_command_serves
+check 60 'npm install --install-strategy=nested brings a musterd that serves' nested_command_serves
 check 200 'npm install of a git URL brings the commands and the library' git_url_brings_all
 check 300 'npm install --global of a git URL names the option that it needs, and works with it' git_url_brings_global_commands
 check 60 'a Node.js that is too old gets a sentence from both' old_node_gets_a_sentence
