@@ -91,6 +91,7 @@ export interface Disk {
   write(write: LogWrite, sync: boolean): Promise<void>
   /**
    * Brings the saved state up to `checkpoint`, atomically. The log must have its entries, and a commit index that covers them.
+   * One call at a time.
    *
    * @returns false if the saved state is damaged. The events were saved all the same, and the next checkpoint has to be a whole one.
    */

@@ -1,0 +1,56 @@
+/** The log and the facts as formats 1 and 2 kept them in rows: what is read, and what is refused. */
+import { crc32 } from 'node:zlib'
+import { pack } from 'msgpackr'
+import { expect, test } from 'vitest'
+import { readRaftRows } from '../../../src/disk/formats/raft-rows.ts'
+import { bytesOfEntries, writeEntries } from '../../../src/disk/wal/entries.ts'
+import { memberId } from '../../../src/raft/types.ts'
+
+const ID = memberId('a1')
+const TERM = 3
+
+function row(key: Buffer, body: Buffer): readonly [Buffer, Buffer] {
+  const sum = Buffer.alloc(4)
+  sum.writeUInt32BE(crc32(body))
+  return [key, Buffer.concat([body, sum])]
+}
+
+function fact(letter: string, ...fields: unknown[]) {
+  return row(Buffer.from(`r${letter}`), pack(fields))
+}
+
+function page(firstIndex: number, ...terms: number[]) {
+  const blank = { kind: 0 as const, origin: ID, seq: 1, data: Buffer.alloc(0), checksum: 0, stampMs: 1 }
+  const entries = terms.map((term, at) => ({ ...blank, term, index: firstIndex + at }))
+  const body = Buffer.alloc(bytesOfEntries(entries))
+  writeEntries(entries, body, 0)
+  const key = Buffer.concat([Buffer.from('re'), Buffer.alloc(8)])
+  key.writeBigUInt64BE(BigInt(firstIndex), 2)
+  return row(key, body)
+}
+
+const FIRST_ROWS = [fact('h', TERM, ID, 5), fact('i', 'c1', ID), fact('m', [ID], []), fact('s', 4, 1, 1, [ID], [])]
+
+test('a page makes the tail of the one before it void, and entries before the start are left out', () => {
+  const { raft } = readRaftRows([page(3, 1, 1, 1, 1, 1), page(6, 2), ...FIRST_ROWS])
+  expect(raft?.entries.map(({ index, term }) => `${index}:${term}`)).toEqual(['5:1', '6:2'])
+  expect(raft?.hardState).toEqual({ term: TERM, vote: ID, commitIndex: 5 })
+})
+
+test('each row that is missing or has a changed byte is refused', () => {
+  const rows = [page(5, 1), page(6, 1), page(7, 1), ...FIRST_ROWS]
+  for (const [at, [key, value]] of rows.entries()) {
+    const changed = Buffer.from(value)
+    changed[0] ^= 1
+    expect(() => readRaftRows(rows.with(at, [key, changed]))).toThrow('is not what was written')
+    // The rows cannot tell that the last page is gone.
+    if (at !== 2) expect(() => readRaftRows(rows.toSpliced(at, 1)), `row ${at}`).toThrow()
+  }
+})
+
+test('the roster and the mark of a restore count only for their own cluster and term', () => {
+  const factsWith = (...rows: ReturnType<typeof fact>[]) => readRaftRows([...rows, ...FIRST_ROWS]).facts
+  expect(factsWith(fact('b', 'c1', TERM), fact('d', 'c1', '{"a":1}'))).toEqual({ isRestored: true, roster: { a: 1 } })
+  expect(factsWith(fact('b', 'c2', TERM), fact('d', 'c2', '{"a":1}'))).toEqual({})
+  expect(factsWith(fact('b', 'c1', TERM - 1))).toEqual({})
+})
