@@ -1,13 +1,14 @@
 /**
- * `node bench/auth.ts [rounds] [seconds]`: what users cost. Rates and CPU of reads and writes with auth on, as a user with a password
- * and a role, as a share of those without. The goal of issue 3 is 0.7 of the rates.
+ * `node bench/auth.ts [rounds] [seconds] [tls]`: what users and TLS cost. Rates and CPU of reads and writes with auth on, as a user with
+ * a password and a role, as a share of those without. With `tls`, that user also comes through TLS.
  *
  * Not a row of the table: etcd hashes the password of each request and serves a few in a second.
  */
 import process from 'node:process'
 import { request } from 'undici'
+import { freePort } from '../tests/support/free-port.ts'
 import { Cluster } from './cluster.ts'
-import { contender } from './contenders.ts'
+import { type Contender, contender } from './contenders.ts'
 import { cpuMicros } from './cpu.ts'
 import { runLoad } from './load.ts'
 import type { LoadSpec } from './load-spec.ts'
@@ -26,7 +27,10 @@ const TURNS = [false, true, true, false] as const
 const rounds = Number(process.argv[2] ?? 3)
 const seconds = Number(process.argv[3] ?? 3)
 const workspace = new Workspace()
-const cluster = await Cluster.start(contender('muster'), workspace)
+const usesTls = process.argv[4] === 'tls'
+const tlsPorts = await Promise.all([freePort(), freePort(), freePort()])
+const tlsUrlOf = (name: string): string => `https://127.0.0.1:${tlsPorts[Number(name.slice(1)) - 1]}`
+const cluster = await Cluster.start(withTls(contender('muster')), workspace)
 const shares: Shares[] = []
 await setUp((await cluster.leader()).clientUrl)
 for (let round = 1; round <= rounds; round += 1) {
@@ -44,6 +48,18 @@ const all: Shares = {
 console.log(`median of ${rounds}: ${text(all)}`)
 await cluster.stop()
 process.exit(0)
+
+/** Each member listens with TLS too. Of two flags of one name the later counts. */
+function withTls(plain: Contender): Contender {
+  const command: Contender['command'] = (options, nodeArgs) => {
+    const { file, args } = plain.command(options, nodeArgs)
+    return {
+      file,
+      args: [...args, '--auto-tls', `--listen-client-urls=${options.clientUrl},${tlsUrlOf(options.name)}`],
+    }
+  }
+  return { ...plain, command }
+}
 
 /** With auth on, divided by without. */
 interface Shares {
@@ -65,13 +81,13 @@ interface Total {
 }
 
 async function measure(): Promise<Shares> {
-  const { clientUrl: url } = await cluster.leader()
+  const { clientUrl: url, options } = await cluster.leader()
   const measured = { GET: totals(), PUT: totals() }
   for (const isOn of TURNS) {
     await change(url, isOn ? 'PUT' : 'DELETE', 'enable')
     for (const method of ['PUT', 'GET'] as const) {
       const spec: LoadSpec = {
-        url,
+        url: isOn && usesTls ? tlsUrlOf(options.name) : url,
         method,
         connections: CONNECTIONS,
         seconds,
@@ -115,7 +131,7 @@ async function setUp(url: string): Promise<void> {
   await change(url, 'PUT', `users/${USER}`, { user: USER, password: USER, roles: ['bench'] })
 }
 
-/** A change of users, roles or the flag, as root. What was so before is well. */
+/** A change of users, roles or the flag, as root. It is no error if it was made before. */
 async function change(url: string, method: 'PUT' | 'DELETE', path: string, body?: object): Promise<void> {
   const answer = await request(`${url}/v2/auth/${path}`, {
     method,

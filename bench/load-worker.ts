@@ -40,7 +40,9 @@ const result: LoadResult = {
 process.stdout.write(`${JSON.stringify(result)}\n`)
 
 async function loop(): Promise<void> {
-  const client = new Client(spec.url, { headersTimeout: REQUEST_MS_MAX, bodyTimeout: REQUEST_MS_MAX })
+  // The members of a benchmark sign their own certificates.
+  const connect = { rejectUnauthorized: false }
+  const client = new Client(spec.url, { headersTimeout: REQUEST_MS_MAX, bodyTimeout: REQUEST_MS_MAX, connect })
   while (mayStart()) {
     const sent = performance.now()
     try {
