@@ -137,6 +137,8 @@ async function eachCase(name: string, run: (one: Case) => Promise<string>): Prom
     }
     const verdict = await run({ of, directory, random, damage }).catch((cause: unknown) => {
       failures.push(new Error(`DAMAGE_SEED=${seed}: ${of.name}: ${what}: ${cause}`, { cause }))
+      // A long run may be ended before it has told them all.
+      console.error(failures.at(-1)?.message)
       return 'FAILED'
     })
     verdicts[kind] = { ...verdicts[kind], [verdict]: (verdicts[kind]?.[verdict] ?? 0) + 1 }

@@ -1,14 +1,17 @@
-/** A member whose data were damaged while it was down, as real processes: it stops with a way on, or comes back by itself. */
-import { mkdir, readdir, rm } from 'node:fs/promises'
+/** A member whose data were damaged, as real processes: it stops with a way on, or comes back by itself, and hands the damage to nobody. */
+import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { readContents } from '../../src/disk/backup/contents.ts'
 import { MusterClient } from '../../src/entry/client.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { ChangingCluster } from '../support/changing-cluster.ts'
 import { Cluster } from '../support/cluster.ts'
 import { emptyTables } from '../support/damage.ts'
+import { noise, seeded, valuesOf } from '../support/data-damage.ts'
 import { eventually } from '../support/eventually.ts'
 import { MemberProcess, planMembers } from '../support/member-process.ts'
+import { filesOf, flipBit, flipIn } from '../support/random-damage.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { WriteLoad } from '../support/write-load.ts'
 
@@ -81,7 +84,7 @@ describe('a member of three whose data were damaged while it was down', () => {
       m3.spawn()
       expect((await m3.child.exited).code).toBe(1)
       expect(m3.child.stderr.trim()).toMatch(
-        /^musterd: the data of this member are damaged, and .*missing.*: .*m3\/db\/.*\.ldb: .*start it with --damaged-data=rejoin/,
+        /^musterd: the data of this member are damaged, and .*missing.*: .*m3\/db\/store\/keys-\d+\S*: .*start it with --damaged-data=rejoin/,
       )
       expect(m3.child.stderr.trim().split('\n')).toHaveLength(1)
     }
@@ -178,5 +181,63 @@ describe('a member of three whose data were damaged while it was down', () => {
     expect((await there.get('/k')).node.value).toBe('kept')
     await using stranger = new MusterClient({ endpoints: [m3.url] })
     expect((await stranger.request('GET', '/v2/auth/users')).status).toBe(401)
+  })
+})
+
+describe('damage that costs nothing', () => {
+  /** Three members that were stopped in order, so that their checkpoints hold all keys. */
+  async function stoppedWithKeys(args: readonly string[]) {
+    const { cluster, members } = await clusterOf(['m1', 'm2', 'm3'], args)
+    const random = seeded(1)
+    const values = new Map(Array.from({ length: 300 }, (_, at) => [`/keep/${at}`, noise(random, 256)]))
+    await Promise.all([...values].map(([key, value]) => cluster.client.put(members[0].url, key, { value })))
+    await cluster.untilEqual()
+    await Promise.all(members.map((member) => member.terminate()))
+    const expectKeys = async ({ url }: MemberProcess): Promise<void> => {
+      const { body } = await cluster.client.get(url, '/keep', { quorum: true })
+      expect(new Map(body?.node?.nodes?.map(({ key, value }) => [key, value]))).toEqual(values)
+    }
+    return { cluster, members, values, expectKeys }
+  }
+
+  test('under running members reaches neither a backup nor one that rejoins, and they mend it', async () => {
+    // With so short a log, the one that rejoins needs a snapshot.
+    const { cluster, members, values, expectKeys } = await stoppedWithKeys([REJOIN, '--snapshot-count=16'])
+    const [m1, m2, m3] = members
+    await cluster.start()
+    const lost = values.get('/keep/290') ?? ''
+    for (const { spec } of [m1, m2])
+      await flipIn(spec.dataDir, 'journal', lost).catch(() => flipIn(spec.dataDir, 'table', lost))
+    await m3.kill()
+    await emptyTables(m3.spec.dataDir)
+    await m3.start()
+    await cluster.untilEqual()
+    await expectKeys(m3)
+    for (const member of [m1, m2]) {
+      await using client = new MusterClient({ endpoints: [member.url] })
+      const file = join(cluster.folder, `${member.name}.snap`)
+      await writeFile(file, (await client.openBackup()).bytes)
+      expect(valuesOf((await readContents(file)).store)).toEqual(values)
+      await member.child.untilOutput(
+        /the data on the disk are whole again|the checkpoint is damaged: it is written anew/,
+      )
+    }
+    await Promise.all(members.map((member) => member.terminate()))
+    await cluster.start()
+    for (const member of members) await expectKeys(member)
+    for (const { output } of [m1, m2]) expect(output).not.toMatch(/asks the others for a new place/)
+  })
+
+  test('in bytes that were never used stops nobody, though all three have it', async () => {
+    const { cluster, members, expectKeys } = await stoppedWithKeys([])
+    for (const { dataDir } of members.map(({ spec }) => spec)) {
+      // Records and the places of the mark are filled up to whole sectors.
+      for (const name of [...(await filesOf(dataDir, 'last segment')), ...(await filesOf(dataDir, 'mark'))]) {
+        const path = join(dataDir, name)
+        await flipBit(path, (await stat(path)).size - 1)
+      }
+    }
+    await cluster.start()
+    for (const member of members) await expectKeys(member)
   })
 })
