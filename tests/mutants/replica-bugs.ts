@@ -97,7 +97,7 @@ const DISK: readonly Bug[] = [
     name: 'the log is trimmed beyond the checkpoint',
     file: TURN,
     find: 'keeper.trimTo(raft.heldIndex, checkpoints.savedIndex)',
-    put: 'keeper.trimTo(raft.heldIndex, store.appliedIndex)',
+    put: 'keeper.trimTo(raft.heldIndex, this.#parts.store.appliedIndex)',
     risks: 'data',
     seenToo: 'tests/replica/turn.test.ts',
   },
