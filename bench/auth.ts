@@ -1,6 +1,7 @@
 /**
  * `node bench/auth.ts [rounds] [seconds] [tls]`: what users and TLS cost. Rates and CPU of reads and writes with auth on, as a user with
- * a password and a role, as a share of those without. With `tls`, that user also comes through TLS.
+ * a password and a role, as a share of those without. With `tls`, that user also comes through TLS. Each run then
+ * begins with 64 slow handshakes (P-521), so give it many seconds.
  *
  * Not a row of the table: etcd hashes the password of each request and serves a few in a second.
  */

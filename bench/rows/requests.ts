@@ -187,6 +187,7 @@ async function run(work: Work, { cluster, workspace, effort }: JobContext): Prom
       p999Ms: result.p999Ms,
       cpuMicros: cpu / result.operations,
       leaderCpuMicros: cpuOfLeader / result.operations,
+      // Shown for long values only. A run of a second or two may meet no checkpoint, and then says too little.
       writtenShare: written / (result.operations * spec.valueBytes),
     },
     errors,

@@ -171,7 +171,7 @@ class SyncMeter {
         'Time until entries and votes of one turn were on the disk.',
         [['', this.#durations]],
       ) +
-      // etcd has two names, and so have its alerts. Here a write waits only for the log, so both show that.
+      // Alerts written for etcd ask for both names. Here a write waits only for the log, so both show that wait.
       histogramText('etcd_disk_backend_commit_duration_seconds', 'The same: a write waits for nothing but the log.', [
         ['', this.#durations],
       ])

@@ -134,7 +134,7 @@ export class Driver {
   /**
    * Stages a snapshot that is being received and offers it to the core.
    *
-   * @returns whether the core took it. Rejects when the stream is damaged or cut short; it is discarded then.
+   * @returns whether the core took it. Rejects when the stream is damaged or cut short.
    */
   async stage(message: InstallSnapshot, chunks: AsyncIterable<Buffer>): Promise<boolean> {
     const replica = this.#replica

@@ -1,8 +1,8 @@
 /**
  * Snapshots beside the turns: an image of the state to be sent, and one that is received.
  *
- * Owns: which state of this member a snapshot shows, under which offer a received one is handed to the core, and that one that
- * was not taken is discarded. Leaves to others: the bytes (store/snapshot.ts), carrying them (peer/), the switch itself (replica.ts, in one write).
+ * Owns: which state of this member a snapshot shows, and under which offer a received one is handed to the core. It discards a snapshot that
+ * the core does not take. Leaves to others: the bytes (store/snapshot.ts), carrying them (peer/), the switch (replica.ts, in one write).
  */
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { Membership } from '../raft/types.ts'
