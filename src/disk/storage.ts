@@ -92,7 +92,7 @@ export class Storage implements Disk, HistoryReader {
     await this.#log.resume()
     this.#lastGeneration = Math.max(0, ...generationsIn(await files.list('')))
     if (saved !== undefined) {
-      this.#current = new Generation(this.#parts, saved.generation, saved.blocks, true)
+      this.#current = new Generation(this.#parts, saved.generation, saved.blocks, saved.head.marks.appliedIndex)
       this.#current.isBroken = saved.flaw !== undefined
       this.#generations.set(saved.generation, this.#current)
       const damage = saved.flaw ?? recovered.hole
@@ -197,7 +197,7 @@ export class Storage implements Disk, HistoryReader {
   }
 
   #begin(blocks: readonly StoredBlock[]): Generation {
-    const generation = new Generation(this.#parts, ++this.#lastGeneration, blocks, false)
+    const generation = new Generation(this.#parts, ++this.#lastGeneration, blocks)
     this.#generations.set(generation.number, generation)
     return generation
   }

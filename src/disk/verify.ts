@@ -4,10 +4,12 @@
  * Owns: telling damage from files that only changed meanwhile. Leaves to others: the pace, and what is done about damage
  * (`server/health/scrub.ts`).
  */
+import type { Index } from '../raft/types.ts'
 import type { Damage } from '../store/errors.ts'
 import type { Generation } from './checkpoint/generation.ts'
+import { folderOf, type Head } from './checkpoint/head.ts'
 import { readCheckpoint } from './checkpoint/read.ts'
-import { isDamage } from './errors.ts'
+import { isDamage, LAST_WRITES } from './errors.ts'
 import type { Files, Pace } from './files.ts'
 import { lastOf, type StoredBlock } from './history/block.ts'
 import type { HistoryFiles } from './history/history-files.ts'
@@ -26,8 +28,10 @@ export async function verifyCheckpoint(files: Files, generation: Generation, pac
   let damage: Damage | undefined
   for (let attempt = 0; attempt < ATTEMPTS; attempt += 1) {
     const release = generation.table?.hold()
+    const { number, savedIndex } = generation
     try {
-      const { flaw } = await readCheckpoint(files, generation.number, { pace })
+      const read = await readCheckpoint(files, number, { pace })
+      const flaw = read.flaw ?? rollback(number, read.head, savedIndex)
       if (flaw === undefined) return undefined
       damage = files.damaged(flaw).damage
     } catch (error) {
@@ -38,6 +42,13 @@ export async function verifyCheckpoint(files: Files, generation: Generation, pac
     }
   }
   return damage
+}
+
+/** A journal that has lost its end leaves an older checkpoint, whose proof holds. The log may no longer reach back to it. */
+function rollback(generation: number, { marks }: Head, savedIndex: Index): Damage | undefined {
+  if (marks.appliedIndex >= savedIndex) return undefined
+  const what = `it stands at entry ${marks.appliedIndex}, and was saved at entry ${savedIndex}`
+  return { file: folderOf(generation), what, missing: LAST_WRITES }
 }
 
 /** The caller holds the blocks. */

@@ -92,4 +92,12 @@ export const DISK_BUGS: readonly Bug[] = [
     risks: 'data',
     test: 'tests/disk/checkpoint/read.test.ts',
   },
+  {
+    name: 'the scrub takes an older checkpoint for the last one',
+    file: 'src/disk/verify.ts',
+    find: 'marks.appliedIndex >= savedIndex',
+    put: 'marks.appliedIndex >= 0',
+    risks: 'data',
+    test: 'tests/server/health/scrub.test.ts',
+  },
 ]

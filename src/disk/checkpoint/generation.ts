@@ -4,6 +4,7 @@
  * Owns: building a checkpoint in slices and writing it as one batch. LevelDB is opened only for that, since a start reads its files itself.
  * Leaves to others: which generation counts, and that one call follows the other (`../storage.ts`).
  */
+import type { Index } from '../../raft/types.ts'
 import type { Checkpoint } from '../../replica/disk.ts'
 import { ByteWriter } from '../../store/bytes.ts'
 import { eventKey } from '../../store/event-rows.ts'
@@ -37,15 +38,22 @@ export class Generation {
   readonly #parts: GenerationParts
   /** Those of the blocks that have their rows. Undefined: there is no checkpoint yet. */
   #savedBlocks: ReadonlySet<StoredBlock> | undefined
+  #savedIndex: Index
   #table: Table | undefined
   #writtenBytes = 0
 
-  /** @param isSaved It has a checkpoint, which names these blocks. */
-  constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], isSaved: boolean) {
+  /** @param savedIndex of the checkpoint that it has already, which names these blocks. */
+  constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], savedIndex?: Index) {
     this.#parts = parts
     this.number = number
     this.blocks = blocks
-    this.#savedBlocks = isSaved ? new Set(blocks) : undefined
+    this.#savedBlocks = savedIndex === undefined ? undefined : new Set(blocks)
+    this.#savedIndex = savedIndex ?? 0
+  }
+
+  /** The last entry that its checkpoint holds. */
+  get savedIndex(): Index {
+    return this.#savedIndex
   }
 
   /** Undefined until it was first written to. */
@@ -95,6 +103,7 @@ export class Generation {
     await table.write()
     this.blocks = blocks
     this.#savedBlocks = kept
+    this.#savedIndex = marks.appliedIndex
   }
 
   async close(): Promise<void> {

@@ -51,16 +51,22 @@ export function levelAt({ directory, folder }: Place, options: OpenOptions): Lev
 }
 
 export async function openTable(place: Place, isNew: boolean): Promise<Table> {
-  const { directory, folder } = place
-  if (!isNew && (await readCurrent(place, await namesIn(place))) === undefined) {
-    const what = 'it is missing, or names no file'
-    throw dataDamaged(directory, { file: join(folder, CURRENT), what, missing: ANY_KEY })
-  }
+  const { directory } = place
+  if (!isNew) await checkCurrent(place)
   const part = Math.floor(((await roomOf(directory))?.allBytes ?? Number.POSITIVE_INFINITY) * WRITE_BUFFER_PART)
   const writeBufferSize = Math.max(WRITE_BUFFER_BYTES_MIN, Math.min(WRITE_BUFFER_BYTES_MAX, part))
   const db = levelAt(place, { createIfMissing: isNew, writeBufferSize })
   await db.open()
   return new LevelTable(place, db)
+}
+
+/** LevelDB's own errors do not say that this is damage. */
+async function checkCurrent(place: Place): Promise<void> {
+  const names = await namesIn(place)
+  const name = await readCurrent(place, names)
+  if (name !== undefined && names.includes(name)) return
+  const what = 'it is missing, or names no file that is there'
+  throw dataDamaged(place.directory, { file: join(place.folder, CURRENT), what, missing: ANY_KEY })
 }
 
 class LevelTable implements Table {

@@ -1,5 +1,5 @@
 /** Data are read again while the member runs: damage is mended from memory, an alarm is the last resort, and merging tables is neither. */
-import { readFile } from 'node:fs/promises'
+import { readFile, truncate } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { Metrics } from '../../../src/platform/metrics.ts'
@@ -75,14 +75,29 @@ test('a row that is gone stays damage when a merge has given the loss good check
   await expectWholeRestart()
 })
 
-test('a checkpoint that LevelDB cannot open is written anew without the scrub', async () => {
+test('a journal that has lost its last checkpoint is damage, though the one before it is whole', async () => {
   const { directory, member, expectWholeRestart } = await start()
-  await flipIn(directory, 'current', 'MANIFEST')
   await member.do(command.set('/keep/new'))
   await member.checkpoint()
-  expect(member.log.matching('warn', 'the checkpoint is damaged')).toHaveLength(1)
+  await truncate(join(directory, (await filesOf(directory, 'journal')).at(-1) ?? ''))
+  await member.pass()
+  expect(member.log.matching('error', 'written anew from memory')).toMatchObject([
+    { fields: { what: expect.stringMatching(/^it stands at entry \d+, and was saved at entry \d+$/) } },
+  ])
   await expectWholeRestart()
 })
+
+test.each(['MANIFEST', '0'])(
+  'a checkpoint with a changed %s in CURRENT is written anew without the scrub',
+  async (text) => {
+    const { directory, member, expectWholeRestart } = await start()
+    await flipIn(directory, 'current', text)
+    await member.do(command.set('/keep/new'))
+    await member.checkpoint()
+    expect(member.log.matching('warn', 'the checkpoint is damaged')).toHaveLength(1)
+    await expectWholeRestart()
+  },
+)
 
 test('damaged past events are given up: one snapshot fails, and keys are not harmed', async () => {
   const { directory, member, value } = await start()

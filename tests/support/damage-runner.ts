@@ -1,0 +1,16 @@
+/**
+ * A process for the cases of a running member (`damage-cases.ts`), which its parent sends one after the other. LevelDB may end it.
+ */
+import { type Case, damageRunning } from './damage-cases.ts'
+
+export type RunnerMessage = { readonly what: string } | { readonly verdict: string } | { readonly failure: string }
+
+const send = (message: RunnerMessage): void => void process.send?.(message)
+
+process.on('message', (one: Case) => {
+  damageRunning(one, (what) => send({ what })).then(
+    (verdict) => send({ verdict }),
+    (error: Error) => send({ failure: error.stack ?? String(error) }),
+  )
+})
+process.on('disconnect', () => process.exit())
