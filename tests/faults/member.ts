@@ -16,7 +16,8 @@ import { peerAddress, wireAddress } from './wires.ts'
 const FOLDER = '/run/muster'
 /** Room for the history and the log that a run writes, several times over. */
 const DISK_MIB = 512
-const DISK_FULL = 'No space left on device'
+/** In the words of LevelDB, and of Node.js. */
+const DISK_FULL = /no space left on device/i
 /** The dynamic linker knows what `$LIB` is on this machine. */
 const LIBFAKETIME = '/usr/$LIB/faketime/libfaketimeMT.so.1'
 
@@ -55,7 +56,7 @@ export class Member {
 
   /** Whether its process has ended and had a reason: it was killed, or its disk was full. */
   get hasEndedRightly(): boolean {
-    return this.#child?.exit?.signal === 'SIGKILL' || (!this.isRunning && textOf(this.#child).includes(DISK_FULL))
+    return this.#child?.exit?.signal === 'SIGKILL' || (!this.isRunning && DISK_FULL.test(textOf(this.#child)))
   }
 
   /** Starts a process on its data. Returns before it serves. */
