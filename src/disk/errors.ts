@@ -81,7 +81,9 @@ export function diskFailed(directory: string, what: string, error: unknown): Sto
   if (error instanceof StoreError) return error
   const damage = damageIn(directory, error)
   if (damage !== undefined) return damage
-  return new StoreError('MUSTER_DISK_FAILED', `cannot ${what} the data directory: ${reason(error)}`, { cause: error })
+  return new StoreError('MUSTER_DISK_FAILED', `cannot ${what} the data directory: ${reason(innermost(error))}`, {
+    cause: error,
+  })
 }
 
 /** Whether LevelDB refused because another process, or this one, has the database open. */

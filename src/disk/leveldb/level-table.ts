@@ -52,11 +52,15 @@ export function levelAt({ directory, folder }: Place, options: OpenOptions): Lev
 
 export async function openTable(place: Place, isNew: boolean): Promise<Table> {
   const { directory } = place
-  if (!isNew) await checkCurrent(place)
   const part = Math.floor(((await roomOf(directory))?.allBytes ?? Number.POSITIVE_INFINITY) * WRITE_BUFFER_PART)
   const writeBufferSize = Math.max(WRITE_BUFFER_BYTES_MIN, Math.min(WRITE_BUFFER_BYTES_MAX, part))
   const db = levelAt(place, { createIfMissing: isNew, writeBufferSize })
-  await db.open()
+  try {
+    await db.open()
+  } catch (error) {
+    if (!isNew) await checkCurrent(place)
+    throw error
+  }
   return new LevelTable(place, db)
 }
 
