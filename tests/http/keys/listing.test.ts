@@ -81,10 +81,11 @@ describe('a large listing', () => {
     })
     expect(JSON.parse(refused.body)).toMatchObject({ errorCode: 300, cause: expect.stringContaining('listingsMax') })
     await eventually('room', async () => (await http.ask('GET', '/v2/keys/all')).status === 200)
-    for (const connection of stalled) {
-      connection.socket.resume()
-      expect(await connection.untilClosed()).not.toMatch(/\r\n0\r\n\r\n$/)
-    }
+    // Room shows that one was given up. The other may still be in time to read its own to the end.
+    for (const connection of stalled) connection.socket.resume()
+    const cut = await Promise.race(stalled.map((connection) => connection.untilClosed()))
+    expect(cut).not.toMatch(/\r\n0\r\n\r\n$/)
+    for (const connection of stalled) connection.close()
   })
 
   test('whose client goes away is dropped', async () => {
