@@ -22,6 +22,8 @@ const CLIENTS = 'tests/clients/**/*.test.ts'
 /** Whole clusters, thousands of keys, or a real etcd beside us. */
 const SLOW = [
   'tests/http/auth.etcd.test.ts',
+  'tests/http/etcd/auth-listing.test.ts',
+  'tests/http/fast-path/users.test.ts',
   'tests/http/fuzz.test.ts',
   'tests/server/health/compared-cluster.test.ts',
   'tests/server/health/consistency-check.test.ts',
@@ -33,6 +35,8 @@ const SLOW = [
   'tests/agents/register/client-store.test.ts',
   'tests/agents/registrator/engine-nonsense.test.ts',
   'tests/agents/registrator/host-lock.test.ts',
+  'tests/store/footprint.test.ts',
+  'tests/disk/backup/sizes.test.ts',
   'tests/disk/damage.test.ts',
   'tests/disk/leveldb/tables.test.ts',
   'tests/disk/etcd/recorded.test.ts',

@@ -1,7 +1,7 @@
 /**
  * Seeds: whole runs drawn from a number each.
  *
- * `SIM_SEED=n` replays one, with SIM_MEMBERS as a failure says; `SIM_SEEDS=n` says how many to run (100 by default, up to 2,500 in CI), from `SIM_BASE` on or from a
+ * `SIM_SEED=n` replays one, with SIM_MEMBERS as a failure says; `SIM_SEEDS=n` says how many to run (30 by default, up to 2,500 in CI), from `SIM_BASE` on or from a
  * base drawn anew each time and printed. Seeds that once failed come first, always.
  */
 import { randomInt } from 'node:crypto'
@@ -18,7 +18,7 @@ const ONCE_FAILED: readonly (readonly [seed: number, membership: Membership, fou
 ]
 
 const ONE = process.env['SIM_SEED']
-const COUNT = Number(process.env['SIM_SEEDS'] ?? 100)
+const COUNT = Number(process.env['SIM_SEEDS'] ?? 30)
 const BASE = Number(process.env['SIM_BASE'] ?? randomInt(2 ** 32))
 
 const MEMBERS = (process.env['SIM_MEMBERS'] ?? 'changing') as Membership

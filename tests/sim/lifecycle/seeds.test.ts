@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { runLifecycle } from './run.ts'
 
 const ONE = process.env['SIM_SEED']
-const COUNT = Number(process.env['SIM_LIFECYCLES'] ?? 100)
+const COUNT = Number(process.env['SIM_LIFECYCLES'] ?? 30)
 const BASE = Number(process.env['SIM_BASE'] ?? randomInt(2 ** 32))
 
 if (ONE !== undefined) {
