@@ -22,6 +22,7 @@ const CLIENTS = 'tests/clients/**/*.test.ts'
 /** Whole clusters, thousands of keys, or a real etcd beside us. */
 const SLOW = [
   'tests/http/auth.etcd.test.ts',
+  'tests/http/etcd/auth.test.ts',
   'tests/http/etcd/auth-listing.test.ts',
   'tests/http/fast-path/users.test.ts',
   'tests/http/fuzz.test.ts',
@@ -31,7 +32,9 @@ const SLOW = [
   'tests/server/start/loading.test.ts',
   'tests/server/recovery/salvage.test.ts',
   'tests/mutants/hunt.test.ts',
+  'tests/entry/test-clock.test.ts',
   'tests/agents/render/agent.test.ts',
+  'tests/agents/render/parts.test.ts',
   'tests/agents/register/client-store.test.ts',
   'tests/agents/registrator/engine-nonsense.test.ts',
   'tests/agents/registrator/host-lock.test.ts',
