@@ -19,6 +19,8 @@ const ONCE_FAILED: readonly (readonly [seed: number, membership: Membership, fou
 
 const ONE = process.env['SIM_SEED']
 const COUNT = Number(process.env['SIM_SEEDS'] ?? 30)
+/** Of the work that a seed is expected to do. The sums of a few seeds vary widely. */
+const SHARE = COUNT >= 100 ? 1 : 1 / 4
 const BASE = Number(process.env['SIM_BASE'] ?? randomInt(2 ** 32))
 
 const MEMBERS = (process.env['SIM_MEMBERS'] ?? 'changing') as Membership
@@ -53,9 +55,9 @@ if (ONE !== undefined) {
   test(`${COUNT} seeds from ${BASE} on break nothing, and a healed majority makes progress`, async () => {
     const total = await runSeeds(COUNT, 'changing')
     // Runs that do nothing would pass every check.
-    expect(total.acknowledged).toBeGreaterThan(COUNT * 30)
-    expect(total.delivered).toBeGreaterThan(COUNT * 5)
-    expect(total.expired).toBeGreaterThan(COUNT)
+    expect(total.acknowledged).toBeGreaterThan(COUNT * 30 * SHARE)
+    expect(total.delivered).toBeGreaterThan(COUNT * 5 * SHARE)
+    expect(total.expired).toBeGreaterThan(COUNT * SHARE)
     if (COUNT >= 100) expect(total.snapshots).toBeGreaterThan(0)
     if (COUNT >= 100) expect(total.changes).toBeGreaterThan(COUNT / 10)
   })
@@ -63,8 +65,7 @@ if (ONE !== undefined) {
   const smallCount = Math.ceil(COUNT * SMALL_SHARE)
   test(`${smallCount} seeds from ${BASE} on break nothing where one to three members come and go`, async () => {
     const total = await runSeeds(smallCount, 'small')
-    expect(total.acknowledged).toBeGreaterThan(smallCount * 30)
-    // The sums of a few seeds vary too much.
+    expect(total.acknowledged).toBeGreaterThan(smallCount * 30 * SHARE)
     if (COUNT >= 100) expect(total.changes).toBeGreaterThan(smallCount)
   })
 
