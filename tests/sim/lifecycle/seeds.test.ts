@@ -32,7 +32,7 @@ if (ONE !== undefined) {
     console.log(`${COUNT} seeds from ${BASE} on: ${JSON.stringify(total)}`)
     // Runs that do nothing would pass every check.
     expect(total['acknowledged']).toBeGreaterThan(COUNT * 10)
-    if (COUNT >= 100) expect(total['lose']).toBeGreaterThan(COUNT / 5)
+    expect(total['lose']).toBeGreaterThan(COUNT / 5)
     if (COUNT >= 1000) expect(Object.keys(total).filter((name) => total[name] === 0)).toEqual([])
   })
 
