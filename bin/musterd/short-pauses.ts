@@ -2,7 +2,7 @@
  * Keeps V8's own work from holding up clients.
  *
  * Owns: the flags of V8 that `musterd` sets. A command cannot pass flags to its own Node.js, so these are all flags that V8 reads anew each
- * time. Programs that embed a member keep their own settings. `bench/README.md` says what they gain and cost.
+ * time. Programs that embed a member keep their own settings.
  */
 import { constants, PerformanceObserver } from 'node:perf_hooks'
 import process from 'node:process'
@@ -23,10 +23,6 @@ const GROWTH_PERCENT = 300
 const ROOMY_LIMIT_BYTES_MIN = 2048 * MIB
 const GROWTH_AS_V8_LIKES = 0
 
-/** Calls after which V8's two compilers take a function up. Its defaults are 400 and 3,000. */
-const CALLS_FOR_MAGLEV = 100
-const CALLS_FOR_TURBOFAN = 400
-
 /** Sets a flag anew after collections, among which there may have been a full one. */
 type Adjust = (wasFull: boolean) => void
 
@@ -38,7 +34,6 @@ export function keepPausesShort(): void {
   const adjustments: Adjust[] = []
   if (!/semi-space|minor-gc/.test(given)) adjustments.push(collectYoungOften())
   if (!/heap-growing/.test(given) && isRoomy) adjustments.push(letSmallHeapGrow())
-  if (!/invocation-count/.test(given)) compileEarly()
   new PerformanceObserver((list) => {
     const wasFull = list
       .getEntries()
@@ -49,8 +44,8 @@ export function keepPausesShort(): void {
 
 /**
  * Under load V8 lets the young generation grow to tens of megabytes. Every write leaves objects that live on, so one collection then copies
- * thousands of writes, takes all cores for it, and holds every client for 10 to 20 ms. Collecting often, and waking few threads for it, costs
- * about the same in sum. The size of that generation is fixed when Node.js starts, but how full it may get is not.
+ * thousands of writes, and holds every client for 10 to 20 ms. Collecting often, with few threads, costs a twentieth more CPU. It shortens
+ * these pauses, and saves a busy member 100 MiB. The size of that generation is fixed when Node.js starts, but how full it may get is not.
  */
 function collectYoungOften(): Adjust {
   setFlagsFromString('--no-parallel-scavenge')
@@ -61,7 +56,8 @@ function collectYoungOften(): Adjust {
 
 /**
  * V8 grants a calm program only a few megabytes between two full collections. A steady writer uses these up every three seconds, and each
- * collection then keeps two cores busy for 20 ms. So a small heap gets the room that it would get under load.
+ * collection then keeps two cores busy for 20 ms. So a small heap gets the room that it would get under load. That saves a fifth of the
+ * CPU of small writes.
  */
 function letSmallHeapGrow(): Adjust {
   const setGrowth = numberFlag('heap-growing-percent')
@@ -72,15 +68,6 @@ function letSmallHeapGrow(): Adjust {
   return (wasFull) => {
     if (wasFull) decide()
   }
-}
-
-/**
- * Much of the write path runs once a turn, or more rarely. By default V8 is still compiling that after a minute of load, in jobs of up to 30 ms,
- * and a thread that wakes up on the same core waits for them. With lower counts it is done within seconds.
- */
-function compileEarly(): void {
-  setFlagsFromString(`--invocation-count-for-maglev=${CALLS_FOR_MAGLEV}`)
-  setFlagsFromString(`--invocation-count-for-turbofan=${CALLS_FOR_TURBOFAN}`)
 }
 
 /** Returns a function that sets the flag, unless it has that value already. */

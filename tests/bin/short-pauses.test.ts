@@ -34,16 +34,6 @@ const GROWING = `
   clearInterval(alive)
   gc()`
 
-/** Prints whether the compiler has taken a function up after so many calls. */
-function calling(calls: number, compiler: string): string {
-  return `
-    const once = (a) => a + 1
-    const call = () => { for (let at = 0; at < ${calls}; at++) once(at) };
-    %NeverOptimizeFunction(call)
-    call()
-    console.log(%ActiveTierIs${compiler}(once))`
-}
-
 async function outputOf(program: string, how: string, flags: readonly string[]): Promise<string> {
   const child = startChild(NODE, [...flags, '--input-type=module', '-e', TUNING + program, how])
   expect({ code: (await child.exited).code, stderr: child.stderr }).toEqual({ code: 0, stderr: '' })
@@ -78,13 +68,4 @@ test('a small heap gets room to grow, and a large one does not', async () => {
 
 test('where memory is short, V8 decides how the heap grows', async () => {
   expect((await growth(512)).small).toBeLessThan(4)
-})
-
-test.each([
-  { compiler: 'Maglev', calls: 300, byDefault: '--invocation-count-for-maglev=400' },
-  { compiler: 'Turbofan', calls: 2000, byDefault: '--invocation-count-for-turbofan=3000' },
-])('$compiler compiles early, unless the operator has chosen when', async ({ compiler, calls, byDefault }) => {
-  const flags = ['--allow-natives-syntax', '--no-concurrent-recompilation']
-  expect(await outputOf(calling(calls, compiler), 'tuned', flags)).toBe('true\n')
-  expect(await outputOf(calling(calls, compiler), 'tuned', [...flags, byDefault])).toBe('false\n')
 })
