@@ -14,9 +14,9 @@ import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 
 /**
- * What a member needs besides connections that others open to it. Measured: Node.js has 23, LevelDB 4 while it rests and 6 at work
- * (it maps its tables and closes them), each listener one; the rest is for streams and snapshots to other members, the log, names that
- * are looked up, and certificates that are read again.
+ * What a member needs besides connections that others open to it. Measured: Node.js has 23, each of two or three LevelDBs 4 while it
+ * rests and 6 at work (it maps its tables and closes them), each listener one. The rest is for the files of log and history, streams and
+ * snapshots to other members, names that are looked up, and certificates that are read again.
  */
 export const OWN_FILES = 128
 /** Of a limit that is not ample, connections at the peer ports may have this part. */
