@@ -47,7 +47,10 @@ export class Places {
   async map(text: string): Promise<string> {
     const address = /\b(?:10\.0\.0\.\d+|127\.0\.0\.1):\d+\b/g
     for (const [found] of text.matchAll(address)) {
-      if (!this.#ports.has(found)) this.#ports.set(found, await freePort())
+      if (this.#ports.has(found)) continue
+      const port = await freePort()
+      // Another text with this address may have been mapped meanwhile.
+      if (!this.#ports.has(found)) this.#ports.set(found, port)
     }
     return text.replaceAll(address, (found) => `127.0.0.1:${this.#ports.get(found)}`)
   }

@@ -62,11 +62,19 @@ class Talk {
     return talk
   }
 
+  /** A plain one that got an answer; undefined if it was refused. Giving up on a slow one would leave it open, holding a place. */
+  static async served(port: number): Promise<Talk | undefined> {
+    const talk = new Talk(connect({ port, host: '127.0.0.1' }))
+    talk.socket.write(requestText('GET', '/version'))
+    await eventually('an answer or a refusal', () => talk.heard.includes('etcdserver') || talk.socket.destroyed)
+    return talk.socket.destroyed ? undefined : talk
+  }
+
   /** Sends, and waits until what was heard since matches. */
-  async ask(bytes: string, pattern: RegExp, msMax = 10_000): Promise<string> {
+  async ask(bytes: string, pattern: RegExp): Promise<string> {
     this.heard = ''
     this.socket.write(bytes, 'latin1')
-    await eventually(`${pattern}`, () => pattern.test(this.heard), msMax)
+    await eventually(`${pattern}`, () => pattern.test(this.heard), 10_000)
     return this.heard
   }
 }
@@ -127,11 +135,7 @@ test('connections of both kinds count together, and free their place when they e
   for (let round = 0; round < 3; round++) {
     // The places of the round before are free once the server has seen those connections end.
     const secure = await eventually('a place', () => Talk.secure(httpsPort))
-    const plain = await eventually('another place', async () => {
-      const talk = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
-      await talk.ask(requestText('GET', '/version'), /\r\n\r\n/, 200)
-      return talk
-    })
+    const plain = await eventually('another place', () => Talk.served(httpPort))
     await expect(Talk.secure(httpsPort)).rejects.toThrow()
     secure.socket.destroy()
     plain.socket.destroy()
@@ -195,10 +199,7 @@ describe('one port for http and https', () => {
     await once(second.socket, 'close')
     await eventually('an answer', () => silent.heard !== '', 10_000)
     expect(silent.heard).toMatch(/^HTTP\/1\.1 408 Request Timeout\r\n/)
-    await eventually('the place', async () => {
-      const talk = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
-      return talk.ask(requestText('GET', '/version'), /etcdserver/, 200)
-    })
+    await eventually('the place', () => Talk.served(httpPort))
   })
 
   test('is taken over from the server of a start, which answers those who had come, and ends with it', async () => {
