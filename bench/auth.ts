@@ -1,12 +1,12 @@
 /**
  * `node bench/auth.ts [rounds] [seconds] [tls]`: what users and TLS cost. Rates and CPU of reads and writes with auth on, as a user with
- * a password and a role, as a share of those without. With `tls`, that user also comes through TLS. Each run then
- * begins with 64 slow handshakes (P-521), so give it many seconds.
+ * a password and a role, as a share of those without. With `tls`, that user also comes through TLS.
  *
  * Not a row of the table: etcd hashes the password of each request and serves a few in a second.
  */
 import process from 'node:process'
 import { request } from 'undici'
+import { TestAuthority } from '../tests/support/certificates.ts'
 import { freePort } from '../tests/support/free-port.ts'
 import { Cluster } from './cluster.ts'
 import { type Contender, contender } from './contenders.ts'
@@ -31,6 +31,8 @@ const workspace = new Workspace()
 const usesTls = process.argv[4] === 'tls'
 const tlsPorts = await Promise.all([freePort(), freePort(), freePort()])
 const tlsUrlOf = (name: string): string => `https://127.0.0.1:${tlsPorts[Number(name.slice(1)) - 1]}`
+/** Not `--auto-tls`: the handshakes of its P-521 keys would take most of a short run. */
+const { certFile, keyFile } = await new TestAuthority().writeSide(workspace.folder('tls'))
 const cluster = await Cluster.start(withTls(contender('muster')), workspace)
 const shares: Shares[] = []
 await setUp((await cluster.leader()).clientUrl)
@@ -54,10 +56,8 @@ process.exit(0)
 function withTls(plain: Contender): Contender {
   const command: Contender['command'] = (options, nodeArgs) => {
     const { file, args } = plain.command(options, nodeArgs)
-    return {
-      file,
-      args: [...args, '--auto-tls', `--listen-client-urls=${options.clientUrl},${tlsUrlOf(options.name)}`],
-    }
+    const urls = `${options.clientUrl},${tlsUrlOf(options.name)}`
+    return { file, args: [...args, `--cert-file=${certFile}`, `--key-file=${keyFile}`, `--listen-client-urls=${urls}`] }
   }
   return { ...plain, command }
 }
