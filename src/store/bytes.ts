@@ -7,7 +7,7 @@
 import { StoreError } from './errors.ts'
 
 const BLOCK_BYTES = 64 * 1024
-/** A block that one long value has made larger is not used again. */
+/** A block that one long value has made larger is not used again. The writer, and each short piece after it, would keep it alive. */
 const KEPT_BYTES_MAX = 1024 * 1024
 const MEASURED_CHARS_MIN = 4 * 1024
 /** Where eight bytes become a number. */
@@ -87,6 +87,7 @@ export class ByteWriter {
   finish(): Buffer {
     const piece = this.#block.subarray(this.#start, this.#end)
     this.#start = this.#end
+    if (this.#block.length > KEPT_BYTES_MAX) this.#moveTo(BLOCK_BYTES)
     return piece
   }
 
@@ -94,7 +95,6 @@ export class ByteWriter {
   rewind(): void {
     this.#start = 0
     this.#end = 0
-    if (this.#block.length > KEPT_BYTES_MAX) this.#moveTo(BLOCK_BYTES)
   }
 
   #reserve(bytes: number): void {
