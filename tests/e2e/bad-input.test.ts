@@ -9,7 +9,7 @@ import { createConnection, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { openFilesMax } from '../../src/server/start/open-files.ts'
 import { allRoutes } from '../support/all-routes.ts'
-import { type Cluster, clusterOfFile } from '../support/cluster.ts'
+import { type Cluster, clusterOfFile, startCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { INSPECTED, liveBytesOf } from '../support/live-bytes.ts'
 import type { MemberProcess } from '../support/member-process.ts'
@@ -128,6 +128,9 @@ afterEach(async () => {
 
 describe('a request that cannot be served', () => {
   test('gets a clear error when a body is too long, and the largest one that is not is stored', async () => {
+    // On a member of its own. Each backup starts the scrub, which holds a whole file while it rests: one with this value looks like a leak.
+    cluster = await startCluster({ members: 1 })
+    member = cluster.members[0] as MemberProcess
     const body = 'value='.padEnd(BODY_BYTES_MAX, 'x')
     expect((await raw(put('/large', FORM, body))).status).toBe(201)
     await expectError(raw(put('/larger', FORM, `${body}x`)), 400, {
