@@ -147,6 +147,11 @@ class SecondReading extends Duplex {
     return (this.#socket as Socket).remoteAddress
   }
 
+  /** On loopback a browser's `Host` is checked. */
+  get localAddress(): string | undefined {
+    return (this.#socket as Socket).localAddress
+  }
+
   /** As a socket does it: closes both sides once all is written. Without it a client could keep its side open for ever. */
   destroySoon(): void {
     if (this.writableFinished) {

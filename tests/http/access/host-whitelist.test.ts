@@ -4,7 +4,7 @@ import { hostname } from 'node:os'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { onlyHosts } from '../../../src/http/access/host-whitelist.ts'
 import { startHttp } from '../../support/http-member.ts'
-import { exchange, parseAnswer } from '../../support/raw-http.ts'
+import { exchange, parseAnswer, RawConnection } from '../../support/raw-http.ts'
 
 async function ask(port: number, host: string, target = '/v2/keys/', headers: readonly string[] = []) {
   const lines = [`GET ${target} HTTP/1.1`, `Host: ${host}`, ...headers]
@@ -63,6 +63,18 @@ describe('without a list', () => {
       expect(body).toMatch(/"other\.test".*--host-whitelist/s)
     }
   })
+
+  test.each(['UNHEARD /v2/keys/k', 'CONNECT /v2/keys/k', 'GET /v2/keys/\xc3\xa4'])(
+    'a browser is refused also on a connection that %j had read again',
+    async (line) => {
+      const connection = await RawConnection.open(await start())
+      onTestFinished(() => connection.close())
+      for (const asked of [line, 'GET /v2/keys/k']) {
+        connection.send(`${asked} HTTP/1.1\r\nHost: other.test\r\n${CHROMIUM}\r\n\r\n`)
+        expect(parseAnswer(await connection.answer()).status, asked).toBe(421)
+      }
+    },
+  )
 
   test.each([
     [['User-Agent: curl/8', 'Accept: */*']],
