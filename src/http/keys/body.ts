@@ -4,7 +4,8 @@
  * Owns: what is kept and what is thrown away unread, the limit of one body, and of all bodies being received at a time.
  * Leaves to others: what the body says (form, parse).
  */
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { ServerResponse } from 'node:http'
+import { hasBody } from '../request/has-body.ts'
 import { failRequest, guarded } from '../response/internal-errors.ts'
 
 /** Bodies up to this are not counted against the total, and their requests wait for no others (large-work). Bytes. */
@@ -116,10 +117,4 @@ export function discardBody(response: ServerResponse, done: () => void): void {
   }
   request.on('end', guarded(response, done))
   request.resume()
-}
-
-/** Whether a body follows. One that is not announced has no end to wait for: `optimizeEmptyRequests` (server.ts). */
-function hasBody(request: IncomingMessage): boolean {
-  const length = request.headers['content-length']
-  return (length !== undefined && length !== '0') || request.headers['transfer-encoding'] !== undefined
 }

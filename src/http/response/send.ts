@@ -8,6 +8,7 @@ import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { HeaderPairs } from '../access/cors.ts'
 import { HTTP_LIMITS } from '../limits.ts'
+import { hasBody } from '../request/has-body.ts'
 import { httpDate } from './date.ts'
 
 /** Longest body sent with its length; longer ones are chunked, as etcd does it. Bytes. */
@@ -80,13 +81,17 @@ export function sendEarly(
   const length = ['Date', httpDate(), 'Content-Length', `${Buffer.byteLength(body)}`, 'Connection', 'close']
   beforeHead(response)
   response.writeHead(status, [...cors, ...pairs, ...length])
+  if (!hasBody(response.req)) {
+    response.end(body)
+    return
+  }
   response.write(body)
   const end = (): void => {
     clearTimeout(timer)
     response.end()
   }
   const timer = setTimeout(end, LINGER_MS)
-  response.req.on('end', end)
+  response.req.on('end', end).resume()
   response.on('close', () => clearTimeout(timer))
 }
 

@@ -6,6 +6,7 @@
  */
 import type { IncomingMessage } from 'node:http'
 import type { BodyBudget } from '../../http/keys/body.ts'
+import { hasBody } from '../../http/request/has-body.ts'
 
 /** `too large`: longer than one may be. `too many`: all together are as large as they may be. */
 export type BodyAnswer = { readonly body: Buffer | undefined } | { readonly fault: 'too large' | 'too many' }
@@ -22,7 +23,7 @@ export function collectBody(
   done: (answer: BodyAnswer) => void,
 ): void {
   const length = request.headers['content-length']
-  if ((length === undefined || length === '0') && request.headers['transfer-encoding'] === undefined) {
+  if (!hasBody(request)) {
     done({ body: undefined })
     return
   }

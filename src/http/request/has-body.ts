@@ -1,0 +1,8 @@
+/** Whether a request announces a body. */
+import type { IncomingMessage } from 'node:http'
+
+/** A request without one has no `end` event to wait for: see `optimizeEmptyRequests` in `../connections/listeners.ts`. */
+export function hasBody({ headers }: IncomingMessage): boolean {
+  const length = headers['content-length']
+  return (length !== undefined && length !== '0') || headers['transfer-encoding'] !== undefined
+}
