@@ -129,6 +129,10 @@ export function replicaSettings(settings: WorldSettings, id: MemberId, random: (
     awayMsMax: settings.electionTicks * TICK_MS,
     farewellMs: FAREWELL_MS,
     inboxMax: settings.inboxMax,
-    checkpoint: { entries: settings.checkpointEntries, bytes: settings.checkpointBytes },
+    checkpoint: {
+      entries: settings.checkpointEntries,
+      bytes: settings.checkpointBytes,
+      valueChars: settings.checkpointBytes,
+    },
   }
 }
