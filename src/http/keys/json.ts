@@ -42,8 +42,7 @@ function escapeSpecial(char: string): string {
 
 /** Wall time as RFC 3339 in UTC, trailing zeros of the fraction removed. */
 export function jsonTime(wallMs: number): string {
-  const text = new Date(wallMs).toISOString()
-  return wallMs % 1000 === 0 ? `${text.slice(0, -5)}Z` : `${text.slice(0, -1).replace(/0+$/, '')}Z`
+  return new Date(wallMs).toISOString().replace(/\.?0+Z$/, 'Z')
 }
 
 /** Everything of a node before its children: an object without its closing brace, at least `{`. */

@@ -43,6 +43,8 @@ describe('a time', () => {
     ['2026-11-21T17:39:40.000Z', '2026-11-21T17:39:40Z'],
   ])('%s is written %s', (iso, written) => {
     expect(jsonTime(Date.parse(iso))).toBe(written)
+    // A member that corrects its clock has fractions of a millisecond.
+    expect(jsonTime(Date.parse(iso) + 0.5)).toBe(written)
   })
 })
 
