@@ -13,7 +13,7 @@ export interface CheckpointBounds {
   readonly entries: number
   /** The same in bytes: of their commands, or of the nodes that they changed. */
   readonly bytes: number
-  /** The same in the length of the values that it has to write. Too high: writes wait longer while the disk takes the checkpoint. */
+  /** The same in characters of the values to write. Too high: writes wait longer while the disk takes the checkpoint. */
   readonly valueChars: number
 }
 

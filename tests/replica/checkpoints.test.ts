@@ -49,7 +49,7 @@ describe('a checkpoint is due', () => {
     expect(turn(1)).toBeDefined()
   })
 
-  test('when it has so much of values to write, of which a key has one however often it changed', () => {
+  test('after so many characters of values, counting only the latest value of each key', () => {
     const { rig, turn } = make({ valueChars: 10_000 })
     for (let count = 0; count < 5; count++) rig.do(command.set('/k', 'v'.repeat(4000)))
     expect(turn(1)).toBeUndefined()

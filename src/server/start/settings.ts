@@ -26,7 +26,7 @@ const INBOX_MESSAGES_MAX = 100_000
 const CHECKPOINT_ENTRIES_MAX = 10_000
 const CHECKPOINT_ENTRIES_MIN = 256
 const CHECKPOINT_BYTES_MAX = 16 * 1024 * 1024
-/** What a checkpoint writes at once. The log's syncs queue behind it, so this sets the p99 of long values. */
+/** What a checkpoint writes at once. It shares the disk with the log, so a large one delays writes. */
 const CHECKPOINT_VALUE_CHARS_MAX = 6 * 1024 * 1024
 /** Of what the log may keep. */
 const CHECKPOINT_PART = 1 / 2
