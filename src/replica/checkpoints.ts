@@ -13,8 +13,6 @@ export interface CheckpointBounds {
   readonly entries: number
   /** The same in bytes: of their commands, or of the nodes that they changed. */
   readonly bytes: number
-  /** The same in characters of the values to write. Too high: writes wait longer while the disk takes the checkpoint. */
-  readonly valueChars: number
 }
 
 /** With so many times those bounds the next cut is taken while the last is still being written. Turns then wait for that one. */
@@ -71,9 +69,8 @@ export class Checkpoints {
 
   /** Once a turn: cuts the state if that is due. */
   take(store: StateMachine, membership: Membership): PendingCheckpoint | undefined {
-    const { entries, bytes, valueChars } = this.#bounds
-    const unsavedBytes = Math.max(this.#bytes, store.unsavedBytes)
-    const load = Math.max(this.#entries / entries, unsavedBytes / bytes, store.unsavedValueChars / valueChars)
+    const { entries, bytes } = this.#bounds
+    const load = Math.max(this.#entries / entries, Math.max(this.#bytes, store.unsavedBytes) / bytes)
     const isWanted = load >= 1 || this.#needsWhole || this.#waiting.length > 0
     if (!isWanted || (load < OVERDUE && (this.#underWay > 0 || store.sweeping))) return undefined
     const waiting = this.#waiting

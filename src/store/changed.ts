@@ -12,16 +12,12 @@ export type Change = readonly [path: string, node: Node | undefined]
 export class Changed {
   /** About how much memory the nodes take that came and went. */
   bytes = 0
-  /** The length of the values that are there now, which the next checkpoint has to write. */
-  valueChars = 0
   /** Few enough that their hashes need no seed. */
   readonly #changes = new Map<number | string, Change>()
   readonly #removed: Node[] = []
 
   set(path: string, node: Node | undefined): void {
-    const place = this.#placeOf(path)
-    this.valueChars += charsOf(node) - charsOf(this.#changes.get(place)?.[1])
-    this.#changes.set(place, [path, node])
+    this.#changes.set(this.#placeOf(path), [path, node])
   }
 
   /** A directory was taken away with all that is in it. Nobody changes it after that. */
@@ -50,10 +46,6 @@ export class Changed {
     const holder = this.#changes.get(hash)
     return holder === undefined || holder[0] === path ? hash : path
   }
-}
-
-function charsOf(node: Node | undefined): number {
-  return node?.value?.length ?? 0
 }
 
 function childrenOf({ children }: Node): Iterator<Node, undefined> {

@@ -252,11 +252,6 @@ export class Keyspace {
     return this.#changed.bytes
   }
 
-  /** The length of the latest values of the keys that have changed since then. */
-  get changedValueChars(): number {
-    return this.#changed.valueChars
-  }
-
   /** True when contents of removed directories wait to be swept. */
   get hasOrphans(): boolean {
     return this.#orphaned.length > 0

@@ -195,11 +195,6 @@ export class StateMachine {
     return this.#tree.changedBytes
   }
 
-  /** The length of the values that the next cut holds. A key counts once, however often it was written. */
-  get unsavedValueChars(): number {
-    return this.#tree.changedValueChars
-  }
-
   /** What removed directories held is still being swept. A cut or an image would have to do all of that in one step. */
   get sweeping(): boolean {
     return this.#tree.hasOrphans

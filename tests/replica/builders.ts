@@ -94,7 +94,7 @@ export function makeSettings(id = ME, more: Partial<ReplicaSettings> = {}): Repl
     awayMsMax: 1000,
     farewellMs: 1000,
     inboxMax: 10,
-    checkpoint: { entries: 10, bytes: 1024 * 1024, valueChars: 1024 * 1024 },
+    checkpoint: { entries: 10, bytes: 1024 * 1024 },
     ...more,
   }
 }

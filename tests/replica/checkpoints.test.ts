@@ -8,7 +8,7 @@ const MEMBERSHIP = { voters: [ME], learners: [] }
 
 function make(bounds: Partial<CheckpointBounds> = {}) {
   const rig = new StoreRig()
-  const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9, valueChars: 1e9, ...bounds }, 0)
+  const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9, ...bounds }, 0)
   const take = () => checkpoints.take(rig.store, MEMBERSHIP)
   /** A turn that applies entries which change no node. */
   const turn = (count: number, bytes = 0) => {
@@ -46,14 +46,6 @@ describe('a checkpoint is due', () => {
     rig.store.cut()
     expect(turn(1)).toBeUndefined()
     rig.do(command.remove('/k'))
-    expect(turn(1)).toBeDefined()
-  })
-
-  test('after so many characters of values, counting only the latest value of each key', () => {
-    const { rig, turn } = make({ valueChars: 10_000 })
-    for (let count = 0; count < 5; count++) rig.do(command.set('/k', 'v'.repeat(4000)))
-    expect(turn(1)).toBeUndefined()
-    for (const key of ['/a', '/b']) rig.do(command.set(key, 'v'.repeat(4000)))
     expect(turn(1)).toBeDefined()
   })
 

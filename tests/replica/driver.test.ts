@@ -119,11 +119,7 @@ async function opened(driver: Driver, replica: Replica): Promise<OutgoingSnapsho
 }
 
 describe('checkpoints', () => {
-  const SMALL = {
-    checkpoint: { entries: 5, bytes: 1e9, valueChars: 1e9 },
-    log: { entriesMax: 1, bytesMax: 1e9 },
-    requestsMax: 100,
-  }
+  const SMALL = { checkpoint: { entries: 5, bytes: 1e9 }, log: { entriesMax: 1, bytesMax: 1e9 }, requestsMax: 100 }
 
   test('are written beside the turns, which wait only when the next one is overdue', async () => {
     const { checkpoints, replica, write, restart } = await startDriven(SMALL)

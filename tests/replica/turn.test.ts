@@ -15,7 +15,7 @@ function makeWriter() {
   const { store, members } = makeReplica().replica
   const { membership } = members
   const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1e9 })
-  const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9, valueChars: 1e9 }, 1)
+  const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9 }, 1)
   const flusher = new Flusher()
   const raft = {
     heldIndex: Number.POSITIVE_INFINITY,

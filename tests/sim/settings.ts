@@ -129,10 +129,6 @@ export function replicaSettings(settings: WorldSettings, id: MemberId, random: (
     awayMsMax: settings.electionTicks * TICK_MS,
     farewellMs: FAREWELL_MS,
     inboxMax: settings.inboxMax,
-    checkpoint: {
-      entries: settings.checkpointEntries,
-      bytes: settings.checkpointBytes,
-      valueChars: settings.checkpointBytes,
-    },
+    checkpoint: { entries: settings.checkpointEntries, bytes: settings.checkpointBytes },
   }
 }

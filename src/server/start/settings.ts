@@ -26,8 +26,6 @@ const INBOX_MESSAGES_MAX = 100_000
 const CHECKPOINT_ENTRIES_MAX = 10_000
 const CHECKPOINT_ENTRIES_MIN = 256
 const CHECKPOINT_BYTES_MAX = 16 * 1024 * 1024
-/** What a checkpoint writes at once. It shares the disk with the log, so a large one delays writes. */
-const CHECKPOINT_VALUE_CHARS_MAX = 6 * 1024 * 1024
 /** Of what the log may keep. */
 const CHECKPOINT_PART = 1 / 2
 const SEGMENT_PART = 1 / 8
@@ -73,7 +71,6 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number,
     checkpoint: {
       entries: Math.max(CHECKPOINT_ENTRIES_MIN, Math.min(CHECKPOINT_ENTRIES_MAX, config.snapshotCount)),
       bytes: Math.min(CHECKPOINT_BYTES_MAX, logBytesMax * CHECKPOINT_PART),
-      valueChars: CHECKPOINT_VALUE_CHARS_MAX,
     },
     requestsMax: config.maxRequestsInFlight,
     requestBytesMax: Math.min(REQUEST_BYTES_MAX, shares.queue),
