@@ -18,7 +18,7 @@ export type Pace = (bytes: number) => Promise<void>
 export interface AppendFile {
   /**
    * One call at a time. The bytes survive a power cut once it resolves, and the caller may then use their memory again. Of a call that a
-   * power cut interrupts, any sectors may be there.
+   * power cut interrupts, any sectors may be there. After a call that failed, the next one writes at the same place.
    */
   append(bytes: Buffer): Promise<void>
   close(): Promise<void>

@@ -158,8 +158,8 @@ export class MemoryFiles {
       append: (given) => {
         const bytes = Buffer.from(given)
         const position = end
-        end += bytes.length
         const land = (): void => {
+          end += bytes.length
           put(bytes, position)
           access.appended?.(path, bytes, position)
         }

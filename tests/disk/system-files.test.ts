@@ -1,0 +1,21 @@
+/** What the storage takes for granted of real files, and the simulator copies. */
+import { readFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { NODE, ROOT } from '../support/child.ts'
+import { scratchDir, startChild } from '../support/scratch.ts'
+
+test('after an append that the system cuts short, the next one writes at the same place', async () => {
+  const folder = await scratchDir()
+  const program = `
+    const { systemFiles } = await import(${JSON.stringify(join(ROOT, 'src/disk/system-files.ts'))})
+    const file = await systemFiles(${JSON.stringify(folder)}, '.').openToAppend('events', 0)
+    await file.append(Buffer.from('first '))
+    await file.append(Buffer.alloc(4096, '-')).catch(() => console.log('refused'))
+    await file.append(Buffer.from('second'))
+    await file.close()`
+  const child = startChild('sh', ['-c', 'ulimit -f 1; exec "$0" --input-type=module -e "$1"', NODE, program])
+  await child.exited
+  expect(child.stdout, child.stderr).toBe('refused\n')
+  expect(await readFile(join(folder, 'events'), 'latin1')).toMatch(/^first second-+$/)
+})
