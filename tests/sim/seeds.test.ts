@@ -15,6 +15,7 @@ import { type Membership, NOTHING, type RunCounts, runSeed } from './soak.ts'
 const ONCE_FAILED: readonly (readonly [seed: number, membership: Membership, found: string])[] = [
   [1, 'changing', 'a dropped quorum read was asked for again in the same turn, for ever'],
   [677, 'changing', 'a leader elected again went on from its old clock: keys fell due early'],
+  [458, 'small', 'a simulated file moved on after a refused append, and a real one does not'],
 ]
 
 const ONE = process.env['SIM_SEED']
