@@ -28,11 +28,27 @@ export const ErrorCode = {
   raftInternal: 300,
   leaderElection: 301,
   eventIndexCleared: 401,
+  /** muster's own, and only of `/muster/v1/`. */
+  upgradeRequired: 600,
 } as const
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode]
 
 /** `/muster/v1/index` takes the store index so far and no further: what is left of a safe integer are steps for centuries. */
 export const ADVANCED_INDEX_MAX = 2 ** 52
+
+/** What one transaction may hold. */
+export const TRANSACTION_LIMITS = {
+  changesMax: 10_000,
+  conditionsMax: 10_000,
+  /** Conditions with `unchangedSince`. Each looks at all keys below its directory. */
+  unchangedMax: 16,
+  /** Different directories on the ways to the keys of its changes. Each may have to be made. */
+  directoriesMax: 30_000,
+  noteCharsMax: 1024,
+} as const
+
+/** Keys that one stream of events may watch. */
+export const STREAM_KEYS_MAX = 1000
 
 /** Message and HTTP status of each code (API page, table 1.1). */
 export const ERRORS: Readonly<Record<ErrorCode, { readonly status: number; readonly message: string }>> = {
@@ -58,6 +74,7 @@ export const ERRORS: Readonly<Record<ErrorCode, { readonly status: number; reado
   300: { status: 500, message: 'Raft Internal Error' },
   301: { status: 500, message: 'During Leader Election' },
   401: { status: 400, message: 'The event in requested index is outdated and cleared' },
+  600: { status: 409, message: 'A member has to be upgraded first' },
 }
 
 /** What a watcher or a writer reads in `action`. The order is the order of counters nowhere; add at the end. */

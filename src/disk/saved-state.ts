@@ -37,7 +37,8 @@ export async function readSavedState(
   if (generation === undefined) return undefined
   const rebuilder = new Rebuilder(options, new Packer(PACKING_BOUNDS))
   const checkpoint = await readCheckpoint(files, generation, { rebuilder, progress })
-  const { head, blocks } = checkpoint
+  const { head } = checkpoint
+  const blocks = checkpoint.blocks.filter(({ isThinned }) => isThinned !== true)
   const raft = raftStateOf(files, log, generation, checkpoint)
   for (const { runs, bytes } of blocks) rebuilder.noteEvents(runs, bytes)
   const recent = await readRecent(history, blocks, options.history ?? HISTORY_LIMITS_DEFAULT)

@@ -19,10 +19,11 @@ import { folderOf, generationsIn } from './checkpoint/head.ts'
 import type { ReadOptions } from './checkpoint/read.ts'
 import { isDamage } from './errors.ts'
 import type { Pace } from './files.ts'
-import { lastOf, type StoredBlock } from './history/block.ts'
+import { firstOf, lastOf, type StoredBlock } from './history/block.ts'
 import { HistoryFiles } from './history/history-files.ts'
 import { writeBlocks, writeRows } from './history/history-writer.ts'
 import { Referrals } from './history/referrals.ts'
+import { thin } from './history/thinning.ts'
 import { readSavedState } from './saved-state.ts'
 import { type Findings, verifyCheckpoint, verifyHistory } from './verify.ts'
 import { type LogParts, WriteAheadLog } from './wal/log.ts'
@@ -150,15 +151,21 @@ export class Storage implements Disk, HistoryReader {
   }
 
   holdHistory(): HeldHistory & { readonly blocks: readonly StoredBlock[] } {
-    const hold = { blocks: this.#current?.blocks ?? [] }
+    const generation = this.#current
+    const hold = { blocks: generation?.blocks ?? [] }
     this.#holds.add(hold)
     const read = async (fromIndex: number): Promise<readonly Event[] | LostEvents> => {
       const block = hold.blocks.find((one) => lastOf(one) >= fromIndex)
       if (block === undefined) return []
       const events = await this.#history.read(block)
-      return events?.filter(({ index }) => index >= fromIndex) ?? this.#lost(lastOf(block))
+      return events?.filter(({ index }) => index >= fromIndex) ?? this.#lost(generation, lastOf(block))
     }
-    return { ...hold, read, release: () => void this.#holds.delete(hold) }
+    const readBefore = async (before: number): Promise<readonly Event[]> => {
+      const block = hold.blocks.findLast((one) => firstOf(one) < before)
+      const events = block && (await this.#history.read(block))
+      return events?.filter(({ index }) => index < before) ?? []
+    }
+    return { ...hold, read, readBefore, release: () => void this.#holds.delete(hold) }
   }
 
   renewLog(): void {
@@ -171,9 +178,10 @@ export class Storage implements Disk, HistoryReader {
     const inLog = await this.#log.verify(pace)
     const generation = this.#current
     const inCheckpoint = inLog === undefined && generation ? await verifyCheckpoint(files, generation, pace) : undefined
+    const holder = this.#current
     const held = this.holdHistory()
     const lostTo = await verifyHistory(this.#history, held.blocks, pace).finally(held.release)
-    if (lostTo > 0) this.#lost(lostTo)
+    if (lostTo > 0) this.#lost(holder, lostTo)
     if (inLog !== undefined) return { damage: files.damaged(inLog).damage, lostTo }
     return { damage: generation === this.#current ? inCheckpoint : undefined, lostTo }
   }
@@ -209,10 +217,12 @@ export class Storage implements Disk, HistoryReader {
     if (nodes.length > 0) await generation.addRows(nodes)
   }
 
-  async #addBlocks(generation: Generation, { blocks }: Checkpoint, referrals?: Referrals): Promise<void> {
-    const stored = await writeBlocks(this.#history, blocks, referrals, this.#parts.pause)
+  async #addBlocks(generation: Generation, checkpoint: Checkpoint, referrals?: Referrals): Promise<void> {
+    const { pause } = this.#parts
+    const stored = await writeBlocks(this.#history, checkpoint.blocks, referrals, pause)
     for (const { length } of stored) this.#savedBytes += length
-    generation.blocks = [...generation.blocks, ...stored]
+    const parts = { history: this.#history, pause, lostTo: generation.lostTo }
+    generation.blocks = await thin(parts, [...generation.blocks, ...stored], checkpoint)
   }
 
   async #save(generation: Generation, checkpoint: Checkpoint): Promise<void> {
@@ -231,13 +241,15 @@ export class Storage implements Disk, HistoryReader {
   async #rewrite(old: Generation, checkpoint: Checkpoint): Promise<boolean> {
     await this.#history.close()
     const fresh = this.#begin(old.blocks)
+    fresh.lostTo = old.lostTo
     await this.#finish(fresh, checkpoint)
     if (old === this.#current) await this.write({ facts: { generation: fresh.number } }, true)
     else this.#drop(fresh)
     return true
   }
 
-  #lost(lostTo: number): LostEvents {
+  #lost(generation: Generation | undefined, lostTo: number): LostEvents {
+    if (generation !== undefined) generation.lostTo = Math.max(generation.lostTo, lostTo)
     this.#parts.log.warn(
       { index: lostTo },
       'past events up to this index are damaged, and are given up: keys are not harmed',

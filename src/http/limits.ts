@@ -55,6 +55,8 @@ export interface HttpLimits {
   readonly passwordsWaitingMax: number
   /** Exports being rendered at a time, and snapshots being sent. One more: 503. `muster/export.ts`, `muster/snapshot.ts`. */
   readonly exportsMax: number
+  /** Searches of the history at a time, for `history` and `revert`. One more: error 300. `changes/past.ts`. */
+  readonly historyReadsMax: number
   /**
    * Bytes that may wait in this process for one slow stream. More: it gets the rest from the history, as it reads.
    * `keys/fan-out.ts`.
@@ -93,6 +95,7 @@ export const HTTP_LIMITS: HttpLimits = {
   locksMax: 10_000,
   listingsMax: 64,
   exportsMax: 4,
+  historyReadsMax: 8,
   passwordsWaitingMax: 1000,
   streamBufferBytesMax: 1024 * 1024,
   headMsMax: 60_000,

@@ -8,6 +8,7 @@ import type { MemberJson, StoreStatsJson } from '../api.ts'
 import type { AuthSource } from '../auth/ports.ts'
 import type { Durations } from '../platform/metrics.ts'
 import type { Command } from '../store/command.ts'
+import type { Event } from '../store/event.ts'
 import type { Keyspace } from '../store/keyspace.ts'
 import type { Outcome } from '../store/outcome.ts'
 import type { WatchHub } from '../store/watch.ts'
@@ -141,6 +142,14 @@ export interface SavedState {
   readonly bytes: AsyncIterable<Buffer>
 }
 
+/** A member that has not agreed to transactions. */
+export interface HoldingBack {
+  readonly id: string
+  readonly name: string
+  /** False: nobody knows whether it would. */
+  readonly isConnected: boolean
+}
+
 /** The member behind the routes. */
 export interface MemberPort {
   /** Lower-case hex without leading zeros. */
@@ -160,8 +169,16 @@ export interface MemberPort {
   clockNowMs(): number
   /** Wall time, for `expiration`. Milliseconds. */
   wallNowMs(): number
-  /** Proposes a command. `done` is called exactly once, maybe before this returns (when refused at once). */
-  write(command: Command, done: (answer: WriteAnswer) => void): void
+  /**
+   * Proposes a command. `done` is called exactly once, maybe before this returns (when refused at once).
+   *
+   * @param author Who asks for it. Its events then have that, and the time.
+   */
+  write(command: Command, done: (answer: WriteAnswer) => void, author?: string): void
+  /** Undefined: transactions may be written. Otherwise the members that are in the way; empty if it is only a matter of moments. */
+  holdingBack(): readonly HoldingBack[] | undefined
+  /** The events below a store index that this member still has, newest first. Read them to the end, or leave the loop. */
+  readPast(index: number): AsyncIterable<readonly Event[]>
   /** Calls `done` once the store may be read linearizably (undefined), or with what got in the way. */
   quorumRead(done: (refusal: Refusal | undefined) => void): void
   members(): readonly MemberJson[]

@@ -9,6 +9,7 @@ import { type Metrics, RequestMeter } from '../platform/metrics.ts'
 import { Cors, type CorsOption } from './access/cors.ts'
 import { Guard } from './access/guard.ts'
 import { bindsEveryClient, onlyHosts } from './access/host-whitelist.ts'
+import { EventStreams } from './changes/event-streams.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
 import type { LocalLogLevel } from './etcd/log-level.ts'
 import { registerMemberMetrics } from './etcd/metrics.ts'
@@ -59,6 +60,7 @@ export class HttpServer {
   readonly answer: Listener
   readonly #limits: HttpLimits
   readonly #keys: KeysRoutes
+  readonly #streams: EventStreams
   readonly #app: LazyApp
   readonly #listeners: Listeners
   /** Where only metrics and health are served. */
@@ -75,7 +77,8 @@ export class HttpServer {
     const guard = new Guard({ member, log, limits: this.#limits, clientCertAuth: options.clientCertAuth ?? false })
     const meter = options.metrics?.requests ?? new RequestMeter()
     this.#keys = new KeysRoutes(member, this.#limits, meter, slices, guard)
-    if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.#keys.watchCount)
+    this.#streams = new EventStreams(member, this.#limits, slices)
+    if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.watchers)
     this.#app = new LazyApp({
       member,
       cors,
@@ -88,6 +91,12 @@ export class HttpServer {
       cluster: options.cluster,
       console: options.console ?? { mode: 'off', folder: '' },
       legacyEndpoints: options.legacyEndpoints ?? false,
+      shared: {
+        streams: this.#streams,
+        inFlight: this.#keys.inFlight,
+        budget: this.#keys.budget,
+        large: this.#keys.large,
+      },
       closing: this.#end.signal,
       digestsMax: this.#limits.listingsMax,
     })
@@ -145,7 +154,7 @@ export class HttpServer {
 
   /** Watches that wait or stream. */
   get watchers(): number {
-    return this.#keys.watchCount
+    return this.#keys.watchCount + this.#streams.count
   }
 
   /** One more connection for clients, from within this process. @returns the client's end. @throws Error when nobody is served. */
@@ -165,6 +174,7 @@ export class HttpServer {
   async #close(graceMs: number): Promise<void> {
     const closed = [this.#listeners.close(graceMs), this.#metricsListeners.close(graceMs)]
     this.#keys.end()
+    this.#streams.end()
     this.#end.abort()
     await Promise.all(closed)
     await this.#app.close()

@@ -9,7 +9,14 @@ import type { Duplex } from 'node:stream'
 import { Client, type Dispatcher } from 'undici'
 import type { MemberId } from '../raft/types.ts'
 import { PeerError } from './errors.ts'
-import { checkConsent, greetingHeaders, parseRefusal, STREAM_PATH, STREAM_PROTOCOL } from './handshake.ts'
+import {
+  agreedLevelIn,
+  checkConsent,
+  greetingHeaders,
+  parseRefusal,
+  STREAM_PATH,
+  STREAM_PROTOCOL,
+} from './handshake.ts'
 import type { PeerIdentity, PeerTls } from './options.ts'
 
 /** Bytes read of an answer that is no upgrade. */
@@ -18,7 +25,7 @@ const ANSWER_BYTES_MAX = 8 * 1024
 const HANG_UPS: readonly string[] = ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET']
 
 /** What came of an attempt. `MUSTER_PEER_REFUSED`: the machine answered that nobody listens there. */
-export type DialAnswer = { readonly socket: Duplex } | { readonly error: PeerError }
+export type DialAnswer = { readonly socket: Duplex; readonly agreedLevel: number } | { readonly error: PeerError }
 
 export interface DialOptions {
   readonly url: string
@@ -54,7 +61,7 @@ export function dial(options: DialOptions, done: (answer: DialAnswer) => void): 
     onRequestUpgrade(_controller, _status, headers: IncomingHttpHeaders, socket) {
       const refusal = checkConsent(headers, identity, to)
       if (isOver || refusal !== undefined) socket.destroy()
-      if (refusal === undefined) finish({ socket })
+      if (refusal === undefined) finish({ socket, agreedLevel: agreedLevelIn(headers) })
       else finish({ error: new PeerError(refusal.code, `${url} is not whom we meant: ${refusal.message}`) })
     },
     onResponseStart(_controller, statusCode) {

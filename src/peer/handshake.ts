@@ -5,6 +5,7 @@
  *
  * Protocol versions:
  * - 1: frames of `codec.ts` as first released.
+ * - 2: the same frames. Entries and snapshots may be of level 2 (`store/level.ts`), and a cluster of that level speaks nothing older.
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { MemberId } from '../raft/types.ts'
@@ -14,9 +15,8 @@ import type { PeerErrorCode } from './errors.ts'
 import type { PeerIdentity } from './options.ts'
 import { parseRoster, ROSTER_HEADER, rosterHeaders } from './roster-header.ts'
 
-/** The oldest and the newest protocol version that this build speaks. */
-const PROTOCOL_OLDEST = 1
-const PROTOCOL_NEWEST = 1
+/** The newest protocol version that this build speaks. */
+const PROTOCOL_NEWEST = 2
 
 /** Paths of the peer listener and the name of the upgraded protocol. */
 export const STREAM_PATH = '/muster/v1/peer/stream'
@@ -39,6 +39,9 @@ const HEADER = {
 /** Where the sender is to be reached: URLs with commas between. Not everybody sends it. */
 const URLS_HEADER = 'muster-peer-urls'
 const URLS_LENGTH_MAX = 2000
+/** In a consent: the highest level that its sender agrees to. 1.0.0 does not send it. */
+const LEVEL_HEADER = 'muster-level'
+const LEVEL_FIRST = 1
 
 /** Why a handshake failed; the JSON body of the answer. */
 export interface Refusal {
@@ -77,7 +80,7 @@ export function greetingHeaders(identity: PeerIdentity, to: MemberId): Record<st
   return {
     ...(urls === '' || urls.length > URLS_LENGTH_MAX ? {} : { [URLS_HEADER]: urls }),
     ...rosterHeaders(roster),
-    [HEADER.protocol]: `${PROTOCOL_OLDEST}-${PROTOCOL_NEWEST}`,
+    [HEADER.protocol]: `${oldestProtocol(identity)}-${PROTOCOL_NEWEST}`,
     [HEADER.cluster]: identity.clusterId,
     [HEADER.from]: identity.memberId,
     [HEADER.to]: to,
@@ -92,7 +95,14 @@ export function consentHeaders(identity: PeerIdentity, greeting: Greeting): Reco
     [HEADER.protocol]: `${greeting.protocol}-${greeting.protocol}`,
     [HEADER.cluster]: identity.clusterId,
     [HEADER.from]: identity.memberId,
+    [LEVEL_HEADER]: String(identity.levels?.agreed ?? LEVEL_FIRST),
   }
+}
+
+/** The highest level that the sender of a consent agrees to. */
+export function agreedLevelIn(headers: IncomingHttpHeaders): number {
+  const level = Number(headers[LEVEL_HEADER])
+  return Number.isSafeInteger(level) && level > LEVEL_FIRST ? level : LEVEL_FIRST
 }
 
 /** The acceptor's side: compares a stranger's headers with what we are. */
@@ -108,16 +118,12 @@ export function checkGreeting(
   for (const name of Object.values(HEADER)) {
     if (text(name) === undefined) return bad(name, undefined)
   }
-  const protocol = commonProtocol(text(HEADER.protocol) as string)
+  const protocol = commonProtocol(text(HEADER.protocol) as string, identity)
   if (protocol === undefined) return bad(HEADER.protocol, text(HEADER.protocol))
   if (protocol === 0) {
-    return refuse(
-      409,
-      'MUSTER_PEER_PROTOCOL',
-      'protocol version',
-      `${PROTOCOL_OLDEST}-${PROTOCOL_NEWEST}`,
-      text(HEADER.protocol),
-    )
+    const ours = `${oldestProtocol(identity)}-${PROTOCOL_NEWEST}`
+    const { message, ...refusal } = refuse(409, 'MUSTER_PEER_PROTOCOL', 'protocol version', ours, text(HEADER.protocol))
+    return { ...refusal, message: `${message}; upgrade the member with the lower one` }
   }
   if (text(HEADER.cluster) !== identity.clusterId) {
     return refuse(409, 'MUSTER_PEER_CLUSTER', 'cluster id', identity.clusterId, text(HEADER.cluster))
@@ -171,7 +177,7 @@ export function checkGreeting(
 /** The dialler's side: checks that the one who consents is the member that we meant. Undefined when it is. */
 export function checkConsent(headers: IncomingHttpHeaders, identity: PeerIdentity, to: MemberId): Refusal | undefined {
   const protocol = headers[HEADER.protocol]
-  if (typeof protocol !== 'string' || !commonProtocol(protocol)) return bad(HEADER.protocol, String(protocol))
+  if (typeof protocol !== 'string' || !commonProtocol(protocol, identity)) return bad(HEADER.protocol, String(protocol))
   if (headers[HEADER.cluster] !== identity.clusterId) {
     return refuse(409, 'MUSTER_PEER_CLUSTER', 'cluster id', identity.clusterId, String(headers[HEADER.cluster]))
   }
@@ -218,15 +224,19 @@ export function parseRefusal(status: number, body: string): Refusal {
   }
 }
 
+function oldestProtocol({ levels }: PeerIdentity): number {
+  return levels?.inUse ?? LEVEL_FIRST
+}
+
 /** The newest common version, 0 when there is none, undefined when the header makes no sense. */
-function commonProtocol(header: string): number | undefined {
+function commonProtocol(header: string, identity: PeerIdentity): number | undefined {
   const match = /^(\d{1,6})-(\d{1,6})$/.exec(header)
   if (match === null) return undefined
   const oldest = Number(match[1])
   const newest = Number(match[2])
   if (oldest > newest || oldest < 1) return undefined
   const common = Math.min(newest, PROTOCOL_NEWEST)
-  return common < Math.max(oldest, PROTOCOL_OLDEST) ? 0 : common
+  return common < Math.max(oldest, oldestProtocol(identity)) ? 0 : common
 }
 
 function parseId(text: string): MemberId | undefined {

@@ -24,6 +24,8 @@ export interface PeerIdentity {
   readonly movedTo?: readonly string[]
   /** Read for each handshake. Without it we pass for a member of an older release. */
   readonly roster?: RosterData
+  /** The level of the cluster (`store/level.ts`), and the highest that we agree to. Read for each handshake. Missing: both are the first. */
+  readonly levels?: { readonly inUse: number; readonly agreed: number }
 }
 
 /** Every bound of the peer layer. */

@@ -49,6 +49,7 @@ export class Remote {
   #batch: Message[] = []
   #stream: Stream | undefined
   #connectedSinceMs = 0
+  #agreedLevel = 0
   /** Where in `#urls` the present or next attempt goes. */
   #urlAt = 0
   /** Attempts left in this round. */
@@ -90,6 +91,11 @@ export class Remote {
   /** The URL that answered last, or the one that is tried. */
   get url(): string {
     return this.#urls[this.#urlAt] as string
+  }
+
+  /** The highest level of the cluster that it agrees to; undefined while our stream to it does not stand. */
+  get agreedLevel(): number | undefined {
+    return this.#stream === undefined ? undefined : this.#agreedLevel
   }
 
   /** Adds a message to the frame that `flush` sends. True when it is the first. */
@@ -227,12 +233,12 @@ export class Remote {
     const { url } = this
     this.#giveUp = dial({ url, to: this.id, identity, timeoutMs: limits.dialTimeoutMs, tls }, (answer) => {
       this.#giveUp = undefined
-      if ('socket' in answer) this.#opened(answer.socket, url)
+      if ('socket' in answer) this.#opened(answer, url)
       else this.#failed(answer.error)
     })
   }
 
-  #opened(socket: Extract<DialAnswer, { socket: unknown }>['socket'], url: string): void {
+  #opened({ socket, agreedLevel }: Extract<DialAnswer, { socket: unknown }>, url: string): void {
     // The URLs may have changed during the attempt.
     this.#urlAt = Math.max(0, this.#urls.indexOf(url))
     const { clock, limits, log } = this.#options
@@ -243,6 +249,7 @@ export class Remote {
     })
     this.#stream = stream
     this.#connectedSinceMs = clock.monotonicMs()
+    this.#agreedLevel = agreedLevel
     this.#mayBeGone = true
     this.#lastFailure = undefined
     log.info({ remote: this.id, url }, 'connected to another member')

@@ -126,6 +126,11 @@ export class PeerTransport implements Transport {
     this.#remotesChanged = listener
   }
 
+  /** See `Remote.agreedLevel`. */
+  agreedLevelOf(id: MemberId): number | undefined {
+    return this.#remotes.get(id)?.agreedLevel
+  }
+
   status(): readonly RemoteStatus[] {
     return Array.from(this.#remotes.values(), (remote) => remote.status())
   }

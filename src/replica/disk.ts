@@ -6,7 +6,7 @@
  */
 import type { Entry, HardState, MemberId, Membership, SnapshotMeta } from '../raft/types.ts'
 import type { Cut } from '../store/cut.ts'
-import type { HistoryReader, RowSink } from '../store/ports.ts'
+import type { BackwardReader, HistoryReader, RowSink } from '../store/ports.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { RosterData } from './roster.ts'
 
@@ -74,7 +74,7 @@ export interface Staging extends RowSink {
   discard(): void
 }
 
-export interface HeldHistory extends HistoryReader {
+export interface HeldHistory extends HistoryReader, BackwardReader {
   release(): void
 }
 

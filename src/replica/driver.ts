@@ -6,9 +6,11 @@
  */
 import assert from 'node:assert'
 import type { InstallSnapshot } from '../raft/message.ts'
+import type { Event } from '../store/event.ts'
 import type { StoreOptions } from '../store/options.ts'
 import type { PendingCheckpoint } from './checkpoints.ts'
 import type { Disk } from './disk.ts'
+import { readPast } from './past.ts'
 import type { Loop } from './ports.ts'
 import type { Replica } from './replica.ts'
 import { type OpenState, type OutgoingSnapshot, openState, outgoingOf, stageIncoming } from './snapshots.ts'
@@ -129,6 +131,12 @@ export class Driver {
     for (let passes = 0; replica.store.sweeping && passes < SWEEP_PASSES_MAX; passes += 1) await this.#nextPass()
     this.#options.opened?.()
     return openState(replica, this.#options.disk, this.#nextPass)
+  }
+
+  /** See `past.ts`. */
+  readPast(index: number): AsyncIterable<readonly Event[]> {
+    assert(this.#replica !== undefined, 'a driver is started before it is asked for its past')
+    return readPast(this.#replica.store, this.#options.disk, index)
   }
 
   /**

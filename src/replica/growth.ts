@@ -5,7 +5,7 @@
  * same value again. Decides before a command is proposed and never while one is applied, so members cannot differ over it; a key that
  * others change in between may be judged by what it was. What fails anyway is let through, to fail with the answer that clients know.
  */
-import type { Command } from '../store/command.ts'
+import { type Command, type KeyCommand, keyChangesOf } from '../store/command.ts'
 import { directoryBytes, FILE_BYTES, nodeBytes, textBytes } from '../store/footprint.ts'
 import type { Keyspace } from '../store/keyspace.ts'
 import { childPath } from '../store/path.ts'
@@ -25,6 +25,8 @@ export function growsStore(command: Command, tree: Pick<Keyspace, 'find'>): bool
       if (node === undefined) return command.kind === 'set'
       return !node.dir && command.value.length > (node.value?.length ?? 0)
     }
+    case 'transaction':
+      return command.changes.some((change) => growsStore(change, tree))
     default:
       // Users and members have to be looked after, now more than ever, and are small.
       return false
@@ -33,8 +35,16 @@ export function growsStore(command: Command, tree: Pick<Keyspace, 'find'>): bool
 
 /** The memory that the store will take more (`store/footprint.ts`). Never 0 for a write that `growsStore` and succeeds. */
 export function addedBytes(command: Command, tree: Pick<Keyspace, 'walk'>): number {
+  const counted = command.kind === 'transaction' ? new Set<string>() : undefined
+  let bytes = 0
+  for (const change of keyChangesOf(command)) bytes += addedBy(change, tree, counted)
+  return bytes
+}
+
+/** @param counted The new directories that earlier changes of a transaction have paid for. */
+function addedBy(command: KeyCommand, tree: Pick<Keyspace, 'walk'>, counted: Set<string> | undefined): number {
   const { kind } = command
-  if (kind !== 'create' && kind !== 'set' && kind !== 'update' && kind !== 'compareAndSwap') return 0
+  if (kind === 'delete' || kind === 'compareAndDelete') return 0
   const isRefresh = kind !== 'create' && command.refresh
   const isDirectory = (kind === 'create' || kind === 'set') && command.dir
   // As in etcd, a refresh with `dir` turns a file into a directory.
@@ -46,7 +56,9 @@ export function addedBytes(command: Command, tree: Pick<Keyspace, 'walk'>): numb
     if (!mayCreate || blocked !== undefined) return 0
     let bytes = isDirectory ? directoryBytes(path) : FILE_BYTES + textBytes(path) + textBytes(command.value)
     for (let slash = path.indexOf('/', rest); slash !== -1; slash = path.indexOf('/', slash + 1)) {
-      bytes += directoryBytes(path.slice(0, slash))
+      const directory = path.slice(0, slash)
+      if (counted?.has(directory) !== true) bytes += directoryBytes(directory)
+      counted?.add(directory)
     }
     return bytes
   }

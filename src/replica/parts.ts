@@ -8,6 +8,7 @@ import type { StateMachine } from '../store/state-machine.ts'
 import type { CheckpointBounds } from './checkpoints.ts'
 import type { RaftState } from './disk.ts'
 import type { LargeBounds } from './large-proposals.ts'
+import type { AgreedLevel } from './level-raiser.ts'
 import type { LogBounds } from './log-retention.ts'
 import type { Clock, Log, Transport } from './ports.ts'
 import type { RosterData } from './roster.ts'
@@ -49,6 +50,8 @@ export interface ReplicaParts {
   readonly later?: (commitIndex: number) => void
   /** Whether members have room for a larger store. Where not, clients of this member cannot make it grow. Missing: always. */
   readonly hasSpace?: () => boolean
+  /** Missing: this member never raises the level of the cluster. */
+  readonly agreedLevel?: AgreedLevel
   /** Called once, inside a turn, when this member has applied its own removal. */
   readonly removed?: () => void
 }

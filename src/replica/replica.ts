@@ -18,6 +18,7 @@ import { Contradictions } from './contradictions.ts'
 import { Expirer } from './expirer.ts'
 import { Flusher } from './flusher.ts'
 import { Inbox } from './inbox.ts'
+import { LeaderDuties } from './leader-duties.ts'
 import { LeaderView } from './leader-view.ts'
 import { LearnerPromotion } from './learner-promotion.ts'
 import { LogRetention } from './log-retention.ts'
@@ -52,7 +53,7 @@ export class Replica implements PeerEvents {
   /** Who is in the cluster; to be read. */
   readonly members: Members
   readonly #promotion: LearnerPromotion
-  readonly #expirer = new Expirer()
+  readonly #duties: LeaderDuties
   readonly #contradictions: Contradictions
   readonly #keeper: LogRetention
   readonly #applier: Applier
@@ -100,7 +101,9 @@ export class Replica implements PeerEvents {
     this.#checkpoints = new Checkpoints(settings.checkpoint, snapshot.index)
     this.#inbox = new Inbox(settings.inboxMax)
     this.#proposer = new Proposer(this.#raft, waiters, settings.large)
-    this.#applier = new Applier({ id, waiters, expirer: this.#expirer, keeper, members, changes, appliedTerm })
+    const expirer = new Expirer()
+    this.#duties = new LeaderDuties({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
+    this.#applier = new Applier({ id, waiters, expirer, keeper, members, changes, appliedTerm })
     const saving = { raft: this.#raft, store, flusher: this.#flusher, checkpoints: this.#checkpoints }
     this.#writer = new TurnWriter({ ...saving, members, keeper }, snapshot.index)
     const { term } = hardState
@@ -348,13 +351,7 @@ export class Replica implements PeerEvents {
 
   #propose(): void {
     const leads = this.#leader.role.role === 'leader'
-    const expiry = leads
-      ? this.#expirer.due(this.#store.nextDeadlineMs(), this.#raft.clockMs, this.#raft.term)
-      : undefined
-    if (expiry !== undefined) {
-      const proposal = this.#requests.proposal(expiry)
-      if (this.#raft.propose([proposal]) === 'accepted') this.#expirer.proposed(proposal.seq, expiry.term)
-    }
+    if (leads) this.#duties.propose(this.members.membership)
     this.#changes.propose(this.#raft, this.#time.beganMs, this.#requests.changeProposer)
     this.#proposer.propose(leads, this.#time.beganMs, this.#store.appliedIndex)
   }

@@ -4,10 +4,12 @@
  * Owns: refusing when there is no room or this member stops, numbering, deadlines. Leaves to others: waiting (`waiters.ts`), when
  * what waits is proposed (`replica.ts`).
  */
+import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
 import { EntryKind, type MemberId, type Proposal } from '../raft/types.ts'
 import type { Command } from '../store/command.ts'
 import { encodeCommand } from '../store/command-codec.ts'
+import { isOfSecondLevel, Level } from '../store/level.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import { growsStore } from './growth.ts'
 import type { ChangeProposer, MemberAnswer, MemberChanges } from './member-changes.ts'
@@ -17,7 +19,7 @@ import { condition, overloaded, type Waiters, type WriteAnswer } from './waiters
 
 export interface RequestsParts {
   readonly id: MemberId
-  readonly store: Pick<StateMachine, 'members' | 'tree'>
+  readonly store: Pick<StateMachine, 'members' | 'tree' | 'level'>
   readonly clock: Clock
   readonly waiters: Waiters
   readonly changes: MemberChanges
@@ -83,9 +85,12 @@ export class Requests {
     return false
   }
 
-  /** The next proposal of this member: `command`, numbered. */
+  /** The next proposal of this member: `command`, numbered. Its byline is left out until every member can read it. */
   proposal(command: Command): Proposal {
-    return this.#number(EntryKind.command, encodeCommand(command))
+    const isKnown = this.#parts.store.level >= Level.transactions
+    assert(isKnown || !isOfSecondLevel(command), 'a command is proposed only when every member knows it')
+    const known = isKnown || command.by === undefined ? command : { ...command, by: undefined }
+    return this.#number(EntryKind.command, encodeCommand(known))
   }
 
   /** Makes changes of the membership, and proposals of them. */

@@ -3,16 +3,25 @@
  *
  * Owns: the encoding and its history. Leaves to others: what commands mean (command.ts), checksums and entries (raft).
  *
- * `<version u8> <code u8> <fields…>`. Version history: 1, first; a new code needs no new version. A command that this release
- * does not know must end the process, for skipping it would make this member differ from the others.
+ * `<version u8> <code u8> <fields…>`. Version 2 has a byline behind the fields, and 1 has none; a new code needs no new version. A command
+ * that this release does not know must end the process, for skipping it would make this member differ from the others (`level.ts`).
  */
 import assert from 'node:assert'
 import { ADVANCED_INDEX_MAX } from '../api.ts'
 import { ByteReader, ByteWriter } from './bytes.ts'
-import { AUTH_PUTS_MAX, type AuthPut, type Command, type PrevIndex, type Ttl } from './command.ts'
+import {
+  AUTH_PUTS_MAX,
+  type AuthPut,
+  type Command,
+  type KeyCondition,
+  type PrevIndex,
+  type TransactionChange,
+  type TransactionCommand,
+  type Ttl,
+} from './command.ts'
 import { StoreError } from './errors.ts'
 
-const VERSION = 1
+const Version = { plain: 1, withByline: 2 } as const
 
 /** On disk and between members. Never reuse one. */
 const Code = {
@@ -27,11 +36,16 @@ const Code = {
   removeMember: 9,
   auth: 10,
   advanceIndex: 11,
+  raiseLevel: 12,
+  transaction: 13,
+  skipIndex: 14,
 } as const satisfies Record<Command['kind'], number>
 
 const FLAG_1 = 1
 const FLAG_2 = 2
 const HAS_TTL = 4
+
+const Given = { prevExist: 1, prevIndex: 2, prevValue: 4, unchangedSince: 8 } as const
 
 const writer = new ByteWriter()
 
@@ -39,7 +53,17 @@ const writer = new ByteWriter()
 export function encodeCommand(command: Command): Uint8Array {
   // The last command may have been refused halfway.
   if (writer.length > 0) writer.finish()
-  writer.u8(VERSION)
+  const { by } = command
+  writer.u8(by === undefined ? Version.plain : Version.withByline)
+  write(command)
+  if (by !== undefined) {
+    writer.f64(by.timeMs)
+    writer.string(by.author)
+  }
+  return writer.finish()
+}
+
+function write(command: Command): void {
   writer.u8(Code[command.kind])
   switch (command.kind) {
     case 'set':
@@ -95,12 +119,41 @@ export function encodeCommand(command: Command): Uint8Array {
       }
       break
     case 'advanceIndex':
+    case 'skipIndex':
       assert(Number.isSafeInteger(command.to) && command.to >= 0, 'an index is a whole number')
       assert(command.to <= ADVANCED_INDEX_MAX, 'an advanced index leaves room for steps')
       writer.f64(command.to)
       break
+    case 'raiseLevel':
+      writer.u32(command.to)
+      break
+    case 'transaction':
+      writeTransaction(command)
+      break
   }
-  return writer.finish()
+}
+
+function writeTransaction({ conditions, changes, note }: TransactionCommand): void {
+  writer.string(note)
+  writer.u32(conditions.length)
+  for (const { path, prevExist, prevIndex, prevValue, unchangedSince } of conditions) {
+    writer.u8(
+      (prevExist ? Given.prevExist : 0) |
+        (prevIndex === undefined ? 0 : Given.prevIndex) |
+        (prevValue === undefined ? 0 : Given.prevValue) |
+        (unchangedSince === undefined ? 0 : Given.unchangedSince),
+    )
+    writer.string(path)
+    if (prevIndex !== undefined) writer.f64(prevIndex)
+    if (prevValue !== undefined) writer.string(prevValue)
+    if (unchangedSince !== undefined) writer.f64(unchangedSince)
+  }
+  assert(changes.length > 0, 'a transaction changes something')
+  writer.u32(changes.length)
+  for (const change of changes) {
+    assert(change.kind !== 'create' || !change.inOrder, 'a change of a transaction names its key')
+    write(change)
+  }
 }
 
 /**
@@ -113,15 +166,16 @@ export function decodeCommand(bytes: Uint8Array): Command {
   const reader = new ByteReader(bytes)
   const version = reader.u8()
   const code = reader.u8()
-  const command = version === VERSION ? read(reader, code) : undefined
+  const command = version === Version.plain || version === Version.withByline ? read(reader, code) : undefined
   if (command === undefined) {
     throw new StoreError(
       'MUSTER_COMMAND_UNKNOWN',
       `cannot apply command ${code} of version ${version}: this data needs a newer muster`,
     )
   }
+  const by = version === Version.withByline ? { timeMs: reader.f64(), author: reader.string() } : undefined
   reader.end()
-  return command
+  return by === undefined ? command : Object.assign(command, { by })
 }
 
 function read(reader: ByteReader, code: number): Command | undefined {
@@ -191,9 +245,37 @@ function read(reader: ByteReader, code: number): Command | undefined {
     }
     case Code.advanceIndex:
       return { kind: 'advanceIndex', to: reader.f64() }
+    case Code.skipIndex:
+      return { kind: 'skipIndex', to: reader.f64() }
+    case Code.raiseLevel:
+      return { kind: 'raiseLevel', to: reader.u32() }
+    case Code.transaction:
+      return readTransaction(reader)
     default:
       return undefined
   }
+}
+
+function readTransaction(reader: ByteReader): TransactionCommand | undefined {
+  const note = reader.string()
+  const conditions: KeyCondition[] = []
+  for (let left = reader.u32(); left > 0; left -= 1) {
+    const given = reader.u8()
+    conditions.push({
+      path: reader.string(),
+      prevExist: (given & Given.prevExist) !== 0,
+      prevIndex: (given & Given.prevIndex) === 0 ? undefined : reader.f64(),
+      prevValue: (given & Given.prevValue) === 0 ? undefined : reader.string(),
+      unchangedSince: (given & Given.unchangedSince) === 0 ? undefined : reader.f64(),
+    })
+  }
+  const changes: TransactionChange[] = []
+  for (let left = reader.u32(); left > 0; left -= 1) {
+    const change = read(reader, reader.u8())
+    if (change === undefined || !('path' in change)) return undefined
+    changes.push(change)
+  }
+  return { kind: 'transaction', conditions, changes, note }
 }
 
 function writeFlags(flag1: boolean, flag2: boolean, ttl: Ttl | undefined): void {

@@ -141,15 +141,71 @@ export interface AdvanceIndexCommand {
   readonly to: number
 }
 
-export type Command =
+/** The same, but the history stays: for a part of the keys of another cluster, beside keys that have clients of their own. */
+export interface SkipIndexCommand {
+  readonly kind: 'skipIndex'
+  readonly to: number
+}
+
+/** Lets the log hold the commands of a level from now on (`level.ts`). No event, and no store index. */
+export interface RaiseLevelCommand {
+  readonly kind: 'raiseLevel'
+  readonly to: number
+}
+
+/** What one request to `/v2/keys` can write. */
+export type KeyCommand =
   | SetCommand
   | CreateCommand
   | UpdateCommand
   | CompareAndSwapCommand
   | DeleteCommand
   | CompareAndDeleteCommand
+
+/** Its path is known beforehand, so it is never `inOrder`. */
+export type TransactionChange = KeyCommand
+
+/** All that is given must hold. With `prevExist` false nothing else is given; otherwise the node has to exist. */
+export interface KeyCondition {
+  readonly path: string
+  readonly prevExist: boolean
+  readonly prevIndex: number | undefined
+  readonly prevValue: string | undefined
+  /** Nothing at the path or below it was written, refreshed or removed after this store index. */
+  readonly unchangedSince: number | undefined
+}
+
+/** Makes all changes, in order, or none. The conditions speak of the tree before the first. */
+export interface TransactionCommand {
+  readonly kind: 'transaction'
+  readonly conditions: readonly KeyCondition[]
+  /** At least one. */
+  readonly changes: readonly TransactionChange[]
+  readonly note: string
+}
+
+/** When a command was asked for, and by whom, as the member that took it saw it. */
+export interface Byline {
+  /** Wall time, milliseconds since 1970. Shown to people, never used to decide. */
+  readonly timeMs: number
+  /** Empty: the cluster itself. */
+  readonly author: string
+}
+
+export type Command = (
+  | KeyCommand
+  | TransactionCommand
   | ExpireCommand
   | PutMemberCommand
   | RemoveMemberCommand
   | AuthCommand
   | AdvanceIndexCommand
+  | SkipIndexCommand
+  | RaiseLevelCommand
+) & { readonly by?: Byline | undefined }
+
+/** The writes to keys that a command holds. */
+export function keyChangesOf(command: Command): readonly KeyCommand[] {
+  if (command.kind === 'transaction') return command.changes
+  return 'path' in command ? [command] : []
+}

@@ -10,6 +10,7 @@ import type { EventBlock } from './event-blocks.ts'
 import type { Keyspace } from './keyspace.ts'
 import { type Listing, takeListing } from './listing.ts'
 import type { Node } from './node.ts'
+import type { KeptBounds } from './options.ts'
 import { RESERVED_ROOT, ROOT } from './path.ts'
 import type { ProofData } from './proof.ts'
 import type { Marks } from './rows.ts'
@@ -25,6 +26,9 @@ export interface Cut {
   readonly changes: Iterable<Change>
   /** The new events. */
   readonly blocks: readonly EventBlock[]
+  /** New events before those, which have left the window already and are kept. */
+  readonly passed: readonly Event[]
+  readonly keptBounds: KeptBounds
   /** To be called when those can be read from the disk. Until then they stay in memory. */
   saved(): void
 }
@@ -36,6 +40,8 @@ export interface Image {
   readonly nodes: Iterable<Change>
   /** The newest events. Older ones after `marks.clearedTo` are on the disk. */
   readonly recent: readonly Event[]
+  /** All that are not on the disk yet. Undefined: the cluster keeps no events beyond the window. */
+  readonly unsaved: readonly Event[] | undefined
   /** Says that events up to `index` could not be read there. */
   lost(index: number): void
 }

@@ -5,7 +5,7 @@
  * by count (history.ts).
  */
 import assert from 'node:assert'
-import type { Event } from './event.ts'
+import { type Event, eventChars } from './event.ts'
 import { NumberQueue } from './number-queue.ts'
 
 /** A block ends with the event that reaches this. Encoding or decoding it holds the loop for about a millisecond. */
@@ -31,8 +31,7 @@ export function blocksOf(
   let from = 0
   let bytes = 0
   for (let to = 1; to <= events.length; to += 1) {
-    const { node, prevNode } = events[to - 1] as Event
-    bytes += 64 + node.key.length + (node.value?.length ?? 0) + (prevNode?.value?.length ?? 0)
+    bytes += rowBytes(events[to - 1] as Event)
     if (bytes < blockBytes && to < events.length) continue
     blocks.push({ events: events.slice(from, to), entryIndexes: entryIndexes.slice(from, to), bytes })
     from = to
@@ -89,4 +88,17 @@ export class EventWindow {
 
 export function lastIndexOf({ events }: EventBlock): number {
   return (events.at(-1) as Event).index
+}
+
+/** About what an event takes in a row. */
+export function rowBytes(event: Event): number {
+  return 64 + eventChars(event) + bylineChars(event)
+}
+
+/** The events of a transaction share theirs. */
+function bylineChars({ index, annex }: Event): number {
+  if (annex === undefined) return 0
+  const { author, transaction } = annex
+  if (transaction === undefined) return author.length
+  return index === transaction.firstIndex ? author.length + transaction.note.length : 0
 }

@@ -3,21 +3,25 @@
  *
  * Owns: the encoding and the key. Leaves to others: events in memory (history.ts), how many go into a row (event-blocks.ts).
  *
- * Value history: 1, first.
+ * Version 2 has annexes (annex.ts). A row without any is written as version 1, which is all that 1.0.0 reads.
  */
 import assert from 'node:assert'
+import { type Annex, readAnnex, writeAnnex } from './annex.ts'
 import { ByteReader, type ByteWriter, f64At } from './bytes.ts'
 import { StoreError } from './errors.ts'
 import { type Event, makeEvent } from './event.ts'
 import type { NodeView } from './node.ts'
 import { Section } from './rows.ts'
 
-const VERSION = 1
+const Version = { plain: 1, withAnnexes: 2 } as const
 /** Behind version and count. */
 const INDEXES_AT = 5
 
 /** Numbers on disk. Never reuse one. */
 const ACTIONS = ['set', 'create', 'update', 'compareAndSwap', 'delete', 'compareAndDelete', 'expire'] as const
+
+/** Added to the number of the action. */
+const HAS_ANNEX = 128
 
 const DIR = 1
 const VALUE = 2
@@ -43,10 +47,15 @@ export function indexOfEventKey(key: Buffer): number {
 
 /** A row's value. The indexes come first, so that a reader learns the window without decoding events. */
 export function encodeEvents(writer: ByteWriter, events: readonly Event[]): Buffer {
-  writer.u8(VERSION)
+  writer.u8(events.some(({ annex }) => annex !== undefined) ? Version.withAnnexes : Version.plain)
   writer.u32(events.length)
   for (const event of events) writer.f64(event.index)
-  for (const event of events) encodeEvent(writer, event)
+  let before: Annex | undefined
+  for (const event of events) {
+    encodeEvent(writer, event)
+    if (event.annex !== undefined) writeAnnex(writer, event.annex, before)
+    before = event.annex
+  }
   return writer.finish()
 }
 
@@ -79,14 +88,15 @@ export function decodeEvents(value: Buffer): Event[] {
   const reader = new ByteReader(value)
   const indexes: number[] = []
   for (let left = readCount(reader); left > 0; left -= 1) indexes.push(reader.f64())
-  const events = indexes.map((index) => decodeEvent(reader, index))
+  const events: Event[] = []
+  for (const index of indexes) events.push(decodeEvent(reader, index, events.at(-1)?.annex))
   reader.end()
   return events
 }
 
 function readCount(reader: ByteReader): number {
   const version = reader.u8()
-  if (version !== VERSION) {
+  if (version !== Version.plain && version !== Version.withAnnexes) {
     throw new StoreError(
       'MUSTER_DATA_FORMAT_NEWER',
       `cannot read events of version ${version}: this data needs a newer muster`,
@@ -100,7 +110,7 @@ function readCount(reader: ByteReader): number {
 function encodeEvent(writer: ByteWriter, event: Event): void {
   const { node, prevNode } = event
   assert(!event.refresh && node.modifiedIndex === event.index, 'an event that is kept shows its own index')
-  writer.u8(ACTIONS.indexOf(event.action))
+  writer.u8(ACTIONS.indexOf(event.action) | (event.annex === undefined ? 0 : HAS_ANNEX))
   writer.u8(
     nodeFlags(node, DIR, VALUE, TTL) |
       (event.created ? CREATED : 0) |
@@ -126,8 +136,9 @@ function encodeView(writer: ByteWriter, node: NodeView): void {
   if (node.value !== undefined) writer.string(node.value)
 }
 
-function decodeEvent(reader: ByteReader, index: number): Event {
-  const action = ACTIONS[reader.u8()]
+function decodeEvent(reader: ByteReader, index: number, before: Annex | undefined): Event {
+  const kind = reader.u8()
+  const action = ACTIONS[kind & ~HAS_ANNEX]
   if (action === undefined) throw new StoreError('MUSTER_DATA_DAMAGED', 'cannot read events: unknown action')
   const flags = reader.u8()
   const key = reader.string()
@@ -136,7 +147,9 @@ function decodeEvent(reader: ByteReader, index: number): Event {
     (flags & PREV) === 0
       ? undefined
       : decodeView(reader, key, undefined, flags & PREV_DIR, flags & PREV_VALUE, flags & PREV_TTL)
-  return makeEvent(index, action, node, prevNode, (flags & CREATED) !== 0, false)
+  const event = makeEvent(index, action, node, prevNode, (flags & CREATED) !== 0, false)
+  if ((kind & HAS_ANNEX) !== 0) event.annex = readAnnex(reader, before)
+  return event
 }
 
 /** @param index The modified index, or undefined when it follows the rest. */

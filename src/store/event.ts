@@ -5,10 +5,11 @@
  * rows (event-rows), delivering them as they happen (watch), their JSON (HTTP).
  */
 import type { Action } from '../api.ts'
+import { type Annex, removedBytes } from './annex.ts'
 import type { NodeView } from './node.ts'
 import { isBelow, isHiddenBelow } from './path.ts'
 
-/** A change. Only `rendered` may change after the event was made. */
+/** A change. Only `rendered` may change once anybody has heard of the event. */
 export interface Event {
   /** The store index that this change produced; equals `node.modifiedIndex`. */
   readonly index: number
@@ -20,6 +21,8 @@ export interface Event {
   readonly created: boolean
   /** Only a TTL was renewed: no watcher hears of it and the history does not keep it. */
   readonly refresh: boolean
+  /** Undefined for an event from before the cluster kept these. */
+  annex: Annex | undefined
   /** A slot for the HTTP layer: the JSON, rendered once however many watchers get it. */
   rendered: Uint8Array | undefined
 }
@@ -33,7 +36,27 @@ export function makeEvent(
   created: boolean,
   refresh: boolean,
 ): Event {
-  return { index, action, node, prevNode, created, refresh, rendered: undefined }
+  return { index, action, node, prevNode, created, refresh, annex: undefined, rendered: undefined }
+}
+
+export function isRemoval({ action }: Pick<Event, 'action'>): boolean {
+  return action === 'delete' || action === 'compareAndDelete' || action === 'expire'
+}
+
+/** Whether a key without a TTL was written or removed: that is configuration, and not a service that says it is there. */
+export function isLasting(event: Event): boolean {
+  const { node, prevNode } = event
+  if (prevNode !== undefined && prevNode.expirationMs === undefined) return true
+  return node.expirationMs === undefined && !isRemoval(event)
+}
+
+/** Whether the history keeps it for people after watchers can no longer look back to it. */
+export function isKept(event: Event): boolean {
+  return event.annex !== undefined && (event.annex.transaction?.isLasting ?? isLasting(event))
+}
+
+export function keptBefore(events: readonly Event[], index: number): Event[] {
+  return events.filter((event) => event.index < index && isKept(event))
 }
 
 /** True for an event that took a whole directory away. */
@@ -54,6 +77,10 @@ export function matchesPast(path: string, recursive: boolean, event: Event): boo
 
 /** Rough memory of an event in bytes, for the bounds of the history in memory. */
 export function eventBytes(event: Event): number {
-  const { node, prevNode } = event
-  return 320 + node.key.length + (node.value?.length ?? 0) + (prevNode?.value?.length ?? 0)
+  return 320 + eventChars(event)
+}
+
+/** The length of the keys and values in an event. */
+export function eventChars({ node, prevNode, annex }: Event): number {
+  return node.key.length + (node.value?.length ?? 0) + (prevNode?.value?.length ?? 0) + removedBytes(annex)
 }

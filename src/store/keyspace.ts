@@ -175,6 +175,15 @@ export class Keyspace {
     return node
   }
 
+  /** Notes that the directory at `path` has changed at `index`. The roots are never replaced. */
+  touch(path: string, index: number): void {
+    const cursor = this.walk(path)
+    const { node } = cursor
+    if (node?.children === undefined || node === this.#root) return
+    const { key, createdIndex, deadlineMs, expirationMs, children } = node
+    this.put(cursor, path, makeDirectory(key, createdIndex, deadlineMs, expirationMs, children, index), index)
+  }
+
   /**
    * The first node to fall due that is still in the tree. Takes at most `ORPHANS_SKIPPED_MAX` orphans out of its way:
    * undefined as well when there are more of them before it. They are swept away soon, and then it shows.

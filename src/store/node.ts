@@ -19,7 +19,7 @@ export interface Node {
   readonly dir: boolean
   /** Store index at which the present node came to be; 0 for the two roots. */
   readonly createdIndex: number
-  /** Store index of the last change; a directory keeps that of its creation (API page, 3). */
+  /** Store index of the last change. For a directory that is a new TTL or the removal of a child, and clients never see it (`shownIndex`). */
   readonly modifiedIndex: number
   /** Replicated clock, in milliseconds, at which the node falls due. 0: never. */
   readonly deadlineMs: number
@@ -74,13 +74,14 @@ export function makeDirectory(
   deadlineMs: number,
   expirationMs: number,
   children: Children<Node>,
+  modifiedIndex = index,
 ): Node {
   return {
     key,
     value: undefined,
     dir: true,
     createdIndex: index,
-    modifiedIndex: index,
+    modifiedIndex,
     deadlineMs,
     expirationMs,
     children,
@@ -96,6 +97,11 @@ export function ttlSeconds(deadlineMs: number, clockMs: number): number {
   return deadlineMs === 0 ? 0 : Math.ceil((deadlineMs - clockMs) / 1000) + 0
 }
 
+/** The `modifiedIndex` that clients see. A directory keeps that of its creation (API page, 3). */
+export function shownIndex(node: Node): number {
+  return node.dir ? node.createdIndex : node.modifiedIndex
+}
+
 /** The node as it is, at replicated time `clockMs`; children are never part of it. */
 export function viewNode(node: Node, clockMs: number): NodeView {
   return {
@@ -104,7 +110,7 @@ export function viewNode(node: Node, clockMs: number): NodeView {
     dir: node.dir,
     expirationMs: node.deadlineMs === 0 ? undefined : node.expirationMs,
     ttlSeconds: ttlSeconds(node.deadlineMs, clockMs),
-    modifiedIndex: node.modifiedIndex,
+    modifiedIndex: shownIndex(node),
     createdIndex: node.createdIndex,
   }
 }

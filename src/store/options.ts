@@ -24,6 +24,17 @@ export const HISTORY_LIMITS_DEFAULT: HistoryLimits = {
   memoryBytesMax: 8 * 1024 * 1024,
 }
 
+/** Of the changes that people can read and take back (`isKept`). Those in the window of the watchers count too. */
+export interface KeptBounds {
+  readonly eventsMax: number
+  readonly bytesMax: number
+}
+
+/** Half of the default window. So while most writes are of this kind, none has to be copied when it leaves the window. */
+export function keptBoundsOf({ eventsBytesMax }: HistoryLimits): KeptBounds {
+  return { eventsMax: HISTORY_LIMITS_DEFAULT.eventsMax / 2, bytesMax: eventsBytesMax / 2 }
+}
+
 /** Watchers at once, when nothing else is said. */
 export const WATCHERS_MAX_DEFAULT = 100_000
 

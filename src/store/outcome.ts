@@ -15,12 +15,17 @@ export interface Failure {
   readonly cause: string
   /** The store index at that moment. */
   readonly storeIndex: number
+  /** Of a transaction: what stood in its way. */
+  readonly part?: { readonly list: 'conditions' | 'changes'; readonly position: number }
 }
 
 /** The change was made. */
 export interface Success {
   readonly ok: true
+  /** Of a transaction: the last. */
   readonly event: Event
+  /** Of a transaction: one for each change. */
+  readonly events?: readonly Event[]
 }
 
 export type Outcome = Success | Failure

@@ -21,6 +21,15 @@ export interface HistoryReader {
   read(fromIndex: number): Promise<readonly Event[] | LostEvents>
 }
 
+export interface BackwardReader {
+  /**
+   * The last events with an index below `index`, in order: at most a block of them, and none if there is none or they cannot be read.
+   *
+   * @throws StoreError when the disk fails.
+   */
+  readBefore(index: number): Promise<readonly Event[]>
+}
+
 /** Keeps the rows of a state that is arriving. */
 export interface RowSink {
   /** Rows of nodes and of events, the latter in order. @throws StoreError when the disk fails. */

@@ -97,6 +97,8 @@ export class Rebuilder {
   #addEvents(key: Buffer, value: Buffer): void {
     const runs = decodeEventRuns(value)
     assert(runs[0]?.[0] === indexOfEventKey(key), 'an event row is filed under its first event')
+    // It is kept for people, and no part of the window.
+    if ((runs.at(-1) as EventRun)[1] <= (this.#marks?.clearedTo ?? 0)) return
     this.noteEvents(runs, value.length)
     const count = runs.reduce((sum, [first, last]) => sum + last - first + 1, 0)
     this.#recent.push({ value: Buffer.from(value), count })

@@ -126,7 +126,7 @@ function readNode(path: string, reader: ByteReader): Node {
     return makeFile(path, reader.text(), createdIndex, modifiedIndex, deadlineMs, expirationMs)
   }
   reader.end()
-  return makeDirectory(path, createdIndex, deadlineMs, expirationMs, new Children())
+  return makeDirectory(path, createdIndex, deadlineMs, expirationMs, new Children(), modifiedIndex)
 }
 
 const MARKS_VERSION = 1

@@ -13,7 +13,7 @@ import { crc32 } from 'node:zlib'
 import { ByteWriter } from './bytes.ts'
 import type { Image } from './cut.ts'
 import { StoreError } from './errors.ts'
-import type { Event } from './event.ts'
+import { type Event, keptBefore } from './event.ts'
 import { blocksOf } from './event-blocks.ts'
 import { encodeEvents, eventHeadBytes, eventKey } from './event-rows.ts'
 import { Intake } from './intake.ts'
@@ -89,6 +89,7 @@ async function* rowsOf(image: Image, history: HistoryReader): AsyncGenerator<Ite
   const { marks, recent } = image
   const writer = new ByteWriter()
   yield [[MARKS_KEY, encodeMarks(writer, marks)]]
+  if (image.unsaved !== undefined) yield* keptRows(writer, image.unsaved, marks.clearedTo, history)
   const memoryFrom = recent[0]?.index ?? marks.storeIndex + 1
   for (let from = marks.clearedTo + 1; from < memoryFrom; ) {
     const events = await history.read(from)
@@ -105,6 +106,25 @@ async function* rowsOf(image: Image, history: HistoryReader): AsyncGenerator<Ite
   }
   yield eventRows(writer, recent)
   yield nodeRows(writer, image)
+}
+
+/** Of the events up to `clearedTo` that are kept. Those that cannot be read are left out. */
+async function* keptRows(
+  writer: ByteWriter,
+  unsaved: readonly Event[],
+  clearedTo: number,
+  history: HistoryReader,
+): AsyncGenerator<Iterable<StateRow>, void, void> {
+  const end = Math.min(clearedTo + 1, unsaved[0]?.index ?? Number.POSITIVE_INFINITY)
+  for (let from = 1; from < end; ) {
+    const events = await history.read(from)
+    if ('lostTo' in events) from = events.lostTo + 1
+    else {
+      yield eventRows(writer, keptBefore(events, end))
+      from = (events.at(-1)?.index ?? end) + 1
+    }
+  }
+  yield eventRows(writer, keptBefore(unsaved, clearedTo + 1))
 }
 
 function* eventRows(writer: ByteWriter, all: readonly Event[]): Generator<StateRow, void, void> {

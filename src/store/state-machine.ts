@@ -2,32 +2,32 @@
  * apply(entry, command) → outcome, events. The only thing that changes state.
  *
  * Owns: the order of what applying does, the marks, cuts and images, replacing the whole state by a snapshot's.
- * Leaves to others: what each command means (writes, comparisons, removals, members, auth-table), the log, the disk.
+ * Leaves to others: what each command means (key-writes, members, auth-table, level), the log, the disk.
  *
  * Deterministic: members that applied the same entries have equal trees, indexes, clocks and counters of writes.
  */
 import assert from 'node:assert'
 import { ErrorCode, type StoreStatsJson } from '../api.ts'
 import { AuthTable, putAuth } from './auth-table.ts'
-import type { AdvanceIndexCommand, AuthCommand, Command, PutMemberCommand } from './command.ts'
-import { compareAndDelete, compareAndSwap } from './comparisons.ts'
-import { countOutcome, statsJson } from './counters.ts'
+import type { AdvanceIndexCommand, AuthCommand, Command, PutMemberCommand, SkipIndexCommand } from './command.ts'
+import { statsJson } from './counters.ts'
 import { type Cut, type Image, takeNodes } from './cut.ts'
 import { digestSteps, digestTree } from './digest.ts'
-import { type Event, makeEvent } from './event.ts'
+import { type Event, keptBefore, makeEvent } from './event.ts'
 import { EventWindow, lastIndexOf } from './event-blocks.ts'
 import { History } from './history.ts'
+import { KeyWrites } from './key-writes.ts'
 import { Keyspace } from './keyspace.ts'
 import type { Landmarks } from './landmarks.ts'
+import { Level, levelOf, raiseLevel } from './level.ts'
 import { MemberList, putMember, removeMember } from './members.ts'
 import { type Node, viewNode } from './node.ts'
-import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from './options.ts'
+import { HISTORY_LIMITS_DEFAULT, type KeptBounds, keptBoundsOf, type StoreOptions } from './options.ts'
 import type { Outcome } from './outcome.ts'
 import { ROOT } from './path.ts'
-import { expire, remove } from './removals.ts'
 import { type Counters, type Marks, zeroMarks } from './rows.ts'
+import { UnsavedEvents } from './unsaved-events.ts'
 import { WatchHub } from './watch.ts'
-import { create, set, update } from './writes.ts'
 
 /** What applying needs to know of an entry. */
 export interface AppliedEntry {
@@ -67,9 +67,9 @@ export class StateMachine {
   #appliedTerm: number
   #clockMs: number
   #counters: Counters
-  /** Events since the last cut, and the entries that made them. */
-  #events: Event[] = []
-  #entryIndexes: number[] = []
+  #level: number
+  readonly #keptBounds: KeptBounds
+  #unsaved = new UnsavedEvents()
   #awaited: Awaited | undefined
 
   /** @param state What was read from rows; without it the store is empty. */
@@ -83,6 +83,8 @@ export class StateMachine {
     this.#appliedTerm = marks.appliedTerm
     this.#clockMs = marks.stampMs
     this.#counters = marks.counters
+    this.#level = levelOf(this.#tree)
+    this.#keptBounds = keptBoundsOf(limits)
     this.auth = new AuthTable(() => this.#tree)
     this.watchers = new WatchHub(this, options)
   }
@@ -105,6 +107,11 @@ export class StateMachine {
   /** The replicated clock in milliseconds: the stamp of the last applied entry. */
   get clockMs(): number {
     return this.#clockMs
+  }
+
+  /** Which commands may be proposed (`level.ts`). */
+  get level(): number {
+    return this.#level
   }
 
   /** Index of the last applied entry. */
@@ -208,18 +215,22 @@ export class StateMachine {
   /** Takes what was applied since the last cut. @param isWhole With all nodes, for a checkpoint that begins anew. */
   cut(isWhole = false): Cut {
     const history = this.#history
-    const from = this.#events.findLastIndex(({ index }) => index <= history.clearedTo) + 1
-    const blocks = this.#eventWindow.add(this.#events.slice(from), this.#entryIndexes.slice(from))
-    this.#events = []
-    this.#entryIndexes = []
+    const unsaved = this.#unsaved
+    const { events, entryIndexes } = unsaved.take()
+    const from = events.findLastIndex(({ index }) => index <= history.clearedTo) + 1
+    const added = this.#eventWindow.add(events.slice(from), entryIndexes.slice(from))
     history.clear(this.#eventWindow.trim(history.clearedTo))
     const { marks, proof } = this.#settled()
     const changed = this.#tree.drainChanged()
+    const blocks = added.filter((block) => lastIndexOf(block) > marks.clearedTo)
     return {
-      ...{ marks, proof, isWhole },
+      ...{ marks, proof, isWhole, blocks, keptBounds: this.#keptBounds },
       changes: isWhole ? takeNodes(this.#tree) : changed,
-      blocks: blocks.filter((block) => lastIndexOf(block) > marks.clearedTo),
-      saved: () => history.saved(marks.storeIndex),
+      passed: keptBefore(events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1),
+      saved: () => {
+        history.saved(marks.storeIndex)
+        unsaved.saved(marks.storeIndex)
+      },
     }
   }
 
@@ -227,7 +238,13 @@ export class StateMachine {
   image(): Image {
     const history = this.#history
     const lost = (index: number): void => history.clear(index)
-    return { ...this.#settled(), nodes: takeNodes(this.#tree), recent: history.inMemory(), lost }
+    const unsaved = this.#level >= Level.transactions ? this.#unsaved.all() : undefined
+    return { ...this.#settled(), nodes: takeNodes(this.#tree), recent: history.inMemory(), unsaved, lost }
+  }
+
+  /** The events that cannot be read from the disk yet, in order, also those that watchers can no longer look back to. */
+  unsavedEvents(): readonly Event[] {
+    return this.#unsaved.all()
   }
 
   /** Of tree, members, store index and clock: equal on members at an equal applied index. Walks the whole tree. */
@@ -254,8 +271,8 @@ export class StateMachine {
     this.#appliedTerm = staged.#appliedTerm
     this.#clockMs = staged.#clockMs
     this.#counters = staged.#counters
-    this.#events = []
-    this.#entryIndexes = []
+    this.#level = staged.#level
+    this.#unsaved = new UnsavedEvents()
     this.members.refresh()
     this.auth.refresh()
     this.watchers.resume(missedFrom)
@@ -275,22 +292,14 @@ export class StateMachine {
 
   #carryOut(command: Command, term: number): Outcome | undefined {
     switch (command.kind) {
-      case 'set':
-        return this.#answer(command.kind, set(this.#tree, command, this.#clockMs), undefined)
-      case 'create':
-        return this.#answer(command.kind, create(this.#tree, command, this.#clockMs), undefined)
-      case 'update':
-        return this.#answer(command.kind, update(this.#tree, command, this.#clockMs), undefined)
-      case 'compareAndSwap':
-        return this.#answer(command.kind, compareAndSwap(this.#tree, command, this.#clockMs), undefined)
-      case 'compareAndDelete':
-        return this.#answer(command.kind, compareAndDelete(this.#tree, command, this.#clockMs), undefined)
-      case 'delete': {
-        const node = this.#tree.find(command.path)
-        return this.#answer(command.kind, remove(this.#tree, command, this.#clockMs), node)
-      }
+      case 'transaction':
+        return this.#writes().transact(command)
       case 'expire':
-        if (command.term === term) expire(this.#tree, this.#clockMs, (event, node) => this.#expired(event, node))
+        if (command.term === term) this.#writes().expire(command.by)
+        return undefined
+      case 'raiseLevel':
+        raiseLevel(this.#tree, command.to)
+        this.#level = levelOf(this.#tree)
         return undefined
       case 'putMember':
         return this.#noted(putMember(this.#tree, command))
@@ -299,14 +308,15 @@ export class StateMachine {
       case 'auth':
         return this.#authChanged(command)
       case 'advanceIndex':
+      case 'skipIndex':
         return this.#advanced(command)
+      default:
+        return this.#writes().change(command)
     }
   }
 
-  #answer(kind: Parameters<typeof countOutcome>[1], outcome: Outcome, removed: Node | undefined): Outcome {
-    countOutcome(this.#counters, kind, outcome)
-    if (outcome.ok && !outcome.event.refresh) this.#happened(outcome.event, removed)
-    return outcome
+  #writes(): KeyWrites {
+    return new KeyWrites(this.#tree, this.#counters, this.#clockMs, this.#level, this.#happened)
   }
 
   /** The member list changed. Whoever asked is answered; no watcher hears of it. */
@@ -324,26 +334,22 @@ export class StateMachine {
     return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
   }
 
-  /** The index was set, and what happened before is nobody's past. Whoever waits for what comes next goes on waiting. */
-  #advanced({ to }: AdvanceIndexCommand): Outcome {
+  /** After `advanceIndex` what happened before is nobody's past. Whoever waits for what comes next goes on waiting. */
+  #advanced({ kind, to }: AdvanceIndexCommand | SkipIndexCommand): Outcome {
     const from = this.storeIndex
     this.#tree.advanceTo(Math.max(from, to))
-    this.#history.clear(this.storeIndex)
-    this.watchers.passOver(from)
+    if (kind === 'advanceIndex') {
+      this.#history.clear(this.storeIndex)
+      this.watchers.passOver(from)
+    }
     const root = this.#tree.find(ROOT)
     assert(root !== undefined, 'there is always a root')
     return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(root, this.#clockMs), undefined, false, true) }
   }
 
-  #expired(event: Event, node: Node): void {
-    this.#counters.expireCount += 1
-    this.#happened(event, node)
-  }
-
-  #happened(event: Event, removed: Node | undefined): void {
+  readonly #happened = (event: Event, removed: Node | undefined): void => {
     this.#history.record(event)
-    this.#events.push(event)
-    this.#entryIndexes.push(this.#appliedIndex)
+    this.#unsaved.add(event, this.#appliedIndex)
     this.watchers.notify(event, removed)
   }
 }

@@ -13,7 +13,7 @@ import { StoreError } from './errors.ts'
 import { type Event, eventBytes, matchesPast } from './event.ts'
 import { Passes } from './passes.ts'
 import type { HistoryReader, LostEvents } from './ports.ts'
-import type { LiveWatcher, WatchEnd, WatchSource } from './watcher.ts'
+import type { LiveWatcher, WatchEnd, WatchRequest, WatchSource } from './watcher.ts'
 
 /** Events that a sink gets between two questions whether it is ready. */
 const PIECE_EVENTS_MAX = 64
@@ -39,6 +39,11 @@ export interface CatchUpHub {
 /** Events in order, by position; undefined behind the last. The history in memory is one, an array another. */
 interface Events {
   at(position: number): Event | undefined
+}
+
+/** Whether a watcher that looks back gets the event. */
+export function isWanted({ path, morePaths, recursive }: WatchRequest, event: Event): boolean {
+  return matchesPast(path, recursive, event) || morePaths?.some((more) => matchesPast(more, recursive, event)) === true
 }
 
 /** All watchers of a hub that are still in the past. */
@@ -132,7 +137,6 @@ export class CatchUp {
    * @returns the position of the next.
    */
   #offerPiece(watcher: LiveWatcher, events: Events, position: number): number {
-    const { path, recursive } = watcher.request
     let delivered = 0
     let next = position
     for (; next < position + PIECE_SCAN_MAX && delivered < PIECE_EVENTS_MAX; next += 1) {
@@ -140,7 +144,7 @@ export class CatchUp {
       if (event === undefined || watcher.ended) break
       this.#cost += SCAN_COST
       if (event.index < watcher.nextIndex) continue
-      if (!matchesPast(path, recursive, event)) {
+      if (!isWanted(watcher.request, event)) {
         watcher.nextIndex = event.index + 1
         continue
       }

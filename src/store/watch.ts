@@ -7,11 +7,11 @@
  * Watchers hang in a tree of path segments, so that an event costs its depth and its matches, and the removal of a
  * directory finds the watchers below it by walking both trees side by side.
  */
-import { type Event, matchesPast } from './event.ts'
+import type { Event } from './event.ts'
 import type { Node } from './node.ts'
 import { type StoreOptions, WATCHERS_MAX_DEFAULT } from './options.ts'
 import { ROOT } from './path.ts'
-import { CatchUp, type CatchUpHub } from './watch-catchup.ts'
+import { CatchUp, type CatchUpHub, isWanted } from './watch-catchup.ts'
 import type { LiveWatcher, WatchEnd, Watcher, WatchPoint, WatchRequest, WatchSource } from './watcher.ts'
 
 export type WatchAnswer =
@@ -41,7 +41,10 @@ export class WatchHub {
     this.#source = source
     this.#watchersMax = options.watchersMax ?? WATCHERS_MAX_DEFAULT
     const hub: CatchUpHub = {
-      join: (watcher) => this.#hang(watcher),
+      join: (watcher) => {
+        this.#hang(watcher)
+        watcher.request.joined?.()
+      },
       deliver: (watcher, event) => this.#deliver(watcher, event),
       end: (watcher, reason) => this.#end(watcher, reason),
     }
@@ -56,7 +59,7 @@ export class WatchHub {
   /** How many of them are still in the past. Looks at each: for operators. */
   get catchingUp(): number {
     let count = 0
-    for (const { point } of this.#all) if (point === undefined) count += 1
+    for (const { points } of this.#all) if (points === undefined) count += 1
     return count
   }
 
@@ -112,7 +115,7 @@ export class WatchHub {
   /** The state moved from `fromIndex` on without telling: every watcher of then looks back for what it missed. */
   resume(fromIndex: number): void {
     for (const watcher of this.#all) {
-      if (watcher.point === undefined || watcher.nextIndex > this.#source.storeIndex) continue
+      if (watcher.points === undefined || watcher.nextIndex > this.#source.storeIndex) continue
       watcher.nextIndex = Math.max(watcher.nextIndex, fromIndex)
       this.#unhang(watcher)
       this.#catchUp.start(watcher)
@@ -126,8 +129,8 @@ export class WatchHub {
   passOver(fromIndex: number): void {
     const { storeIndex } = this.#source
     for (const watcher of this.#all) {
-      const { point, nextIndex } = watcher
-      if (point !== undefined && nextIndex > fromIndex + 1 && nextIndex <= storeIndex) this.#end(watcher, 'cleared')
+      const { points, nextIndex } = watcher
+      if (points !== undefined && nextIndex > fromIndex + 1 && nextIndex <= storeIndex) this.#end(watcher, 'cleared')
     }
   }
 
@@ -142,7 +145,7 @@ export class WatchHub {
    * wait for a key that seldom changes would search the whole history at each request.
    */
   #isUntouched(request: WatchRequest, since: number): boolean {
-    if (request.recursive) return false
+    if (request.recursive || request.morePaths !== undefined) return false
     const node = this.#source.tree.find(request.path)
     return node !== undefined && !node.dir && node.modifiedIndex < since
   }
@@ -151,7 +154,7 @@ export class WatchHub {
     const { history } = this.#source
     for (let position = history.positionOf(since); ; position += 1) {
       const event = history.at(position)
-      if (event === undefined || matchesPast(request.path, request.recursive, event)) return event
+      if (event === undefined || isWanted(request, event)) return event
     }
   }
 
@@ -159,9 +162,10 @@ export class WatchHub {
     const watcher: LiveWatcher = {
       request,
       nextIndex,
-      point: undefined,
+      points: undefined,
       ended: false,
       cancel: () => this.#remove(watcher),
+      position: () => (watcher.points === undefined ? watcher.nextIndex - 1 : this.#source.storeIndex),
     }
     return watcher
   }
@@ -219,7 +223,11 @@ export class WatchHub {
   }
 
   #hang(watcher: LiveWatcher): void {
-    const { path, recursive } = watcher.request
+    const { path, morePaths = [] } = watcher.request
+    watcher.points = [path, ...morePaths].map((each) => this.#hangAt(each, watcher))
+  }
+
+  #hangAt(path: string, watcher: LiveWatcher): WatchPoint {
     let point = this.#root
     if (path !== ROOT) {
       for (const name of path.slice(1).split('/')) {
@@ -232,20 +240,23 @@ export class WatchHub {
         point = next
       }
     }
-    if (recursive) {
+    if (watcher.request.recursive) {
       point.recursive ??= new Set()
       point.recursive.add(watcher)
     } else {
       point.exact ??= new Set()
       point.exact.add(watcher)
     }
-    watcher.point = point
+    return point
   }
 
   #unhang(watcher: LiveWatcher): void {
-    let point = watcher.point
-    if (point === undefined) return
-    watcher.point = undefined
+    for (const point of watcher.points ?? []) this.#unhangAt(point, watcher)
+    watcher.points = undefined
+  }
+
+  #unhangAt(leaf: WatchPoint, watcher: LiveWatcher): void {
+    let point = leaf
     const set = watcher.request.recursive ? point.recursive : point.exact
     set?.delete(watcher)
     if (set?.size === 0) {

@@ -22,6 +22,8 @@ export type WatchEnd =
 export interface WatchRequest {
   /** Canonical path; need not exist. */
   readonly path: string
+  /** Further paths. An event that concerns several of them comes once. */
+  readonly morePaths?: readonly string[]
   readonly recursive: boolean
   /** False: one event, then the watcher is gone without `closed`. */
   readonly stream: boolean
@@ -43,12 +45,16 @@ export interface WatchRequest {
    * promise for that moment. Without it the sink counts as ready. Whoever waits here costs a cursor and nothing else.
    */
   ready?(): Promise<void> | undefined
+  /** It was catching up, and has reached the present. */
+  joined?(): void
 }
 
 /** One registered watcher. */
 export interface Watcher {
   /** Ends it; `closed` is not called. Safe to call again, or late. */
   cancel(): void
+  /** The store index up to which it has got all events. Not to be asked while one is being delivered. */
+  position(): number
 }
 
 /** What a hub needs from the state it serves. */
@@ -72,7 +78,7 @@ export interface LiveWatcher extends Watcher {
   readonly request: WatchRequest
   /** The least store index it still wants. Rises past every event it got, so that none comes twice. */
   nextIndex: number
-  /** Where it hangs; undefined while it catches up and once it ended. */
-  point: WatchPoint | undefined
+  /** Where it hangs, one for each path; undefined while it catches up and once it ended. */
+  points: readonly WatchPoint[] | undefined
   ended: boolean
 }

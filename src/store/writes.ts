@@ -98,7 +98,7 @@ export function rewritten(old: Node, value: string, index: number, ttl: Ttl | un
   const expirationMs = ttl?.expirationMs ?? 0
   return old.children === undefined
     ? makeFile(old.key, value, old.createdIndex, index, deadlineMs, expirationMs)
-    : makeDirectory(old.key, old.createdIndex, deadlineMs, expirationMs, old.children)
+    : makeDirectory(old.key, old.createdIndex, deadlineMs, expirationMs, old.children, old.modifiedIndex)
 }
 
 /** Wraps an event as an outcome. */

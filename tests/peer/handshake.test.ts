@@ -21,7 +21,7 @@ const fromAlice = greetingHeaders(alice, b)
 
 describe('greeting', () => {
   test('two members of one cluster with the same settings agree', () => {
-    expect(checkGreeting(fromAlice, bob, everybody)).toEqual({ from: a, protocol: 1 })
+    expect(checkGreeting(fromAlice, bob, everybody)).toEqual({ from: a, protocol: 2 })
   })
 
   test.each([
@@ -43,7 +43,7 @@ describe('greeting', () => {
       'MUSTER_PEER_SETTINGS',
       ['election-timeout', '1000 ms', '5000 ms'],
     ],
-    ['a later protocol', { 'muster-protocol': '2-3' }, 409, 'MUSTER_PEER_PROTOCOL', ['protocol version', '1-1', '2-3']],
+    ['a later protocol', { 'muster-protocol': '3-4' }, 409, 'MUSTER_PEER_PROTOCOL', ['protocol version', '1-2', '3-4']],
     ['a protocol of no sense', { 'muster-protocol': 'x' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol', 'x']],
     ['a protocol upside down', { 'muster-protocol': '3-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
     ['a protocol zero', { 'muster-protocol': '0-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
@@ -77,7 +77,14 @@ describe('greeting', () => {
   })
 
   test('a member that also speaks a later protocol meets us at the newest that both speak', () => {
-    expect(checkGreeting({ ...fromAlice, 'muster-protocol': '1-9' }, bob, everybody)).toMatchObject({ protocol: 1 })
+    expect(checkGreeting({ ...fromAlice, 'muster-protocol': '1-9' }, bob, everybody)).toMatchObject({ protocol: 2 })
+  })
+
+  test('a member of 1.0.0 is welcome until the cluster has transactions', () => {
+    const old = { ...fromAlice, 'muster-protocol': '1-1' }
+    const at = (inUse: number) => checkGreeting(old, { ...bob, levels: { inUse, agreed: 2 } }, everybody)
+    expect(at(1)).toMatchObject({ protocol: 1 })
+    expect(at(2)).toMatchObject({ status: 409, code: 'MUSTER_PEER_PROTOCOL' })
   })
 
   test('headers at random are refused with a status of 400 to 499, never more', () => {

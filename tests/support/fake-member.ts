@@ -6,6 +6,7 @@ import type { MemberJson, StoreStatsJson } from '../../src/api.ts'
 import type {
   AlarmView,
   FollowerStats,
+  HoldingBack,
   MemberPort,
   PeerTraffic,
   RaftView,
@@ -15,6 +16,8 @@ import type {
   WriteAnswer,
 } from '../../src/http/ports.ts'
 import type { Command } from '../../src/store/command.ts'
+import type { Event } from '../../src/store/event.ts'
+import { Level } from '../../src/store/level.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { FakeMemberChanges } from './fake-member-changes.ts'
@@ -84,11 +87,31 @@ export class FakeMember implements MemberPort {
     return WALL_MS - 60_000 + this.elapsedMs
   }
 
-  write(command: Command, done: (answer: WriteAnswer) => void): void {
+  write(command: Command, done: (answer: WriteAnswer) => void, author?: string): void {
+    const isSigned = author !== undefined && this.holdingBack() === undefined
+    const signed = isSigned ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command
     this.#soon(() => {
       if (this.refusal !== undefined) done(refusalOf(this.refusal))
-      else done(this.apply(command) as WriteAnswer)
+      else done(this.apply(signed) as WriteAnswer)
     })
+  }
+
+  /** From now on it has transactions and authors. */
+  upgraded(): this {
+    this.apply({ kind: 'raiseLevel', to: Level.transactions })
+    return this
+  }
+
+  holdingBack(): readonly HoldingBack[] | undefined {
+    return this.store.level >= Level.transactions ? undefined : [{ id: 'b2', name: 'n2', isConnected: true }]
+  }
+
+  /** It never saves, so all its events are in memory. */
+  async *readPast(index: number): AsyncIterable<readonly Event[]> {
+    yield this.store
+      .unsavedEvents()
+      .filter((event) => event.index < index)
+      .reverse()
   }
 
   quorumRead(done: (refusal: Refusal | undefined) => void): void {

@@ -113,7 +113,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/api.ts', 'src/platform/', 'src/client/', 'src/catalog/'],
     types: [],
     node: 'any',
-    packages: ['dns-packet', 'smol-toml', 'undici', 'yaml'],
+    packages: ['dns-packet', 'smol-toml', 'toml-eslint-parser', 'undici', 'yaml'],
     says: 'agents/ imports client/ and catalog/, and never the server',
   },
   {
@@ -161,7 +161,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     ],
     types: [],
     node: 'any',
-    packages: ['commander'],
+    packages: ['commander', 'diff'],
     says: 'bin/ imports what its commands run; never raft/, store/, replica/, peer/ or http/',
   },
 ]
@@ -200,6 +200,11 @@ export const IMPORT_EXCEPTIONS: readonly ImportException[] = [
     reason: 'ttlSeconds rounds what is left of a TTL: one pure rule for routes and events',
   },
   {
+    from: 'src/http/',
+    to: 'src/store/event.ts',
+    reason: 'which events concern a path is one pure rule, for watchers and for the history',
+  },
+  {
     from: 'bin/',
     to: 'src/auth/lost-password.ts',
     reason:
@@ -231,6 +236,7 @@ export const PURE_FOLDERS: readonly string[] = ['src/raft/', 'src/store/', 'src/
 export const IMPURE_FILES: Readonly<Record<string, string>> = {
   'src/replica/driver.ts': 'holds the loop and the one await of the write path',
   'src/replica/snapshots.ts': 'opens and stages snapshots beside the loop',
+  'src/replica/past.ts': 'waits for the disk to read past events',
   'src/replica/admission/seek.ts': 'waits for the answers of other members',
   'src/replica/admission/enroll.ts': 'waits for a seat, and for the disk',
   'src/replica/admission/seats.ts': 'waits for changes of the members',

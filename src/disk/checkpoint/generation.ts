@@ -10,7 +10,7 @@ import { ByteWriter } from '../../store/bytes.ts'
 import { eventKey } from '../../store/event-rows.ts'
 import { MARKS_KEY, nodeKey, type StateRow, writeNode } from '../../store/rows.ts'
 import type { Files, Table } from '../files.ts'
-import { firstOf, lastOf, type StoredBlock } from '../history/block.ts'
+import { firstOf, type StoredBlock } from '../history/block.ts'
 import { folderOf, type Head, proofOfBlocks } from './head.ts'
 import { seal } from './row-checksum.ts'
 
@@ -35,6 +35,8 @@ export class Generation {
   blocks: readonly StoredBlock[]
   /** Its LevelDB cannot be written any more. */
   isBroken = false
+  /** Its events up to this index were found damaged. */
+  lostTo = 0
   readonly #parts: GenerationParts
   /** Those of the blocks that have their rows. Undefined: there is no checkpoint yet. */
   #savedBlocks: ReadonlySet<StoredBlock> | undefined
@@ -77,7 +79,7 @@ export class Generation {
     await table.write()
   }
 
-  /** The new blocks of the checkpoint have to be among `blocks` by now. */
+  /** `blocks` have to be those of the checkpoint by now. */
   async write({ changes, marks, membership, proof }: Checkpoint): Promise<void> {
     const table = await this.#open()
     let cost = 0
@@ -93,7 +95,7 @@ export class Generation {
       slices += 1
       await (this.#savedBlocks === undefined && slices % STAGED_SLICES === 0 ? table.write() : this.#parts.pause())
     }
-    const blocks = this.blocks.filter((block) => lastOf(block) > marks.clearedTo)
+    const { blocks } = this
     const kept = new Set(blocks)
     const saved = this.#savedBlocks ?? new Set<StoredBlock>()
     for (const block of saved) if (!kept.has(block)) table.del(eventKey(firstOf(block)))
@@ -101,7 +103,6 @@ export class Generation {
     const head: Head = { marks, membership, nodes: proof, blocks: proofOfBlocks(blocks).data }
     this.#putJson(table, MARKS_KEY, head)
     await table.write()
-    this.blocks = blocks
     this.#savedBlocks = kept
     this.#savedIndex = marks.appliedIndex
   }

@@ -3,17 +3,17 @@
  *
  * Owns: the format. Leaves to others: which values stay in the log (`referrals.ts`), the files (`history-files.ts`).
  *
- * A block is: the length of its events (u32), the events as `store/event-rows.ts` has them, and an annex for each. An annex is a byte of
- * flags and the fields that these name. So far a field is the place of a log entry whose command holds a value, which the event then leaves
- * empty. Three more flags are kept for an event's time, its author and its transaction.
+ * A block is: the length of its events (u32), the events as `store/event-rows.ts` has them, and a referral for each. That is a byte of
+ * flags and the places that these name. A place is that of a log entry whose command holds a value, which the event then leaves empty.
  */
 import { ByteReader, type ByteWriter } from '../../store/bytes.ts'
 import { StoreError } from '../../store/errors.ts'
-import type { Event } from '../../store/event.ts'
+import { type Event, isKept } from '../../store/event.ts'
+import { rowBytes } from '../../store/event-blocks.ts'
 import { decodeEvents, type EventRun, encodeEvents } from '../../store/event-rows.ts'
 import type { EntryPlace } from '../wal/log.ts'
 
-const Annex = { value: 1, prevValue: 2, time: 4, author: 8, transaction: 16 } as const
+const Referred = { value: 1, prevValue: 2 } as const
 
 /** Where the values of an event are that its block leaves out. */
 export interface Referral {
@@ -32,6 +32,26 @@ export interface StoredBlock {
   readonly checksum: number
   /** Those of the log that it refers to. */
   readonly segments: readonly number[]
+  /** Of its events that outlast the window (`thinning.ts`). Missing: there are none. */
+  readonly kept?: Amount
+  /** It has left the window, and holds only those. */
+  readonly isThinned?: true
+}
+
+export interface Amount {
+  readonly events: number
+  readonly bytes: number
+}
+
+/** The field `kept` of a block with these events. */
+export function keptOf(events: readonly Event[]): Pick<StoredBlock, 'kept'> {
+  const kept = { events: 0, bytes: 0 }
+  for (const event of events) {
+    if (!isKept(event)) continue
+    kept.events += 1
+    kept.bytes += rowBytes(event)
+  }
+  return kept.events === 0 ? {} : { kept }
 }
 
 export function firstOf({ runs }: StoredBlock): number {
@@ -64,7 +84,7 @@ export function encodeBlock(
   )
   for (let at = 0; at < events.length; at += 1) {
     const { value, prevValue } = referrals[at] ?? {}
-    writer.u8((value === undefined ? 0 : Annex.value) | (prevValue === undefined ? 0 : Annex.prevValue))
+    writer.u8((value === undefined ? 0 : Referred.value) | (prevValue === undefined ? 0 : Referred.prevValue))
     if (value !== undefined) writePlace(writer, value)
     if (prevValue !== undefined) writePlace(writer, prevValue)
   }
@@ -85,11 +105,11 @@ export function decodeBlock(bytes: Buffer): {
   const events = decodeEvents(reader.bytes(reader.u32()))
   const referrals = events.map((): Referral => {
     const flags = reader.u8()
-    if (flags >= Annex.time) {
+    if (flags > (Referred.value | Referred.prevValue)) {
       throw new StoreError('MUSTER_DATA_FORMAT_NEWER', 'cannot read past events: this data needs a newer muster')
     }
-    const value = (flags & Annex.value) === 0 ? undefined : readPlace(reader)
-    return { value, prevValue: (flags & Annex.prevValue) === 0 ? undefined : readPlace(reader) }
+    const value = (flags & Referred.value) === 0 ? undefined : readPlace(reader)
+    return { value, prevValue: (flags & Referred.prevValue) === 0 ? undefined : readPlace(reader) }
   })
   reader.end()
   return { events, referrals }
@@ -107,10 +127,10 @@ export function withValues(event: Event, referral: Referral | undefined, at: (pl
   }
 }
 
-function join(row: Buffer, annexes: Buffer): Buffer {
+function join(row: Buffer, referrals: Buffer): Buffer {
   const length = Buffer.allocUnsafe(4)
   length.writeUInt32BE(row.length)
-  return Buffer.concat([length, row, annexes])
+  return Buffer.concat([length, row, referrals])
 }
 
 function writePlace(writer: ByteWriter, { segment, from, length, checksum }: EntryPlace): void {

@@ -16,7 +16,7 @@ import { decodeBlock, type StoredBlock, withValues } from './block.ts'
 const FOLDER = 'history'
 
 /** A block that has no place yet. */
-export interface NewBlock extends Pick<StoredBlock, 'runs' | 'bytes' | 'segments'> {
+export interface NewBlock extends Pick<StoredBlock, 'runs' | 'bytes' | 'segments' | 'kept'> {
   readonly content: Buffer
 }
 

@@ -5,8 +5,8 @@
  */
 import { ByteWriter } from '../../store/bytes.ts'
 import type { EventBlock } from '../../store/event-blocks.ts'
-import { decodeEventRuns } from '../../store/event-rows.ts'
-import { blockOfRow, encodeBlock, runsOf, type StoredBlock } from './block.ts'
+import { decodeEvents } from '../../store/event-rows.ts'
+import { blockOfRow, encodeBlock, keptOf, runsOf, type StoredBlock } from './block.ts'
 import type { HistoryFiles, NewBlock } from './history-files.ts'
 import type { Referrals } from './referrals.ts'
 
@@ -35,7 +35,7 @@ export async function writeBlocks(
     }
     writer.rewind()
     const content = encodeBlock(writer, events, referred)
-    waiting.push({ runs: runsOf(events), bytes, segments: [...segments], content })
+    waiting.push({ runs: runsOf(events), bytes, segments: [...segments], ...keptOf(events), content })
     waitingBytes += content.length
     if (waitingBytes < WAITING_BYTES_MAX && block !== blocks.at(-1)) {
       await pause()
@@ -51,9 +51,9 @@ export async function writeBlocks(
 /** Of rows of events, as a snapshot carries them. */
 export function writeRows(history: HistoryFiles, rows: readonly Buffer[]): Promise<readonly StoredBlock[]> {
   const blocks = rows.map((row): NewBlock => {
-    const runs = decodeEventRuns(row)
-    const count = runs.reduce((sum, [first, last]) => sum + last - first + 1, 0)
-    return { runs, bytes: row.length, segments: [], content: blockOfRow(row, count) }
+    const events = decodeEvents(row)
+    const content = blockOfRow(row, events.length)
+    return { runs: runsOf(events), bytes: row.length, segments: [], ...keptOf(events), content }
   })
   return history.append(blocks)
 }

@@ -33,8 +33,10 @@ export class Referrals {
     }
     const found: (readonly [index: number, place: EntryPlace])[] = []
     for (const { events, entryIndexes } of blocks) {
-      for (const [at, { index, node }] of events.entries()) {
-        const place = isLong(node.value) ? this.#placeOf(entryIndexes[at] ?? 0) : undefined
+      for (const [at, { index, node, annex }] of events.entries()) {
+        // The entry of a transaction has many values, and would be read whole for each.
+        const isAlone = annex?.transaction === undefined
+        const place = isAlone && isLong(node.value) ? this.#placeOf(entryIndexes[at] ?? 0) : undefined
         if (place !== undefined) found.push([index, place])
       }
     }

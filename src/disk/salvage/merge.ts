@@ -9,11 +9,11 @@ import { crc32 } from 'node:zlib'
 import { type Entry, EntryKind } from '../../raft/types.ts'
 import { ByteWriter } from '../../store/bytes.ts'
 import { Children } from '../../store/children.ts'
-import type { Command } from '../../store/command.ts'
+import { type Command, keyChangesOf } from '../../store/command.ts'
 import { decodeCommand } from '../../store/command-codec.ts'
 import { takeNodes } from '../../store/cut.ts'
 import { StoreError } from '../../store/errors.ts'
-import type { Event } from '../../store/event.ts'
+import { type Event, isRemoval } from '../../store/event.ts'
 import { makeDirectory, makeFile, type Node } from '../../store/node.ts'
 import { Rebuilder } from '../../store/rebuild.ts'
 import { encodeNode, type Marks, nodeKey, zeroMarks } from '../../store/rows.ts'
@@ -50,10 +50,6 @@ export function mergeRemains(remains: Remains, wallMs: number): Salvaged {
   return { store, keys, entries: laterEntries(remains.entries, marks) }
 }
 
-function isRemoval({ action }: Event): boolean {
-  return action === 'delete' || action === 'compareAndDelete' || action === 'expire'
-}
-
 /** A row that says "deleted" has no index, and is believed. */
 function isNewer({ index, node }: Event, nodes: Remains['nodes']): boolean {
   return !nodes.has(node.key) || index > (nodes.get(node.key)?.modifiedIndex ?? Number.POSITIVE_INFINITY)
@@ -79,17 +75,23 @@ function replayed(entries: readonly Entry[], marks: Marks): ReadonlyMap<string, 
   const unsure = new Set<string>()
   for (const entry of entries.slice(from, to)) {
     const command = commandOf(entry)
-    const isUnsure = command !== undefined && 'prevIndex' in command && command.prevIndex !== 0
-    if (isUnsure) unsure.add(command.path)
+    const isUnsure = command !== undefined && dependsOnPast(command)
+    if (isUnsure) for (const { path } of keyChangesOf(command)) unsure.add(path)
     else if (command?.kind === 'set') unsure.delete(command.path)
     store.apply(entry, isUnsure || command?.kind === 'create' ? undefined : command)
   }
   const nodes = new Map<string, Node>()
   for (const [path, node] of takeNodes(store.tree)) {
-    if (node?.value === undefined || unsure.has(path) || !path.startsWith('/')) continue
+    if (node?.value === undefined || !path.startsWith('/')) continue
+    if (pathsAbove(path, true).some((one) => unsure.has(one))) continue
     nodes.set(path, makeFile(path, node.value, marks.storeIndex, marks.storeIndex, node.deadlineMs, node.expirationMs))
   }
   return nodes
+}
+
+/** A transaction may have failed over any key of it. */
+function dependsOnPast(command: Command): boolean {
+  return command.kind === 'transaction' || ('prevIndex' in command && command.prevIndex !== 0)
 }
 
 /** From the top down. The two roots have no rows: `/` of the keys, and `0` of what the cluster notes itself. */

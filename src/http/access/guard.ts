@@ -9,6 +9,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { isRoot, type KeyQuestion, mayGuest, mayUser } from '../../auth/access.ts'
+import { parseBasic } from '../../auth/basic.ts'
 import { LOGIN_LIMITS, Logins } from '../../auth/logins.ts'
 import { AuthRecords, type User } from '../../auth/records.ts'
 import type { HttpLimits } from '../limits.ts'
@@ -20,6 +21,12 @@ import type { HeaderPairs } from './cors.ts'
 
 /** `busy`: so many logins wait to be checked that this one was not. */
 export type Verdict = 'granted' | 'refused' | 'busy'
+
+/** Whoever makes a request. */
+export interface Asker {
+  readonly author: string
+  may(question: KeyQuestion): boolean
+}
 
 export interface GuardOptions {
   readonly member: Pick<MemberPort, 'store'>
@@ -72,6 +79,31 @@ export class Guard {
     if (header === '') return this.#mayWithoutLogin(socket, question)
     const user = this.logins.remembered(header)
     return user !== undefined && mayUser(this.records, user, question)
+  }
+
+  /**
+   * Who makes a request that was granted: its user, or the name in its certificate, or else its address.
+   *
+   * @param header `Authorization`; empty where there is none. While users are off nobody has checked it, so it does not count.
+   */
+  authorOf(socket: Socket, header: string): string {
+    const user = header !== '' && this.enabled ? parseBasic(header)?.user : undefined
+    return user ?? verifiedCommonName(socket) ?? addressOf(socket)
+  }
+
+  /** Finds out who asks, for a request that names many keys. @param done As of `judgeKey`. */
+  identify(request: IncomingMessage, done: (asker: Asker | 'refused' | 'busy') => void): void {
+    const { socket } = request
+    const header = request.headers.authorization ?? ''
+    const found = (may: Asker['may']): void => done({ author: this.authorOf(socket, header), may })
+    if (!this.enabled) found(() => true)
+    else if (header === '') found((question) => this.#mayWithoutLogin(socket, question))
+    else {
+      this.#login(request, header, (user) => {
+        if (user === 'busy' || user === undefined) done(user ?? 'refused')
+        else found((question) => mayUser(this.records, user, question))
+      })
+    }
   }
 
   /**
@@ -156,6 +188,11 @@ export class Guard {
     const name = this.#clientCertAuth ? verifiedCommonName(socket) : undefined
     return name === undefined ? undefined : this.records.user(name)
   }
+}
+
+/** Without the prefix that a socket for both families gives to IPv4. A client within this process has none. */
+function addressOf({ remoteAddress = 'local' }: Socket): string {
+  return remoteAddress.startsWith('::ffff:') ? remoteAddress.slice('::ffff:'.length) : remoteAddress
 }
 
 /** Administration to somebody who may not. */

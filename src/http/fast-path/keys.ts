@@ -70,7 +70,7 @@ export class PlainKeys {
     // Long values go in pieces, also when an answer shows what was there before.
     const isLong = 'value' in found && !isShort(found.value)
     if (isLong) client.decline()
-    else if (request.kind === 'write') this.#write(request, method, startMs, client)
+    else if (request.kind === 'write') this.#write(request, method, startMs, client, authorization)
     else if ('dir' in found && found.dir) client.decline()
     else if (request.quorum) this.#readWithQuorum(request, startMs, client)
     else this.#read(request, 'GET', startMs, client)
@@ -124,8 +124,8 @@ export class PlainKeys {
     }
   }
 
-  #write(request: WriteRequest, method: string, startMs: number, client: PlainClient): void {
-    const { member, meter, inFlight } = this.#parts
+  #write(request: WriteRequest, method: string, startMs: number, client: PlainClient, authorization: string): void {
+    const { member, meter, inFlight, guard } = this.#parts
     if (!inFlight.take()) {
       client.decline()
       return
@@ -142,7 +142,7 @@ export class PlainKeys {
       }
     }
     try {
-      member.write(request.command, done)
+      member.write(request.command, done, guard.authorOf(client.socket, authorization))
     } catch (error) {
       // Not taken, so nobody will answer it: its place is free. What `done` meets does not come here.
       inFlight.leave()

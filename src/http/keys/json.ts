@@ -5,7 +5,7 @@
  * Written by hand because it is most of what a GET costs: no object is built, and text without specials is not touched.
  */
 import type { Event } from '../../store/event.ts'
-import { type Node, type NodeView, ttlSeconds } from '../../store/node.ts'
+import { type Node, type NodeView, shownIndex, ttlSeconds } from '../../store/node.ts'
 import type { Pieces } from './pieces.ts'
 
 /** What Go's encoder escapes. U+FFFD is here because it stands for a byte that was no UTF-8. */
@@ -64,13 +64,18 @@ function openNode(
 }
 
 /** Everything of a node after its children. */
-export function closeNode(modifiedIndex: number, createdIndex: number): string {
+function closeNode(modifiedIndex: number, createdIndex: number): string {
   return createdIndex === 0 ? '}' : `,"modifiedIndex":${modifiedIndex},"createdIndex":${createdIndex}}`
 }
 
 /** A node of the tree without its children, at the replicated time `clockMs`. */
 export function renderNode(node: Node, clockMs: number): string {
-  return openTreeNode(node, clockMs) + closeNode(node.modifiedIndex, node.createdIndex)
+  return openTreeNode(node, clockMs) + closeTreeNode(node)
+}
+
+/** `closeNode` for a node of the tree. */
+export function closeTreeNode(node: Node): string {
+  return closeNode(shownIndex(node), node.createdIndex)
 }
 
 /** `openNode` for a node of the tree. */

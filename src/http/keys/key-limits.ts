@@ -40,13 +40,14 @@ function badKey(fault: string, addsName: boolean, limit: keyof HttpLimits): Inva
 /** The request, or its refusal where it writes a value that is longer than the operator allows. */
 export function withinValueLimit(request: KeysRequest, { valueBytesMax }: HttpLimits): KeysRequest {
   if (valueBytesMax === 0 || request.kind !== 'write' || !('value' in request.command)) return request
-  const { value } = request.command
-  // A character takes three bytes at most.
-  if (value.length * 3 <= valueBytesMax || Buffer.byteLength(value) <= valueBytesMax) return request
-  return tooLong(valueBytesMax)
+  return exceededValueLimit(request.command.value, valueBytesMax) ?? request
 }
 
-function tooLong(valueBytesMax: number): Invalid {
+/** The refusal of such a value; undefined when it is short enough. */
+export function exceededValueLimit(value: string, valueBytesMax: number): Invalid | undefined {
+  // A character takes three bytes at most.
+  const isShort = valueBytesMax === 0 || value.length * 3 <= valueBytesMax || Buffer.byteLength(value) <= valueBytesMax
+  if (isShort) return undefined
   return invalid(
     ErrorCode.invalidField,
     `"value" is too long: at most ${valueBytesMax} bytes are taken (--max-value-bytes)`,

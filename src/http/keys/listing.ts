@@ -9,7 +9,7 @@ import type { Listing } from '../../store/listing.ts'
 import { sortListing, takeListing } from '../../store/listing.ts'
 import type { Node } from '../../store/node.ts'
 import type { HeaderPairs } from '../access/cors.ts'
-import { closeNode, openTreeNode } from './json.ts'
+import { closeTreeNode, openTreeNode } from './json.ts'
 import { type Pieces, sendPieces } from './pieces.ts'
 import type { Slices } from './slices.ts'
 
@@ -70,7 +70,7 @@ function* renderListing(request: ListingRequest, listing: Listing): Pieces {
   while (level !== undefined) {
     const node: Node | undefined = level.listing.nodes[level.at]
     if (node === undefined) {
-      text += `]${closeNode(level.node.modifiedIndex, level.node.createdIndex)}`
+      text += `]${closeTreeNode(level.node)}`
       level = levels.pop()
       continue
     }
@@ -78,7 +78,7 @@ function* renderListing(request: ListingRequest, listing: Listing): Pieces {
     level.at += 1
     const below = level.listing.below?.get(node)
     const deeper = below === undefined ? undefined : open(node, below)
-    if (deeper === undefined) text += closeNode(node.modifiedIndex, node.createdIndex)
+    if (deeper === undefined) text += closeTreeNode(node)
     else {
       text += ',"nodes":['
       levels.push(level)
@@ -90,9 +90,7 @@ function* renderListing(request: ListingRequest, listing: Listing): Pieces {
       text = ''
     }
   }
-  return listing.nodes.length === 0
-    ? `${text}${closeNode(directory.modifiedIndex, directory.createdIndex)}}\n`
-    : `${text}}\n`
+  return listing.nodes.length === 0 ? `${text}${closeTreeNode(directory)}}\n` : `${text}}\n`
 }
 
 interface Level {

@@ -155,7 +155,7 @@ function deleteCommand(path: string, form: Form, prevIndex: PrevIndex): Command 
 }
 
 /** etcd keeps an expiration as signed 64-bit nanoseconds, and lets huge ttls wrap around. */
-function makeTtl(seconds: number | bigint, wallMs: number): Ttl {
+export function makeTtl(seconds: number | bigint, wallMs: number): Ttl {
   if (typeof seconds === 'number' && seconds <= TTL_SIMPLE_MAX_S) {
     return { ms: seconds * 1000, expirationMs: wallMs + seconds * 1000 }
   }

@@ -107,7 +107,7 @@ export function sendErrorEarly(
   sendEarly(response, status, cors, errorPairs(member, 0), renderError(code, message, cause, 0))
 }
 
-function errorPairs(member: MemberPort, index: number): HeaderPairs {
+export function errorPairs(member: MemberPort, index: number): HeaderPairs {
   return ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', member.clusterId, 'X-Etcd-Index', `${index}`]
 }
 
@@ -126,7 +126,7 @@ export function sendOverloaded(response: ServerResponse, member: MemberPort, cor
   sendError(response, member, cors, ErrorCode.raftInternal, overloadCause(limit), 0)
 }
 
-function causeOf({ condition, limit }: Refusal): string {
+export function causeOf({ condition, limit }: Refusal): string {
   return limit === undefined ? CONDITION_CAUSES[condition] : overloadCause(limit)
 }
 

@@ -63,12 +63,12 @@ export interface KeysTarget {
 export class KeysRoutes {
   /** For writes and quorum reads that wait for their answer. */
   readonly inFlight: ConcurrencyLimit
+  readonly budget: BodyBudget
+  readonly large: LargeWork
   readonly #watches: Watches
   readonly #member: MemberPort
   readonly #limits: HttpLimits
   readonly #meter: RequestMeter
-  readonly #budget: BodyBudget
-  readonly #large: LargeWork
   readonly #slices: Slices
   readonly #guard: Guard
   #listings = 0
@@ -80,8 +80,8 @@ export class KeysRoutes {
     this.#limits = limits
     this.#meter = meter
     this.#watches = new Watches(member, limits)
-    this.#budget = new BodyBudget(limits.bodiesBytesMax)
-    this.#large = new LargeWork(limits, this.#budget)
+    this.budget = new BodyBudget(limits.bodiesBytesMax)
+    this.large = new LargeWork(limits, this.budget)
     this.inFlight = new ConcurrencyLimit(limits.inFlightMax)
     this.#slices = slices
     this.#guard = guard
@@ -119,13 +119,13 @@ export class KeysRoutes {
         }
         const type = bodyType(request.headers['content-type'] ?? '')
         if (type === 'form') {
-          readBody(response, this.#limits.bodyBytesMax, this.#budget, (body) => {
+          readBody(response, this.#limits.bodyBytesMax, this.budget, (body) => {
             if (typeof body !== 'string') {
               this.#refuseBody(response, method, cors, body)
               return
             }
             const begin = (): void => this.#serve(response, method, target, body, cors)
-            this.#large.add(response, body.length, begin, (limit) => {
+            this.large.add(response, body.length, begin, (limit) => {
               this.#refuseOverloaded(response, method, cors, limit)
             })
           })
@@ -314,7 +314,8 @@ export class KeysRoutes {
       else this.#meter.failed(method, response.statusCode)
     }
     try {
-      this.#member.write(request.command, done)
+      const { socket, headers } = response.req
+      this.#member.write(request.command, done, this.#guard.authorOf(socket, headers.authorization ?? ''))
     } catch (error) {
       // Not taken, so nobody will answer it: its place is free. What `done` meets does not come here.
       this.inFlight.leave()
@@ -342,7 +343,7 @@ export class KeysRoutes {
 
   /** Answers with long values, which take a while to be escaped and read. */
   #sendLong(response: ServerResponse, status: number, cors: HeaderPairs, pairs: HeaderPairs, pieces: Pieces): void {
-    this.#large.decided(response)
+    this.large.decided(response)
     const { stallMsMax } = this.#limits
     sendPieces(response, pieces, { status, cors, pairs, slices: this.#slices, stallMsMax, isSmall: true }, () => {})
   }

@@ -9,6 +9,7 @@ import type { Server } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import type { Cors } from '../access/cors.ts'
 import type { Guard } from '../access/guard.ts'
+import { changeRoutes, type SharedParts } from '../changes/routes.ts'
 import { authRoutes } from '../etcd/auth.ts'
 import { debugRoutes } from '../etcd/debug.ts'
 import { healthRoutes } from '../etcd/health.ts'
@@ -51,6 +52,7 @@ export interface AppOptions {
   readonly cluster?: ClusterPort | undefined
   /** Whether what 2.0 dropped is served. */
   readonly legacyEndpoints: boolean
+  readonly shared: SharedParts
   /** Aborted when the server closes. */
   readonly closing: AbortSignal
   /** Makes the server that fastify counts as its own, around its handler. */
@@ -98,6 +100,7 @@ export function buildApp(options: AppOptions): FastifyInstance {
   app.register(exportRoutes, { member, cors, guard, slices, limits })
   app.register(snapshotRoutes, { member, cors, guard, limits, log })
   app.register(storeIndexRoutes, { member, cors, guard })
+  app.register(changeRoutes, { member, cors, guard, slices, limits, ...options.shared })
   if (options.cluster !== undefined) app.register(clusterReportRoutes, { cluster: options.cluster, cors, guard })
   return app
 }

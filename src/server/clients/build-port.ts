@@ -12,14 +12,15 @@ import { WriteGate } from './write-gate.ts'
 
 export function buildMemberPort(
   { config, log, clock, clusterId, usage, version }: MemberContext,
-  { replica, settings, driver, transport }: Replication,
+  { replica, settings, driver, transport, agreedLevel }: Replication,
   { memory, time }: Health,
   metrics: Metrics,
 ): EndingMemberPort {
   const { name, strictReconfigCheck: isStrict } = config
   const { requestBytesMax: heldBytesMax, requestMsMax: waitMsMax } = settings
   return memberPort({
-    ...{ replica, transport, clock, clusterId, name, time, data: usage },
+    ...{ replica, transport, clock, clusterId, name, time, agreedLevel, data: usage },
+    readPast: (index) => driver.readPast(index),
     metricsText: () => metrics.text(),
     writes: new WriteGate({ replica, memory, clock, heldBytesMax, waitMsMax }),
     openSavedState: () => openSavedState({ driver, replica, clock, clusterId, name, version }),

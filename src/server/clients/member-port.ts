@@ -8,6 +8,7 @@ import type { DiskUsage } from '../../disk/usage.ts'
 import type {
   AlarmView,
   FollowerStats,
+  HoldingBack,
   MemberChangesPort,
   MemberPort,
   PeerTraffic,
@@ -19,10 +20,12 @@ import type {
   WriteAnswer,
 } from '../../http/ports.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
-import type { Role } from '../../raft/types.ts'
+import { memberId, type Role } from '../../raft/types.ts'
+import type { AgreedLevel } from '../../replica/level-raiser.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Command } from '../../store/command.ts'
+import { Level } from '../../store/level.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import { TrafficMeter } from '../metrics/traffic-rates.ts'
 
@@ -53,6 +56,8 @@ export interface MemberPortOptions {
   /** Where the data are. */
   readonly data: DiskUsage
   readonly openSavedState: () => Promise<SavedState>
+  readonly readPast: MemberPort['readPast']
+  readonly agreedLevel: AgreedLevel
 }
 
 /** A port with a life: it measures traffic until it is ended. */
@@ -80,7 +85,9 @@ class ReplicaPort implements EndingMemberPort {
   readonly #transport: MemberPortOptions['transport']
   readonly #traffic: TrafficMeter
   readonly #data: DiskUsage
+  readonly #agreedLevel: AgreedLevel
   readonly openSavedState: () => Promise<SavedState>
+  readonly readPast: MemberPort['readPast']
 
   constructor(options: MemberPortOptions) {
     this.clusterId = options.clusterId
@@ -96,6 +103,8 @@ class ReplicaPort implements EndingMemberPort {
     this.#transport = options.transport
     this.#data = options.data
     this.openSavedState = options.openSavedState
+    this.readPast = options.readPast
+    this.#agreedLevel = options.agreedLevel
     this.#traffic = new TrafficMeter(options.transport.counters.total, () => options.clock.monotonicMs())
   }
 
@@ -131,8 +140,18 @@ class ReplicaPort implements EndingMemberPort {
     return this.#clock.wallMs() + this.#time.aheadMs
   }
 
-  write(command: Command, done: (answer: WriteAnswer) => void): void {
-    this.#writes.write(command, done)
+  write(command: Command, done: (answer: WriteAnswer) => void, author?: string): void {
+    // A refresh makes no event that could have an author.
+    const isSigned = author !== undefined && !('refresh' in command && command.refresh)
+    this.#writes.write(isSigned ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command, done)
+  }
+
+  holdingBack(): readonly HoldingBack[] | undefined {
+    if (this.#replica.store.level >= Level.transactions) return undefined
+    return this.members().flatMap(({ id, name }) => {
+      const agreed = this.#agreedLevel(memberId(id))
+      return (agreed ?? Level.first) >= Level.transactions ? [] : [{ id, name, isConnected: agreed !== undefined }]
+    })
   }
 
   quorumRead(done: (refusal: Refusal | undefined) => void): void {

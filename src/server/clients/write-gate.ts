@@ -8,7 +8,7 @@ import { addedBytes } from '../../replica/growth.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { condition, type WriteAnswer } from '../../replica/waiters.ts'
-import type { Command } from '../../store/command.ts'
+import { type Command, keyChangesOf } from '../../store/command.ts'
 import type { MemoryWatch } from '../health/memory.ts'
 
 export interface WriteGateParts {
@@ -47,7 +47,7 @@ export class WriteGate {
   write(command: Command, done: Done): void {
     if (this.#pass(command, done, this.#first !== undefined)) return
     const { clock, heldBytesMax, waitMsMax } = this.#parts
-    const bytes = 'value' in command ? command.path.length + command.value.length : 0
+    const bytes = charsOf(command)
     if (this.#heldBytes + bytes > heldBytesMax) {
       done(condition('MUSTER_OVERLOADED'))
       return
@@ -92,4 +92,11 @@ export class WriteGate {
     }
     this.#isMoving = false
   }
+}
+
+function charsOf(command: Command): number {
+  let chars = 0
+  for (const change of keyChangesOf(command))
+    chars += change.path.length + ('value' in change ? change.value.length : 0)
+  return chars
 }

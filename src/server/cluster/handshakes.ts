@@ -12,6 +12,7 @@ import type { Identity } from '../../replica/disk.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Objection, RosterData } from '../../replica/roster.ts'
+import { LEVEL_MAX, Level } from '../../store/level.ts'
 import type { Config } from '../config/config.ts'
 import { OPTIONS } from '../config/options.ts'
 
@@ -44,6 +45,9 @@ export class Handshakes {
       },
       get roster() {
         return replica().members.roster.data
+      },
+      get levels() {
+        return { inUse: replica().store.level, agreed: agreedLevelOf(config) }
       },
     }
   }
@@ -100,6 +104,11 @@ export class Handshakes {
     // Also when it has told the cluster: we may have been away then, and it may be the leader that could tell us.
     members.mayBeAt(from, peerUrls)
   }
+}
+
+/** The highest level of the cluster that this member agrees to. */
+export function agreedLevelOf({ allowDowngrade }: Config): number {
+  return allowDowngrade ? Level.first : LEVEL_MAX
 }
 
 function explain(objection: Objection, other: string): string {

@@ -5,6 +5,7 @@ import type { PeerOptions } from '../../peer/options.ts'
 import { PEER_LIMITS } from '../../peer/options.ts'
 import { PeerTransport } from '../../peer/transport.ts'
 import { Driver } from '../../replica/driver.ts'
+import type { AgreedLevel } from '../../replica/level-raiser.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
 import { Replica } from '../../replica/replica.ts'
 import { systemClock } from '../clock.ts'
@@ -15,7 +16,7 @@ import type { Telemetry } from '../metrics/telemetry.ts'
 import { timedDisk } from '../metrics/timed-disk.ts'
 import type { MemberData } from '../start/open-data.ts'
 import { replicaSettings, tickMsOf } from '../start/settings.ts'
-import { Handshakes } from './handshakes.ts'
+import { agreedLevelOf, Handshakes } from './handshakes.ts'
 import type { Removal } from './removal.ts'
 
 export interface Replication {
@@ -26,6 +27,7 @@ export interface Replication {
   readonly handshakes: Handshakes
   /** The peer listener has to use the same. */
   readonly peerOptions: PeerOptions
+  readonly agreedLevel: AgreedLevel
 }
 
 /** Parts that are built after this one. They are asked for only while the member runs. */
@@ -79,6 +81,7 @@ export function buildReplication(
     reached: (other, url) => replica.members.reachedAt(other, url),
   })
   const settings = replicaSettings(config, id, diskBytes, memoryBytes)
+  const agreedLevel: AgreedLevel = (member) => (member === id ? agreedLevelOf(config) : transport.agreedLevelOf(member))
   const replica: Replica = new Replica({
     settings,
     restored: restored.raft,
@@ -90,8 +93,9 @@ export function buildReplication(
     firstSeq: randomInt(2 ** 47),
     wake: driver.wake,
     later: driver.later,
+    agreedLevel,
     hasSpace: () => later.health().vitals.hasSpace(),
     removed: () => later.removal().removed(),
   })
-  return { replica, settings, driver, transport, handshakes, peerOptions }
+  return { replica, settings, driver, transport, handshakes, peerOptions, agreedLevel }
 }

@@ -41,6 +41,7 @@ export function buildConfig(settings: Settings): Config {
     initialClusterState: readSetting(settings, OPTIONS.initialClusterState) as 'new' | 'existing',
     initialClusterToken: readSetting(settings, OPTIONS.initialClusterToken),
     strictReconfigCheck: readSetting(settings, OPTIONS.strictReconfigCheck),
+    allowDowngrade: readSetting(settings, OPTIONS.allowDowngrade),
     forceNewCluster: readSetting(settings, OPTIONS.forceNewCluster),
     discovery: readSetting(settings, OPTIONS.discovery),
     discoveryFallback: readSetting(settings, OPTIONS.discoveryFallback) as 'proxy' | 'exit',

@@ -76,6 +76,7 @@ export interface Config {
   readonly initialClusterState: 'new' | 'existing'
   readonly initialClusterToken: string
   readonly strictReconfigCheck: boolean
+  readonly allowDowngrade: boolean
   readonly forceNewCluster: boolean
   /** Empty: not given; so are the next four. At most one of this, `discoverySrv` and a given `--initial-cluster` is set. */
   readonly discovery: string

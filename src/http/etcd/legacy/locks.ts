@@ -42,6 +42,7 @@ export interface AcquireRequest {
   readonly waitMsMax: number | undefined
   /** Aborted when nobody can be told any more: the client is gone, or the member stops. */
   readonly gone: AbortSignal
+  readonly author: string
 }
 
 type Waited = { readonly kind: 'acquired' } | Exclude<LockAnswer, { readonly kind: 'done' }>
@@ -72,19 +73,25 @@ export class Locks {
   }
 
   /** Gives the place of `index`, or the one that holds `value`, a new TTL. */
-  async renew(directory: string, index: string, value: string, ttlSeconds: number): Promise<LockAnswer> {
+  async renew(
+    directory: string,
+    index: string,
+    value: string,
+    ttlSeconds: number,
+    author: string,
+  ): Promise<LockAnswer> {
     const place = await this.#find(directory, index, value)
     if ('kind' in place) return place
     const kept = value === '' ? (place.value ?? '') : value
     const ttl = this.#ttl(ttlSeconds)
-    return answerOf(await this.#write({ kind: 'update', path: place.key, value: kept, ttl, refresh: false }))
+    return answerOf(await this.#write({ kind: 'update', path: place.key, value: kept, ttl, refresh: false }, author))
   }
 
   /** Gives the place of `index`, or the one that holds `value`, away. */
-  async release(directory: string, index: string, value: string): Promise<LockAnswer> {
+  async release(directory: string, index: string, value: string, author: string): Promise<LockAnswer> {
     const place = await this.#find(directory, index, value)
     if ('kind' in place) return place
-    return answerOf(await this.#write({ kind: 'delete', path: place.key, dir: false, recursive: false }))
+    return answerOf(await this.#write({ kind: 'delete', path: place.key, dir: false, recursive: false }, author))
   }
 
   /** The number or the value of the place that holds the lock; empty when nobody does. */
@@ -97,7 +104,7 @@ export class Locks {
   }
 
   async #acquire(request: AcquireRequest): Promise<LockAnswer> {
-    const { directory, value } = request
+    const { directory, value, author } = request
     if (value !== '') {
       const queue = await this.#queue(directory)
       if ('kind' in queue) {
@@ -109,12 +116,15 @@ export class Locks {
     }
     const ttl = this.#ttl(request.ttlSeconds)
     const path = directory
-    const made = await this.#write({ kind: 'create', path, value: value || NO_VALUE, dir: false, ttl, inOrder: true })
+    const made = await this.#write(
+      { kind: 'create', path, value: value || NO_VALUE, dir: false, ttl, inOrder: true },
+      author,
+    )
     if (!made.ok) return { kind: 'failed', answer: made }
     const { key } = made.event.node
     const answer = await this.#join(request, key)
     // Its client waits no more, and nobody else knows the place.
-    if (answer.kind !== 'done') await this.#write({ kind: 'delete', path: key, dir: false, recursive: false })
+    if (answer.kind !== 'done') await this.#write({ kind: 'delete', path: key, dir: false, recursive: false }, author)
     return answer
   }
 
@@ -235,8 +245,8 @@ export class Locks {
     return { kind: 'update', path, value: '', ttl: this.#ttl(ttlSeconds), refresh: true }
   }
 
-  #write(command: Command): Promise<WriteAnswer> {
-    return new Promise((done) => this.#member.write(command, done))
+  #write(command: Command, author?: string): Promise<WriteAnswer> {
+    return new Promise((done) => this.#member.write(command, done, author))
   }
 
   #ttl(seconds: number): Ttl | undefined {

@@ -40,6 +40,7 @@ interface Call {
   readonly directory: string
   readonly form: URLSearchParams
   readonly gone: AbortSignal
+  readonly author: string
 }
 
 /** A parameter is wrong. */
@@ -61,18 +62,18 @@ export async function moduleRoutes(app: FastifyInstance, options: ModuleRoutesOp
       return locks.holder(directory, field)
     },
     POST: (call) => acquire(locks, call, call.form.get('value') ?? ''),
-    PUT: ({ directory, form }) => {
+    PUT: ({ directory, form, author }) => {
       const ttlSeconds = wholeNumber(form.get('ttl'))
       if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Renew' }
       const { index, value } = placeOf(form)
       if (index === '' && value === '') return { code: ErrorCode.indexOrValueRequired, cause: 'Renew' }
-      return locks.renew(directory, index, value, ttlSeconds)
+      return locks.renew(directory, index, value, ttlSeconds, author)
     },
-    DELETE: ({ directory, form }) => {
+    DELETE: ({ directory, form, author }) => {
       const { index, value } = placeOf(form)
       if (index === '' && value === '') return { code: ErrorCode.indexOrValueRequired, cause: 'Release' }
       if (index !== '' && value !== '') return { code: ErrorCode.indexAndValue, cause: 'Release' }
-      return locks.release(directory, index, value)
+      return locks.release(directory, index, value, author)
     },
   })
   module(app, '/mod/v2/leader', options, {
@@ -81,21 +82,23 @@ export async function moduleRoutes(app: FastifyInstance, options: ModuleRoutesOp
       const name = call.form.get('name') ?? ''
       return name === '' ? { code: ErrorCode.nameRequired, cause: 'Set' } : acquire(locks, call, name)
     },
-    DELETE: ({ directory, form }) => {
+    DELETE: ({ directory, form, author }) => {
       const name = form.get('name') ?? ''
-      return name === '' ? { code: ErrorCode.nameRequired, cause: 'Delete' } : locks.release(directory, '', name)
+      return name === ''
+        ? { code: ErrorCode.nameRequired, cause: 'Delete' }
+        : locks.release(directory, '', name, author)
     },
   })
 }
 
-function acquire(locks: Locks, { directory, form, gone }: Call, value: string): Promise<LockAnswer> | Wrong {
+function acquire(locks: Locks, { directory, form, gone, author }: Call, value: string): Promise<LockAnswer> | Wrong {
   const timeout = form.get('timeout') ?? ''
   const timeoutSeconds = wholeNumber(timeout)
   if (timeout !== '' && timeoutSeconds === undefined) return { code: ErrorCode.timeoutNotNumber, cause: 'Acquire' }
   const ttlSeconds = wholeNumber(form.get('ttl'))
   if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Acquire' }
   const waitMsMax = timeoutSeconds === undefined ? undefined : timeoutSeconds * 1000
-  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone })
+  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone, author })
 }
 
 function module(
@@ -131,7 +134,8 @@ function module(
       response.on('close', () => client.abort())
       // Only a POST waits for a lock, and one that has gone must not get it.
       if (response.req.method === 'POST') endWithClient(response)
-      const answer = serve({ directory, form, gone: AbortSignal.any([client.signal, closing]) })
+      const author = guard.authorOf(request.raw.socket, request.raw.headers.authorization ?? '')
+      const answer = serve({ directory, form, author, gone: AbortSignal.any([client.signal, closing]) })
       if ('code' in answer) sendError(response, member, pairs, answer.code, answer.cause, 0)
       else {
         const told = guarded(response, (done: LockAnswer) => sendAnswer(response, member, pairs, done))

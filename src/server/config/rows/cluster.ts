@@ -61,6 +61,15 @@ export const CLUSTER_ROWS = {
     scope: 'member',
     help: 'Refuse changes of the members that would cost the cluster its majority.',
   },
+  allowDowngrade: {
+    flag: 'allow-downgrade',
+    kind: 'switch',
+    group: 'Cluster',
+    placeholder: 'BOOL',
+    fallback: 'false',
+    scope: 'member',
+    help: 'Keep the cluster open to members of 1.0.0 after an upgrade. While any member runs with this, there are no transactions and no authors. It has no effect once these are in use.',
+  },
   forceNewCluster: {
     flag: 'force-new-cluster',
     kind: 'switch',

@@ -1,0 +1,124 @@
+/**
+ * The lines of one stream: `{"index":N,"events":[…]}`.
+ *
+ * Owns: gathering events until the loop has a turn for them, the bound of what waits, signs of life. `index` says that every event up to
+ * there has been sent. So a client has all of a transaction once it has read an `index` of its `lastIndex` or more.
+ */
+import type { ServerResponse } from 'node:http'
+import type { AuthSource } from '../../auth/ports.ts'
+import type { Event } from '../../store/event.ts'
+import type { Watcher, WatchRequest } from '../../store/watcher.ts'
+import type { Slices } from '../keys/slices.ts'
+import type { HttpLimits } from '../limits.ts'
+import { closeIfUnread } from '../response/send.ts'
+import { renderStreamed } from './event-json.ts'
+
+/** The streams that have something to send, and the event that they are being handed. */
+export class Flushes {
+  readonly #slices: Slices
+  readonly #due = new Set<EventStream>()
+  #rendered: { readonly event: Event; readonly text: string } | undefined
+
+  constructor(slices: Slices) {
+    this.#slices = slices
+  }
+
+  /** The store hands an event to one stream after the other, so it is rendered once. */
+  render(event: Event): string {
+    if (this.#rendered?.event !== event) this.#rendered = { event, text: renderStreamed(event) }
+    return this.#rendered.text
+  }
+
+  add(stream: EventStream): void {
+    if (this.#due.size === 0) this.#slices.add((pause) => this.#flush(pause))
+    this.#due.add(stream)
+  }
+
+  #flush(pause: () => boolean): boolean {
+    this.#rendered = undefined
+    for (const stream of this.#due) {
+      this.#due.delete(stream)
+      stream.flush()
+      if (pause()) break
+    }
+    return this.#due.size === 0
+  }
+}
+
+export interface EventStreamParts extends Pick<HttpLimits, 'streamBufferBytesMax' | 'stallMsMax'> {
+  readonly auth: Pick<AuthSource, 'index'>
+  readonly flushes: Flushes
+}
+
+export class EventStream {
+  readonly #response: ServerResponse
+  readonly #parts: EventStreamParts
+  /** Of the users and roles by which it was let in. */
+  readonly #authIndex: number
+  #watcher: Watcher | undefined
+  #heartbeat: NodeJS.Timeout | undefined
+  #events: string[] = []
+  #chars = 0
+  /** Lets a watcher go on that waits for room. */
+  #wake: (() => void) | undefined
+
+  readonly sink: Pick<WatchRequest, 'deliver' | 'closed' | 'ready' | 'joined'> = {
+    deliver: (event) => {
+      if (this.#isFull()) return false
+      const text = this.#parts.flushes.render(event)
+      this.#events.push(text)
+      this.#chars += text.length
+      this.#parts.flushes.add(this)
+      return true
+    },
+    closed: () => this.#response.destroy(),
+    ready: () => {
+      if (!this.#isFull()) return undefined
+      return new Promise((wake) => {
+        this.#wake = wake
+      })
+    },
+    joined: () => this.#parts.flushes.add(this),
+  }
+
+  constructor(response: ServerResponse, parts: EventStreamParts) {
+    this.#response = response
+    this.#parts = parts
+    this.#authIndex = parts.auth.index
+  }
+
+  /** Sends a first line at once. The head has to be written by now. */
+  begin(watcher: Watcher, heartbeatMs: number): void {
+    this.#watcher = watcher
+    this.#heartbeat = setInterval(() => this.#parts.flushes.add(this), heartbeatMs)
+    this.#response.on('drain', () => this.#parts.flushes.add(this))
+    this.#response.on('close', () => {
+      clearInterval(this.#heartbeat)
+      watcher.cancel()
+      this.#wake?.()
+    })
+    this.flush()
+  }
+
+  flush(): void {
+    const response = this.#response
+    if (response.destroyed || response.writableEnded || response.writableNeedDrain) return
+    // Its client comes back, and is judged anew.
+    if (this.#parts.auth.index !== this.#authIndex) {
+      this.#watcher?.cancel()
+      response.end()
+      return
+    }
+    const line = `{"index":${this.#watcher?.position()},"events":[${this.#events.join(',')}]}\n`
+    this.#events = []
+    this.#chars = 0
+    this.#heartbeat?.refresh()
+    if (!response.write(line)) closeIfUnread(response, this.#parts.stallMsMax)
+    this.#wake?.()
+    this.#wake = undefined
+  }
+
+  #isFull(): boolean {
+    return this.#chars >= this.#parts.streamBufferBytesMax
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Searches of the history, from the newest event back.
+ *
+ * Owns: how many there may be at a time. Each may read all past events, with a turn of the loop between two blocks.
+ */
+import { setImmediate as nextPass } from 'node:timers/promises'
+import type { Event } from '../../store/event.ts'
+import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
+import type { MemberPort } from '../ports.ts'
+import { overloaded } from './refused.ts'
+
+export class Past {
+  readonly #member: Pick<MemberPort, 'readPast'>
+  readonly #searches: ConcurrencyLimit
+
+  constructor(member: Pick<MemberPort, 'readPast'>, searchesMax: number) {
+    this.#member = member
+    this.#searches = new ConcurrencyLimit(searchesMax)
+  }
+
+  /**
+   * Shows `look` the events below an index, until it says that it is done.
+   *
+   * @returns whether it did. @throws Refused
+   */
+  async search(before: number, look: (event: Event) => boolean): Promise<boolean> {
+    if (!this.#searches.take()) throw overloaded('historyReadsMax')
+    try {
+      for await (const events of this.#member.readPast(before)) {
+        if (events.some(look)) return true
+        await nextPass()
+      }
+      return false
+    } finally {
+      this.#searches.leave()
+    }
+  }
+
+  /** The newest event below an index that `matches`. */
+  async find(before: number, matches: (event: Event) => boolean): Promise<Event | undefined> {
+    let found: Event | undefined
+    await this.search(before, (event) => {
+      if (matches(event)) found = event
+      return found !== undefined
+    })
+    return found
+  }
+}

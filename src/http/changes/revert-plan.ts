@@ -1,0 +1,140 @@
+/**
+ * From the events of a change to the transaction that takes it back.
+ *
+ * Owns: what each key was before and after the change, whether it still is what the change left, and the order of the way back. A key counts
+ * as unchanged while it has that value, so changes can be taken back one after the other.
+ */
+import type { KeyCondition, TransactionChange } from '../../store/command.ts'
+import { type Event, isRemoval } from '../../store/event.ts'
+import type { Keyspace } from '../../store/keyspace.ts'
+import { type Node, type NodeView, shownIndex } from '../../store/node.ts'
+import { parentPath, ROOT } from '../../store/path.ts'
+import { makeTtl } from '../keys/parse.ts'
+
+/** What a key holds. Where this is undefined there is no such key. */
+export interface Content {
+  /** Undefined for a directory. */
+  readonly value: string | undefined
+  /** What was left of it. Undefined: it is permanent. */
+  readonly ttlSeconds: number | undefined
+}
+
+export interface KeyStory {
+  readonly before: Content | undefined
+  after: Content | undefined
+}
+
+type Tree = Pick<Keyspace, 'find'>
+
+const DIRECTORY: Content = { value: undefined, ttlSeconds: undefined }
+
+/** @param events in order. Those that removed directories have to say what these held. */
+export function storiesOf(events: readonly Event[]): ReadonlyMap<string, KeyStory> {
+  const stories = new Map<string, KeyStory>()
+  const note = (key: string, before: Content | undefined, after: Content | undefined): void => {
+    const story = stories.get(key)
+    if (story === undefined) stories.set(key, { before, after })
+    else story.after = after
+  }
+  for (const event of events) {
+    const { node, prevNode, annex } = event
+    note(node.key, prevNode && contentOf(prevNode), isRemoval(event) ? undefined : contentOf(node))
+    for (const { key, value } of annex?.removed ?? []) note(key, { value, ttlSeconds: undefined }, undefined)
+    if (isRemoval(event)) continue
+    for (let above = parentPath(node.key); above !== ROOT; above = parentPath(above)) {
+      const story = stories.get(above)
+      if (story !== undefined) story.after ??= DIRECTORY
+    }
+  }
+  return stories
+}
+
+/** A key that no longer is what the change left. One with a TTL may have expired. */
+export function changedKey(stories: ReadonlyMap<string, KeyStory>, tree: Tree): string | undefined {
+  for (const [key, { after }] of stories) {
+    const node = tree.find(key)
+    if (!holds(node, after) && (node !== undefined || after?.ttlSeconds === undefined)) return key
+  }
+  return undefined
+}
+
+export interface RevertPlan {
+  readonly conditions: readonly KeyCondition[]
+  readonly changes: readonly TransactionChange[]
+}
+
+export interface PlanOptions {
+  readonly tree: Tree
+  readonly wallMs: number
+  /** Whether a directory came into being with a key of the change, and may go with it. */
+  readonly isByProduct: (directory: Node) => boolean
+}
+
+/** @returns the plan, or a directory that would have to go and has been filled since. */
+export function planRevert(
+  stories: ReadonlyMap<string, KeyStory>,
+  options: PlanOptions,
+): RevertPlan | { filled: string } {
+  const { tree, wallMs } = options
+  const differing = [...stories].filter(([key, { before }]) => !holds(tree.find(key), before))
+  const going = differing.filter(([key, { before }]) => isInTheWay(tree.find(key), before)).map(([key]) => key)
+  const deletes = deletesOf(new Set(going), stories, options)
+  if ('filled' in deletes) return deletes
+  const sets = differing
+    .flatMap(([key, { before }]) => (before === undefined ? [] : [setOf(key, before, tree.find(key), wallMs)]))
+    .sort((a, b) => (a.path < b.path ? -1 : 1))
+  return {
+    conditions: [...stories.keys()].map((key) => stillAsNow(key, tree.find(key))),
+    changes: [...deletes, ...sets],
+  }
+}
+
+/** What is inside a directory comes before it. */
+function deletesOf(
+  going: ReadonlySet<string>,
+  stories: ReadonlyMap<string, KeyStory>,
+  { tree, isByProduct }: PlanOptions,
+): TransactionChange[] | { filled: string } {
+  const candidates = new Set(going)
+  for (const key of candidates) {
+    const parent = parentPath(key)
+    if (parent !== ROOT && !stories.has(parent) && isByProduct(tree.find(parent) as Node)) candidates.add(parent)
+  }
+  const deletes: TransactionChange[] = []
+  const goneFrom = new Map<string, number>()
+  for (const path of [...candidates].sort().reverse()) {
+    const { dir, children } = tree.find(path) as Node
+    if ((children?.size ?? 0) > (goneFrom.get(path) ?? 0)) {
+      if (going.has(path)) return { filled: path }
+      continue
+    }
+    deletes.push({ kind: 'delete', path, dir, recursive: false })
+    goneFrom.set(parentPath(path), (goneFrom.get(parentPath(path)) ?? 0) + 1)
+  }
+  return deletes
+}
+
+function setOf(path: string, { value, ttlSeconds }: Content, now: Node | undefined, wallMs: number): TransactionChange {
+  const ttl = ttlSeconds === undefined ? undefined : makeTtl(Math.max(1, ttlSeconds), wallMs)
+  if (value === undefined && now?.dir === true) return { kind: 'update', path, value: '', ttl, refresh: false }
+  return { kind: 'set', path, value: value ?? '', dir: value === undefined, ttl, refresh: false }
+}
+
+function stillAsNow(path: string, node: Node | undefined): KeyCondition {
+  const prevIndex = node && shownIndex(node)
+  return { path, prevExist: node !== undefined, prevIndex, prevValue: undefined, unchangedSince: undefined }
+}
+
+/** A file is written over, whatever takes its place. */
+function isInTheWay(node: Node | undefined, wanted: Content | undefined): boolean {
+  return node !== undefined && (wanted === undefined || (node.dir && wanted.value !== undefined))
+}
+
+function holds(node: Node | undefined, content: Content | undefined): boolean {
+  if (node === undefined || content === undefined) return node === undefined && content === undefined
+  return node.value === content.value && (node.deadlineMs === 0) === (content.ttlSeconds === undefined)
+}
+
+function contentOf({ value, expirationMs, ttlSeconds }: NodeView): Content {
+  return { value, ttlSeconds: expirationMs === undefined ? undefined : ttlSeconds }
+}

@@ -1,0 +1,135 @@
+/**
+ * `POST /muster/v1/revert` with `{"index":N}`: takes back the change or transaction that the index belongs to, as a new transaction.
+ *
+ * Owns: finding its events, rights, and saying who has changed a key since. Leaves to others: the way back (`revert-plan.ts`).
+ */
+import { ErrorCode } from '../../api.ts'
+import type { TransactionChange } from '../../store/command.ts'
+import { type Event, isRemoval, matchesPast } from '../../store/event.ts'
+import type { Keyspace } from '../../store/keyspace.ts'
+import type { Node } from '../../store/node.ts'
+import { jsonTime } from '../keys/json.ts'
+import type { Pieces } from '../keys/pieces.ts'
+import type { Call } from './call.ts'
+import { Fields } from './fields.ts'
+import type { Past } from './past.ts'
+import { Refused, unauthorized } from './refused.ts'
+import { changedKey, planRevert, storiesOf } from './revert-plan.ts'
+import type { Rights } from './rights.ts'
+import { commit } from './transaction.ts'
+import { readNote } from './transaction-body.ts'
+
+export async function serveRevert(call: Call, past: Past): Promise<void> {
+  const fields = new Fields(await call.json(), 'the body', ['index', 'note', 'dryRun'])
+  const index = fields.whole('index', 1)
+  if (index === undefined) throw fields.wrong('"index" is missing')
+  const isDry = fields.flag('dryRun') ?? false
+  const given = readNote(fields)
+  const rights = await call.rights()
+  await call.quorumRead()
+  const events = await eventsOf(index, past, rights)
+  const stories = storiesOf(events)
+  for (const key of stories.keys()) demandReading(rights, key)
+
+  const { tree, storeIndex } = call.member.store
+  const { firstIndex = index, lastIndex = index } = events[0]?.annex?.transaction ?? {}
+  const changed = changedKey(stories, tree)
+  if (changed !== undefined) throw await conflict(changed, false, { past, rights, lastIndex, storeIndex })
+  const isByProduct = ({ key, createdIndex }: Node): boolean =>
+    createdIndex >= firstIndex && createdIndex <= lastIndex && rights.may('write', key)
+  const plan = planRevert(stories, { tree, wallMs: call.member.wallNowMs(), isByProduct })
+  if ('filled' in plan) throw await conflict(plan.filled, true, { past, rights, lastIndex, storeIndex })
+  if (plan.changes.length === 0) throw cannot(index, 'it has changed no value')
+  for (const change of plan.changes) rights.demandChange(change)
+  const chars = plan.changes.reduce((sum, change) => sum + change.path.length + (newValueOf(change)?.length ?? 0), 0)
+  if (chars > call.limits.bodyBytesMax) throw cannot(index, 'the old values are more than one transaction may hold')
+
+  const note = given || `revert of ${firstIndex === lastIndex ? index : `${firstIndex} to ${lastIndex}`}`
+  if (isDry) await call.answer(storeIndex, planAnswer(storeIndex, plan.changes, tree))
+  else await commit(call, { kind: 'transaction', ...plan, note }, rights.author)
+}
+
+/** All events of the change, in order. @throws Refused */
+async function eventsOf(index: number, past: Past, rights: Rights): Promise<readonly Event[]> {
+  const found = await past.find(index + 1, () => true)
+  const transaction = found?.annex?.transaction
+  if (found === undefined || (transaction?.lastIndex ?? found.index) < index) {
+    throw new Refused(ErrorCode.eventIndexCleared, `the history has no change at index ${index}`)
+  }
+  demandReading(rights, found.node.key)
+  const events: Event[] = transaction === undefined ? [found] : []
+  if (transaction !== undefined) {
+    await past.search(transaction.lastIndex + 1, (event) => {
+      if (event.index >= transaction.firstIndex) events.push(event)
+      return event.index <= transaction.firstIndex
+    })
+    if (events.length < transaction.eventCount) {
+      throw new Refused(ErrorCode.eventIndexCleared, `the history has only a part of the transaction at index ${index}`)
+    }
+  }
+  if (events.some((event) => isRemoval(event) && event.node.dir && event.annex?.removed === undefined)) {
+    throw cannot(index, 'it removed a directory whose keys were not kept; restore them from a backup')
+  }
+  return events.reverse()
+}
+
+/** The refusal does not name the key: its asker has given only an index. */
+function demandReading(rights: Rights, key: string): void {
+  if (!rights.may('read', key)) throw unauthorized('read the keys of this change')
+}
+
+function cannot(index: number, why: string): Refused {
+  return new Refused(ErrorCode.compareFailed, `the change at index ${index} cannot be taken back: ${why}`)
+}
+
+interface Context {
+  readonly past: Past
+  readonly rights: Rights
+  /** Of the change that was to be taken back. */
+  readonly lastIndex: number
+  readonly storeIndex: number
+}
+
+async function conflict(
+  key: string,
+  isBelow: boolean,
+  { past, rights, lastIndex, storeIndex }: Context,
+): Promise<Refused> {
+  const last = await past.find(storeIndex + 1, (event) => event.index <= lastIndex || matchesPast(key, isBelow, event))
+  const event = last !== undefined && last.index > lastIndex ? last : undefined
+  const changedKey = isBelow && event !== undefined && rights.may('read', event.node.key) ? event.node.key : key
+  const { author, timeMs } = event?.annex ?? {}
+  const changed = {
+    key: changedKey,
+    index: event?.index,
+    author: author || undefined,
+    time: timeMs && jsonTime(timeMs),
+  }
+  const details = [
+    changed.author && `by ${changed.author}`,
+    changed.time && `at ${changed.time}`,
+    changed.index && `(index ${changed.index})`,
+  ]
+  const cause = [`${changedKey} has been changed since`, ...details.filter(Boolean)].join(' ')
+  return new Refused(ErrorCode.compareFailed, cause, { index: storeIndex, fields: { changed } })
+}
+
+/** The values of now are taken at once, and rendered at any pace. */
+function planAnswer(index: number, changes: readonly TransactionChange[], tree: Keyspace): Pieces {
+  const shown = changes.map((change) => ({
+    action: change.kind === 'delete' ? 'delete' : 'set',
+    key: change.path,
+    value: newValueOf(change),
+    dir: change.kind === 'update' || ('dir' in change && change.dir) || undefined,
+    prevValue: tree.find(change.path)?.value,
+  }))
+  return (function* (): Pieces {
+    yield `{"index":${index},"changes":[`
+    for (const [at, change] of shown.entries()) yield `${at === 0 ? '' : ','}${JSON.stringify(change)}`
+    return ']}\n'
+  })()
+}
+
+function newValueOf(change: TransactionChange): string | undefined {
+  return change.kind === 'set' && !change.dir ? change.value : undefined
+}

@@ -1,0 +1,73 @@
+/**
+ * `POST /muster/v1/txn`.
+ *
+ * Owns: rights for every key, the refusal while a member does not know transactions, and the answers. Leaves to others: the body
+ * (`transaction-body.ts`), what a transaction does (the store).
+ */
+import { setTimeout as rest } from 'node:timers/promises'
+import { ErrorCode } from '../../api.ts'
+import type { TransactionCommand } from '../../store/command.ts'
+import type { Event } from '../../store/event.ts'
+import type { Failure } from '../../store/outcome.ts'
+import type { HoldingBack } from '../ports.ts'
+import type { Call } from './call.ts'
+import { eventsAnswer } from './event-json.ts'
+import { Refused } from './refused.ts'
+import { readTransaction } from './transaction-body.ts'
+
+/** A cluster whose members have just met raises its level within a turn or two. So often, and so far apart, that is looked for. */
+const LEVEL_LOOKS_MAX = 20
+const LEVEL_LOOK_MS = 50
+
+export async function serveTransaction(call: Call): Promise<void> {
+  const command = readTransaction(await call.json(), call.limits, call.member.wallNowMs())
+  const rights = await call.rights()
+  for (const { path, unchangedSince } of command.conditions) rights.demand('read', path, unchangedSince !== undefined)
+  for (const change of command.changes) rights.demandChange(change)
+  await commit(call, command, rights.author)
+}
+
+/** Writes a transaction that may be written, and answers with its events. @throws Refused */
+export async function commit(call: Call, command: TransactionCommand, author: string): Promise<void> {
+  await demandLevel(call)
+  const outcome = await call.write(command, author)
+  if (!outcome.ok) throw refusalOf(command, outcome)
+  const { index } = outcome.event
+  await call.answer(index, eventsAnswer({ index }, outcome.events as readonly Event[]))
+}
+
+async function demandLevel(call: Call): Promise<void> {
+  for (let looks = 1; ; looks += 1) {
+    const members = call.member.holdingBack()
+    if (members === undefined) return
+    if (looks === LEVEL_LOOKS_MAX || members.some(({ isConnected }) => isConnected)) {
+      throw new Refused(ErrorCode.upgradeRequired, whatToUpgrade(members))
+    }
+    await rest(LEVEL_LOOK_MS)
+  }
+}
+
+function whatToUpgrade(members: readonly HoldingBack[]): string {
+  if (members.length === 0)
+    return 'the members know transactions, but have no leader that could turn them on; try again'
+  const steps = members.map(({ id, name, isConnected }) => {
+    const member = name === '' ? `member ${id}` : `member "${name}"`
+    return isConnected
+      ? `upgrade ${member} to a release after 1.0.0, and run it without --allow-downgrade`
+      : `start ${member} with a release after 1.0.0, or remove it`
+  })
+  return `transactions begin once every member knows them: ${steps.join('; ')}`
+}
+
+function refusalOf({ conditions, changes }: TransactionCommand, { code, cause, storeIndex, part }: Failure): Refused {
+  const position = part?.position ?? 0
+  const condition = part?.list === 'conditions' ? conditions[position] : undefined
+  if (condition === undefined) {
+    const fields = { position, change: { key: changes[position]?.path } }
+    return new Refused(code, cause, { index: storeIndex, fields })
+  }
+  const { path: key, prevExist, ...compared } = condition
+  const isImplied = Object.values(compared).some((value) => value !== undefined)
+  const fields = { position, condition: { key, prevExist: isImplied ? undefined : prevExist, ...compared } }
+  return new Refused(code, cause, { status: 412, index: storeIndex, fields })
+}
