@@ -11,6 +11,7 @@ import type { Carrier } from './carrier.ts'
 import { EndpointSync } from './endpoint-sync.ts'
 import { type Exported, exportTo } from './export.ts'
 import { errorOf } from './failures.ts'
+import { type FollowTogetherOptions, followTrees, type View } from './follow.ts'
 import { Http } from './http.ts'
 import { type CallOptions, Keys } from './keys.ts'
 import { Members } from './members.ts'
@@ -49,6 +50,22 @@ export class ClusterClient extends Keys {
   /** Where this client asks: the given URLs first, then those that the cluster told of. */
   get endpoints(): readonly string[] {
     return this.#http.endpoints.urls
+  }
+
+  /** Whether the last watch got a stream of events, as on muster. Views then hold no part of a transaction. */
+  get hasStreams(): boolean {
+    return this.#http.streams.works
+  }
+
+  /**
+   * As `follow`, for several paths whose views all stand at one index. Yields those that have changed, by their paths. muster only.
+   * @throws NoStreams on other servers; as `follow`.
+   */
+  followTogether(
+    paths: readonly string[],
+    options: FollowTogetherOptions = {},
+  ): AsyncGenerator<ReadonlyMap<string, View>, void, void> {
+    return followTrees(this.#http, new Prefix(''), paths, options)
   }
 
   /**
@@ -102,11 +119,12 @@ export class ClusterClient extends Keys {
 
   /**
    * Takes the store index on, as the end of a move needs it: what is created in order then sorts behind what was copied. Watches
-   * from before are told that the past is gone. Needs root where users are on; may be sent twice.
+   * from before are told that the past is gone, unless `keepsHistory`. Needs root where users are on; may be sent twice.
    * @param to the least that it shall be. @returns where it stands. @throws ApiError 404 on etcd; ClientError.
    */
-  async advanceIndex(to: number, options: CallOptions = {}): Promise<number> {
-    const ask = { ...options, ...encodeJson({ to }), repeatable: true }
+  async advanceIndex(to: number, options: CallOptions & { readonly keepsHistory?: boolean } = {}): Promise<number> {
+    // By another name, which 1.0.0 refuses: it would pass over a further field, and clear its history.
+    const ask = { ...options, ...encodeJson(options.keepsHistory === true ? { skipTo: to } : { to }), repeatable: true }
     const answer = await this.#http.ask({
       ...ask,
       method: 'POST',

@@ -1,7 +1,7 @@
 /**
  * A subtree that is kept up to date.
  *
- * Owns: reading it, taking events while the reader is busy, reading again when some were lost. Leaves to others: events (watch),
+ * Owns: reading it, bringing several to one index, reading again when events were lost. Leaves to others: events (watch, inbox),
  * what they do to the tree (view).
  *
  * The tree changes only while the reader waits for the next view, so a view is whole and stays as it is in between; what
@@ -11,18 +11,19 @@ import { ApiError, ClientError } from './errors.ts'
 import { errorOf } from './failures.ts'
 import type { Position } from './history.ts'
 import type { Answer, Http } from './http.ts'
-import { type EventJson, type NodeJson, parseEvent } from './node.ts'
+import { Inbox } from './inbox.ts'
+import { type ChangeJson, type EventJson, type NodeJson, parseEvent, plainEvent } from './node.ts'
 import type { Prefix } from './prefix.ts'
+import { NoStreams } from './stream.ts'
 import { keyTarget } from './target.ts'
 import { type ViewNode, ViewTree } from './view.ts'
-import { cleaned, type WatchOptions, watchKey } from './watch.ts'
+import { cleaned, indexOf, isAbout, type WatchOptions, watchBatches } from './watch.ts'
 
 const NODES_MAX_DEFAULT = 1_000_000
 /** Characters of paths and values together. */
 const CHARS_MAX_DEFAULT = 256 * 1024 * 1024
-/** Events that wait for the reader, and characters of their values. */
-const EVENTS_MAX = 10_000
-const EVENT_CHARS_MAX = 64 * 1024 * 1024
+/** Paths that are read side by side: one that waits for a connection would run out of its time. */
+const READS_AT_ONCE = 16
 
 export interface FollowOptions {
   /**
@@ -43,7 +44,7 @@ export interface FollowOptions {
   readonly onContact?: WatchOptions['onContact']
 }
 
-/** A subtree at one moment. */
+/** A subtree at one moment. On muster it never holds a part of a transaction. */
 export interface View {
   /** Store index: everything up to here is in it. */
   readonly index: number
@@ -58,6 +59,11 @@ export interface View {
   readonly fresh: boolean
 }
 
+export interface FollowTogetherOptions extends FollowOptions {
+  /** Hears of a path that cannot be read for good. It is left out then. Without this the error ends the loop. */
+  readonly onRefused?: ((path: string, error: ClientError) => void) | undefined
+}
+
 /** See `Keys.follow`. */
 export async function* followTree(
   http: Http,
@@ -65,91 +71,117 @@ export async function* followTree(
   path: string,
   options: FollowOptions,
 ): AsyncGenerator<View, void, void> {
+  for await (const views of followTrees(http, prefix, [path], options)) yield* views.values()
+}
+
+/** One subtree, as far as it is known. */
+interface Followed {
+  readonly path: string
+  readonly top: string
+  readonly tree: ViewTree
+  readonly read: Position
+}
+
+/**
+ * Several subtrees, all at one index. Yields the views of those that have changed, by their paths.
+ *
+ * @throws NoStreams where the servers can only be polled, since a poll watches one path.
+ */
+export async function* followTrees(
+  http: Http,
+  prefix: Prefix,
+  paths: readonly string[],
+  options: FollowTogetherOptions,
+): AsyncGenerator<ReadonlyMap<string, View>, void, void> {
   const { nodesMax = NODES_MAX_DEFAULT, charsMax = CHARS_MAX_DEFAULT, pollMs, signal, onContact } = options
-  const top = cleaned(path.startsWith('/') ? path : `/${path}`)
-  const tree = new ViewTree(top, nodesMax, charsMax)
+  let wanted = paths.map((path) => {
+    const top = cleaned(path.startsWith('/') ? path : `/${path}`)
+    return { path, top, tree: new ViewTree(top, nodesMax, charsMax) }
+  })
   // Events lost again and again: the tree is too busy for one reading, which must not become a tight loop.
   let losses = 0
   for (let isFirst = true; ; isFirst = false) {
-    const read = await readTree(http, prefix, top, isFirst, options)
-    if (read === undefined) return
-    tree.replace(read.node)
-    const inbox = new Inbox(http, prefix, top, { after: read, pollMs, signal, onContact })
+    if (paths.length > 1) {
+      if (!http.streams.isWorthTrying) throw new NoStreams()
+      // Reading several takes a while, in which whoever holds the last views must not find some of them new.
+      wanted = wanted.map((one) => ({ ...one, tree: new ViewTree(one.top, nodesMax, charsMax) }))
+    }
+    const all = await readTrees(http, prefix, wanted, isFirst, options)
+    if (all?.[0] === undefined) return
+    wanted = all
+    const tops = all.map(({ top }) => top)
+    const { read: after } = all.reduce((a, b) => (b.read.index < a.read.index ? b : a))
+    const watching = { after, pollMs, onContact, recursive: true }
+    const inbox = new Inbox((over) => watchBatches(http, prefix, tops, { ...watching, signal: over }), signal)
     try {
-      yield { index: read.index, nodes: tree.nodes, events: [], fresh: true }
-      while (true) {
-        const events = await inbox.take()
-        if (events.length === 0) break
-        losses = 0
-        for (const event of events) tree.apply(event)
-        yield { index: events.at(-1)?.node.modifiedIndex ?? 0, nodes: tree.nodes, events, fresh: false }
+      const index = await align(all, after.index, inbox)
+      if (index !== undefined) {
+        yield new Map(all.map(({ path, tree }) => [path, { index, nodes: tree.nodes, events: [], fresh: true }]))
+        for (let taken = await inbox.take(); taken !== undefined; taken = await inbox.take()) {
+          losses = 0
+          yield applyTo(all, taken.events)
+        }
       }
       if (!inbox.isLost) return
     } finally {
       await inbox.close()
     }
     losses += 1
-    const target = keyTarget(prefix.full(top), { wait: true, recursive: true })
+    const target = keyTarget(prefix.full(all[0].top), { wait: true, recursive: true })
     if (losses > 1) await http.rest({ method: 'GET', target, signal }, losses - 1, eventsLost())
   }
 }
 
-/** Events of one watch, until it ends or some are lost. */
-class Inbox {
-  /** Some were lost. */
-  isLost = false
-  readonly #over = new AbortController()
-  readonly #reading: Promise<void>
-  #events: EventJson[] = []
-  #chars = 0
-  #isEnded = false
-  #error: unknown
-  #wake: () => void = () => undefined
-
-  constructor(http: Http, prefix: Prefix, path: string, options: WatchOptions) {
-    const { signal } = options
-    const both = signal === undefined ? this.#over.signal : AbortSignal.any([signal, this.#over.signal])
-    this.#reading = this.#read(watchKey(http, prefix, path, { ...options, recursive: true, signal: both }))
+/** The trees were read one after the other: brings each up to the last. @returns where all stand; undefined: the inbox has ended. */
+async function align(all: readonly Followed[], from: number, inbox: Inbox): Promise<number | undefined> {
+  const to = Math.max(...all.map(({ read }) => read.index))
+  let index = from
+  while (index < to) {
+    const taken = await inbox.take(to)
+    if (taken === undefined) return undefined
+    applyTo(all, taken.events)
+    index = taken.index
   }
+  return index
+}
 
-  /** What has come, once there is something; empty: it has ended, or events were lost. @throws what ended the watch. */
-  async take(): Promise<readonly EventJson[]> {
-    while (this.#events.length === 0 && !this.#isEnded) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve
-      })
-    }
-    if (this.isLost) return []
-    const events = this.#events
-    this.#events = []
-    this.#chars = 0
-    if (events.length === 0 && this.#error !== undefined) throw this.#error
-    return events
+function applyTo(all: readonly Followed[], changes: readonly ChangeJson[]): ReadonlyMap<string, View> {
+  const views = new Map<string, View>()
+  const index = indexOf(changes.at(-1) ?? { action: 'get', node: {} })
+  for (const { path, top, tree, read } of all) {
+    const isOwn = (change: ChangeJson): boolean => indexOf(change) > read.index && isAbout(top, true, change.node.key)
+    const events = (all.length === 1 ? changes : changes.filter(isOwn)).map(plainEvent)
+    for (const event of events) tree.apply(event)
+    if (events.length > 0) views.set(path, { index, nodes: tree.nodes, events, fresh: false })
   }
+  return views
+}
 
-  async close(): Promise<void> {
-    this.#over.abort()
-    await this.#reading
-  }
-
-  async #read(watch: ReturnType<typeof watchKey>): Promise<void> {
-    try {
-      for await (const watched of watch) {
-        if (watched.kind === 'resync' || this.#events.length >= EVENTS_MAX || this.#chars > EVENT_CHARS_MAX) {
-          this.isLost = true
-          this.#events = []
-          break
-        }
-        this.#events.push(watched.event)
-        this.#chars += (watched.event.node.value?.length ?? 0) + (watched.event.prevNode?.value?.length ?? 0)
-        this.#wake()
+/** Those that can be read; undefined: the signal aborted. */
+async function readTrees(
+  http: Http,
+  prefix: Prefix,
+  wanted: readonly Omit<Followed, 'read'>[],
+  isFirst: boolean,
+  options: FollowTogetherOptions,
+): Promise<Followed[] | undefined> {
+  const all: Followed[] = []
+  const left = wanted.values()
+  const work = async (): Promise<void> => {
+    for (const one of left) {
+      try {
+        const read = await readTree(http, prefix, one.top, isFirst, options)
+        if (read === undefined) return
+        one.tree.replace(read.node)
+        all.push({ ...one, read: { index: read.index, clusterId: read.clusterId } })
+      } catch (error) {
+        if (options.onRefused === undefined || !(error instanceof ClientError)) throw error
+        options.onRefused(one.path, error)
       }
-    } catch (error) {
-      this.#error = error
     }
-    this.#isEnded = true
-    this.#wake()
   }
+  await Promise.all(Array.from({ length: Math.min(READS_AT_ONCE, wanted.length) }, work))
+  return http.interruption(options.signal) === undefined ? all : undefined
 }
 
 /**

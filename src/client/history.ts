@@ -58,18 +58,18 @@ export class WatchedHistory {
   }
 
   /**
-   * What a poll that has ended says of this history. A server that has not come so far is not believed: a majority is asked.
+   * What an answer says of this history. A server that has not come so far is not believed: a majority is asked.
    *
    * @throws ClientError that asking again may change: a majority does not answer; the signal's reason.
    */
   async judge(
-    polled: Position & { readonly event: EventJson | undefined },
+    polled: Position & { readonly events: readonly EventJson[] },
     http: Http,
     path: string,
     signal: AbortSignal | undefined,
   ): Promise<Verdict> {
     if (this.#isOther(polled)) return { kind: 'gone', now: polled }
-    if (polled.event !== undefined || !isShort(polled.index, this.#index)) return { kind: 'same' }
+    if (polled.events.length > 0 || !isShort(polled.index, this.#index)) return { kind: 'same' }
     try {
       const now = await http.ask({ method: 'GET', target: keyTarget(path, { quorum: true }), signal })
       return this.#isOther(now) || isShort(now.index, this.#index) ? { kind: 'gone', now } : { kind: 'lags' }

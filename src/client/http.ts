@@ -14,6 +14,7 @@ import { ApiError, ClientError } from './errors.ts'
 import { asClientError, closedError, errorOf } from './failures.ts'
 import { LeaderCheck } from './leader-check.ts'
 import { type ClientOptions, checkMs, type Settings, settingsOf } from './options.ts'
+import { StreamSupport } from './stream-support.ts'
 
 export interface Answer {
   readonly status: number
@@ -39,6 +40,7 @@ export class Http {
   readonly settings: Settings
   /** Where polls wait. */
   readonly leaderCheck: LeaderCheck
+  readonly streams: StreamSupport
   readonly #wire: Carrier
   readonly #over = new AbortController()
   #requests = 0
@@ -49,6 +51,7 @@ export class Http {
     this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random')
     this.settings = settingsOf(options)
     this.leaderCheck = new LeaderCheck(this, this.settings.leaderLookMs)
+    this.streams = new StreamSupport(options.streams ?? true)
     this.#wire = makeWire(this.settings)
   }
 
@@ -139,6 +142,7 @@ export class Http {
 
   /** That server failed: another is asked from now on, if there is one. */
   leave(endpoint: string, error: ClientError): void {
+    this.streams.doubt()
     const before = this.endpoints.current
     this.endpoints.failed(endpoint)
     const { current } = this.endpoints

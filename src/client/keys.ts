@@ -7,6 +7,17 @@
  * Names are etcdctl's and the API's; `create` is the API's creation in order.
  */
 import { ErrorCode } from '../api.ts'
+import {
+  type Committed,
+  type HistoryPage,
+  type HistoryQuery,
+  type PlannedChange,
+  planRevert,
+  readHistory,
+  revert,
+  type Txn,
+  transact,
+} from './changes.ts'
 import { type Codec, decodeWith, encodeWith } from './codec.ts'
 import { ApiError } from './errors.ts'
 import { errorOf } from './failures.ts'
@@ -287,6 +298,32 @@ export class Keys {
    */
   follow(path: string, options: FollowOptions = {}): AsyncGenerator<View, void, void> {
     return followTree(this.#http, this.#prefix, path, options)
+  }
+
+  /**
+   * Makes all changes or none, if the conditions hold. muster only. Never sent twice: after an error that is not `definite`, read.
+   * @throws TxnError when a condition or a change fails; ApiError; ClientError.
+   */
+  async txn(txn: Txn, options: CallOptions = {}): Promise<Committed> {
+    return transact(this.#http, this.#prefix, txn, callOf(options))
+  }
+
+  /** What happened to a key and below it, with times and authors. muster only. @throws ApiError; ClientError. */
+  async history(path: string, options: HistoryQuery & CallOptions = {}): Promise<HistoryPage> {
+    return readHistory(this.#http, this.#prefix, path, options, callOf(options))
+  }
+
+  /**
+   * Takes back the change or transaction that an index belongs to, as a new transaction. muster only.
+   * @throws ApiError 101 when its keys have changed since, 401 when the history does not have it; ClientError.
+   */
+  revert(index: number, options: { readonly note?: string | undefined } & CallOptions = {}): Promise<Committed> {
+    return revert(this.#http, this.#prefix, index, options.note, callOf(options))
+  }
+
+  /** What `revert` would change. @throws as `revert`. */
+  planRevert(index: number, options: CallOptions = {}): Promise<readonly PlannedChange[]> {
+    return planRevert(this.#http, this.#prefix, index, callOf(options))
   }
 
   async #write<T>(

@@ -27,6 +27,23 @@ export interface EventJson {
   readonly prevNode?: NodeJson
 }
 
+/** An event with what muster knows besides. Events from before the cluster kept these have none of the fields. */
+export interface ChangeJson extends EventJson {
+  /** RFC 3339. */
+  readonly time?: string
+  /** A user, the name in a certificate, or an address. Missing for an expiry. */
+  readonly author?: string
+  /** The store indexes of its first and last change. Only the history tells the note. */
+  readonly transaction?: { readonly firstIndex: number; readonly lastIndex: number; readonly note?: string }
+  /** In the history: what a deleted directory held, as far as it was kept. */
+  readonly removed?: readonly { readonly key: string; readonly value?: string; readonly dir?: boolean }[]
+}
+
+/** The event as the v2 API has it. */
+export function plainEvent({ action, node, prevNode }: EventJson): EventJson {
+  return prevNode === undefined ? { action, node } : { action, node, prevNode }
+}
+
 /**
  * Takes the text of one event.
  * @param reads The request changes nothing. @throws ClientError `MUSTER_CLIENT_BAD_ANSWER` when it is none.

@@ -129,6 +129,8 @@ export interface ClientOptions {
   readonly requestsMax?: number
   /** Polls of watches under way, each on a connection of its own; one more is refused likewise. 1,000 by default. */
   readonly watchesMax?: number
+  /** False: watches use long polls on muster too, for a proxy that holds streams back. A view may then show half of a transaction. */
+  readonly streams?: boolean
   readonly logger?: ClientLogger
   readonly hooks?: ClientHooks
 }

@@ -3,8 +3,8 @@
  *
  * Owns: its limit of time, and what it says of the history. Leaves to others: servers and fail-over (http), going on (watch).
  *
- * Long polls, not streams: etcd's streams end without a word when they fall behind, and one from the past delivers a single
- * event.
+ * Servers without muster's streams are polled: etcd's own streams end without a word when they fall behind, and one from the past
+ * delivers a single event.
  */
 import { ANSWER_BYTES_MAX } from './carrier.ts'
 import type { ClientError } from './errors.ts'

@@ -4,7 +4,7 @@
  * Owns: going from one to the other, in nodes and events too. Leaves to others: asking (keys).
  */
 import { posix } from 'node:path'
-import type { EventJson, NodeJson } from './node.ts'
+import type { ChangeJson, EventJson, NodeJson } from './node.ts'
 
 /** Names that mean another place than their own. */
 const DOTS = /(^|\/)\.\.?(\/|$)/
@@ -58,6 +58,12 @@ export class Prefix {
     const { action, node, prevNode } = event
     const own = { action, node: this.node(node) }
     return prevNode === undefined ? own : { ...own, prevNode: this.node(prevNode) }
+  }
+
+  change(change: ChangeJson): ChangeJson {
+    if (this.text === '') return change
+    const removed = change.removed?.map((node) => ({ ...node, key: this.own(node.key) }))
+    return { ...change, ...this.event(change), ...(removed === undefined ? {} : { removed }) }
   }
 }
 

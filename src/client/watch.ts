@@ -2,7 +2,7 @@
  * A watch that goes on for ever.
  *
  * Owns: where it stands in the history, resuming, telling when events were lost, which events are its own. Leaves to others:
- * one poll (poll), servers and fail-over (http).
+ * one stream or poll (stream, poll), servers and fail-over (http).
  *
  * It never passes over an event in silence: it begins at an index even when it begins now, and an answer moves it on only as far
  * as the server says that it has looked.
@@ -10,13 +10,14 @@
 import { posix } from 'node:path'
 import { ApiError, ClientError } from './errors.ts'
 import { errorOf } from './failures.ts'
-import { type Position, type Verdict, WatchedHistory } from './history.ts'
+import { type Position, WatchedHistory } from './history.ts'
 import type { Http } from './http.ts'
-import type { EventJson } from './node.ts'
+import { type ChangeJson, type EventJson, plainEvent } from './node.ts'
 import { checkMs } from './options.ts'
-import { POLL_MS_DEFAULT, type PolledThere, pollOnce } from './poll.ts'
+import { POLL_MS_DEFAULT, pollOnce } from './poll.ts'
 import { PollTimeout } from './poll-timeout.ts'
 import type { Prefix } from './prefix.ts'
+import { type Heard, NoStreams, type StreamOptions, streamOnce } from './stream.ts'
 import { keyTarget } from './target.ts'
 
 export interface WatchOptions {
@@ -30,7 +31,7 @@ export interface WatchOptions {
    */
   readonly after?: Position | undefined
   /**
-   * A poll is begun anew after this long at most, sooner on a busy server: one that is silently gone is noticed then.
+   * A silent stream or a poll is begun anew after this long at most: a server that is gone is noticed then.
    * Milliseconds; 30 s by default.
    */
   readonly pollMs?: number | undefined
@@ -51,6 +52,12 @@ export type Watched =
    */
   | { readonly kind: 'resync'; readonly index: number }
 
+/** Several events at a time, or none. */
+export type Batch =
+  /** `index`: every event up to there has been yielded. */
+  | { readonly kind: 'events'; readonly events: readonly ChangeJson[]; readonly index: number }
+  | Extract<Watched, { readonly kind: 'resync' }>
+
 /** See `Keys.watch`. */
 export async function* watchKey(
   http: Http,
@@ -58,11 +65,32 @@ export async function* watchKey(
   path: string,
   options: WatchOptions,
 ): AsyncGenerator<Watched, void, void> {
-  const { recursive = false, pollMs: pollMsMax = POLL_MS_DEFAULT, after, signal, onContact } = options
-  checkMs('pollMs', pollMsMax)
-  const pollTimeout = new PollTimeout(pollMsMax)
-  const full = cleaned(prefix.full(path))
-  const isOver = (): boolean => signal?.aborted === true || http.over.aborted
+  for await (const batch of watchBatches(http, prefix, [path], options)) {
+    if (batch.kind === 'resync') yield batch
+    else {
+      for (const change of batch.events) {
+        if (http.interruption(options.signal) !== undefined) return
+        yield { kind: 'event', event: plainEvent(change), index: indexOf(change) }
+      }
+    }
+  }
+}
+
+/** The watch behind `watch` and `follow`. @throws NoStreams for several paths, where the servers can only be polled. */
+export async function* watchBatches(
+  http: Http,
+  prefix: Prefix,
+  paths: readonly string[],
+  options: WatchOptions,
+): AsyncGenerator<Batch, void, void> {
+  const { recursive = false, pollMs = POLL_MS_DEFAULT, after, signal, onContact } = options
+  checkMs('pollMs', pollMs)
+  const pollTimeout = new PollTimeout(pollMs)
+  const fulls = paths.map((path) => cleaned(prefix.full(path)))
+  const [full = '/'] = fulls
+  const isOver = (): boolean => http.interruption(signal) !== undefined
+  const rest = (failures: number, error: ClientError): Promise<void> =>
+    http.rest({ method: 'GET', target: keyTarget(full, { wait: true }), signal }, failures, error)
   const history = new WatchedHistory(after ?? { index: 0, clusterId: '' })
   let next = after === undefined ? (options.from ?? 0) : after.index + 1
   /** The server at which is waited is behind, and was found to lag only. */
@@ -70,21 +98,37 @@ export async function* watchKey(
   let failures = 0
   const onWaiting = onContact === undefined ? undefined : (): void => onContact(undefined)
   while (!isOver()) {
-    let polled: PolledThere
-    let verdict: Verdict
-    const beganMs = performance.now()
     try {
       if (next === 0) {
         const now = await positionNow(http, full, signal)
         history.note(now)
         next = now.index + 1
       }
-      const knownIndex = lags ? 0 : history.index
-      const asked = { recursive, waitIndex: next, pollMs: pollTimeout.pollMs, knownIndex, signal, onWaiting }
-      polled = await pollOnce(http, full, asked)
-      verdict = await history.judge(polled, http, full, signal)
-      lags = verdict.kind === 'lags'
-      pollTimeout.polled(polled.index, beganMs)
+      const asked = { recursive, waitIndex: next, pollMs, knownIndex: lags ? 0 : history.index, signal, onWaiting }
+      for await (const heard of askOnce(http, fulls, asked, pollTimeout)) {
+        if (heard === 'closed') {
+          failures += 1
+          await rest(failures, ended())
+          break
+        }
+        const verdict = await history.judge(heard, http, full, signal)
+        lags = verdict.kind === 'lags'
+        if (verdict.kind === 'gone') {
+          history.restart(verdict.now)
+          next = verdict.now.index + 1
+          yield { kind: 'resync', index: verdict.now.index }
+          break
+        }
+        const { events, seenTo, clusterId } = heard
+        history.note({ index: events.length > 0 ? seenTo : heard.index, clusterId })
+        if (seenTo === 0) continue
+        if (!heard.isLast) failures = 0
+        // From an idle answer too the index moves on with the server's, so that the history never runs away from it.
+        next = Math.max(next, seenTo + 1)
+        tellLag(http, paths[0] ?? '/', heard)
+        const own = events.filter(({ node }) => fulls.some((each) => isAbout(each, recursive, node.key)))
+        yield { kind: 'events', events: own.map((event) => prefix.change(event)), index: next - 1 }
+      }
     } catch (error) {
       if (isOver()) return
       if (!(error instanceof ClientError)) throw error
@@ -96,35 +140,45 @@ export async function* watchKey(
       } else onContact?.(error)
       failures += 1
       // A history that is lost twice in a row may be lost all the time: that must not become a tight loop.
-      if (!isLost || failures > 1)
-        await http.rest({ method: 'GET', target: keyTarget(full, { wait: true }), signal }, failures, error)
+      if (!isLost || failures > 1) await rest(failures, error)
       if (isLost && !isOver()) yield { kind: 'resync', index: error.index }
-      continue
     }
-    if (verdict.kind === 'gone') {
-      history.restart(verdict.now)
-      next = verdict.now.index + 1
-      yield { kind: 'resync', index: verdict.now.index }
-      continue
-    }
-    history.note({ index: polled.event?.node.modifiedIndex ?? polled.index, clusterId: polled.clusterId })
-    if (polled.closed) {
-      failures += 1
-      await http.rest({ method: 'GET', target: keyTarget(full, { wait: true }), signal }, failures, ended())
-    } else failures = 0
-    const { event } = polled
-    // From an idle answer the index moves on with the server's, so that the history never runs away from it.
-    if (event === undefined) {
-      next = Math.max(next, polled.index + 1)
-      continue
-    }
-    const index = event.node.modifiedIndex ?? 0
-    next = Math.max(next, index) + 1
-    if (http.settings.hooks.watchLag !== undefined) {
-      http.tell('watchLag', { path, index, behind: Math.max(0, polled.index - index) })
-    }
-    if (isAbout(full, recursive, event.node.key)) yield { kind: 'event', event: prefix.event(event), index }
   }
+}
+
+/** One stream, or one poll where there are no streams. `closed`: the server has ended its answer, as one does that stops. */
+async function* askOnce(
+  http: Http,
+  paths: readonly string[],
+  asked: StreamOptions,
+  pollTimeout: PollTimeout,
+): AsyncGenerator<(Heard & { readonly isLast?: boolean }) | 'closed', void, void> {
+  try {
+    if (!http.streams.isWorthTrying) throw new NoStreams()
+    if (yield* streamOnce(http, paths, asked)) yield 'closed'
+    return
+  } catch (error) {
+    if (!(error instanceof NoStreams) || paths.length > 1) throw error
+  }
+  const beganMs = performance.now()
+  const { index, clusterId, event, closed } = await pollOnce(http, paths[0] ?? '/', {
+    ...asked,
+    pollMs: pollTimeout.pollMs,
+  })
+  pollTimeout.polled(index, beganMs)
+  if (event === undefined) yield { index, clusterId, events: [], seenTo: index, isLast: closed }
+  else yield { index, clusterId, events: [event], seenTo: Math.max(asked.waitIndex, indexOf(event)) }
+  if (closed) yield 'closed'
+}
+
+function tellLag(http: Http, path: string, { events, index: storeIndex }: Heard): void {
+  if (http.settings.hooks.watchLag === undefined) return
+  for (const index of events.map(indexOf))
+    http.tell('watchLag', { path, index, behind: Math.max(0, storeIndex - index) })
+}
+
+export function indexOf({ node }: EventJson): number {
+  return node.modifiedIndex ?? 0
 }
 
 /** Where the store stands now, from whoever may read the key. */
@@ -139,7 +193,7 @@ async function positionNow(http: Http, path: string, signal: AbortSignal | undef
  * Whether an event concerns what is watched. The history of etcd knows hidden keys, which live watchers do not see, and 2.x
  * takes the removal of `/a` for one of all keys that begin with `/a`.
  */
-function isAbout(path: string, recursive: boolean, key: string | undefined): boolean {
+export function isAbout(path: string, recursive: boolean, key: string | undefined): boolean {
   if (key === undefined || key === path || key === '/' || path.startsWith(`${key}/`)) return true
   if (!recursive) return false
   const below = path === '/' ? key : key.startsWith(`${path}/`) ? key.slice(path.length) : undefined

@@ -18,6 +18,18 @@ export type { DiscoverOptions, InstanceList } from '../catalog/discover.ts'
 export { RegisterError, type RegisterErrorCode } from '../catalog/errors.ts'
 export type { LookOptions, ReadableLayout } from '../catalog/instance-list.ts'
 export type { InstanceStatus, ServiceInstance } from '../catalog/record.ts'
+export {
+  type Committed,
+  type HistoryPage,
+  type HistoryQuery,
+  type PlannedChange,
+  type Txn,
+  type TxnChange,
+  type TxnCondition,
+  type TxnDelete,
+  TxnError,
+  type TxnSet,
+} from '../client/changes.ts'
 export type { RawAnswer, RequestOptions } from '../client/cluster-client.ts'
 export { type Codec, jsonCodec, textCodec } from '../client/codec.ts'
 export type {
@@ -31,7 +43,7 @@ export { CoordinationError, type CoordinationErrorCode } from '../client/coordin
 export type { Lock, LockOptions } from '../client/coordination/lock.ts'
 export type { Session, SessionOptions } from '../client/coordination/session.ts'
 export { ApiError, ClientError, type ClientErrorCode } from '../client/errors.ts'
-export type { FollowOptions, View } from '../client/follow.ts'
+export type { FollowOptions, FollowTogetherOptions, View } from '../client/follow.ts'
 export type { Position } from '../client/history.ts'
 export type {
   CallOptions,
@@ -48,7 +60,7 @@ export type {
 export type { ListedNode } from '../client/listing-parser.ts'
 export type { Listing } from '../client/listing-stream.ts'
 export type { Member, Members } from '../client/members.ts'
-export type { EventJson, NodeJson } from '../client/node.ts'
+export type { ChangeJson, EventJson, NodeJson } from '../client/node.ts'
 export type {
   ClientHooks,
   ClientLogger,
@@ -62,6 +74,7 @@ export type {
   WatchLagSeen,
 } from '../client/options.ts'
 export type { Status } from '../client/status.ts'
+export { NoStreams } from '../client/stream.ts'
 export type { Watched, WatchOptions } from '../client/watch.ts'
 
 /**

@@ -4,7 +4,7 @@ import { ClientError } from '../../src/client/errors.ts'
 import { WatchedHistory } from '../../src/client/history.ts'
 import type { Http } from '../../src/client/http.ts'
 
-const POLLED = { index: 48, event: undefined, closed: false, clusterId: 'one' }
+const POLLED = { index: 48, events: [], clusterId: 'one' }
 
 /** A cluster that gives one answer to the question whether a server lags. */
 function cluster(answer: () => { readonly index: number; readonly clusterId: string }): Http {

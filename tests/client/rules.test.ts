@@ -30,6 +30,10 @@ const CALLS: Readonly<Record<string, Call>> = {
   peek: (client, options) => client.peek('/a', options),
   position: (client, options) => client.position(options),
   poll: (client, { signal }) => client.poll('/a', { waitIndex: 1, signal }),
+  txn: (client, options) => client.txn({ changes: [{ action: 'delete', key: '/a' }] }, options),
+  history: (client, options) => client.history('/a', options),
+  revert: (client, options) => client.revert(1, options),
+  planRevert: (client, options) => client.planRevert(1, options),
   status: (client, options) => client.status(options),
   sync: (client, options) => client.sync(options),
   snapshot: (client, options) => client.snapshot(new PassThrough(), options),
@@ -57,7 +61,7 @@ function methods(): readonly string[] {
 }
 
 test('every method is held to these rules', () => {
-  const others = ['constructor', 'namespace', 'watch', 'follow', 'close']
+  const others = ['constructor', 'namespace', 'watch', 'follow', 'followTogether', 'close']
   expect(methods().filter((name) => CALLS[name] === undefined && !others.includes(name))).toEqual([])
 })
 

@@ -20,10 +20,14 @@ export interface OddServer {
   readonly asked: string[]
 }
 
-/** Starts one; it ends with the test. */
-export async function startOdd(answer: RequestListener): Promise<OddServer> {
+/** Starts one; it ends with the test. Like etcd it has no streams of events, unless the test says so. */
+export async function startOdd(answer: RequestListener, { hasStreams = false } = {}): Promise<OddServer> {
   const asked: string[] = []
   const server = createServer((request, response) => {
+    if (!hasStreams && request.url?.startsWith('/muster/v1/events')) {
+      response.writeHead(404).end('404 page not found\n')
+      return
+    }
     asked.push(`${request.method} ${request.url}`)
     answer(request, response)
   })
