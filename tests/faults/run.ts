@@ -13,6 +13,7 @@ import { Ledger } from './ledger.ts'
 import { Refreshers } from './lifetimes.ts'
 import { Report } from './report.ts'
 import { playRound, untilAllWrite } from './round.ts'
+import { Transfers } from './transfers.ts'
 import type { Workload } from './workload.ts'
 
 const SECONDS = Number(process.env['FAULTS_SECONDS'])
@@ -40,6 +41,7 @@ const cluster = await Cluster.start(size, ['--snapshot-count', String(snapshotCo
 try {
   await untilAllWrite(cluster, START_MS_MAX)
   const refreshers = new Refreshers(cluster.urls, prng.fork(), ledger)
+  const transfers = new Transfers(cluster.urls, prng.fork(), ledger)
   const endMs = performance.now() + SECONDS * 1000
   while (performance.now() < endMs && ledger.problems.length === 0) {
     const { round, load } = await playRound(cluster, `/r${loads.length + 1}`, prng, ledger)
@@ -47,10 +49,12 @@ try {
     loads.push(load)
   }
   await refreshers.stop()
+  await transfers.stop()
   for (const load of loads) await judgeKeys(load, cluster.urls, ledger)
   await cluster.untilEqual()
   console.log(report.text())
   console.log(`${refreshers.refreshes} refreshes, ${refreshers.lapses} keys lapsed without any`)
+  console.log(`${transfers.made} transfers by transactions`)
   console.log(`the machine let this process wait for up to ${(lateness.max / 1e9).toFixed(1)} s`)
 } catch (error) {
   ledger.problem(error instanceof Error ? `${error.stack}\n${error.cause ?? ''}` : String(error))

@@ -198,9 +198,9 @@ const TIME: readonly Bug[] = [
   },
   {
     name: 'expiry is proposed by wall time',
-    file: REPLICA,
-    find: 'this.#expirer.due(this.#store.nextDeadlineMs(), this.#raft.clockMs, this.#raft.term)',
-    put: 'this.#expirer.due(this.#store.nextDeadlineMs(), this.#clock.wallMs(), this.#raft.term)',
+    file: 'src/replica/leader-duties.ts',
+    find: 'expirer.due(store.nextDeadlineMs(), raft.clockMs, raft.term)',
+    put: 'expirer.due(store.nextDeadlineMs(), clock.wallMs(), raft.term)',
     risks: 'neither',
     test: 'tests/replica/expiry-time.test.ts',
   },

@@ -90,7 +90,12 @@ export class SimClient implements Connected {
       this.#done(request)
     })
     if (random.chance(this.#odds.reads)) this.#read(request)
-    else this.#world.ask(this.#member, this.#command(), (write) => this.#heard(write, request))
+    else
+      this.#world.ask(
+        this.#member,
+        { ...this.#command(), by: { timeMs: EXPIRATION_FROM_MS, author: this.#name } },
+        (write) => this.#heard(write, request),
+      )
   }
 
   #read(request: number): void {

@@ -27,6 +27,7 @@ import { PlainReadsChecker } from './checkers/plain-reads.ts'
 import { PromisesChecker } from './checkers/promises.ts'
 import { SingleChangesChecker } from './checkers/single-changes.ts'
 import { TotalOrderChecker } from './checkers/total-order.ts'
+import { TransfersChecker } from './checkers/transfers.ts'
 import { WatchesChecker } from './checkers/watches.ts'
 import type { WorldSettings } from './settings.ts'
 
@@ -34,6 +35,7 @@ export class Judge {
   readonly acknowledged = new AcknowledgedChecker()
   readonly linearizable = new LinearizableChecker()
   readonly expiry = new ExpiryChecker()
+  readonly transfers = new TransfersChecker()
   readonly watches: WatchesChecker
   readonly #checkers: readonly Checker[]
   /** Who cares for what happens most often: asking all each time slows every run. */
@@ -50,6 +52,7 @@ export class Judge {
       this.acknowledged,
       new TotalOrderChecker(),
       new KeysChecker(),
+      this.transfers,
       this.linearizable,
       new PlainReadsChecker(),
       this.expiry,

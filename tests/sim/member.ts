@@ -38,6 +38,8 @@ export interface SimMemberParts {
   readonly clock: SimMachineClock
   /** For the process that starts now. */
   readonly settings: () => WorldSettings
+  /** The level of the cluster that members agree to now. */
+  readonly agreedLevel: () => number
   readonly network: Pick<Transport, 'send' | 'sendSnapshot'>
   /** It has applied its own removal. */
   readonly removed: (member: SimMember) => void
@@ -174,6 +176,7 @@ export class SimMember implements WatchedMember {
       firstSeq: this.#lives * SEQS_PER_LIFE + 1,
       wake: driver.wake,
       later: driver.later,
+      agreedLevel: this.#parts.agreedLevel,
       removed: () => this.#parts.removed(this),
     })
     this.#guests.clear()

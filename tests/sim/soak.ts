@@ -3,6 +3,8 @@
  *
  * Owns: the two halves of a run and the report of a failed one.
  */
+import { LEVEL_MAX } from '../../src/store/level.ts'
+import { SimBanker } from './bankers.ts'
 import { SimClient } from './clients.ts'
 import { asFailure, report } from './failure.ts'
 import { Nemesis } from './faults.ts'
@@ -30,6 +32,7 @@ export interface RunCounts {
   readonly applied: number
   readonly snapshots: number
   readonly expired: number
+  readonly transfers: number
   readonly delivered: number
   readonly simulatedMs: number
   /** Members that joined or left. */
@@ -48,6 +51,7 @@ export const NOTHING: RunCounts = {
   applied: 0,
   snapshots: 0,
   expired: 0,
+  transfers: 0,
   delivered: 0,
   simulatedMs: 0,
   changes: 0,
@@ -68,7 +72,7 @@ export async function runSeed(seed: number, membership: Membership): Promise<Run
   const rejected = (error: unknown): void => world.fail(error)
   process.on('unhandledRejection', rejected)
   try {
-    return await runPlan(world, plan)
+    return await runPlan(world, plan, seed % 2 === 0)
   } catch (error) {
     const failure = asFailure(error)
     const replay = `SIM_SEED=${seed} SIM_MEMBERS=${membership} npx vitest run tests/sim/seeds.test.ts`
@@ -79,15 +83,22 @@ export async function runSeed(seed: number, membership: Membership): Promise<Run
   }
 }
 
-async function runPlan(world: World, plan: Plan): Promise<RunReport> {
+/** @param isUpgraded The cluster gets transactions and authors at some moment of the run. */
+async function runPlan(world: World, plan: Plan, isUpgraded: boolean): Promise<RunReport> {
   const clients = Array.from({ length: plan.clients }, (_, i) => new SimClient(world, `c${i + 1}`, plan.client))
+  const bankers = isUpgraded ? [new SimBanker(world, plan.client), new SimBanker(world, plan.client)] : []
+  if (isUpgraded) {
+    world.timeline.in(world.random.wait(plan.faultMs / 8), () => {
+      world.agreedLevel = LEVEL_MAX
+    })
+  }
   const watchers = Array.from({ length: plan.watchers }, (_, i) => new SimWatcher(world, `w${i + 1}`, plan.watcher))
   const readers = Array.from({ length: plan.readers }, () => new SimReader(world))
   const nemesis = new Nemesis(world, plan)
   await world.run(plan.faultMs)
   const well = nemesis.heal()
   await mustServe(world, well)
-  for (const client of [...clients, ...readers]) client.stop()
+  for (const client of [...clients, ...bankers, ...readers]) client.stop()
   // Who was added joins, who was removed leaves, and who is told to stop has time to.
   const { operator } = nemesis
   if (operator !== undefined)
@@ -102,6 +113,7 @@ async function runPlan(world: World, plan: Plan): Promise<RunReport> {
     applied,
     snapshots: world.snapshots.installedCount,
     expired: expiry.expiredCount,
+    transfers: world.judge.transfers.madeCount,
     delivered: watches.deliveredCount,
     simulatedMs: world.nowMs,
     changes: world.changeCount,

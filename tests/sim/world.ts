@@ -85,6 +85,8 @@ export class World {
   readonly #retired = new Set<SimMember>()
   /** What the next process is started with: another version, or another hand, may set it up in another way. */
   settingsOfNext: () => WorldSettings = () => this.settings
+  /** The level of the cluster that all members agree to. */
+  agreedLevel = 1
   /** Called at moments after which a fault hurts most. */
   moment: (what: Moment, member: SimMember) => void = () => {}
   readonly #waiting = new Map<object, SimMember>()
@@ -396,6 +398,7 @@ export class World {
       }),
       clock: new SimMachineClock(this.timeline, 1 + this.random.between(-DRIFT_MAX, DRIFT_MAX)),
       settings: () => this.settingsOfNext(),
+      agreedLevel: () => this.agreedLevel,
       removed: () => this.note(`${name} was removed`),
       letGo: () => this.timeline.in(LEAVE_MS, () => this.retire(member)),
       moment: (what) => this.moment(what, member),

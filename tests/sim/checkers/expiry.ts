@@ -40,7 +40,8 @@ export class ExpiryChecker implements Checker {
       for (const event of events) this.#expire(event, entry.stampMs, atMs)
       return
     }
-    if (outcome?.ok !== true) return
+    // Transactions keep to keys without a TTL here.
+    if (outcome?.ok !== true || command?.kind === 'transaction') return
     const { event } = outcome
     if (event.action === 'delete' || event.action === 'compareAndDelete') {
       this.#remove(event)

@@ -15,7 +15,7 @@ export class TotalOrderChecker implements Checker {
   applied({ member, entry, command, outcome, events, first }: Applied): void {
     for (const event of events) this.#see(member.name, entry.index, event)
     if (!first) return
-    const made = outcome?.ok === true && !outcome.event.refresh ? 1 : 0
+    const made = outcome?.ok === true && !outcome.event.refresh ? (outcome.events?.length ?? 1) : 0
     if (command?.kind !== 'expire' && events.length !== made) {
       throw wrong(`entry ${entry.index} made ${events.length} events where ${made} were due`)
     }
