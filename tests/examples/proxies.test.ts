@@ -2,25 +2,16 @@
  * The examples with nginx and HAProxy, as their READMEs say, under load: no request fails while instances are added, drained and
  * removed in order, and at most those under way when one is killed.
  */
-import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { openExample } from '../support/example.ts'
+import { isInstalled } from '../support/installed.ts'
 import { SteadyLoad } from '../support/steady-load.ts'
 
 const CLIENTS = 4
 /** Answers that show who answers, and that nothing is broken. */
 const SOME = 40
 const ENOUGH = 200
-
-function isInstalled(program: string): boolean {
-  try {
-    execFileSync('sh', ['-c', `PATH="$PATH:/usr/sbin" command -v ${program}`])
-    return true
-  } catch {
-    return false
-  }
-}
 
 for (const proxy of ['nginx', 'haproxy'] as const) {
   test.skipIf(!isInstalled(proxy))(

@@ -69,7 +69,7 @@ export interface RenderRigOptions {
 }
 
 export async function startRenderRig(options: RenderRigOptions = {}): Promise<RenderRig> {
-  const http = await startHttp({}, new FakeMember(options.storeOptions))
+  const http = await startHttp({}, new FakeMember(options.storeOptions).upgraded())
   onTestFinished(() => http.close())
   const dead = await deadPort()
   let isAway = false

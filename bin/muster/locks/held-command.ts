@@ -6,6 +6,7 @@
  */
 import { constants } from 'node:os'
 import process from 'node:process'
+import { isatty } from 'node:tty'
 import { marginMs } from '../../../src/client/coordination/kept-key.ts'
 import { queueDirectory } from '../../../src/client/coordination/queue.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
@@ -71,17 +72,15 @@ export class Waiting {
   }
 
   /**
-   * Runs the command to its end. Where standard input is no terminal it is a process group of its own, so that what it starts ends
-   * with it.
+   * Runs the command to its end. What it has started ends with it.
    * @returns its exit status, or that of a loss.
    */
   async run({ signal, ttl, command, env }: Held): Promise<number> {
     const [program = '', ...args] = command
-    const isGroup = process.stdin.isTTY !== true
-    const running = startChildCommand(program, args, env, isGroup)
+    const running = startChildCommand(program, args, env, !isatty(0))
     // Ctrl-C on a terminal has reached the command already.
     this.#pass = (passed) => {
-      if (isGroup || passed !== 'SIGINT') running.kill(passed)
+      if (!running.sharesTerminal || passed !== 'SIGINT') running.kill(passed)
     }
     let killTimer: NodeJS.Timeout | undefined
     const end = (): void => {

@@ -8,8 +8,8 @@ import { type Command, Option } from 'commander'
 import type { Wait } from '../../../src/agents/render/duration.ts'
 import { EnvRunner } from '../../../src/agents/render/env-runner.ts'
 import { reasonOf } from '../../../src/agents/render/errors.ts'
-import { readOnce } from '../../../src/agents/render/feed.ts'
 import { Follower } from '../../../src/agents/render/follower.ts'
+import { FetchedKeys, snapshotsOf } from '../../../src/agents/render/keys.ts'
 import { StoreHealth } from '../../../src/agents/render/store-health.ts'
 import { Supervised } from '../../../src/agents/render/supervised.ts'
 import type { RenderLog } from '../../../src/agents/render/template-job.ts'
@@ -18,7 +18,7 @@ import { createLog } from '../../../src/platform/log.ts'
 import { withManners } from '../cli/arguments.ts'
 import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
-import { killOptions, signalOf, waitOf } from './render-flags.ts'
+import { durationOf, killOptions, signalOf, waitOf } from './render-flags.ts'
 
 interface EnvFlags extends ConnectionFlags {
   readonly onetime?: boolean
@@ -26,7 +26,9 @@ interface EnvFlags extends ConnectionFlags {
   readonly restart?: boolean
   readonly pristine?: boolean
   readonly upcase: boolean
+  readonly prefix?: readonly string[]
   readonly wait: Wait
+  readonly splay?: number
   readonly killSignal: NodeJS.Signals
   readonly killTimeout: number
 }
@@ -49,6 +51,7 @@ Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended 
 Examples:
   muster env /app -- node server.js
   muster env --signal HUP /config/web -- ./web
+  muster env /defaults --prefix /app --splay 30s -- ./start.sh
   muster env --onetime --pristine /app -- env`
 
 /** Adds the command. */
@@ -67,6 +70,11 @@ export function addEnv(program: Command): void {
     new Option('--wait <MIN[:MAX]>', 'how long to wait for further changes, and at most')
       .argParser(waitOf)
       .default(WAIT_DEFAULT, '1s:10s'),
+    new Option(
+      '--prefix <PREFIX>',
+      'a further prefix, whose variables win over earlier ones; may be repeated',
+    ).argParser((prefix: string, before: readonly string[] = []) => [...before, keyPath(prefix)]),
+    new Option('--splay <DURATION>', 'after a change, wait a random time up to this').argParser(durationOf),
     ...killOptions(),
   ]
   for (const option of options) command.addOption(option)
@@ -85,7 +93,7 @@ async function begin(flags: EnvFlags, prefix: string, argv: readonly string[]): 
     colours: process.stderr.isTTY === true,
   })
   try {
-    return await run(flags, keyPath(prefix), argv, log)
+    return await run(flags, [keyPath(prefix), ...(flags.prefix ?? [])], argv, log)
   } catch (error) {
     if (!(error instanceof Error)) throw error
     say(failureText(error))
@@ -95,11 +103,18 @@ async function begin(flags: EnvFlags, prefix: string, argv: readonly string[]): 
   }
 }
 
-async function run(flags: EnvFlags, prefix: string, argv: readonly string[], log: RenderLog): Promise<number> {
+async function run(
+  flags: EnvFlags,
+  prefixes: readonly string[],
+  argv: readonly string[],
+  log: RenderLog,
+): Promise<number> {
   const [name = '', ...args] = argv
   const command = new Supervised({ command: name, args, killSignal: flags.killSignal, killMs: flags.killTimeout })
   const runner = new EnvRunner({
-    rules: { prefix, upcase: flags.upcase },
+    prefixes,
+    upcase: flags.upcase,
+    splayMs: flags.splay ?? 0,
     wait: flags.wait,
     signal: flags.restart === true ? undefined : flags.signal,
     env: flags.pristine === true ? {} : process.env,
@@ -125,11 +140,13 @@ async function run(flags: EnvFlags, prefix: string, argv: readonly string[], log
   const store = new StoreHealth(log)
   await using client = new MusterClient({ ...(await connectionOf(flags)), hooks: store.hooks })
   if (flags.onetime === true) {
-    runner.start(await readOnce(client, prefix, over.signal))
+    const keys = new FetchedKeys(client)
+    await keys.prepare(prefixes, over.signal)
+    runner.start(snapshotsOf(keys, prefixes) ?? [])
     return command.done
   }
   const follower = new Follower(client, log)
-  const status = await runner.follow(follower.feed(prefix))
+  const status = await runner.follow(follower)
   await follower.close()
   return status
 }

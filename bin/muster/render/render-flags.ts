@@ -139,12 +139,12 @@ export function killOptions(): readonly Option[] {
   return [
     new Option('--kill-signal <SIGNAL>', 'signal that stops COMMAND').argParser(signalOf).default('SIGTERM', 'TERM'),
     new Option('--kill-timeout <DURATION>', 'when to kill COMMAND if it does not stop')
-      .argParser(boundedMs)
+      .argParser(durationOf)
       .default(10_000, '10s'),
   ]
 }
 
-function boundedMs(text: string): number {
+export function durationOf(text: string): number {
   const ms = timeMs(text)
   if (ms <= DURATION_MS_MAX) return ms
   throw new InvalidArgumentError(`expected a duration from 0 to ${DURATION_MAX}`)

@@ -169,7 +169,7 @@ async function endCommand(
   await Promise.race([pause(lingerMs, over.signal), again.promise, running.exited])
   over.abort()
   // Ctrl-C on a terminal has reached the command already; a second one would be taken for impatience.
-  if (signal !== 'SIGINT' || process.stdin.isTTY !== true) running.kill(signal)
+  if (signal !== 'SIGINT' || !running.sharesTerminal) running.kill(signal)
   return running.exited
 }
 

@@ -1,20 +1,21 @@
 /**
  * All templates of a directory.
  *
- * Owns: once, every so often, or at each change; reading the directory again; what is said of it. Leaves to others: one template (template-job),
+ * Owns: once, every so often, or at each change; reading the directory again; what is said of it. Leaves to others: the files (file-group),
  * the store (follower), signals and words (the command).
  */
 import { pause } from '../../platform/backoff.ts'
 import { Backoff } from './backoff.ts'
 import type { BrokenResource, ResourceDirectory } from './directory.ts'
 import { reasonOf } from './errors.ts'
-import { type Feed, type FeedSource, readOnce, type Snapshot } from './feed.ts'
+import type { FeedSource } from './feed.ts'
+import { FileGroup } from './file-group.ts'
 import { Follower } from './follower.ts'
+import { FetchedKeys, FollowedKeys, type Keys } from './keys.ts'
+import { groupByReaders, readersOf } from './readers.ts'
 import type { TemplateResource } from './resource.ts'
-import { type JobSettings, type Keys, type RenderLog, TemplateJob } from './template-job.ts'
+import { type JobSettings, type RenderLog, TemplateJob } from './template-job.ts'
 
-/** Keys of one template that are read side by side: one that waits for its turn would run out of its time. */
-const READS_AT_ONCE = 16
 /** The longest that a timer can wait. Milliseconds. */
 const FOREVER_MS = 2 ** 31 - 1
 
@@ -30,6 +31,7 @@ export class Agent {
   readonly #options: AgentOptions
   readonly #follower: Follower
   #jobs: readonly TemplateJob[] = []
+  #groups: readonly FileGroup[] = []
   #broken: readonly BrokenResource[] = []
   #unlisten: (() => void)[] = []
   /** Somebody looks at the directory. */
@@ -72,14 +74,14 @@ export class Agent {
 
   /** Looks at everything once. True: all files are as they should be. @throws RenderError from the directory. */
   async once(signal: AbortSignal): Promise<boolean> {
-    this.#jobs = this.#take(this.#options.load()).map((resource) => this.#fetching(resource))
+    this.#fetchAll(this.#take(this.#options.load()))
     return (await this.#round(signal)) && this.#broken.length === 0
   }
 
   /** Looks at everything every so often, and sooner after a failure, until the signal aborts. @throws RenderError from the directory, at first. */
   async every(intervalMs: number, signal: AbortSignal): Promise<void> {
     this.#hasBegun = true
-    this.#jobs = this.#take(this.#options.load()).map((resource) => this.#fetching(resource))
+    this.#fetchAll(this.#take(this.#options.load()))
     const backoff = new Backoff()
     while (!signal.aborted) {
       const good = await this.#round(signal)
@@ -121,7 +123,7 @@ export class Agent {
       await this.#stop()
       if (signal.aborted) return
       if (mode === 'follow') await this.#followAll(resources)
-      else this.#jobs = resources.map((resource) => this.#fetching(resource))
+      else this.#fetchAll(resources)
       this.#isNew = true
       this.#wake()
       this.#options.log.info({ templates: resources.length }, 'the directory was read again')
@@ -160,40 +162,56 @@ export class Agent {
   }
 
   async #followAll(resources: readonly TemplateResource[]): Promise<void> {
-    await this.#follower.keep(new Set(resources.flatMap(({ keys }) => keys)))
-    this.#jobs = resources.map((resource) => {
-      const feeds = resource.keys.map((key) => this.#follower.feed(key))
-      const job = this.#job(resource, new FollowedKeys(feeds))
-      this.#unlisten.push(...feeds.map((feed) => feed.listen(() => job.change())))
-      job.change()
-      return job
-    })
+    await this.#follower.follow(new Set(resources.flatMap(({ keys }) => keys)))
+    this.#arrange(resources, new FollowedKeys(this.#follower))
+    for (const group of this.#groups) {
+      for (const job of group.jobs) {
+        const feeds = job.resource.keys.flatMap((key) => this.#follower.peek(key) ?? [])
+        this.#unlisten.push(...feeds.map((feed) => feed.listen(() => group.change(job))))
+        group.change(job)
+      }
+    }
     if (resources.length === 0) this.#looked()
   }
 
-  /** A template whose keys are asked for at each attempt. */
-  #fetching(resource: TemplateResource): TemplateJob {
-    return this.#job(resource, new FetchedKeys(this.#options.source, resource.keys))
+  /** The keys are asked for at each attempt. */
+  #fetchAll(resources: readonly TemplateResource[]): void {
+    this.#arrange(resources, new FetchedKeys(this.#options.source))
   }
 
-  /** One template after the other, until all were looked at or the signal stops them. */
+  /** Each job takes on what the one before it, for the same file, has come to: that one has to be stopped by now. */
+  #arrange(resources: readonly TemplateResource[], keys: Keys): void {
+    const { settings } = this.#options
+    const states = new Map(this.#jobs.map(({ resource, state }) => [resource.dest, state]))
+    this.#jobs = resources.map((resource) => new TemplateJob(resource, settings, states.get(resource.dest)))
+    const readers = ({ resource }: TemplateJob): readonly string[] => readersOf(resource, settings)
+    const after = (): void => this.#looked()
+    // Files without a reload of their own go first: the reload of another file may read them.
+    const isPlain = (job: TemplateJob): boolean => readers(job).length === 0 && job.resource.checkCommand === undefined
+    const plain = this.#jobs.filter(isPlain).map((job) => new FileGroup([job], keys, settings, { after }))
+    const others = groupByReaders(
+      this.#jobs.filter((job) => !isPlain(job)),
+      readers,
+    ).map((jobs) => {
+      const before = async (): Promise<void> => {
+        await Promise.all(plain.filter(({ wait }) => wait.minMs <= group.wait.minMs).map((one) => one.hurry()))
+      }
+      const group = new FileGroup(jobs, keys, settings, { before, after })
+      return group
+    })
+    this.#groups = [...plain, ...others]
+  }
+
+  /** One group after the other, until all were looked at or the signal stops them. */
   async #round(signal: AbortSignal): Promise<boolean> {
     const stop = (): void => void this.#stop()
     if (signal.aborted) stop()
     signal.addEventListener('abort', stop, { once: true })
     let good = true
-    for (const job of this.#jobs) good = (await job.attempt()) && good
+    for (const group of this.#groups) good = (await group.attemptAll()) && good
     signal.removeEventListener('abort', stop)
     if (this.#jobs.length === 0) this.#looked()
     return good
-  }
-
-  /** It takes on what the work before it, for the same file, has come to: that one has to be stopped by now. */
-  #job(resource: TemplateResource, keys: Keys): TemplateJob {
-    const before = this.#jobs.find((job) => job.resource.dest === resource.dest)
-    const job = new TemplateJob(resource, keys, this.#options.settings, before?.state)
-    job.onAttempt(() => this.#looked())
-    return job
   }
 
   #looked(): void {
@@ -204,63 +222,6 @@ export class Agent {
   async #stop(): Promise<void> {
     for (const unlisten of this.#unlisten) unlisten()
     this.#unlisten = []
-    await Promise.all(this.#jobs.map((job) => job.stop()))
-  }
-}
-
-/** Keys that are followed. */
-class FollowedKeys implements Keys {
-  readonly #feeds: readonly Feed[]
-
-  constructor(feeds: readonly Feed[]) {
-    this.#feeds = feeds
-  }
-
-  async prepare(signal: AbortSignal): Promise<void> {
-    for (const feed of this.#feeds) await feed.catchUp(signal)
-  }
-
-  snapshots(): readonly Snapshot[] | undefined {
-    const snapshots: Snapshot[] = []
-    for (const feed of this.#feeds) {
-      const snapshot = feed.snapshot()
-      if (snapshot === undefined) return undefined
-      snapshots.push(snapshot)
-    }
-    return snapshots
-  }
-}
-
-/** Keys that were read just now. */
-class FetchedKeys implements Keys {
-  readonly #source: FeedSource
-  readonly #keys: readonly string[]
-  #found: readonly Snapshot[] | undefined
-  #problem: unknown
-
-  constructor(source: FeedSource, keys: readonly string[]) {
-    this.#source = source
-    this.#keys = keys
-  }
-
-  /** What goes wrong is told by `snapshots`. */
-  async prepare(signal: AbortSignal): Promise<void> {
-    this.#problem = undefined
-    try {
-      const found: Snapshot[] = []
-      const left = this.#keys.entries()
-      const read = async (): Promise<void> => {
-        for (const [at, key] of left) found[at] = await readOnce(this.#source, key, signal)
-      }
-      await Promise.all(Array.from({ length: READS_AT_ONCE }, read))
-      this.#found = found
-    } catch (error) {
-      this.#problem = error
-    }
-  }
-
-  snapshots(): readonly Snapshot[] | undefined {
-    if (this.#problem !== undefined) throw this.#problem
-    return this.#found
+    await Promise.all(this.#groups.map((group) => group.stop()))
   }
 }

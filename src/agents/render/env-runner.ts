@@ -4,17 +4,24 @@
  * Owns: when it is started, restarted or signalled. Leaves to others: the variables (environment), the process (supervised),
  * the keys.
  */
+import { pause } from '../../platform/backoff.ts'
 import { Debounce } from './debounce.ts'
 import type { Wait } from './duration.ts'
-import { type Environment, type EnvironmentRules, environmentOf, isSameEnvironment } from './environment.ts'
+import { type Environment, environmentOf, isSameEnvironment, mergeEnvironments } from './environment.ts'
 import { reasonOf } from './errors.ts'
-import type { Feed, Snapshot } from './feed.ts'
+import type { Snapshot } from './feed.ts'
+import type { Follower } from './follower.ts'
+import { FollowedKeys, snapshotsOf } from './keys.ts'
 import type { Supervised } from './supervised.ts'
 import type { RenderLog } from './template-job.ts'
 
 export interface EnvRunnerOptions {
-  readonly rules: EnvironmentRules
+  /** A variable of a later one takes the place of an earlier one's. */
+  readonly prefixes: readonly string[]
+  readonly upcase: boolean
   readonly wait: Wait
+  /** A running command hears of a change after a random time up to this, so that its copies do not all go at once. Milliseconds. */
+  readonly splayMs: number
   /** Sent at a change; undefined: the command is restarted. */
   readonly signal: NodeJS.Signals | undefined
   /** What the command has beside the keys, which win. */
@@ -27,7 +34,7 @@ export class EnvRunner {
   readonly #options: EnvRunnerOptions
   #present: Environment | undefined
   #problem: string | undefined
-  #isMissing = false
+  readonly #missing = new Set<string>()
   /** What is under way. */
   #busy: Promise<void> = Promise.resolve()
 
@@ -35,66 +42,85 @@ export class EnvRunner {
     this.#options = options
   }
 
-  /** Starts the command with these keys. @throws RenderError when no process could have them. */
-  start(snapshot: Snapshot): void {
-    const environment = this.#environment(snapshot)
+  /** Starts the command with these keys, one snapshot for each prefix. @throws RenderError when no process could have them. */
+  start(snapshots: readonly Snapshot[]): void {
+    const environment = this.#environment(snapshots)
     this.#present = environment
     this.#options.command.start(this.#whole(environment))
   }
 
-  /** Follows a feed until the command has ended; resolves with its status. */
-  async follow(feed: Feed): Promise<number> {
-    const debounce = new Debounce(this.#options.wait, () => this.#look(feed))
-    const unlisten = feed.listen(() => debounce.change())
+  /** Follows the prefixes until the command has ended; resolves with its status. */
+  async follow(follower: Follower): Promise<number> {
+    const { prefixes, wait, command } = this.#options
+    await follower.follow(new Set(prefixes))
+    const keys = new FollowedKeys(follower)
+    const over = new AbortController()
+    const debounce = new Debounce(wait, () => this.#look(() => snapshotsOf(keys, prefixes), over.signal))
+    const unlisten = prefixes.map((prefix) => follower.peek(prefix)?.listen(() => debounce.change()))
     debounce.change()
-    const status = await this.#options.command.done
-    unlisten()
+    const status = await command.done
+    for (const end of unlisten) end?.()
     debounce.stop()
+    over.abort()
     await this.#busy
     return status
   }
 
-  #look(feed: Feed): void {
+  #look(read: () => readonly Snapshot[] | undefined, over: AbortSignal): void {
+    const { splayMs, log } = this.#options
     this.#busy = this.#busy.then(async () => {
       try {
-        const snapshot = feed.snapshot()
-        if (snapshot !== undefined) await this.#take(snapshot)
+        let news = this.#newsIn(read())
+        if (news !== undefined && this.#present !== undefined && splayMs > 0) {
+          await pause(Math.random() * splayMs, over)
+          news = over.aborted ? undefined : this.#newsIn(read())
+        }
+        if (news !== undefined) await this.#take(news.environment, news.index)
         this.#problem = undefined
       } catch (error) {
         const problem = reasonOf(error)
-        if (problem !== this.#problem) this.#options.log.error({}, `the command keeps its environment: ${problem}`)
+        if (problem !== this.#problem) log.error({}, `the command keeps its environment: ${problem}`)
         this.#problem = problem
       }
     })
   }
 
-  async #take(snapshot: Snapshot): Promise<void> {
+  #newsIn(
+    snapshots: readonly Snapshot[] | undefined,
+  ): { readonly environment: Environment; readonly index: number } | undefined {
+    if (snapshots === undefined) return undefined
+    const environment = this.#environment(snapshots)
+    if (this.#present !== undefined && isSameEnvironment(this.#present, environment)) return undefined
+    return { environment, index: Math.max(...snapshots.map(({ index }) => index)) }
+  }
+
+  async #take(environment: Environment, index: number): Promise<void> {
     const { command, log, signal } = this.#options
-    const environment = this.#environment(snapshot)
-    if (this.#present !== undefined && isSameEnvironment(this.#present, environment)) return
     if (this.#present === undefined) command.start(this.#whole(environment))
     else if (signal !== undefined) {
-      log.info({ index: snapshot.index, signal }, 'keys have changed: signalling the command')
+      log.info({ index, signal }, 'keys have changed: signalling the command')
       await command.tell(signal)
     } else {
-      log.info({ index: snapshot.index }, 'keys have changed: restarting the command')
+      log.info({ index }, 'keys have changed: restarting the command')
       await command.restart(this.#whole(environment))
     }
     this.#present = environment
   }
 
-  #environment(snapshot: Snapshot): Environment {
-    const { prefix } = this.#options.rules
-    // Misspelt, perhaps; said when it is so at first, and when it comes to be so.
-    if (snapshot.missing && !this.#isMissing)
-      this.#options.log.warn({ prefix }, `${prefix} does not exist: the command gets no variables from it`)
-    this.#isMissing = snapshot.missing
-    const environment = environmentOf(snapshot.values, this.#options.rules)
+  #environment(snapshots: readonly Snapshot[]): Environment {
+    const { prefixes, upcase, log } = this.#options
+    const layers = prefixes.map((prefix, at) => {
+      const { missing, values } = snapshots[at] as Snapshot
+      // Misspelt, perhaps; said when it is so at first, and when it comes to be so.
+      if (missing && !this.#missing.has(prefix))
+        log.warn({ prefix }, `${prefix} does not exist: the command gets no variables from it`)
+      if (missing) this.#missing.add(prefix)
+      else this.#missing.delete(prefix)
+      return environmentOf(values, { prefix, upcase })
+    })
+    const environment = mergeEnvironments(layers)
     if (environment.hidden.length > 0) {
-      this.#options.log.warn(
-        { keys: environment.hidden.slice(0, 10) },
-        'other keys give the same variable and are used instead',
-      )
+      log.warn({ keys: environment.hidden.slice(0, 10) }, 'other keys give the same variable and are used instead')
     }
     return environment
   }

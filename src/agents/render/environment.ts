@@ -10,6 +10,7 @@ import { compareBytes } from './template/values.ts'
 const VARIABLE_BYTES_MAX = 128 * 1024 - 1
 /** Bytes of all of them: the kernel gives arguments and environment 2 MiB together, commonly. */
 const ENVIRONMENT_BYTES_MAX = 1024 * 1024
+const TOO_MUCH = `all variables together have more than ${ENVIRONMENT_BYTES_MAX} bytes`
 
 export interface Environment {
   readonly variables: Readonly<Record<string, string>>
@@ -48,14 +49,21 @@ export function environmentOf(values: ReadonlyMap<string, string>, rules: Enviro
     bytes += size
     if (value.includes('\0')) throw wrong(`the value of ${key} contains a zero byte`)
     if (size > VARIABLE_BYTES_MAX) throw wrong(`${key} has ${size} bytes, more than ${VARIABLE_BYTES_MAX}`)
-    if (bytes > ENVIRONMENT_BYTES_MAX)
-      throw wrong(`all variables together have more than ${ENVIRONMENT_BYTES_MAX} bytes`)
+    if (bytes > ENVIRONMENT_BYTES_MAX) throw wrong(TOO_MUCH)
     const before = owners.get(name)
     if (before !== undefined) hidden.push(before)
     owners.set(name, key)
     variables[name] = value
   }
   return { variables, hidden }
+}
+
+/** Of several prefixes. Where they give the same name, the later one is meant to win. @throws as `environmentOf`. */
+export function mergeEnvironments(layers: readonly Environment[]): Environment {
+  const variables: Record<string, string> = Object.assign({}, ...layers.map((layer) => layer.variables))
+  const bytes = Object.entries(variables).reduce((sum, [name, value]) => sum + Buffer.byteLength(name + value) + 2, 0)
+  if (bytes > ENVIRONMENT_BYTES_MAX) throw wrong(TOO_MUCH)
+  return { variables, hidden: layers.flatMap(({ hidden }) => hidden) }
 }
 
 /** Whether two environments are the same, whatever the order. */

@@ -5,7 +5,7 @@
  * do about changes.
  */
 import { ApiError } from '../../client/errors.ts'
-import type { View } from '../../client/follow.ts'
+import type { FollowTogetherOptions, View } from '../../client/follow.ts'
 import type { NodeJson } from '../../client/node.ts'
 
 /** After so many views since the last rendering the next one reads everything instead. */
@@ -13,7 +13,8 @@ const VIEWS_BEHIND = 20
 
 /** What a feed needs of the client. */
 export interface FeedSource {
-  follow(path: string, options: { readonly quorum: boolean; readonly signal?: AbortSignal }): AsyncIterable<View>
+  readonly hasStreams: boolean
+  followTogether(paths: readonly string[], options: FollowTogetherOptions): AsyncIterable<ReadonlyMap<string, View>>
   get(
     path: string,
     options: { readonly recursive: boolean; readonly quorum: boolean; readonly signal?: AbortSignal },
@@ -39,6 +40,13 @@ export async function readOnce(source: FeedSource, path: string, signal: AbortSi
     if (error instanceof ApiError && error.code === 100) return { index: error.index, missing: true, values: new Map() }
     throw error
   }
+}
+
+/** A copy, since a view moves on. */
+export function snapshotOf(top: string, { index, nodes }: View): Snapshot {
+  const values = new Map<string, string>()
+  for (const { path, dir, value } of nodes.values()) if (!dir) values.set(path, value)
+  return { index, missing: nodes.size === 0 && top !== '/', values }
 }
 
 function collect(node: NodeJson, values: Map<string, string>): void {
@@ -68,11 +76,11 @@ export class Feed {
   }
 
   /**
-   * Reads the path as a whole when events have come thick: each takes an answer of its own, so that many are behind, and
+   * Reads the path as a whole when events have come thick by polls: each takes an answer of its own, so that many are behind, and
    * whoever renders now wants what is, not what was. Never rejects: without an answer it is what it was.
    */
   async catchUp(signal: AbortSignal): Promise<void> {
-    const isBehind = this.#viewsSinceRead >= VIEWS_BEHIND
+    const isBehind = this.#viewsSinceRead >= VIEWS_BEHIND && !this.#source.hasStreams
     this.#viewsSinceRead = 0
     if (!isBehind) return
     try {
@@ -87,10 +95,7 @@ export class Feed {
   snapshot(): Snapshot | undefined {
     if (this.#problem !== undefined) throw this.#problem
     if (this.#ahead !== undefined) return this.#ahead
-    if (this.#view === undefined) return undefined
-    const values = new Map<string, string>()
-    for (const { path, dir, value } of this.#view.nodes.values()) if (!dir) values.set(path, value)
-    return { index: this.#view.index, missing: this.#view.nodes.size === 0 && this.path !== '/', values }
+    return this.#view && snapshotOf(this.path, this.#view)
   }
 
   /** Calls back at each change, also the first. Returns what ends that. */

@@ -27,25 +27,41 @@ export async function runReload(command: string, commandMs: number, signal: Abor
 
 /**
  * Signals whom a rule means beside its command. That says nothing of the file: who gets the signal looks at it later.
+ * @param told Whom other files of the same change have signalled, with what came of it. Nobody gets the same signal twice.
  * @returns whether there was anybody. @throws RenderError when one of those whom it names could not be told.
  */
-export async function signalReaders(rule: ReloadRule, ports: ReloadPorts): Promise<boolean> {
-  const number = rule.signal ?? SIGNAL_DEFAULT
-  if (rule.pidFile !== undefined) await signalPid(rule.pidFile, number)
-  if (rule.container !== undefined) {
+export async function signalReaders(
+  rule: ReloadRule,
+  ports: ReloadPorts,
+  told = new Map<string, boolean>(),
+): Promise<boolean> {
+  const { pidFile, container, signal = SIGNAL_DEFAULT } = rule
+  const once = async (whom: string, tell: () => Promise<unknown>): Promise<boolean> => {
+    if (!told.has(whom)) told.set(whom, (await tell()) !== false)
+    return told.get(whom) === true
+  }
+  if (pidFile !== undefined) await once(`file ${pidFile} ${signal}`, () => signalPid(pidFile, signal))
+  if (container !== undefined) {
     try {
-      await signalContainer(engineAddress(ports.dockerHost), rule.container, number)
+      await once(`container ${container} ${signal}`, () =>
+        signalContainer(engineAddress(ports.dockerHost), container, signal),
+      )
     } catch (error) {
-      throw failed(`cannot signal the container ${rule.container}: ${reasonOf(error)}`, error)
+      throw failed(`cannot signal the container ${container}: ${reasonOf(error)}`, error)
     }
   }
-  const names = rule.pidFile !== undefined || rule.container !== undefined
-  if (ports.tellChild === undefined || names || (rule.command !== undefined && rule.signal === undefined)) return names
+  const { tellChild } = ports
+  if (tellChild === undefined || !meansChild(rule)) return pidFile !== undefined || container !== undefined
   try {
-    return await ports.tellChild(rule.signal)
+    return await once(`child ${rule.signal}`, () => tellChild(rule.signal))
   } catch (error) {
     throw failed(`cannot signal the command: ${reasonOf(error)}`, error)
   }
+}
+
+/** Whether a rule is for the COMMAND of `muster render`, if there is one. */
+export function meansChild({ command, signal, pidFile, container }: ReloadRule): boolean {
+  return pidFile === undefined && container === undefined && (command === undefined || signal !== undefined)
 }
 
 async function signalPid(file: string, signal: NodeJS.Signals): Promise<void> {

@@ -3,6 +3,7 @@
  *
  * Owns: the table of functions, running a template again when names had to be asked for. Leaves to others: files, the store.
  */
+import { ENCODE_FUNCTIONS } from './functions/encode.ts'
 import { KeyView, keyFunctions } from './functions/keys.ts'
 import { LIST_FUNCTIONS } from './functions/lists.ts'
 import { Names, type Surroundings, surroundingFunctions } from './functions/surroundings.ts'
@@ -68,6 +69,7 @@ function functionsOn(view: KeyView, settings: RenderSettings, names: Names): Fun
     ...BUILTINS,
     ...TEXT_FUNCTIONS,
     ...LIST_FUNCTIONS,
+    ...ENCODE_FUNCTIONS,
     ...surroundingFunctions(settings, names),
     ...keyFunctions(view, settings.missingIsEmpty),
   ])

@@ -44,6 +44,8 @@ export interface TemplateResource {
   readonly wait: Wait
   /** Keep the file before as `dest.bak`. */
   readonly backup: boolean
+  /** Make the folder of `dest` if it is missing. */
+  readonly makesFolder: boolean
   /** A key that is not there keeps the file as it is; otherwise it counts as empty. */
   readonly errorOnMissingKey: boolean
   /** How long a command may take. Milliseconds. */
@@ -101,6 +103,7 @@ export function parseResource(name: string, text: string, defaults: ResourceDefa
     },
     wait: fields.wait('wait') ?? defaults.wait ?? WAIT_DEFAULT,
     backup: fields.switch('backup') ?? false,
+    makesFolder: fields.switch('create_dest_dirs') ?? false,
     errorOnMissingKey: fields.switch('error_on_missing_key') ?? true,
     commandMs: fields.duration('command_timeout') ?? COMMAND_MS_DEFAULT,
   }

@@ -8,6 +8,7 @@ import {
   chmod,
   copyFile,
   type FileHandle,
+  mkdir,
   open,
   readFile,
   readlink,
@@ -31,6 +32,8 @@ export interface FileRule {
   readonly uid: number | undefined
   readonly gid: number | undefined
   readonly backup: boolean
+  /** The folders above it are made if they are missing. */
+  readonly makesFolder?: boolean
 }
 
 /** A file that is ready to take the place of another. Call `replace` or `discard`. */
@@ -95,6 +98,7 @@ export async function removeFile(dest: string): Promise<void> {
 
 async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<StagedFile> {
   const dest = await placeOf(rule.dest)
+  if (rule.makesFolder === true) await mkdir(dirname(dest), { recursive: true })
   const present = await look(dest)
   const mode = rule.mode ?? present?.mode ?? MODE_DEFAULT
   const uid = rule.uid ?? present?.uid ?? process.geteuid?.() ?? 0

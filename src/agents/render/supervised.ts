@@ -1,11 +1,13 @@
 /**
  * A command that lives with its files or its environment: started, signalled, restarted, and at the end waited for.
  *
- * Owns: one child at a time, whose standard streams are ours, and how it ends. Leaves to others: when to do what.
+ * Owns: one child at a time, whose standard streams are ours, and how it ends. Leaves to others: when to do what, and which of its
+ * processes a signal goes to (`platform/process-tree.ts`).
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import { printable } from '../../platform/printable.ts'
+import { getsOwnGroup, ProcessTree } from '../../platform/process-tree.ts'
 import { reasonOf } from './errors.ts'
 
 /** Status of a command that cannot be started, and of one that is not there: the shell's. */
@@ -31,11 +33,17 @@ export interface SupervisedOptions {
 export class Supervised {
   readonly #options: SupervisedOptions
   #child: ChildProcess | undefined
+  /** Of the last child. What a script has started may outlive it. */
+  #tree: ProcessTree | undefined
+  /** Resolves when all of a child that was told to end is gone. */
+  #stopping: Promise<void> | undefined
   /** The grace of the present child; resolves early when it ends. */
   #grace: Promise<void> = Promise.resolve()
   /** The present child ends because we ask it to, and another follows; undefined: neither. */
   #restarting: Promise<void> | undefined
   #isEnding = false
+  /** Of the last child that has ended. */
+  #status = 0
   #ended: (status: number) => void = () => undefined
   /** Status of the command when it has ended by itself, or was told to for good. 128 and the signal's number as in a shell. */
   readonly done: Promise<number> = new Promise((ended) => {
@@ -57,14 +65,16 @@ export class Supervised {
   /** Starts it. @param env Its whole environment. */
   start(env: NodeJS.ProcessEnv): void {
     const { command, args } = this.#options
+    const isGroup = getsOwnGroup()
     let child: ChildProcess
     try {
-      child = spawn(command, args, { stdio: 'inherit', env })
+      child = spawn(command, args, { stdio: 'inherit', env, detached: isGroup })
     } catch (error) {
       this.#fail(error)
       return
     }
     this.#child = child
+    this.#tree = child.pid === undefined ? undefined : new ProcessTree(child.pid, isGroup)
     this.#grace = graceOf(child)
     child.on('error', (error) => {
       if (child.pid !== undefined) return
@@ -73,14 +83,14 @@ export class Supervised {
     })
     child.once('exit', (code, signal) => {
       if (this.#child === child) this.#child = undefined
-      if (this.#restarting === undefined || this.#isEnding)
-        this.#ended(code ?? STATUS_SIGNAL_BASE + (signal === null ? 0 : constants.signals[signal]))
+      this.#status = code ?? STATUS_SIGNAL_BASE + (signal === null ? 0 : constants.signals[signal])
+      if (this.#stopping === undefined) this.#ended(this.#status)
     })
   }
 
   /** Sends a signal at once; nothing when it does not run. @throws Error when we may not. */
   signal(signal: NodeJS.Signals): void {
-    if (this.#child !== undefined) send(this.#child, signal)
+    if (this.#child !== undefined || this.#stopping !== undefined) this.#tree?.signal(signal)
   }
 
   /**
@@ -92,7 +102,7 @@ export class Supervised {
     const child = this.#child
     await this.#grace
     if (child === undefined || child !== this.#child) return false
-    send(child, signal)
+    this.#tree?.tell(signal)
     return true
   }
 
@@ -119,9 +129,9 @@ export class Supervised {
   /** Ends it for good; resolves when it is gone. One that we may not signal is waited for, and that is said. */
   async end(): Promise<void> {
     this.#isEnding = true
-    if (this.#child === undefined) this.#ended(0)
     try {
       await this.#stop()
+      this.#ended(this.#status)
     } catch (error) {
       process.stderr.write(`muster: ${printable(reasonOf(error))}: waiting until it ends\n`)
       await this.done
@@ -129,14 +139,22 @@ export class Supervised {
   }
 
   async #stop(): Promise<void> {
-    const child = this.#child
-    if (child === undefined) return
-    send(child, this.#options.killSignal)
-    const gone = new Promise<void>((resolve) => child.once('exit', () => resolve()))
-    // Should this one be refused, after the first was not, only its own end remains.
-    const timer = setTimeout(() => child.kill('SIGKILL'), this.#options.killMs)
-    await gone
+    if (this.#stopping === undefined && this.#child !== undefined && this.#tree !== undefined) {
+      this.#tree.end(this.#options.killSignal)
+      this.#stopping = this.#gone(this.#child, this.#tree)
+    }
+    await this.#stopping
+  }
+
+  async #gone(child: ChildProcess, tree: ProcessTree): Promise<void> {
+    const { killMs } = this.#options
+    const untilMs = performance.now() + killMs
+    // Should the kill be refused, after the first signal was not, only its own end remains.
+    const timer = setTimeout(() => void tree.gone(0), killMs)
+    await new Promise((resolve) => child.once('exit', resolve))
     clearTimeout(timer)
+    await tree.gone(untilMs - performance.now())
+    this.#stopping = undefined
   }
 
   #fail(error: unknown): void {
@@ -155,15 +173,4 @@ function graceOf(child: ChildProcess): Promise<void> {
       over()
     })
   })
-}
-
-/** `kill` of Node.js tells of a refusal by an event, after the fact. @throws Error when we may not, in a sentence. */
-function send({ pid }: ChildProcess, signal: NodeJS.Signals): void {
-  if (pid === undefined) return
-  try {
-    process.kill(pid, signal)
-  } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ESRCH') return
-    throw new Error(`cannot signal process ${pid}: ${reasonOf(error)}`, { cause: error })
-  }
 }

@@ -84,7 +84,7 @@ describe.each(['once', 'every'] as const)('the end comes while a command runs, %
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
     await rig.template('a', LIST, `keys = ["/s"]\ncheck_cmd = "echo $$ >${rig.path('pid')}; ${check}"`)
-    await rig.template('b', LIST, 'keys = ["/s"]')
+    await rig.template('b', LIST, 'keys = ["/s"]\nreload_cmd = "true"')
     const { signal } = rig.over
     const looking = mode === 'once' ? rig.agent.once(signal) : rig.agent.every(3_600_000, signal)
     const pid = await eventually('the check', async () => Number(await rig.read('pid')) || undefined)

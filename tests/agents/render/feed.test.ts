@@ -14,7 +14,8 @@ function viewAt(index: number, fresh = false): View {
 function sourceAt(index: () => number | undefined) {
   const reads: number[] = []
   const source: FeedSource = {
-    follow: () => {
+    hasStreams: false,
+    followTogether: () => {
       throw new Error('nobody follows here')
     },
     get: async () => {

@@ -36,6 +36,7 @@ reload_cmd = "/usr/sbin/service nginx restart"`
       keys: ['/production/nginx', '/production/services/web'],
       prefix: '/production',
       mode: 0o644,
+      makesFolder: false,
       uid: 0,
       gid: undefined,
       checkCommand: '/usr/sbin/nginx -t -c {{.src}}',

@@ -75,6 +75,7 @@ export function keyFunctions(view: KeyView, missingIsEmpty: boolean): ReadonlyMa
       'getvs',
       { parameters: ['string'], run: ([pattern]) => matching(view, String(pattern)).map(mustGet).sort(compareBytes) },
     ],
+    ['tree', { parameters: ['string'], run: ([path]) => tree(view, cleanPath(String(path))) }],
     ['ls', { parameters: ['string'], run: ([path]) => list(view, String(path)) }],
     ['lsdir', { parameters: ['string'], run: ([path]) => listDirectories(view, String(path)) }],
   ])
@@ -87,6 +88,24 @@ function pair(key: string, value: string): Struct {
 function matching(view: KeyView, pattern: string): readonly string[] {
   const test = globTest(pattern)
   return view.startingWith(literalPrefix(pattern)).filter(test)
+}
+
+/** Ours: the keys below a path as maps within maps, for `toJSON` and `toYAML`. */
+function tree(view: KeyView, path: string): Value {
+  type Branch = Map<string, Branch | string>
+  const top: Branch = new Map()
+  const prefix = path === '/' ? path : `${path}/`
+  for (const key of view.startingWith(prefix)) {
+    const names = key.slice(prefix.length).split('/')
+    const last = names.pop() as string
+    let branch = top
+    for (const name of names) {
+      if (!(branch.get(name) instanceof Map)) branch.set(name, new Map())
+      branch = branch.get(name) as Branch
+    }
+    branch.set(last, view.get(key) ?? '')
+  }
+  return top
 }
 
 /** Names right below a path; of a key that has a value its own name too. */

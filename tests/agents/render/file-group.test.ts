@@ -1,7 +1,9 @@
 /** When one template is looked at: after changes, after failures, and never twice at a time. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { FileGroup } from '../../../src/agents/render/file-group.ts'
+import type { Keys } from '../../../src/agents/render/keys.ts'
 import { parseResource } from '../../../src/agents/render/resource.ts'
-import { type JobSettings, type Keys, TemplateJob } from '../../../src/agents/render/template-job.ts'
+import { type JobSettings, TemplateJob } from '../../../src/agents/render/template-job.ts'
 
 beforeEach(() => {
   vi.useFakeTimers()
@@ -31,7 +33,7 @@ const RESOURCE = parseResource(
   },
 )
 
-test('a change that settles while a retry is under way waits for it, and is looked at afterwards', async () => {
+test('a change that comes while a retry is under way waits for it, and is looked at afterwards', async () => {
   const release = Promise.withResolvers<void>()
   let looks = 0
   let inside = 0
@@ -44,26 +46,24 @@ test('a change that settles while a retry is under way waits for it, and is look
       if (looks > 1) await release.promise
       inside -= 1
     },
-    snapshots: () => {
+    snapshot: () => {
       throw new Error('nobody may read it')
     },
   }
-  const job = new TemplateJob(RESOURCE, keys, SETTINGS)
-  job.change()
+  const job = new TemplateJob(RESOURCE, SETTINGS)
+  const group = new FileGroup([job], keys, SETTINGS)
+  group.change(job)
   await vi.advanceTimersByTimeAsync(20)
   expect(looks).toBe(1)
-  // Changes rain until the retry begins, so that the last one has not settled by then.
-  for (let at = 0; at < 1_000 && looks === 1; at++) {
-    job.change()
-    await vi.advanceTimersByTimeAsync(5)
-  }
+  await vi.advanceTimersToNextTimerAsync()
   expect(looks).toBe(2)
+  group.change(job)
   await vi.advanceTimersByTimeAsync(200)
   expect({ looks, most }).toEqual({ looks: 2, most: 1 })
   release.resolve()
   await vi.advanceTimersByTimeAsync(500)
   expect(looks).toBeGreaterThan(2)
-  await job.stop()
+  await group.stop()
 })
 
 test('one that was stopped asks for nothing more, whoever wants an attempt', async () => {
@@ -72,13 +72,14 @@ test('one that was stopped asks for nothing more, whoever wants an attempt', asy
     async prepare() {
       asked += 1
     },
-    snapshots: () => undefined,
+    snapshot: () => undefined,
   }
-  const job = new TemplateJob(RESOURCE, keys, SETTINGS)
-  expect(await job.attempt()).toBe(true)
-  await job.stop()
-  job.change()
-  expect(await job.attempt()).toBe(false)
+  const job = new TemplateJob(RESOURCE, SETTINGS)
+  const group = new FileGroup([job], keys, SETTINGS)
+  expect(await group.attemptAll()).toBe(true)
+  await group.stop()
+  group.change(job)
+  expect(await group.attemptAll()).toBe(false)
   await vi.advanceTimersByTimeAsync(1_000)
   expect(asked).toBe(1)
 })

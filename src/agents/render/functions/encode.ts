@@ -1,0 +1,35 @@
+/** Values as JSON and YAML, so that a template need not quote them by hand. */
+import { stringify } from 'yaml'
+import type { TemplateFunction } from '../template/functions.ts'
+import { Moment } from '../template/moment.ts'
+import { isList, isMap, Struct, sortedKeys, type Value } from '../template/values.ts'
+
+const RFC_3339 = '2006-01-02T15:04:05Z07:00'
+
+export const ENCODE_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
+  ['toJSON', { parameters: ['any'], run: ([value = null]) => toJson(plain(value)) }],
+  ['toYAML', { parameters: ['any'], run: ([value = null]) => toYaml(plain(value)) }],
+])
+
+type Plain = null | boolean | bigint | number | string | readonly Plain[] | ReadonlyMap<string, Plain>
+
+/** Maps get the order in which Go has them. */
+function plain(value: Value): Plain {
+  if (value instanceof Moment) return value.format(RFC_3339)
+  if (value instanceof Struct) return new Map([...value.fields].map(([name, field]) => [name, plain(field)]))
+  if (isMap(value)) return new Map(sortedKeys(value).map((name) => [name, plain(value.get(name) ?? null)]))
+  return isList(value) ? value.map(plain) : value
+}
+
+function toJson(value: Plain): string {
+  if (value instanceof Map)
+    return `{${[...value].map(([name, inner]) => `${toJson(name)}:${toJson(inner)}`).join(',')}}`
+  if (Array.isArray(value)) return `[${value.map(toJson).join(',')}]`
+  return typeof value === 'bigint' ? String(value) : JSON.stringify(value)
+}
+
+/** Quoted wherever a reader of YAML 1.1 or 1.2 would see something else than text. Without a last line feed, and so without block scalars. */
+function toYaml(value: Plain): string {
+  const options = { compat: 'yaml-1.1', lineWidth: 0, blockQuote: false, doubleQuotedAsJSON: true } as const
+  return (typeof value === 'string' ? JSON.stringify(value) : stringify(value, options)).trimEnd()
+}
