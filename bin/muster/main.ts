@@ -39,6 +39,11 @@ const FILES: readonly CommandFile[] = [
     add: async (program) => (await import('./cluster/healthcheck.ts')).addHealthcheck(program),
   },
   { commands: ['import'], add: async (program) => (await import('./transfer/import.ts')).addImport(program) },
+  { commands: ['apply'], add: async (program) => (await import('./config/apply.ts')).addApply(program) },
+  {
+    commands: ['history', 'revert'],
+    add: async (program) => (await import('./config/history.ts')).addHistoryCommands(program),
+  },
   { commands: ['render'], add: async (program) => (await import('./render/render.ts')).addRender(program) },
   { commands: ['env'], add: async (program) => (await import('./render/env.ts')).addEnv(program) },
   { commands: ['snapshot'], add: async (program) => (await import('./backups/snapshot.ts')).addSnapshot(program) },

@@ -37,33 +37,33 @@ export function decodeText(bytes: Uint8Array): string {
   )
 }
 
-/** The same of a file, which may be of any kind that can be read. @throws TextError; an Error of the system. */
-export function readTextFile(path: string): string {
-  const file = openSync(path, 'r')
+/** The same of a file, which may be of any kind that can be read. @param path Or a descriptor. @throws TextError; an Error of the system. */
+export function readTextFile(path: string | number, bytesMax = TEXT_BYTES_MAX): string {
+  const file = typeof path === 'number' ? path : openSync(path, 'r')
   try {
     const { size } = fstatSync(file)
-    if (size > TEXT_BYTES_MAX) throw tooLong(`${size}`)
-    return decodeText(readSome(file, size))
+    if (size > bytesMax) throw tooLong(`${size}`, bytesMax)
+    return decodeText(readSome(file, size, bytesMax))
   } finally {
-    closeSync(file)
+    if (file !== path) closeSync(file)
   }
 }
 
 /** To the end, which a pipe or a device may not have. @param expected its length, if it says so */
-function readSome(file: number, expected: number): Buffer {
+function readSome(file: number, expected: number, bytesMax: number): Buffer {
   let bytes = Buffer.allocUnsafe(expected + 1)
   let length = 0
   for (;;) {
     const read = readSync(file, bytes, length, bytes.length - length, null)
     if (read === 0) return bytes.subarray(0, length)
     length += read
-    if (length > TEXT_BYTES_MAX) throw tooLong(`more than ${TEXT_BYTES_MAX}`)
-    if (length === bytes.length) bytes = Buffer.concat([bytes], Math.min(2 * length + CHUNK_BYTES, TEXT_BYTES_MAX + 1))
+    if (length > bytesMax) throw tooLong(`more than ${bytesMax}`, bytesMax)
+    if (length === bytes.length) bytes = Buffer.concat([bytes], Math.min(2 * length + CHUNK_BYTES, bytesMax + 1))
   }
 }
 
-function tooLong(bytes: string): TextError {
-  return new TextError(`has ${bytes} bytes, and ${TEXT_BYTES_MAX} are the most that is read; is it the right file?`)
+function tooLong(bytes: string, bytesMax: number): TextError {
+  return new TextError(`has ${bytes} bytes, and ${bytesMax} are the most that is read; is it the right file?`)
 }
 
 /** Says where the first byte is that begins no character. */

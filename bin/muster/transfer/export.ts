@@ -6,7 +6,7 @@
 import { open, rename, rm } from 'node:fs/promises'
 import process from 'node:process'
 import { finished } from 'node:stream/promises'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { exportTree } from '../../../src/agents/transfer/export.ts'
 import { HiddenPlaces, WELL_KNOWN } from '../../../src/agents/transfer/hidden.ts'
 import { searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
@@ -28,6 +28,7 @@ interface ExportFlags {
   readonly prefix: string
   readonly hidden?: readonly string[]
   readonly output?: string
+  readonly format?: 'yaml' | 'json' | 'toml'
   readonly patience: number
   readonly json?: boolean
 }
@@ -41,6 +42,7 @@ Users, roles and whether users are on are NOT in it, nor are indexes. For a back
 
 Examples:
   muster export -o keys.jsonl
+  muster export --prefix /app --format yaml -o app.yaml
   muster export --endpoints http://10.0.0.1:2379 --prefix /services | gzip >services.jsonl.gz
   muster export --from-data-dir /var/lib/etcd -o etcd.jsonl
   muster export --from-snapshot backup.snap --prefix /services
@@ -50,13 +52,18 @@ ${EXIT_HELP}`
 export function addExport(program: Command): void {
   const command = program
     .command('export')
-    .description('write the keys of an etcd or muster as JSON lines')
+    .description('write the keys of an etcd or muster as JSON lines, or as a file for muster apply')
     .option('--prefix <PATH>', 'only this directory or key', keyPath, '/')
     .option('--hidden <PATH>', 'a hidden place of an etcd; may be repeated', collect)
     .option('--from-data-dir <DIR>', 'the data directory of an etcd that was stopped; asks no server')
     .option('--wal-dir <DIR>', 'with --from-data-dir: where that etcd kept its log, if it ran with --wal-dir')
     .option('--from-snapshot <FILE>', 'what muster snapshot save wrote, - for standard input; asks no server')
     .option('-o, --output <FILE>', 'where to write; standard output otherwise')
+    .addOption(
+      new Option('--format <FORMAT>', 'a nested file for muster apply, without hidden keys and keys with a TTL')
+        .choices(['yaml', 'json', 'toml'])
+        .conflicts(['fromDataDir', 'fromSnapshot', 'hidden', 'json']),
+    )
     .option('--patience <SECONDS>', 'how long a server that does not answer is waited for', wholeNumber(0, 86_400), 30)
     .option('--json', 'progress and outcome as JSON lines; only with --output')
     .addHelpText('after', HELP)
@@ -65,7 +72,9 @@ export function addExport(program: Command): void {
         command.error('error: give either --from-data-dir or --from-snapshot')
       }
       if (flags.json === true && isStandardOutput(flags.output ?? '-')) command.error('error: --json needs --output')
-      process.exitCode = await run(flags, command.optsWithGlobals())
+      if (flags.format === undefined) process.exitCode = await run(flags, command.optsWithGlobals())
+      else
+        await (await import('../config/export-file.ts')).exportFile(command, flags.prefix, flags.format, flags.output)
     })
 }
 

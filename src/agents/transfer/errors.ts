@@ -6,6 +6,7 @@ import { CodedError } from '../../platform/coded-error.ts'
 type TransferErrorCode =
   | 'MUSTER_EXPORT_DAMAGED'
   | 'MUSTER_EXPORT_NEWER'
+  | 'MUSTER_EXPORT_OTHER_KIND'
   | 'MUSTER_TRANSFER_NOTHING_THERE'
   | 'MUSTER_TRANSFER_SOURCE_GONE'
   | 'MUSTER_TRANSFER_TARGET_GONE'

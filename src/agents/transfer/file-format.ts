@@ -65,6 +65,11 @@ export function footerLine(footer: ExportFooter): string {
 
 /** @throws TransferError when it is none, or of a newer format. */
 export function parseHeader(line: string): ExportHeader {
+  if (isOfOtherKind(line)) {
+    const advice =
+      'muster apply reads YAML, JSON, TOML, .env and properties files, and the dumps of etcd, Consul and the console'
+    throw new TransferError('MUSTER_EXPORT_OTHER_KIND', `this file was not written by muster export; ${advice}`)
+  }
   const fields = parseLine(line, 1)
   if (fields['muster'] !== 'export') throw damaged('the first line is not that of a muster export')
   const { version, clusterId, index, takenAt, prefix, hidden, auth } = fields
@@ -78,6 +83,12 @@ export function parseHeader(line: string): ExportHeader {
     ...{ clusterId: String(clusterId ?? ''), index: Number(index ?? 0), takenAtMs, prefix },
     ...{ hidden: hidden === true, auth: auth === true },
   }
+}
+
+/** Text that is neither a header, whole or cut, nor a later line of an export whose beginning is lost. */
+function isOfOtherKind(line: string): boolean {
+  const isCutHeader = line.length > 1 && '{"muster"'.startsWith(line)
+  return !isCutHeader && !/"muster"|"takenAt"|^\{"(path|end)":|[\0-\x08\ufffd]/.test(line)
 }
 
 /** A line behind the first: a node, or the end. @throws TransferError when it is neither. */

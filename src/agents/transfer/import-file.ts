@@ -41,7 +41,7 @@ export interface FileImportOptions {
 export async function importFile(options: FileImportOptions): Promise<ImportResult> {
   const { file, report, counts, signal, mirror, concurrency, targetListsHidden } = options
   report.phase('looking')
-  const { clusterId } = await options.target.position({ signal })
+  const { clusterId, index: indexBefore } = await options.target.position({ signal })
   const places = new HiddenPlaces([], '/')
   const wanted = options.prefix === undefined ? undefined : new PathMap(options.prefix, '/')
   let isThere = false
@@ -69,8 +69,9 @@ export async function importFile(options: FileImportOptions): Promise<ImportResu
   report.phase('verifying')
   const verdict = await verifyTrees({ source, targetTree, table, mirror, peek: undefined, counts, signal })
   const { inOrderIndex: inOrder } = verdict
-  // Equal ids are no proof that it is the same cluster, but where nothing had to be written it might as well be.
-  const isOwn = header.clusterId === clusterId && target.writes === 0
-  const index = await moveIndex({ target, inOrder, source: header.index, concurrency, counts, signal, isOwn })
+  // Equal ids are no proof that it is the same cluster: one that was set up anew with the same flags has not come so far.
+  const isOwn = header.clusterId === clusterId && (indexBefore >= header.index || target.writes === 0)
+  const keepsHistory = isOwn || !paths.isWhole
+  const index = await moveIndex({ target, inOrder, source: header.index, concurrency, counts, signal, keepsHistory })
   return { verdict, index, refused: target.refused, refusedCount: target.refusedCount }
 }

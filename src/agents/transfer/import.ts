@@ -124,7 +124,8 @@ export class LiveImport {
     await this.#refuseCircle(from.clusterId, to.clusterId)
     await requireThere(source, paths.from, { signal })
     // From the first copied key on, so that clients which look at both sides never see an index go back.
-    if (!this.#isCircle && to.index < from.index) await advanceIndex(this.#target, from.index, this.#counts)
+    if (!this.#isCircle && to.index < from.index)
+      await advanceIndex(this.#target, from.index, this.#counts, !paths.isWhole)
     const keeping = this.#beside(this.#ttls.run(this.#keeperPort(), this.#over.signal))
     try {
       if (this.#options.sourceListsHidden && !this.#options.targetListsHidden) await this.#findHidden()
@@ -356,13 +357,21 @@ export class LiveImport {
   }
 
   async #result(verdict: Verdict): Promise<ImportResult> {
-    const { concurrency, signal } = this.#options
+    const { concurrency, signal, paths } = this.#options
     const target = this.#target
     const { inOrderIndex: inOrder } = verdict
     const source = await this.#position()
     const index = this.#isCircle
       ? { inOrder, source, target: source, isBegunAnew: false }
-      : await moveIndex({ target, inOrder, source, concurrency, counts: this.#counts, signal })
+      : await moveIndex({
+          target,
+          inOrder,
+          source,
+          concurrency,
+          counts: this.#counts,
+          signal,
+          keepsHistory: !paths.isWhole,
+        })
     return { verdict, index, refused: target.refused, refusedCount: target.refusedCount }
   }
 }

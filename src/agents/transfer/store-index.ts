@@ -46,30 +46,35 @@ export interface MoveIndexOptions {
   readonly signal: AbortSignal
   /** Writes that may be made; `LIFT_WRITES_MAX` by default. */
   readonly writesMax?: number
-  /** What was copied is the target's own, and nothing had to be written: its history may stay. Default false. */
-  readonly isOwn?: boolean
+  /** Only a part of a tree was copied, or the target's own keys: clients of its other keys need its history. Default false. */
+  readonly keepsHistory?: boolean
 }
 
 /** Takes the target's index as far as it can be taken. @throws ClientError; TransferError; the signal's reason. */
 export async function moveIndex(options: MoveIndexOptions): Promise<MovedIndex> {
-  const { target, inOrder, source, counts, isOwn = false } = options
+  const { target, inOrder, source, counts, keepsHistory = false } = options
   const goal = Math.max(inOrder, source)
   const { index: present } = await target.retry.ask((signal) => target.client.position({ signal }))
   if (present >= goal) {
     // An event right behind the goal would be of the copying, where an earlier run was cut off.
     const isBegunAnew = await isForgotten(target, Math.min(goal + 1, present))
-    if (isBegunAnew || isOwn) return { inOrder, source, target: present, isBegunAnew }
+    if (isBegunAnew || keepsHistory) return { inOrder, source, target: present, isBegunAnew }
   }
-  const advanced = await advanceIndex(target, goal, counts)
+  const advanced = await advanceIndex(target, goal, counts, keepsHistory)
   const index = advanced ?? (await lift(options))
-  return { inOrder, source, target: index, isBegunAnew: advanced !== undefined }
+  return { inOrder, source, target: index, isBegunAnew: advanced !== undefined && !keepsHistory }
 }
 
 /** Takes the index of a muster to `to` at least; undefined: it is none, or we may not. @throws as `moveIndex`. */
-export async function advanceIndex(target: Target, to: number, counts: Counts): Promise<number | undefined> {
+export async function advanceIndex(
+  target: Target,
+  to: number,
+  counts: Counts,
+  keepsHistory: boolean,
+): Promise<number | undefined> {
   counts.advanced += 1
   try {
-    return await target.retry.ask((signal) => target.client.advanceIndex(to, { signal }))
+    return await target.retry.ask((signal) => target.client.advanceIndex(to, { signal, keepsHistory }))
   } catch (error) {
     if (error instanceof ApiError && error.status < 500) {
       counts.advanced -= 1

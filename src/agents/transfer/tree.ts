@@ -33,6 +33,11 @@ export class PathMap {
     this.to = to
   }
 
+  /** Whether it takes all keys to where they were. */
+  get isWhole(): boolean {
+    return this.from === '/' && this.to === '/'
+  }
+
   /** Where a path of the source goes; undefined when it is not part of the subtree. */
   toTarget(path: string): string | undefined {
     return rebase(path, this.from, this.to)

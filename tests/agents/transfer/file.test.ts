@@ -124,7 +124,7 @@ test('names that POST made, and the index of the export, lie behind what comes n
   expect((await rig.client.create('/q', 'next')).node.key).toBe('/q/00000000000000001230')
 })
 
-test('a cluster whose own export is brought back keeps its history where nothing was to be written', async () => {
+test('a cluster whose own export is brought back keeps its history', async () => {
   const rig = await startTransferRig()
   const { clusterId } = await rig.client.set('/a', '1')
   const own = { list: async () => ({ ...(await treeOf('/a=1').list()), clusterId, index: 2 }) }
@@ -134,7 +134,8 @@ test('a cluster whose own export is brought back keeps its history where nothing
   const { event } = await rig.client.poll('/', { recursive: true, waitIndex: 2, pollMs: 1_000 })
   expect(event?.node.key).toBe('/a')
   await rig.client.set('/a', 'changed')
-  expect((await importInto(rig, content)).index).toMatchObject({ isBegunAnew: true })
+  expect((await importInto(rig, content)).index).toMatchObject({ isBegunAnew: false })
+  expect((await rig.client.poll('/b', { waitIndex: 2, pollMs: 1_000 })).event?.node.value).toBe('2')
 })
 
 test('a mirror of a file that could not know hidden keys leaves them alone', async () => {
@@ -168,7 +169,6 @@ test.each([
   ['a line is no node', (lines: string[]) => lines.with(1, '{"path":"a","value":"x"}'), /line 2 is no node/],
   ['a line is no object', (lines: string[]) => lines.with(1, '7'), /line 2 is no object/],
   ['a line is no JSON', (lines: string[]) => lines.with(1, '{'), /line 2 is not JSON/],
-  ['it is something else', () => ['{"some":"json"}'], /not that of a muster export/],
   ['it is empty', () => [], /it is empty/],
 ])('a damaged file is refused: %s', async (_, damage, reason) => {
   const lines = (await exported(treeOf('/a=1', '/b=2'))).trim().split('\n')
@@ -180,6 +180,16 @@ test.each([
     message: expect.stringMatching(reason),
   })
 })
+
+test.each(['{"some":"json"}\n', '{\n  "a": "1"\n}\n', 'db:\n  host: a\n'])(
+  '%j is a file for muster apply',
+  async (content) => {
+    await expect(check(content)).rejects.toMatchObject({
+      code: 'MUSTER_EXPORT_OTHER_KIND',
+      message: expect.stringContaining('muster apply'),
+    })
+  },
+)
 
 test('a file that an editor has saved is read: a byte-order mark, line ends of Windows, blank lines', async () => {
   const content = await exported(treeOf('/a=1', '/b=2'))

@@ -1,0 +1,167 @@
+/**
+ * `muster history` and `muster revert`: who changed what and when, and the way back.
+ *
+ * Owns: their words and their output. Leaves to others: finding the changes and taking them back (the member).
+ */
+import { type Command, InvalidArgumentError } from 'commander'
+import type { Difference } from '../../../src/agents/config/plan.ts'
+import type { Keys } from '../../../src/client/keys.ts'
+import type { ChangeJson } from '../../../src/client/node.ts'
+import { printable } from '../../../src/platform/printable.ts'
+import { keyPath, wholeNumber } from '../cli/connection.ts'
+import { EXIT, say } from '../cli/exit.ts'
+import { differenceLines } from './difference-text.ts'
+import { counted, print, withClient } from './run.ts'
+
+const PAGE_EVENTS_MAX = 1000
+const REMOVALS: readonly string[] = ['delete', 'compareAndDelete', 'expire']
+
+interface HistoryFlags {
+  readonly limit: number
+  readonly before?: number
+  readonly values: boolean
+  readonly json?: boolean
+}
+
+interface RevertFlags {
+  readonly dryRun?: boolean
+  readonly note?: string
+  readonly values: boolean
+}
+
+const HISTORY_HELP = `
+Newest first. Each change or transaction begins with its index, its time, its author and its note.
+
+Examples:
+  muster history /app
+  muster history /app/db/host --limit 3`
+
+const REVERT_HELP = `
+The old values are written as a new transaction, which can be taken back too. With a PATH it is the newest change at or
+below that path. A transaction is always taken back whole.
+
+Exit status: 0 done; 1 could not be done; 2 wrong words; 4 the keys have changed since, and nothing was written.
+
+Examples:
+  muster revert 42
+  muster revert /app --dry-run`
+
+/** Adds both commands. */
+export function addHistoryCommands(program: Command): void {
+  const history = program
+    .command('history')
+    .description('show who changed a key or a directory, when, and how')
+    .argument('[KEY]', 'a key or a directory', keyPath, '/')
+    .option('--limit <N>', 'how many changes or transactions', wholeNumber(1, 1_000_000), 20)
+    .option('--before <INDEX>', 'only older ones', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--no-values', 'show only the names of keys')
+    .option('--json', 'one line of JSON for each event')
+    .addHelpText('after', HISTORY_HELP)
+    .action((key: string, flags: HistoryFlags) => withClient(history, (client) => show(client, key, flags)))
+  const revert = program
+    .command('revert')
+    .description('take back a change or a transaction')
+    .argument('<INDEX|PATH>', 'an index that muster history shows, or a path', indexOrPath)
+    .option('--dry-run', 'only show what it would change')
+    .option('--note <TEXT>', 'shown in the history')
+    .option('--no-values', 'show only the names of keys')
+    .addHelpText('after', REVERT_HELP)
+    .action((what: number | string, flags: RevertFlags) =>
+      withClient(revert, (client) => takeBack(client, what, flags)),
+    )
+}
+
+function indexOrPath(text: string): number | string {
+  if (text.startsWith('/')) return keyPath(text)
+  if (/^[1-9]\d{0,15}$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('Expected an index such as 42, or a path such as /app.')
+}
+
+async function show(client: Keys, key: string, flags: HistoryFlags): Promise<number> {
+  let count = 0
+  for await (const change of changesOf(client, key, flags.before)) {
+    if (count === flags.limit) {
+      say(`there are older ones: --before ${indexOf(change.at(-1) as ChangeJson) + 1}`)
+      break
+    }
+    if (flags.json === true) print(change.toReversed().map((event) => JSON.stringify(event)))
+    else
+      print([
+        ...(count > 0 ? [''] : []),
+        headOf(change[0] as ChangeJson),
+        ...change.flatMap((event) => linesOf(event, flags.values)).map((line) => `  ${line}`),
+      ])
+    count += 1
+  }
+  if (count === 0) say(`the history has no change of ${key}`)
+  return EXIT.done
+}
+
+/** The events of one change or transaction at a time, in their order. The newest change comes first. */
+async function* changesOf(
+  client: Keys,
+  key: string,
+  from: number | undefined,
+): AsyncGenerator<readonly ChangeJson[], void, void> {
+  let change: ChangeJson[] = []
+  for (let before = from, more = true; more; ) {
+    const page = await client.history(key, { before, limit: PAGE_EVENTS_MAX, quorum: true })
+    for (const event of page.events) {
+      before = indexOf(event)
+      if (change[0] !== undefined && before < (change[0].transaction?.firstIndex ?? Number.POSITIVE_INFINITY)) {
+        yield change.reverse()
+        change = []
+      }
+      change.push(event)
+    }
+    more = page.more
+  }
+  if (change.length > 0) yield change.reverse()
+}
+
+function headOf(event: ChangeJson): string {
+  const { time, author, transaction, action } = event
+  const { firstIndex = indexOf(event), lastIndex = firstIndex, note } = transaction ?? {}
+  const parts = [
+    firstIndex === lastIndex ? `${firstIndex}` : `${firstIndex}-${lastIndex}`,
+    time?.replace(/T(.{8}).*/, ' $1 UTC') ?? 'time unknown',
+    author ?? (action === 'expire' ? 'expired' : 'author unknown'),
+    note === undefined ? undefined : `"${note}"`,
+  ]
+  return printable(parts.filter((part) => part !== undefined).join('  '))
+}
+
+function linesOf({ action, node, prevNode, removed = [] }: ChangeJson, showsValues: boolean): readonly string[] {
+  const kind = REMOVALS.includes(action) ? 'removed' : prevNode === undefined ? 'added' : 'changed'
+  const own: Difference = { key: node.key ?? '/', kind, before: prevNode?.value, after: node.value }
+  const inside = removed.map(({ key, value }): Difference => ({ key, kind, before: value, after: undefined }))
+  const [first = '', ...rest] = [own, ...inside].flatMap((one) => differenceLines(one, showsValues))
+  return [node.ttl === undefined ? first : `${first} (TTL ${node.ttl} s)`, ...rest]
+}
+
+async function takeBack(client: Keys, what: number | string, flags: RevertFlags): Promise<number> {
+  const index = typeof what === 'number' ? what : await newestIndex(client, what)
+  if (flags.dryRun === true) {
+    const changes = await client.planRevert(index)
+    for (const { action, key, value, prevValue } of changes) {
+      const kind = action === 'delete' ? 'removed' : prevValue === undefined ? 'added' : 'changed'
+      print(differenceLines({ key, kind, before: prevValue, after: value }, flags.values))
+    }
+    print([`Would make ${counted(changes.length, 'change')}.`])
+    return EXIT.done
+  }
+  const made = await client.revert(index, { note: flags.note })
+  print(made.events.flatMap((event) => linesOf(event, flags.values)))
+  print([`Took back the change at index ${index}. To have it again: muster revert ${made.index}`])
+  return EXIT.done
+}
+
+async function newestIndex(client: Keys, path: string): Promise<number> {
+  const [event] = (await client.history(path, { limit: 1, quorum: true })).events
+  if (event === undefined) throw new RangeError(`the history has no change of ${path}`)
+  return indexOf(event)
+}
+
+function indexOf({ node }: ChangeJson): number {
+  return node.modifiedIndex ?? 0
+}

@@ -1,0 +1,82 @@
+/**
+ * Writes a plan as one transaction, unless somebody has changed the prefix since it was compared.
+ *
+ * Owns: that condition, and finding out what became of a transaction whose answer was lost. Sending it again is safe, because the condition
+ * holds at most once.
+ */
+import { ErrorCode, TRANSACTION_LIMITS } from '../../api.ts'
+import { type TxnChange, type TxnCondition, TxnError } from '../../client/changes.ts'
+import { ClientError } from '../../client/errors.ts'
+import type { Keys } from '../../client/keys.ts'
+import { backoffMs, pause } from '../../platform/backoff.ts'
+import { ConfigError } from './errors.ts'
+import { type Plan, planApply } from './plan.ts'
+import type { Wanted } from './source.ts'
+import { readStored, type Stored } from './stored.ts'
+
+/** After so many answers that say nothing of its fate, the last is handed on. */
+const ATTEMPTS_MAX = 5
+const PAUSE_MS = { min: 200, max: 2_000 } as const
+
+type Client = Pick<Keys, 'get' | 'txn'>
+
+export interface Comparison {
+  readonly wanted: Wanted
+  readonly stored: Stored
+  readonly prune: boolean
+  readonly plan: Plan
+}
+
+/** @throws ConfigError; ClientError. */
+export async function compare(client: Client, wanted: Wanted, prune: boolean): Promise<Comparison> {
+  const stored = await readStored(client, wanted.prefix, wanted.keys.keys())
+  return { wanted, stored, prune, plan: planApply(wanted, stored, prune) }
+}
+
+/** @returns the index of its last change; undefined: the answer was lost, and the store is what the file says. @throws ConfigError; ClientError. */
+export async function apply(client: Client, comparison: Comparison, note: string): Promise<number | undefined> {
+  const { wanted, prune, plan } = comparison
+  if (plan.changes.length > TRANSACTION_LIMITS.changesMax) {
+    const problem = `${plan.changes.length} changes are more than the ${TRANSACTION_LIMITS.changesMax} of one transaction`
+    throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; apply it in parts, or use muster import`)
+  }
+  const conditions = conditionsOf(comparison)
+  let emptied = plan.emptied.slice(0, TRANSACTION_LIMITS.changesMax - plan.changes.length)
+  for (let lost = 0; ; ) {
+    const changes = [...plan.changes, ...emptied.map((key): TxnChange => ({ action: 'delete', key, dir: true }))]
+    try {
+      return (await client.txn({ conditions, changes, note })).index
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error
+      if (error instanceof TxnError && error.part === 'condition') {
+        if (lost > 0 && (await compare(client, wanted, prune)).plan.changes.length === 0) return undefined
+        const outcome =
+          lost > 0
+            ? 'An earlier attempt got no answer: look at muster history'
+            : 'Nothing was written; run the command again'
+        throw new ConfigError(
+          'MUSTER_CONFIG_CHANGED',
+          `somebody has changed ${wanted.prefix} since it was compared. ${outcome}`,
+        )
+      }
+      const occupied =
+        error instanceof TxnError && error.code === ErrorCode.directoryNotEmpty
+          ? emptied[error.position - plan.changes.length]
+          : undefined
+      if (occupied !== undefined) emptied = emptied.filter((key) => !`${occupied}/`.startsWith(`${key}/`))
+      else if (error.definite || ++lost === ATTEMPTS_MAX) throw error
+      else await pause(backoffMs(lost, PAUSE_MS.max, PAUSE_MS.min))
+    }
+  }
+}
+
+/** Something is always being written somewhere below the root. There only the directories that the plan touches are guarded. */
+function conditionsOf({ wanted, stored, plan }: Comparison): readonly TxnCondition[] {
+  const unchanged = (key: string, exists: boolean): TxnCondition =>
+    exists ? { key, unchangedSince: stored.index } : { key, prevExist: false }
+  const tops = new Set(plan.changes.map(({ key }) => `/${key.split('/')[1]}`))
+  const existing = [...tops].filter((key) => stored.keys.has(key))
+  if (wanted.prefix !== '/' || existing.length > TRANSACTION_LIMITS.unchangedMax)
+    return [unchanged(wanted.prefix, stored.exists)]
+  return [...tops].map((key) => unchanged(key, stored.keys.has(key)))
+}

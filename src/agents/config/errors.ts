@@ -1,0 +1,21 @@
+/** What keeps a file from being applied, beside the errors of the client. */
+import { CodedError } from '../../platform/coded-error.ts'
+
+export type ConfigErrorCode =
+  /** The file cannot be read, or something in it has no clear meaning. */
+  | 'MUSTER_CONFIG_FILE'
+  /** The file does not fit what the store holds, or the difference is too large for one transaction. */
+  | 'MUSTER_CONFIG_MISFIT'
+  /** Somebody changed the prefix after it was compared. */
+  | 'MUSTER_CONFIG_CHANGED'
+
+export class ConfigError extends CodedError<ConfigErrorCode> {
+  override readonly name = 'ConfigError'
+}
+
+/** Something at a line of a file, whose name the caller adds. */
+export class LineError extends Error {
+  constructor(line: number | undefined, problem: string) {
+    super(line === undefined ? problem : `line ${line}: ${problem}`)
+  }
+}

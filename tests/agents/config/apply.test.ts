@@ -1,0 +1,148 @@
+/** A file becomes one transaction of what differs; and an export, applied, changes nothing. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { apply, compare } from '../../../src/agents/config/apply.ts'
+import type { Entries } from '../../../src/agents/config/entries.ts'
+import { type Format, readKeys } from '../../../src/agents/config/source.ts'
+import { readStored } from '../../../src/agents/config/stored.ts'
+import { WRITTEN_FORMATS, writeKeys } from '../../../src/agents/config/write.ts'
+import { ClientError } from '../../../src/client/errors.ts'
+import type { Keys } from '../../../src/client/keys.ts'
+import { sets, startChanges } from '../../support/changes-rig.ts'
+
+function wanted(text: string, format: Format = 'yaml', prefix = '/app') {
+  const all = [...(readKeys(text, format) as Entries).all]
+  return { prefix, keys: new Map(all.map(([path, entry]) => [(prefix === '/' ? '' : prefix) + path, entry])) }
+}
+
+const put = async (client: Keys, text: string, prune = false) =>
+  apply(client, await compare(client, wanted(text), prune), 'note')
+
+test('only what differs is written, and keys that the file lacks stay', async () => {
+  const { client, stored } = await startChanges()
+  await put(client, 'a: 1\n_b: 2\nc: {d: 3}\ne: {}')
+  const { plan } = await compare(client, wanted('a: 1\n_b: 2\nc: {f: 4}'), false)
+  expect(plan).toMatchObject({ changes: [{ key: '/app/c/f', value: '4' }], extraCount: 1 })
+  await put(client, 'a: 5')
+  expect(stored()).toEqual({
+    '/app': null,
+    '/app/a': '5',
+    '/app/_b': '2',
+    '/app/c': null,
+    '/app/c/d': '3',
+    '/app/e': null,
+  })
+})
+
+test('pruning removes the others with their directories, but no key that is hidden or has a TTL', async () => {
+  const { client, stored } = await startChanges()
+  await client.txn({
+    changes: sets({
+      '/app/a': '1',
+      '/app/old/deep/x': '1',
+      '/app/half/sub/x': '1',
+      '/app/half/sub/_h': '1',
+      '/beside': '1',
+    }),
+  })
+  await client.set('/app/lease', 'up', { ttl: 60 })
+  await put(client, 'a: 1', true)
+  expect(Object.keys(stored()).sort()).toEqual([
+    '/app',
+    '/app/a',
+    '/app/half',
+    '/app/half/sub',
+    '/app/half/sub/_h',
+    '/app/lease',
+    '/beside',
+  ])
+  expect((await compare(client, wanted('a: 1'), true)).plan.changes).toEqual([])
+})
+
+test('an empty file prunes nothing', async () => {
+  const { client, stored } = await startChanges()
+  await put(client, 'a: 1')
+  await expect(put(client, '# nothing', true)).rejects.toThrow('the file has no keys')
+  expect(stored()).toEqual({ '/app': null, '/app/a': '1' })
+})
+
+test('a value and a directory take the place of each other only when pruning', async () => {
+  const { client, stored } = await startChanges()
+  await put(client, 'a: 1\nb: {c: {d: 2}}')
+  await expect(put(client, 'a: {x: 1}')).rejects.toThrow('/app/a is a value in the store and a directory in the file')
+  await put(client, 'a: {x: 1}\nb: 2', true)
+  expect(stored()).toEqual({ '/app': null, '/app/a': null, '/app/a/x': '1', '/app/b': '2' })
+})
+
+test.for(['set', 'delete', 'first'] as const)('nothing is written after a %s by somebody else', async (what) => {
+  const { client, stored } = await startChanges()
+  if (what !== 'first') await put(client, 'a: 1\nb: 1')
+  const comparison = await compare(client, wanted('a: 2'), false)
+  await (what === 'delete' ? client.delete('/app/b') : client.set('/app/c', '1'))
+  const before = stored()
+  await expect(apply(client, comparison, '')).rejects.toMatchObject({ code: 'MUSTER_CONFIG_CHANGED' })
+  expect(stored()).toEqual(before)
+})
+
+test("writes beside the prefix are in nobody's way, also at the root", async () => {
+  const { client, stored } = await startChanges()
+  const comparison = await compare(client, wanted('a: {b: 1}', 'yaml', '/'), false)
+  await client.set('/services/x', 'up')
+  await apply(client, comparison, '')
+  expect(stored()['/a/b']).toBe('1')
+})
+
+test.for([true, false])('an answer is lost, and the transaction was made: %s. It is made once', async (isMade) => {
+  const { client } = await startChanges()
+  let isFirst = true
+  const txn: Keys['txn'] = async (...words) => {
+    if (!isFirst) return client.txn(...words)
+    isFirst = false
+    if (isMade) await client.txn(...words)
+    throw new ClientError('MUSTER_CLIENT_TIMEOUT', 'no answer', { definite: false, retriable: true })
+  }
+  await apply({ get: client.get.bind(client), txn }, await compare(client, wanted('a: 1'), false), '')
+  expect((await client.history('/app')).events).toHaveLength(1)
+})
+
+test('an export of any keys, in any format, changes nothing when it is applied', async () => {
+  const { client } = await startChanges()
+  const odd = [
+    '01234',
+    'no',
+    'null',
+    '<<',
+    '1.10',
+    ' a ',
+    'a\r\nb',
+    '\n',
+    'a\n  b\n\n',
+    '\t',
+    '#',
+    '\ufeff',
+    '\u2028',
+    '\0',
+    'value',
+    'ttl',
+    'action',
+    '"',
+    "'''",
+  ]
+  const text = fc.oneof(fc.constantFrom(...odd), fc.string({ unit: 'binary', maxLength: 6 }))
+  const name = text.filter((one) => /^[^_/][^/]*$/.test(one) && !/^\.\.?$/.test(one))
+  const key = fc.array(name, { minLength: 1, maxLength: 3 }).map((names) => `/app/${names.join('/')}`)
+  const property = fc.asyncProperty(fc.array(fc.tuple(key, fc.option(text)), { maxLength: 5 }), async (keys) => {
+    await client.delete('/app', { recursive: true }).catch(() => {})
+    await client.set('/app/lease', 'up', { ttl: 60 })
+    for (const [path, value] of keys) {
+      await client
+        .txn({ changes: [{ action: 'set', key: path, ...(value === null ? { dir: true } : { value }) }] })
+        .catch(() => {})
+    }
+    for (const format of WRITTEN_FORMATS) {
+      const file = writeKeys('/app', await readStored(client, '/app'), format)
+      expect((await compare(client, wanted(file, format), true)).plan.changes).toEqual([])
+    }
+  })
+  await fc.assert(property, { numRuns: 100 })
+})
