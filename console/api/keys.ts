@@ -22,6 +22,10 @@ export interface KeyEvent {
   readonly action: string
   readonly node: Node
   readonly prevNode?: Node
+  /** The fields from here on come only from a muster after 1.0.0. */
+  readonly time?: string
+  readonly author?: string
+  readonly transaction?: { readonly firstIndex: number; readonly lastIndex: number; readonly note?: string }
 }
 
 /** A path of the API for a key: its names are escaped, its slashes are not. */
@@ -85,13 +89,13 @@ export async function follow(cluster: Cluster, path: string, options: FollowOpti
     }
     document.addEventListener('visibilitychange', leave)
     try {
-      const response = await openWatch(cluster, path, next, AbortSignal.any([signal, sight.signal]))
+      const response = await openEvents(cluster, path, next, AbortSignal.any([signal, sight.signal]))
       next ??= Number(response.headers.get('X-Etcd-Index')) + 1
       onConnection?.(true)
       for await (const line of lines(response)) {
-        const event = JSON.parse(line) as KeyEvent
-        next = event.node.modifiedIndex + 1
-        onEvent(event)
+        const told = JSON.parse(line) as KeyEvent | { readonly index: number; readonly events: readonly KeyEvent[] }
+        for (const event of 'events' in told ? told.events : [told]) onEvent(event)
+        next = Math.max(next, ('events' in told ? told.index : told.node.modifiedIndex) + 1)
       }
     } catch (error) {
       if (signal.aborted) return
@@ -165,6 +169,27 @@ async function openPast(
       if (!known || Number(known[1]) <= first) throw error
       first = Number(known[1])
     }
+  }
+}
+
+/** The clusters that have answered that they have no stream of muster's. */
+const WITHOUT_EVENTS = new Set<string>()
+
+/** muster's stream, whose lines hold many events and move on also while nothing happens here; or else that of the v2 API. */
+async function openEvents(
+  cluster: Cluster,
+  key: string,
+  from: number | undefined,
+  signal: AbortSignal,
+): Promise<Response> {
+  if (WITHOUT_EVENTS.has(cluster.base)) return openWatch(cluster, key, from, signal)
+  try {
+    const query = new URLSearchParams({ key, recursive: 'true', waitIndex: `${from ?? 0}` })
+    return await open(cluster, `muster/v1/events?${query}`, { signal })
+  } catch (error) {
+    if (!(error instanceof ApiError && error.code === 0 && error.status === 404)) throw error
+    WITHOUT_EVENTS.add(cluster.base)
+    return openWatch(cluster, key, from, signal)
   }
 }
 

@@ -1,6 +1,6 @@
 /** What can be done with keys on their page: make, move, delete, search, look back, take out and bring in. */
 import { text } from 'node:stream/consumers'
-import type { Locator, Page } from 'playwright-core'
+import type { Locator, Page, Route } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { openConsole } from '../support/browser.ts'
 import { clusterOfFile } from '../support/cluster.ts'
@@ -79,9 +79,28 @@ test('a key moves with its value', async () => {
   expect(await storedBelow('/move-key')).toEqual({ taken: 'other', 'deep/to': 'value' })
 })
 
-test('a directory moves, and what changes meanwhile stays where it was too', async () => {
+test('a directory moves in one transaction, with what changed meanwhile', async () => {
+  for (const name of ['a', 'b', '_hidden/d']) await put(`/at-once/from/${name}`, name)
+  const page = await openKey('/at-once/from')
+  const meanwhile = async (route: Route): Promise<void> => {
+    await put('/at-once/from/b', 'newer')
+    await route.continue()
+  }
+  await page.route(/\/v1\/txn/, meanwhile, { times: 1 })
+  await press(page, 'Move…')
+  await page.getByLabel('New path').fill('/at-once/to')
+  await press(page, 'Move')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  expect(await storedBelow('/at-once')).toEqual({ 'to/a': 'a', 'to/b': 'newer' })
+  expect(await storedBelow('/at-once/to/_hidden')).toEqual({ d: '_hidden/d' })
+  const history = await fetch(`${cluster().urls[0]}/muster/v1/history?key=/at-once&limit=1`)
+  expect(await history.text()).toContain('"note":"move /at-once/from to /at-once/to"')
+})
+
+test('without transactions a directory moves in steps, and what changes meanwhile stays where it was too', async () => {
   for (const name of ['a', 'b', 'deep/c', 'deep/_hidden/d']) await put(`/move/from/${name}`, name)
   const page = await openKey('/move/from')
+  await page.route(/\/v1\/txn/, (route) => route.fulfill({ status: 404, body: '404 page not found\n' }))
   // Once the copy is there and before the old one is deleted, somebody writes to the old one.
   await page.route(
     (url) => url.pathname === '/v2/keys/move/from/b',
@@ -182,6 +201,35 @@ test('the changes of a key lead back to an earlier value', async () => {
   await press(page, 'Save')
   await page.getByRole('textbox', { name: 'Value', exact: true }).getByText('the quick fox').waitFor()
   expect(await storedBelow('/past')).toEqual({ key: 'the quick fox' })
+})
+
+test('a transaction shows its author and note, and is taken back whole unless somebody has changed it', async () => {
+  await put('/undo/size', '50')
+  await put('/undo/host', 'db1')
+  const changes = [
+    { action: 'set', key: '/undo/size', value: '80' },
+    { action: 'set', key: '/undo/host', value: 'db2' },
+  ]
+  await fetch(`${cluster().urls[0]}/muster/v1/txn`, { method: 'POST', body: JSON.stringify({ changes, note: 'grow' }) })
+  const page = await openKey('/undo')
+  await press(page, 'Changes')
+  const listed = page.getByRole('region', { name: 'Changes' })
+  const grown = listed.getByRole('listitem').filter({ hasText: 'grow' })
+  await grown.getByText('127.0.0.1').waitFor()
+  await listed.getByText('50 → 80').waitFor()
+
+  await put('/undo/host', 'db3')
+  await press(grown, 'Take back…')
+  const dialog = page.getByRole('dialog')
+  await dialog.getByText(/Nothing was written: \/undo\/host has been changed since by 127\.0\.0\.1/).waitFor()
+  await press(dialog, 'Cancel')
+
+  await put('/undo/host', 'db2')
+  await press(grown, 'Take back…')
+  await dialog.getByText('80 → 50').waitFor()
+  await press(dialog, 'Take back')
+  await listed.getByText(/revert of \d+ to \d+/).waitFor()
+  expect(await storedBelow('/undo')).toEqual({ size: '50', host: 'db1' })
 })
 
 test('a deleted key comes back from the changes of its directory', async () => {

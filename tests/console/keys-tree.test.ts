@@ -125,7 +125,7 @@ test('a tab that nobody sees holds no connection, and catches up when it is look
     page.evaluate(`
       Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true })
       document.dispatchEvent(new Event('visibilitychange'))`)
-  const isLetGo = page.waitForEvent('requestfailed', (one) => one.url().includes('wait=true'))
+  const isLetGo = page.waitForEvent('requestfailed', (one) => one.url().includes('/v1/events'))
   await turn(true)
   await isLetGo
   await put('/unseen/second', '2')
@@ -139,14 +139,14 @@ test('after more changes than the server remembers the tree is right again', asy
   await item(page, 'old').waitFor()
   const { client, urls, members } = cluster()
   // The member ends, and with it the watch. The next one gets no answer before it is too late.
-  await page.route(/wait=true/, (route) => route.abort())
+  await page.route(/\/v1\/events/, (route) => route.abort())
   await members[0]?.kill()
   await cluster().start()
   await page.getByText('The connection is lost.').waitFor()
   await client.delete(urls[0] ?? '', '/gap/old')
   await put('/gap/new', '1')
   for (let at = 0; at < 1200; at += 1) await put('/noise', `${at}`)
-  await page.unroute(/wait=true/)
+  await page.unroute(/\/v1\/events/)
   await item(page, 'new').waitFor()
   expect(await item(page, 'old').count()).toBe(0)
   await put('/gap/newer', '1')

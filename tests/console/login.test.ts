@@ -66,7 +66,7 @@ test('a watch that needs a login waits for it, and then misses nothing', async (
   const { url } = await startWithUsers(ROOT_PASSWORD, AL_PASSWORD)
   const page = await openConsole(url, '#/live')
   await page.getByRole('dialog').waitFor()
-  const following = page.waitForResponse((response) => response.url().includes('wait=true') && response.ok())
+  const following = page.waitForResponse((response) => response.url().includes('/v1/events') && response.ok())
   await logIn(page, 'root', ROOT_PASSWORD)
   await following
   await ask(url, 'PUT', '/v2/keys/seen', `root:${ROOT_PASSWORD}`, { value: '1' })

@@ -1,21 +1,21 @@
 /**
  * What happened to a key, or below a directory, as far back as the server remembers; newest first.
  *
- * Owns: how much of it is kept and shown. Leaves to others: asking for it (`tellPast`), what comes from now on (session.ts).
+ * Owns: how it is shown. Leaves to others: asking for it (past.ts).
  */
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
-import { type KeyEvent, tellPast } from '../../api/keys.ts'
+import type { KeyEvent } from '../../api/keys.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf, isReadOnly } from '../../state.ts'
 import { Difference } from './differences.tsx'
 import { isRemoval } from './levels.ts'
 import { messageOf } from './messages.ts'
+import { followPast, KEPT_MAX, type Past } from './past.ts'
 import { isBelow, namesOf } from './paths.ts'
+import { RevertDialog } from './revert-dialog.tsx'
 import type { KeysSession } from './session.ts'
 
-/** The newest so many changes are kept. */
-const KEPT_MAX = 1000
 /** Shown at first, and more with each press of the button. */
 const PAGE = 30
 
@@ -29,77 +29,62 @@ const WORDS: Readonly<Record<string, string>> = {
   expire: 'expired',
 }
 
+const MOMENT = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
+
 export function Changes({ session, path }: { readonly session: KeysSession; readonly path: string }) {
-  const events = useSignal<readonly KeyEvent[]>([])
-  const count = useSignal(0)
-  const first = useSignal<number | undefined>(undefined)
+  const past = useSignal<Past | undefined>(undefined)
   const problem = useSignal('')
   const shown = useSignal(PAGE)
+  const takenBack = useSignal<number | undefined>(undefined)
   useEffect(() => {
     const end = new AbortController()
-    const past: KeyEvent[] = []
-    const meanwhile: KeyEvent[] = []
-    let heard = 0
-    const add = (to: KeyEvent[], event: KeyEvent): void => {
-      heard += 1
-      to.push(event)
-      // Half at a time: taking one off the front of a long list costs as much as taking many.
-      if (to.length > 2 * KEPT_MAX) to.splice(0, KEPT_MAX)
-    }
-    const show = (): void => {
-      count.value = heard
-      events.value = newestFirst([...past, ...meanwhile])
-    }
-    const unlisten = session.listen((event) => {
-      const { key } = event.node
-      if (key !== path && !isBelow(path, key) && !(isRemoval(event) && isBelow(key, path))) return
-      add(meanwhile, event)
-      if (first.value !== undefined) show()
+    followPast(session, path, end.signal, (now) => {
+      past.value = now
+    }).catch((error: unknown) => {
+      if (!end.signal.aborted) problem.value = messageOf(error)
     })
-    const opened = session.opened.value
-    const node = opened.kind === 'there' ? opened.node : undefined
-    const last = node?.dir === true ? undefined : node?.modifiedIndex
-    const watched = node?.dir === true && path !== '/' ? `${path}/` : path
-    tellPast(session.cluster, watched, end.signal, (event) => add(past, event), last).then(
-      (from) => {
-        show()
-        first.value = from
-      },
-      (error: unknown) => {
-        if (!end.signal.aborted) problem.value = messageOf(error)
-      },
-    )
-    return () => {
-      end.abort()
-      unlisten()
-    }
+    return () => end.abort()
   }, [])
   if (problem.value !== '') return <Notice kind="bad">{problem.value}</Notice>
-  if (first.value === undefined) return <p class="quiet">Reading what the server remembers…</p>
+  if (past.value === undefined) return <p class="quiet">Reading what the server remembers…</p>
+  const { events, isCut, first } = past.value
+  const takeBack = (index: number | undefined) => () => {
+    takenBack.value = index
+  }
   /** Keys that something happened to since, and directories that went with all that was in them. */
   const later = new Set<string>()
   const gone: string[] = []
   return (
     <section aria-label="Changes" class="changes">
       <p class="quiet">
-        The server remembers changes since index {first.value.toLocaleString('en')}.
-        {events.value.length === 0 && ' Nothing happened here since then.'}
-        {count.value > KEPT_MAX && ` The newest ${KEPT_MAX.toLocaleString('en')} are here.`}
+        {first !== undefined && `The server remembers changes since index ${first.toLocaleString('en')}.`}
+        {events.length === 0 &&
+          (first === undefined ? 'The server remembers no change here.' : ' Nothing happened here since then.')}
+        {isCut && ` The newest ${KEPT_MAX.toLocaleString('en')} are here.`}
       </p>
       <ol>
-        {events.value.slice(0, shown.value).map((event) => {
+        {events.slice(0, shown.value).map((event, at) => {
           const { key } = event.node
           const isNewest = !later.has(key) && !gone.some((directory) => isBelow(directory, key))
           later.add(key)
           if (isRemoval(event) && event.prevNode?.dir === true) gone.push(key)
+          const { transaction } = event
+          const goesOn = transaction !== undefined && events[at - 1]?.transaction?.firstIndex === transaction.firstIndex
+          const canTakeBack = first === undefined && !isReadOnly.value
           return (
-            <li key={event.node.modifiedIndex}>
+            <li key={event.node.modifiedIndex} class={goesOn ? 'goes-on' : undefined}>
+              {!goesOn && (
+                <Byline event={event} onTakeBack={canTakeBack ? takeBack(event.node.modifiedIndex) : undefined} />
+              )}
               <Change session={session} path={path} event={event} isNewest={isNewest} />
             </li>
           )
         })}
       </ol>
-      {events.value.length > shown.value && (
+      {takenBack.value !== undefined && (
+        <RevertDialog cluster={session.cluster} index={takenBack.value} onClose={takeBack(undefined)} />
+      )}
+      {events.length > shown.value && (
         <button
           type="button"
           onClick={() => {
@@ -110,6 +95,24 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
         </button>
       )}
     </section>
+  )
+}
+
+/** Stands once above the events of a transaction. */
+function Byline({ event, onTakeBack }: { readonly event: KeyEvent; readonly onTakeBack: (() => void) | undefined }) {
+  const { time, author, transaction } = event
+  if (time === undefined) return null
+  return (
+    <div class="bar byline">
+      {author !== undefined && <strong>{author}</strong>}
+      <time dateTime={time}>{MOMENT.format(Date.parse(time))}</time>
+      {transaction?.note !== undefined && <q>{transaction.note}</q>}
+      {onTakeBack !== undefined && author !== undefined && (
+        <button type="button" onClick={onTakeBack}>
+          Take back…
+        </button>
+      )}
+    </div>
   )
 }
 
@@ -159,9 +162,4 @@ async function bringBack(session: KeysSession, key: string, text: string): Promi
   session.view.value = 'value'
   session.setDraft(key, { text, base: opened.kind === 'there' ? opened.node.modifiedIndex : undefined })
   location.hash = hrefOf('keys', namesOf(key))
-}
-
-function newestFirst(events: readonly KeyEvent[]): readonly KeyEvent[] {
-  const byIndex = new Map(events.map((event) => [event.node.modifiedIndex, event]))
-  return [...byIndex.values()].sort((a, b) => b.node.modifiedIndex - a.node.modifiedIndex).slice(0, KEPT_MAX)
 }

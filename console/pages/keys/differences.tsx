@@ -1,4 +1,4 @@
-/** What changed between two values: what went is struck out, what came is marked, and long stretches of the same are left out. */
+/** What changed between two values, by line or by word: what went is struck out, what came is marked, and long stretches of the same are left out. */
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 
@@ -8,8 +8,12 @@ const AROUND = 40
 const COMPARED_MAX = 100_000
 /** Pieces of one difference that are shown. */
 const PIECES_MAX = 60
+/** Values that differ in more words or lines are shown whole. */
+const EDITS_MAX = 1000
 
 type Piece = readonly ['same' | 'gone' | 'new' | 'left-out', string]
+
+const BECAME: Piece = ['left-out', ' → ']
 
 export function Difference({ before, now }: { readonly before: string; readonly now: string }) {
   const pieces = useSignal<readonly Piece[]>([])
@@ -53,20 +57,25 @@ export function Difference({ before, now }: { readonly before: string; readonly 
 async function piecesOf(before: string, now: string): Promise<readonly Piece[]> {
   if (before === '') return [['new', now]]
   if (now === '') return [['gone', before]]
-  const { presentableDiff } = await import('@codemirror/merge')
-  const pieces: Piece[] = []
-  let at = 0
-  const same = (to: number, isFirst: boolean, isLast: boolean): void => {
-    const head = isFirst ? 0 : AROUND
-    const tail = isLast ? 0 : AROUND
-    if (to - at <= head + tail + 1) pieces.push(['same', now.slice(at, to)])
-    else pieces.push(['same', now.slice(at, at + head)], ['left-out', ' … '], ['same', now.slice(to - tail, to)])
-  }
-  for (const { fromA, toA, fromB, toB } of presentableDiff(before, now, { scanLimit: 2000 })) {
-    same(fromB, at === 0, false)
-    pieces.push(['gone', before.slice(fromA, toA)], ['new', now.slice(fromB, toB)])
-    at = toB
-  }
-  same(now.length, false, true)
-  return pieces.filter(([, text]) => text !== '')
+  const { diffLines, diffWordsWithSpace } = await import('diff')
+  const options = { maxEditLength: EDITS_MAX }
+  const isText = before.trimEnd().includes('\n') || now.trimEnd().includes('\n')
+  const parts = isText ? diffLines(before, now, options) : diffWordsWithSpace(before, now, options)
+  if (parts === undefined) return [['gone', before], BECAME, ['new', now]]
+  return parts.flatMap(({ added, removed, value }, at): readonly Piece[] => {
+    if (removed) return [['gone', value]]
+    // Side by side, 50 and 80 would read as one number.
+    if (added)
+      return parts[at - 1]?.removed === true && !parts[at - 1]?.value.endsWith('\n')
+        ? [isText ? ['same', '\n'] : BECAME, ['new', value]]
+        : [['new', value]]
+    const head = at === 0 ? 0 : AROUND
+    const tail = at === parts.length - 1 ? 0 : AROUND
+    if (value.length <= head + tail + 1) return [['same', value]]
+    return [
+      ['same', value.slice(0, head)],
+      ['left-out', ' … '],
+      ['same', value.slice(value.length - tail)],
+    ]
+  })
 }

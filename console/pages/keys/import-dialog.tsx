@@ -5,7 +5,7 @@ import { Notice } from '../../parts/notice.tsx'
 import { messageOf } from './messages.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
-import { type Imported, importLines, type Line, readFile } from './transfer.ts'
+import { type Imported, importLines, type Line, NothingWritten, readFile } from './transfer.ts'
 
 export interface ImportProps {
   readonly session: KeysSession
@@ -37,7 +37,8 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
     try {
       outcome.value = await importLines(session.cluster, lines.value, replaces)
     } catch (error) {
-      problem.value = `${messageOf(error)} Keys before this one are written; you can import the same file again.`
+      const outcome = error instanceof NothingWritten ? 'Nothing was written' : 'Some keys may be written'
+      problem.value = `${messageOf(error)} ${outcome}; you can import the same file again.`
     } finally {
       isBusy.value = false
     }

@@ -75,7 +75,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
           <input name="to" defaultValue={node.key} required autofocus autocomplete="off" spellcheck={false} />
         </label>
         <p class="quiet">
-          It is written at the new path first. Then the old one is deleted, unless somebody changed it.
+          On muster it moves in one step. On etcd, or if it is large or busy, it is copied first and then deleted.
         </p>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
         {done.value !== undefined && <progress value={done.value} aria-label="Moved so far" />}

@@ -1,8 +1,9 @@
 /**
- * Moving a key or a directory, which the API cannot do in one step.
+ * Moving a key or a directory: as one transaction where that can be had.
  *
- * Owns: the order that loses nothing: write all, look again, and only then delete what did not change meanwhile.
+ * Owns: that transaction, and for other servers the order that loses nothing: write all, look again, and only then delete what did not change meanwhile.
  */
+import { type Change, transact } from '../../api/changes.ts'
 import type { Cluster } from '../../api/http.ts'
 import { deleteKey, getKey, type Node, putKey } from '../../api/keys.ts'
 import { inParallel } from './in-parallel.ts'
@@ -12,6 +13,9 @@ import { deleteUnchanged } from './write.ts'
 
 /** Nodes that are moved at a time: each costs three requests of this page. */
 export const MOVED_MAX = 20_000
+/** A directory that has changed so often between reading and moving is moved in steps. */
+const ATTEMPTS_MAX = 3
+
 export interface Moved {
   readonly count: number
   /** Old paths that are still there, since somebody changed them while they were moved. */
@@ -20,6 +24,48 @@ export interface Moved {
 
 /** @param onProgress Told the part that is done, from 0 to 1. @throws ApiError when the target exists, before anything was written. */
 export async function move(
+  cluster: Cluster,
+  from: Node,
+  to: string,
+  onProgress: (done: number) => void,
+): Promise<Moved> {
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const count = await moveAtOnce(cluster, from.key, to).catch((error: unknown) => {
+      if (codeOf(error) === Code.compareFailed) return 'changed'
+      if (codeOf(error) === Code.notEmpty) return undefined
+      throw error
+    })
+    if (typeof count === 'number') return { count, kept: [] }
+    if (count === undefined) break
+  }
+  return moveInSteps(cluster, from, to, onProgress)
+}
+
+/** @returns how many nodes it moved; undefined: it cannot be one transaction. @throws ApiError 108 where hidden keys are in the way. */
+async function moveAtOnce(cluster: Cluster, from: string, to: string): Promise<number | undefined> {
+  const { node, index } = await getKey(cluster, `${from}/`)
+  const { nodes, hasHidden } = node.dir === true ? await readSubtree(cluster, from) : { nodes: [], hasHidden: false }
+  const all = [node, ...nodes]
+  const sets = all.map(({ key, dir, value, ttl }): Change => {
+    const content = dir === true ? { dir } : { value: value ?? '' }
+    return {
+      action: 'set',
+      key: to + key.slice(from.length),
+      ...content,
+      ttl: ttl === undefined ? undefined : Math.max(1, ttl),
+      prevExist: false,
+    }
+  })
+  // Keys that this user cannot list must not go unseen.
+  const deletes: readonly Change[] = hasHidden
+    ? [{ action: 'delete', key: from, recursive: true }]
+    : all.toReversed().map(({ key, dir }) => ({ action: 'delete', key, dir: dir === true }))
+  const condition =
+    node.dir === true ? { key: from, unchangedSince: index } : { key: from, prevIndex: node.modifiedIndex }
+  return (await transact(cluster, [condition], [...sets, ...deletes], `move ${from} to ${to}`)) ? all.length : undefined
+}
+
+async function moveInSteps(
   cluster: Cluster,
   from: Node,
   to: string,

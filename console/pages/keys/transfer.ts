@@ -4,10 +4,11 @@
  * Owns: the form of that file, which people can read and write: names below the directory and their values. A key that expires is
  * `{ "value": …, "ttl": … }`, an empty directory a name with a slash at its end and `null`.
  */
+import { type Change, transact } from '../../api/changes.ts'
 import type { Cluster } from '../../api/http.ts'
 import { type Node, putKey } from '../../api/keys.ts'
 import { inParallel } from './in-parallel.ts'
-import { Code, codeOf } from './messages.ts'
+import { Code, codeOf, messageOf } from './messages.ts'
 import { faultOf, isBelow, namesOf, pathOf } from './paths.ts'
 import { findKey, writeValue } from './write.ts'
 
@@ -56,6 +57,45 @@ export function readFile(directory: string, text: string): readonly Line[] {
 
 /** @param replaces Whether values that differ are written over, as they are at that moment. */
 export async function importLines(cluster: Cluster, lines: readonly Line[], replaces: boolean): Promise<Imported> {
+  return (await importAtOnce(cluster, lines, replaces)) ?? importInSteps(cluster, lines, replaces)
+}
+
+/** Undefined: it cannot be one transaction here, and nothing was written. */
+async function importAtOnce(
+  cluster: Cluster,
+  lines: readonly Line[],
+  replaces: boolean,
+): Promise<Imported | undefined> {
+  const changes: Change[] = []
+  const kept: string[] = []
+  await inParallel(lines, async ({ key, value, ttl }) => {
+    const now = await findKey(cluster, key)
+    const content = {
+      action: 'set',
+      key,
+      ...(value === undefined ? { dir: true } : { value }),
+      ttl: ttl === undefined ? undefined : Math.max(1, ttl),
+    } as const
+    if (now === undefined) changes.push({ ...content, prevExist: false })
+    else if (value === undefined || now.value === value) return
+    else if (replaces && now.value !== undefined) changes.push({ ...content, prevIndex: now.modifiedIndex })
+    else kept.push(key)
+  })
+  const outcome = { written: changes.length, same: lines.length - changes.length - kept.length, kept }
+  // Directories before what is in them.
+  changes.sort((a, b) => (a.key < b.key ? -1 : 1))
+  try {
+    return changes.length === 0 || (await transact(cluster, [], changes, 'import')) ? outcome : undefined
+  } catch (error) {
+    if (codeOf(error) === 0 || codeOf(error) >= 300) throw error
+    throw new NothingWritten(messageOf(error))
+  }
+}
+
+/** An import failed as a whole. */
+export class NothingWritten extends Error {}
+
+async function importInSteps(cluster: Cluster, lines: readonly Line[], replaces: boolean): Promise<Imported> {
   let written = 0
   let same = 0
   const kept: string[] = []

@@ -28,6 +28,12 @@ export function Detail({ event, ms, onClose }: DetailProps) {
         </dd>
         <dt>When</dt>
         <dd>{ms === undefined ? 'before this page was opened' : MOMENT.format(ms)}</dd>
+        {event.author !== undefined && (
+          <>
+            <dt>Who</dt>
+            <dd>{event.author}</dd>
+          </>
+        )}
         <dt>Index</dt>
         <dd>{node.modifiedIndex}</dd>
       </dl>

@@ -29,10 +29,11 @@ export function isDirectory({ node, prevNode }: KeyEvent): boolean {
 }
 
 /**
- * When it happened, milliseconds since 1970, to a second. Events carry no time, but a key that expires shows both the moment and what was
- * left until then. Undefined: the key does not expire.
+ * When it happened, milliseconds since 1970, to a second. etcd's events carry no time, but a key that expires shows both the moment and
+ * what was left until then. Undefined: nothing tells.
  */
-export function timeOf({ action, node, prevNode }: KeyEvent): number | undefined {
+export function timeOf({ action, node, prevNode, time }: KeyEvent): number | undefined {
+  if (time !== undefined) return Date.parse(time)
   const { expiration, ttl = 0 } = node.expiration === undefined ? (prevNode ?? node) : node
   if (expiration === undefined) return undefined
   return Date.parse(expiration) - (action === 'expire' ? 0 : ttl * 1000)

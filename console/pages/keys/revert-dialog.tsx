@@ -1,0 +1,63 @@
+/** Shows what taking a change back would do, and does it. */
+import { useSignal } from '@preact/signals'
+import { useEffect } from 'preact/hooks'
+import { type Planned, planRevert, revert } from '../../api/changes.ts'
+import { ApiError, type Cluster } from '../../api/http.ts'
+import { Dialog } from '../../parts/dialog.tsx'
+import { Notice } from '../../parts/notice.tsx'
+import { Difference } from './differences.tsx'
+import { Code, messageOf } from './messages.ts'
+import { plural } from './subtree.ts'
+
+const SHOWN_MAX = 20
+
+export interface RevertProps {
+  readonly cluster: Cluster
+  readonly index: number
+  readonly onClose: () => void
+}
+
+export function RevertDialog({ cluster, index, onClose }: RevertProps) {
+  const plan = useSignal<readonly Planned[] | undefined>(undefined)
+  const problem = useSignal('')
+  const isBusy = useSignal(false)
+  const fail = (error: unknown): void => {
+    isBusy.value = false
+    const isConflict = error instanceof ApiError && error.code === Code.compareFailed
+    problem.value = isConflict ? `Nothing was written: ${error.subject}.` : messageOf(error)
+  }
+  useEffect(() => {
+    planRevert(cluster, index).then((changes) => {
+      plan.value = changes
+    }, fail)
+  }, [index])
+  const act = (): void => {
+    isBusy.value = true
+    revert(cluster, index).then(onClose, fail)
+  }
+  const changes = plan.value ?? []
+  return (
+    <Dialog title="Take this change back" onClose={onClose}>
+      {changes.length > 0 && <p>This makes {plural(changes.length, 'change', 'changes')}, all at once:</p>}
+      <ul class="kept">
+        {changes.slice(0, SHOWN_MAX).map(({ action, key, value, prevValue, dir }) => (
+          <li key={`${action} ${key}`}>
+            <code>{key}</code>{' '}
+            {action === 'delete' ? 'is deleted' : prevValue === undefined ? 'comes back' : 'gets its old value'}
+            {dir !== true && <Difference before={prevValue ?? ''} now={value ?? ''} />}
+          </li>
+        ))}
+      </ul>
+      {changes.length > SHOWN_MAX && <p>And {(changes.length - SHOWN_MAX).toLocaleString('en')} more.</p>}
+      {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+      <div class="buttons">
+        <button type="button" onClick={onClose}>
+          Cancel
+        </button>
+        <button type="button" class="main" onClick={act} disabled={changes.length === 0 || isBusy.value}>
+          Take back
+        </button>
+      </div>
+    </Dialog>
+  )
+}

@@ -1,0 +1,34 @@
+/** Each page that follows changes is right after a burst of 100,000, by one stream. */
+import { expect, test } from 'vitest'
+import { MusterClient } from '../../src/entry/client.ts'
+import { openConsole } from '../support/browser.ts'
+import { startCluster } from '../support/cluster.ts'
+
+const INSTANCES = 10_000
+
+test.for(['#/keys/services/a-mark', '#/services', '#/live'])('%s', async (address) => {
+  const { urls } = await startCluster({ members: 1 })
+  await using writer = new MusterClient({ endpoints: [...urls], timeoutMs: 30_000 })
+  const page = await openConsole(urls[0] ?? '', address)
+  const shown = (name: string) => page.getByText(name).first()
+  await expect
+    .poll(async () => {
+      await writer.set('/services/a-mark/before', '10.0.0.1:80')
+      return shown('before').count()
+    })
+    .toBe(1)
+  const streams: string[] = []
+  page.on('request', (request) => {
+    if (/v1\/events|wait=true/.test(request.url())) streams.push(request.url())
+  })
+  for (let round = 0; round < 10; round += 1) {
+    const changes = Array.from({ length: INSTANCES }, (_, at) => {
+      const key = `/services/s${Math.floor(at / 10)}/${at}`
+      return { action: 'set', key, value: `10.${round}.${at >> 8}.${at & 255}:80` } as const
+    })
+    await writer.txn({ changes })
+  }
+  await writer.set('/services/a-mark/afterwards', '10.0.0.2:80')
+  await shown('afterwards').waitFor()
+  expect(streams).toEqual([])
+})
