@@ -1,9 +1,11 @@
 /** All rows, in the order in which they run: those that share a cluster first, those that kill it last. */
 import type { Job, Row } from './row.ts'
 import { bulkJob } from './rows/bulk.ts'
+import { burstJob } from './rows/burst.ts'
 import { failoverJobs } from './rows/failover.ts'
 import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
 import { startJob } from './rows/start.ts'
+import { authorsJob, transactionJob } from './rows/transactions.ts'
 import { ttlJob } from './rows/ttl.ts'
 import { watchJob } from './rows/watch.ts'
 
@@ -16,6 +18,9 @@ export const JOBS: readonly Job[] = [
   freshJob,
   startJob,
   bulkJob,
+  transactionJob,
+  authorsJob,
+  burstJob,
   ...failoverJobs,
 ]
 

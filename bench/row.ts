@@ -35,6 +35,8 @@ export interface Sample {
   readonly values: Readonly<Record<string, number>>
   /** What went wrong, in words; empty when all went well. */
   readonly errors: readonly string[]
+  /** The row is not for this contender. */
+  readonly isSkipped?: boolean
 }
 
 /** How much of everything. */
@@ -66,6 +68,8 @@ export interface Job {
   readonly rows: readonly Row[]
   /** Whether the job needs a cluster that nothing else has used, and leaves none behind. */
   readonly ownCluster: boolean
+  /** It needs what etcd and older releases lack, so only this checkout is measured. */
+  readonly isOursOnly?: boolean
   run(context: JobContext): Promise<readonly Sample[]>
 }
 

@@ -54,7 +54,10 @@ function faultsOf(): readonly string[] {
       return [...new Set(texts)].map((text) => `${row.name}, ${labels[at]}: ${text}`)
     })
   })
-  const empty = lines.filter((line: Line) => line.values.some((value) => !Number.isFinite(value)))
+  const isSkipped = (row: string, at: number): boolean => runner.samplesOf(row)[at]?.[0]?.isSkipped === true
+  const empty = lines.filter(({ row, values }: Line) =>
+    values.some((value, at) => !Number.isFinite(value) && !isSkipped(row, at)),
+  )
   return [...ofSamples, ...empty.map((line) => `${line.row}: no number for "${line.measure.label}"`)]
 }
 

@@ -55,6 +55,11 @@ export class Runner {
 
   async #runJob(job: Job, at: number, round: number): Promise<void> {
     const { label } = this.#contender(at)
+    if (job.isOursOnly === true && label !== 'muster') {
+      for (const row of job.rows)
+        this.#samples[at]?.[round]?.push({ row: row.name, values: {}, errors: [], isSkipped: true })
+      return
+    }
     try {
       const cluster = job.ownCluster ? await this.#start(at) : await this.#sharedCluster(at)
       const { effort, wanted } = this.#options
