@@ -1,5 +1,4 @@
 /** A command beside an agent is over when it has ended, and not before. */
-import { ChildProcess } from 'node:child_process'
 import { afterEach, expect, test, vi } from 'vitest'
 import { startChildCommand } from '../../bin/muster/cli/child-command.ts'
 
@@ -19,14 +18,9 @@ test.each([false, true])('one that may not be signalled is not over for that (as
   void beside.exited.then((exited) => {
     status = exited
   })
-  const refusing = isGroup
-    ? vi.spyOn(process, 'kill').mockImplementation(() => {
-        throw refused()
-      })
-    : vi.spyOn(ChildProcess.prototype, 'kill').mockImplementation(function kill(this: ChildProcess) {
-        this.emit('error', refused())
-        return false
-      })
+  const refusing = vi.spyOn(process, 'kill').mockImplementation(() => {
+    throw refused()
+  })
   beside.kill('SIGTERM')
   beside.kill('SIGKILL')
   await new Promise(setImmediate)

@@ -8,7 +8,7 @@ import { freePort } from '../support/free-port.ts'
 import { writePrograms } from '../support/page-programs.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
-const PAGES = { 'client.md': 8, 'embedded.md': 3 }
+const PAGES = { 'client.md': 9, 'embedded.md': 3 }
 
 test.each(Object.entries(PAGES))(
   'every example of docs/%s compiles and runs',

@@ -49,6 +49,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'ambassador.md': 'tests/e2e/service-pages.test.ts',
   'backup.md': 'tests/e2e/backup-page.test.ts',
   'confd.md': 'tests/e2e/render-pages.test.ts',
+  'configuration.md': 'tests/e2e/render-pages.test.ts',
   'console.md': 'tests/e2e/render-pages.test.ts',
   'dns.md': 'tests/e2e/dns.test.ts',
   'env.md': 'tests/e2e/render-pages.test.ts',

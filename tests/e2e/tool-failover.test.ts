@@ -20,9 +20,9 @@ test('watch --forever goes on with another member when the one that it asks is k
     }
     await child.untilOutput(new RegExp(`^${round}-2$`, 'm'))
     if (round > 0) break
-    // The one whose poll waits now.
-    const polls = [...child.stderr.matchAll(/curl -X GET (http:\/\/[^/]+)\/v2\/keys\/w\?/g)]
-    const asked = cluster.members.find(({ url }) => url === polls.at(-1)?.[1])
+    // The one whose stream is open now.
+    const streams = [...child.stderr.matchAll(/curl -X GET '?(http:\/\/[^/]+)\/muster\/v1\/events\?/g)]
+    const asked = cluster.members.find(({ url }) => url === streams.at(-1)?.[1])
     await asked?.kill()
     expect(asked).toBeDefined()
     await cluster.leader()
