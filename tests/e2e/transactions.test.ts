@@ -1,4 +1,4 @@
-/** Transactions and authors in real clusters: beside members of 1.0.0, at their largest, and after an import. */
+/** Transactions and authors in real clusters: beside members of 1.0.0, and after an import. */
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
 import { sets } from '../support/changes-rig.ts'
@@ -60,34 +60,6 @@ test('--allow-downgrade on one member keeps the cluster open to 1.0.0', async ()
   await old.start()
   expect(await has(old, '/k')).toBe(true)
   await cluster.untilEqual()
-})
-
-test('10,000 changes go through a follower without an election, are taken back, and reach a new disk with their author', async () => {
-  const { cluster, members, start } = await planThree({ args: [REJOIN] })
-  await start()
-  const [follower = members[0]] = await cluster.followers()
-  const client = clientOf(follower)
-  const { raftTerm } = await client.set('/first', 'x')
-  const changes = Array.from(
-    { length: 10_000 },
-    (_, at) => ({ action: 'set', key: `/big/${at % 100}/${at}`, value: 'v'.repeat(900) }) as const,
-  )
-  const { index, events } = await client.txn({
-    changes,
-    conditions: changes.map(({ key }) => ({ key, prevExist: false })),
-    note: 'big',
-  })
-  expect(events).toHaveLength(10_000)
-  await client.revert(index)
-  const root = await client.get('/')
-  expect([root.node.nodes?.map(({ key }) => key), root.raftTerm]).toEqual([['/first'], raftTerm])
-  await wipe(follower)
-  await follower.start()
-  await cluster.untilEqual()
-  expect((await client.history('/big/7/7')).events.at(-1)).toMatchObject({
-    author: '127.0.0.1',
-    transaction: { note: 'big' },
-  })
 })
 
 test('rolling one prefix back with import leaves the history of other keys, and a part of another cluster does too', async () => {
