@@ -63,13 +63,6 @@ async function run(client: Keys, file: string, flags: ApplyFlags): Promise<numbe
   const prune = flags.prune === true
   if (prune && flags.prefix === undefined)
     throw new ConfigError('MUSTER_CONFIG_MISFIT', '--prune needs --prefix, which says where to prune')
-  // What a full disk or a failed download leaves behind.
-  if (prune && wanted.keys.size === 0) {
-    throw new ConfigError(
-      'MUSTER_CONFIG_FILE',
-      `${file} holds no keys, so --prune would remove everything; if you mean that, use muster rm -r`,
-    )
-  }
   const comparison = await compare(client, wanted, prune)
   const { differences, changes, extraCount } = comparison.plan
   print(differences.flatMap((difference) => differenceLines(difference, flags.values)))
