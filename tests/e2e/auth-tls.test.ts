@@ -87,6 +87,16 @@ describe.each(PROGRAMS)('$name', (program) => {
   )
 })
 
+test('the author of a change is the user of a checked password, or else the name in the certificate', async () => {
+  const ask = await start(PROGRAMS[0], ['--client-cert-auth'])
+  await ask('al', '/v2/keys/al', '-XPUT', '-d', 'value=1')
+  await ask('al', '/v2/keys/al', '-XPUT', '-d', 'value=2', '-u', 'root:r')
+  expect(await ask('root', '/v2/auth/enable', '-XDELETE')).toBe(' 200')
+  await ask('stranger', '/v2/keys/al', '-XPUT', '-d', 'value=3', '-u', 'root:unchecked')
+  const history = await ask('al', '/muster/v1/history?key=/al')
+  expect([...history.matchAll(/"author":"(.*?)"/g)].map(([, name]) => name)).toEqual(['stranger', 'root', 'al'])
+})
+
 test('three members tell users by certificates, whoever of them was told of the users', async () => {
   const folder = await scratchDir()
   const authority = new TestAuthority('authority')
