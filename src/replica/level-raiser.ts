@@ -2,8 +2,8 @@
  * Leader only: raises the level of the cluster (`store/level.ts`) once every member agrees to a higher one.
  *
  * Owns: when. A member counts only while it is connected, since another release may have taken its place. A leader has heard of every voter,
- * at least as a learner: a vote is given only after the member's addition was applied. A member that is added later and knows too little
- * never gets a vote.
+ * at least as a learner: a member becomes a voter only after its addition was applied. A member that is added later with too low a level
+ * never becomes a voter.
  */
 import type { MemberId, Membership, Term } from '../raft/types.ts'
 import type { RaiseLevelCommand } from '../store/command.ts'

@@ -114,7 +114,7 @@ async function conflict(
   return new Refused(ErrorCode.compareFailed, cause, { index: storeIndex, fields: { changed } })
 }
 
-/** The values of now are taken at once, and rendered at any pace. */
+/** The current values are read at once, because the tree moves on while the answer is sent. */
 function planAnswer(index: number, changes: readonly TransactionChange[], tree: Keyspace): Pieces {
   const shown = changes.map((change) => ({
     action: change.kind === 'delete' ? 'delete' : 'set',
