@@ -57,7 +57,7 @@ test('where one member is new, it and an old one each get a new place from the o
   await cluster.untilEqual()
 })
 
-test('a member of 1.0.0 joins a new cluster, applies what gives disks their seats, and is upgraded for good', async () => {
+test('a member of 1.0.0 joins a new cluster, applies what gives disks their seats, is upgraded and goes back', async () => {
   const { cluster, members, again, start, put, has } = await planThree({ args: [REJOIN] })
   const [a, b] = members
   await Promise.all([a.start(), b.start()])
@@ -68,9 +68,12 @@ test('a member of 1.0.0 joins a new cluster, applies what gives disks their seat
   await b.start()
   await cluster.untilEqual()
   await old.terminate()
-  const upgraded = again(old, NEW)
+  // Without the flag the cluster, all new by now, would turn transactions on and close the way back.
+  const upgraded = again(old, { ...NEW, args: [REJOIN, '--allow-downgrade'] })
   await upgraded.start()
   expect(await has(upgraded, '/k')).toBe(true)
+  await put(upgraded, '/upgraded')
+  await cluster.untilEqual()
 
   // Its data were migrated. So the way back leads over an empty directory.
   await upgraded.terminate()
