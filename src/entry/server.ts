@@ -201,7 +201,9 @@ class Embedded implements EmbeddedServer {
 
 /** A level that is changed over HTTP changes for this member, not for the program's logger. */
 function childLog({ logger, name = 'default' }: ServerOptions): Logger {
-  return logger === undefined ? pino({ level: 'silent' }) : logger.child({ member: name })
+  if (logger !== undefined) return logger.child({ member: name })
+  // Without a destination pino opens standard output, and adds a handler for the process's exit.
+  return pino({ level: 'silent' }, { write: () => {} })
 }
 
 async function choosePorts(options: ServerOptions): Promise<Ports> {

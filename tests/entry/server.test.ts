@@ -24,6 +24,9 @@ function openHandles(): Readonly<Record<string, number>> {
 }
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', 'exit', 'uncaughtException', 'unhandledRejection'] as const
+const handlerCounts = () => SIGNALS.map((signal) => process.listenerCount(signal))
+/** Before any server: a handler that all servers share would hide among those of earlier tests. */
+const HANDLERS_AT_FIRST = handlerCounts()
 
 describe('one server', () => {
   test('serves the keys API on a free port of loopback, and a client of it works at once', async () => {
@@ -193,7 +196,6 @@ test('three in one process form a cluster, which goes on when the leader stops',
 })
 
 test('20 started and stopped in one process leave no handle, no folder, no listener and no signal handler', async () => {
-  const handlers = SIGNALS.map((signal) => process.listenerCount(signal))
   await (await startServer()).stop()
   const before = openHandles()
   const folders: string[] = []
@@ -210,7 +212,7 @@ test('20 started and stopped in one process leave no handle, no folder, no liste
   expect(folders.filter((folder) => existsSync(folder))).toEqual([])
   for (const url of urls) await expect(fetch(url)).rejects.toThrow()
   await eventually('no handle more than before', () => sameHandles(before))
-  expect(SIGNALS.map((signal) => process.listenerCount(signal))).toEqual(handlers)
+  expect(handlerCounts()).toEqual(HANDLERS_AT_FIRST)
 })
 
 /** The first element of a loop that may have none. */
