@@ -17,9 +17,13 @@ test.for(['#/keys/services/a-mark', '#/services', '#/live'])('%s', async (addres
       return shown('before').count()
     })
     .toBe(1)
+  // The first may have come with a listing. This one can only come by the stream, which is then open.
+  await writer.set('/services/a-mark/streamed', '10.0.0.3:80')
+  await shown('streamed').waitFor()
   const streams: string[] = []
   page.on('request', (request) => {
-    if (/v1\/events|wait=true/.test(request.url())) streams.push(request.url())
+    // The page of services opens one more for the records of the first service, at some time after it has shown that one.
+    if (/v1\/events|wait=true/.test(request.url()) && !request.url().includes('_meta')) streams.push(request.url())
   })
   for (let round = 0; round < 10; round += 1) {
     const changes = Array.from({ length: INSTANCES }, (_, at) => {
