@@ -22,8 +22,7 @@ test.for(['#/keys/services/a-mark', '#/services', '#/live'])('%s', async (addres
   await shown('streamed').waitFor()
   const streams: string[] = []
   page.on('request', (request) => {
-    // The page of services opens one more for the records of the first service, at some time after it has shown that one.
-    if (/v1\/events|wait=true/.test(request.url()) && !request.url().includes('_meta')) streams.push(request.url())
+    if (/v1\/events|wait=true/.test(request.url())) streams.push(request.url())
   })
   for (let round = 0; round < 10; round += 1) {
     const changes = Array.from({ length: INSTANCES }, (_, at) => {
@@ -34,5 +33,7 @@ test.for(['#/keys/services/a-mark', '#/services', '#/live'])('%s', async (addres
   }
   await writer.set('/services/a-mark/afterwards', '10.0.0.2:80')
   await shown('afterwards').waitFor()
-  expect(streams).toEqual([])
+  // The page of services follows the records of its first service too, and may begin that late.
+  const lateStart = address === '#/services' && streams[0]?.endsWith('_meta&recursive=true&waitIndex=0')
+  expect(streams.slice(lateStart ? 1 : 0)).toEqual([])
 })
