@@ -24,6 +24,8 @@ const SLOW = [
   'tests/agents/dns/forward.test.ts',
   'tests/agents/register/agent.test.ts',
   'tests/agents/register/client-store.test.ts',
+  'tests/agents/register/drains.test.ts',
+  'tests/agents/register/http-checks.test.ts',
   'tests/agents/register/register.test.ts',
   'tests/agents/registrator/engine-nonsense.test.ts',
   'tests/agents/registrator/host-lock.test.ts',

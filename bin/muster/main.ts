@@ -55,6 +55,10 @@ const FILES: readonly CommandFile[] = [
   },
   { commands: ['discover'], add: async (program) => (await import('./services/discover.ts')).addDiscover(program) },
   {
+    commands: ['drain', 'undrain'],
+    add: async (program) => (await import('./services/drain.ts')).addDrainCommands(program),
+  },
+  {
     commands: ['ambassador'],
     add: async (program) => (await import('./services/ambassador.ts')).addAmbassador(program),
   },

@@ -7,11 +7,12 @@
  * A list is only ever replaced by what a server said. When none can be asked the last one stays, marked as stale: to take
  * everybody out because the store is away would be the worst that a tool of this kind can do.
  */
-import { isNothingThere, type Keys } from '../client/keys.ts'
+import type { Keys } from '../client/keys.ts'
 import { Alarm } from '../platform/alarm.ts'
 import { pause } from '../platform/backoff.ts'
 import { idIn, instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
 import { parseAddress } from './names.ts'
+import { readService, readValues } from './reading.ts'
 import type { ServiceInstance } from './record.ts'
 
 /** Nodes and characters of one service's directory. Beyond them the client gives up with `MUSTER_CLIENT_ANSWER_TOO_LARGE`. */
@@ -51,11 +52,8 @@ export async function discoverNow(
   { signal, ...look }: DiscoverOptions = {},
 ): Promise<InstanceList> {
   const place = placeOf(name, look)
-  // Addresses first: a record is written before its address, so that each address finds its record.
-  const addresses = await readValues(client, place.directory, signal)
-  const records = place.records === undefined ? undefined : await readValues(client, place.records, signal)
-  const instances = instancesIn(place, addresses.values, records?.values ?? NONE)
-  return { name: place.name, instances, index: addresses.index, stale: false }
+  const { addresses, records, index } = await readService(client, place, { signal })
+  return { name: place.name, instances: instancesIn(place, addresses, records), index, stale: false }
 }
 
 /**
@@ -199,7 +197,7 @@ class LateRecords {
     if (missing.length === 0) return
     try {
       const soon = AbortSignal.any([signal, AbortSignal.timeout(RECORD_MS_MAX)])
-      const read = await readValues(this.#client, this.#place.records ?? '', soon, true)
+      const read = await readValues(this.#client, this.#place.records ?? '', { signal: soon, quorum: true })
       for (const [id] of missing) {
         const record = read.values.get(id)
         if (record === undefined) this.#without.add(id)
@@ -208,25 +206,5 @@ class LateRecords {
     } catch {
       // What keeps it from being read is told by the side that follows the records.
     }
-  }
-}
-
-async function readValues(
-  client: Keys,
-  directory: string,
-  signal: AbortSignal | undefined,
-  quorum = false,
-): Promise<{ readonly values: Values; readonly index: number }> {
-  const values = new Map<string, string>()
-  try {
-    const { node, index } = await client.get(directory, { signal, quorum })
-    for (const { key = '', value } of node.nodes ?? []) {
-      const id = value === undefined ? undefined : idIn(directory, key)
-      if (id !== undefined && value !== undefined) values.set(id, value)
-    }
-    return { values, index }
-  } catch (error) {
-    if (!isNothingThere(error)) throw error
-    return { values, index: error.index }
   }
 }

@@ -18,6 +18,8 @@ export type ReadableLayout = Extract<LayoutName, 'registrator' | 'json' | 'skydn
 export interface LookOptions {
   /** Only those to whom new connections may go. True by default. */
   readonly healthyOnly?: boolean
+  /** Only those that have all of these. */
+  readonly tags?: readonly string[]
   /** `registrator` by default. */
   readonly layout?: ReadableLayout
   /** Directory of the services. `/services`. */
@@ -34,6 +36,7 @@ export interface ServicePlace {
   /** Clean path of the one that holds records apart; undefined: the layout has none. */
   readonly records: string | undefined
   readonly healthyOnly: boolean
+  readonly tags?: readonly string[] | undefined
 }
 
 /** Values by the ids under which they stand. */
@@ -41,7 +44,7 @@ export type Values = ReadonlyMap<string, string>
 
 /** @throws RegisterError on a name, a prefix or a layout that is none. */
 export function placeOf(name: string, options: LookOptions): ServicePlace {
-  const { healthyOnly = true, layout = 'registrator' } = options
+  const { healthyOnly = true, tags, layout = 'registrator' } = options
   const { prefix, domain } = settleAnnouncing({
     layouts: [layout],
     ...(options.prefix === undefined ? {} : { prefix: options.prefix }),
@@ -50,10 +53,16 @@ export function placeOf(name: string, options: LookOptions): ServicePlace {
   const known = serviceName(name, { asWritten: true })
   if (layout === 'skydns2' || layout === 'skydns2-plain') {
     const directory = layout === 'skydns2' ? skydns2Directory(domain, known) : skydns2PlainDirectory(domain, known)
-    return { name: known, directory, records: undefined, healthyOnly }
+    return { name: known, directory, records: undefined, healthyOnly, tags }
   }
   const records = metaDirectory(prefix, known)
-  return { name: known, directory: serviceDirectory(prefix, known), records, healthyOnly }
+  return { name: known, directory: serviceDirectory(prefix, known), records, healthyOnly, tags }
+}
+
+/** Clean path of the directory that holds the services. @throws RegisterError on a prefix or a layout that is none. */
+export function topOf(options: LookOptions): string {
+  const { directory } = placeOf('any', options)
+  return directory.slice(0, directory.lastIndexOf('/')) || '/'
 }
 
 /** The instances of which these values tell, in the order of their priority and then their ids. What is no instance is left out. */
@@ -62,7 +71,7 @@ export function instancesIn(place: ServicePlace, addresses: Values, records: Val
   for (const id of new Set([...addresses.keys(), ...records.keys()])) {
     const instance = readInstance(place.name, id, addresses.get(id), records.get(id))
     if (instance === undefined || (place.healthyOnly && !isRoutable(instance))) continue
-    instances.push(instance)
+    if (place.tags?.every((tag) => instance.tags.includes(tag)) ?? true) instances.push(instance)
   }
   return instances.sort((one, other) => one.priority - other.priority || (one.id < other.id ? -1 : 1))
 }

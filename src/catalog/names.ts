@@ -16,8 +16,11 @@ export interface HostPort {
   readonly port: number
 }
 
+/** Name of the hidden directory within a service's that holds its drains. */
+export const DRAIN_NAME = '_drain'
+
 /** Names below a service that are ours: a service or an instance of that name would stand in their place. */
-const OURS = new Set(['_meta', '_agents'])
+const OURS = new Set(['_meta', '_agents', DRAIN_NAME])
 
 /** How strictly names are taken. */
 export interface NameRules {

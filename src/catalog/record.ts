@@ -10,7 +10,7 @@ import { isPort } from './names.ts'
 /** `critical` and `draining` instances get no new connections. */
 export type InstanceStatus = 'passing' | 'warning' | 'critical' | 'draining'
 
-/** An instance as it is announced and found. Always has all fields. */
+/** An instance as it is announced and found. */
 export interface ServiceInstance {
   /** Of the service. */
   readonly name: string
@@ -36,10 +36,16 @@ export interface ServiceInstance {
   readonly ttl: number
   /** The registrator that announces it, by its host name; empty: a sidecar or a program of its own. */
   readonly agent: string
+  /** Why it is not `passing`: what its check found, or why it was drained. Missing: nobody says. */
+  readonly reason?: string
+  /** The check that says so, without anything secret. Missing beside the reason of a drain. */
+  readonly check?: string
 }
 
 /** Length of a record's text. Larger ones are neither written nor read. */
 const RECORD_CHARS_MAX = 64 * 1024
+/** Length of a reason, and of the name of a check. */
+export const REASON_CHARS_MAX = 256
 const TAGS_MAX = 256
 const ATTRS_MAX = 256
 const WEIGHT_DEFAULT = 100
@@ -70,6 +76,7 @@ export function makeInstance(
     text: given.text ?? '',
     ttl: given.ttl,
     agent: given.agent ?? '',
+    ...whyOf(given),
   }
   const { host, port, tags, attrs } = instance
   if (host === '' || /[\s/[\]]/.test(host)) throw bad(instance, `"${host}" is not a valid host`)
@@ -108,6 +115,7 @@ export function renderRecord(instance: ServiceInstance): string {
     status,
     since,
     agent,
+    ...whyOf(instance),
     v: 1,
   })
 }
@@ -142,7 +150,21 @@ export function parseRecord(name: string, id: string, text: string): ServiceInst
     text: typeof txt === 'string' ? txt : '',
     ttl: wholeOr(ttl, 0),
     agent: typeof agent === 'string' ? agent : '',
+    ...whyOf(fields),
   }
+}
+
+/** Left out where they are empty, so that the record of a healthy instance is what release 1.0.0 wrote. */
+function whyOf({ reason, check }: FieldsOf): Pick<ServiceInstance, 'reason' | 'check'> {
+  return {
+    ...(typeof reason === 'string' && reason !== '' ? { reason: reason.slice(0, REASON_CHARS_MAX) } : {}),
+    ...(typeof check === 'string' && check !== '' ? { check: check.slice(0, REASON_CHARS_MAX) } : {}),
+  }
+}
+
+/** The check and what it found, or the reason of a drain, as one line; empty: nobody says. */
+export function reasonText({ reason, check }: Pick<ServiceInstance, 'reason' | 'check'>): string {
+  return [check, reason].filter((part) => part !== undefined).join(': ')
 }
 
 /** What may stand in a record, of which nothing is believed. */

@@ -27,8 +27,8 @@ async function put(path: string, value: string): Promise<void> {
 }
 
 test('register.md: a program, a service from elsewhere, drains, and a file', async () => {
-  const { blocks, start, run, map } = await openPage('register.md', 4, member())
-  const [beside = '', alone = '', agent = '', file = ''] = blocks
+  const { blocks, start, run, map } = await openPage('register.md', 5, member())
+  const [beside = '', alone = '', drain = '', agent = '', file = ''] = blocks
   // The example serves everybody; a test serves this machine.
   const web = beside
     .replace('register web', 'register web --host 127.0.0.1')
@@ -46,6 +46,7 @@ test('register.md: a program, a service from elsewhere, drains, and a file', asy
   expect((await other.exited).code).toBe(0)
   expect(await firstIn('/services/db')).toBeUndefined()
 
+  expect(await run(drain)).toMatch(/^\S+:web:\d+: draining\n\S+:web:\d+: passing\n$/)
   const said = await run(agent)
   expect(said).toMatch(/"store": "registered"/)
   expect(said).toMatch(/^\S+:web:\d+: draining\n\S+:web:\d+: passing\n1 agents were told$/m)

@@ -86,6 +86,10 @@ export class FakeKeyStore implements KeyStore {
     })
   }
 
+  remove(path: string): Promise<void> {
+    return this.#do('delete', path, () => void this.keys.delete(path))
+  }
+
   removeDirectory(path: string): Promise<void> {
     return this.#do('rmdir', path, () => {
       for (const key of [...this.keys.keys()]) if (key === path || key.startsWith(`${path}/`)) this.keys.delete(key)

@@ -20,6 +20,8 @@ const BY_SIGNAL = 128
 const REST_MS_MAX = 30_000
 
 export interface ChildCommand {
+  /** False: there is no such program, or it cannot be run. `exited` tells which. */
+  readonly hasStarted: boolean
   /** Its exit status, 128 and the signal's number when one ended it. After a signal to end, it waits for all of it. Never rejects. */
   readonly exited: Promise<number>
   /** Ctrl-C on our terminal reaches it without us. */
@@ -58,5 +60,5 @@ export function startChildCommand(
       say(`the command cannot be signalled, and runs on: ${((error as Error).cause as Error).message}`)
     }
   }
-  return { exited, kill, sharesTerminal: !isGroup && isatty(0) }
+  return { hasStarted: tree !== undefined, exited, kill, sharesTerminal: !isGroup && isatty(0) }
 }

@@ -25,6 +25,8 @@ export interface AgentFlags extends ConnectionFlags {
   readonly prefix?: string
   readonly domain?: string
   readonly hostname?: string
+  readonly interface?: string
+  readonly subnet?: string
   /** Milliseconds. */
   readonly shutdownTimeout: number
   readonly deregisterOnExit: boolean
@@ -60,6 +62,8 @@ export function addAgentOptions(command: Command, seconds?: (text: string) => nu
     )
     .option('--prefix <PATH>', 'directory of the services (default: /services)')
     .option('--domain <DOMAIN>', 'domain for skydns2 (default: skydns.local)')
+    .option('--interface <NAME>', "announce this machine's address on that interface, such as eth1")
+    .option('--subnet <CIDR>', "announce this machine's address in that subnet, such as 10.1.0.0/16")
     .option('--hostname <NAME>', "host name to use in ids (default: this machine's)")
     .addOption(
       new Option('--shutdown-timeout <DURATION>', 'how long removing the keys may take')

@@ -84,7 +84,8 @@ export async function runAgent({
   await using client = new MusterClient({ ...connection, connectionsMax: 2 * STORE_REQUESTS_MAX })
   const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
   const looksFirst = flags.once === true
-  const agent = new Agent({ store, settings, log, shutdownMs: flags.shutdownTimeout, looksFirst, takesOver })
+  const follow = looksFirst ? undefined : client.followTogether.bind(client)
+  const agent = new Agent({ store, settings, log, follow, shutdownMs: flags.shutdownTimeout, looksFirst, takesOver })
   const over = new AbortController()
   const source = feed({ agent, store, log, signal: over.signal })
   const signals = new Signals()
@@ -101,6 +102,7 @@ export async function runAgent({
     const control = flags.once === true ? undefined : await Control.open(runtimeFolder(), agent, log)
     if (control !== undefined) reports.push(control)
     const started = beside?.()
+    if (started?.hasStarted === false) return await started.exited
     running = started
     if (started !== undefined) {
       for (const signal of PASSED_ON) signals.on(signal, () => started.kill(signal))

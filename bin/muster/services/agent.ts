@@ -14,6 +14,9 @@ const HELP = `
 Agents are the muster register and muster registrator processes that run as this user. Their sockets are in
 $MUSTER_RUNTIME_DIR, otherwise in $XDG_RUNTIME_DIR/muster, otherwise in /tmp/muster-UID.
 
+This drain works while the store is unreachable, and ends with the agent. "muster drain" works from any machine, and
+lasts until it is taken back.
+
 Examples:
   muster agent status
   muster agent drain web

@@ -1,16 +1,18 @@
 /**
- * `muster discover`: a service's instances, now or as they change.
+ * `muster discover`: the services, or the instances of one, now or as they change.
  *
  * Owns: its words, signals, exit status, and saying that the store cannot be asked. Leaves to others: what instances there are
  * (`src/catalog/`), how they look (instance-text).
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
-import { discover, discoverNow, type InstanceList } from '../../../src/catalog/discover.ts'
+import { type DiscoverOptions, discover, type InstanceList } from '../../../src/catalog/discover.ts'
+import { instancesIn, placeOf, topOf } from '../../../src/catalog/instance-list.ts'
+import { readAllServices, readService, readValues } from '../../../src/catalog/reading.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
-import { INSTANCE_FORMS, type InstanceForm, instanceText } from './instance-text.ts'
+import { INSTANCE_FORMS, type InstanceForm, instanceText, servicesText } from './instance-text.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
 /** Exit statuses; 4 as of etcdctl for a key that is not there. */
@@ -20,17 +22,21 @@ interface DiscoverFlags extends ConnectionFlags, LookupFlags {
   readonly output?: string
   readonly follow?: boolean
   readonly all?: boolean
+  readonly tag?: readonly string[]
 }
 
 const HELP = `
-It lists healthy instances; --all includes those that are critical or draining. --follow prints the whole list now and
-after each change: JSON on one line, other formats followed by an empty line. If no server answers, the last list
-stays valid. Standard error says so, and JSON is printed again with "stale":true.
+Without a NAME it lists the services, and counts their instances. With one it lists the healthy instances; --all
+includes those that are critical or draining, and says why they are.
+
+--follow prints the whole list now and after each change: JSON on one line, other formats followed by an empty line.
+If no server answers, the last list stays valid. Standard error says so, and JSON is printed again with "stale":true.
 
 Exit status: 0 done; 1 no server answered; 4 no instance (without --follow).
 
 Examples:
-  muster discover web
+  muster discover
+  muster discover web --tag v2
   muster discover web --follow -o json | while read -r list; do …; done
   eval "$(muster discover db -o env)"; psql -h $DB_1_HOST -p $DB_1_PORT`
 
@@ -38,15 +44,20 @@ Examples:
 export function addDiscover(program: Command): void {
   const command = program
     .command('discover')
-    .description('list the instances of a service, now or after each change')
-    .argument('<NAME>', 'name of the service')
+    .description('list the services, or the instances of one, now or after each change')
+    .argument('[NAME]', 'name of the service')
     .option('-o, --output <FORMAT>', 'table, json or env (default: table)', formOf)
     .option('-f, --follow', 'keep running, and print the list after each change')
     .option('--all', 'include instances that are critical or draining')
+    .option('--tag <TAG>', 'only instances with this tag; may be repeated', collect)
   addLookupOptions(command)
     .addHelpText('after', HELP)
-    .action(async (name: string, _options: object, self: Command) => {
-      process.exitCode = await run(name, self.optsWithGlobals())
+    .action(async (name: string | undefined, _options: object, self: Command) => {
+      const flags: DiscoverFlags = self.optsWithGlobals()
+      if (name === undefined && (flags.follow === true || flags.output === 'env')) {
+        self.error('error: --follow and --output env need the NAME of a service')
+      }
+      process.exitCode = await run(name, flags)
     })
 }
 
@@ -58,11 +69,16 @@ function formOf(text: string): InstanceForm {
   return form
 }
 
-async function run(name: string, flags: DiscoverFlags): Promise<number> {
+function collect(tag: string, before: readonly string[] = []): readonly string[] {
+  return [...before, tag]
+}
+
+async function run(name: string | undefined, flags: DiscoverFlags): Promise<number> {
   const over = new AbortController()
   const stop = (): void => over.abort()
   process.on('SIGINT', stop).on('SIGTERM', stop)
-  const options = { ...lookupOf(flags), healthyOnly: flags.all !== true, signal: over.signal }
+  const tags = flags.tag === undefined ? {} : { tags: flags.tag }
+  const options = { ...lookupOf(flags), ...tags, healthyOnly: flags.all !== true, signal: over.signal }
   try {
     const form = formOf(flags.output ?? 'table')
     const shown = new Shown(form)
@@ -70,12 +86,14 @@ async function run(name: string, flags: DiscoverFlags): Promise<number> {
       ...(await connectionOf(flags)),
       ...(flags.follow === true ? { hooks: { retry: ({ error }) => shown.failed(error) } } : {}),
     })
-    if (flags.follow !== true) {
-      const list = await discoverNow(client, name, options)
-      process.stdout.write(instanceText(list, form))
-      return list.instances.length === 0 ? EXIT.nobody : EXIT.done
+    if (name === undefined) return await listServices(client, options, form === 'json' ? form : 'table')
+    if (flags.follow !== true) return await listInstances(client, name, options, form)
+    let isFirst = true
+    for await (const list of discover(client, name, options)) {
+      shown.show(list)
+      if (isFirst && list.instances.length === 0) await sayIfUnknown(client, name, options)
+      isFirst = false
     }
-    for await (const list of discover(client, name, options)) shown.show(list)
     return EXIT.done
   } catch (error) {
     if (over.signal.aborted) return EXIT.done
@@ -85,6 +103,37 @@ async function run(name: string, flags: DiscoverFlags): Promise<number> {
   } finally {
     process.off('SIGINT', stop).off('SIGTERM', stop)
   }
+}
+
+/** It is only a hint, so a store that has gone away meanwhile does not end the command. */
+async function sayIfUnknown(client: MusterClient, name: string, options: DiscoverOptions): Promise<void> {
+  const place = placeOf(name, options)
+  const read = await readValues(client, place.directory, options).catch(() => undefined)
+  if (read?.isThere === false) say(`there is no service "${place.name}" below ${topOf(options)} yet: waiting for it`)
+}
+
+async function listServices(client: MusterClient, options: DiscoverOptions, form: 'table' | 'json'): Promise<number> {
+  const services = await readAllServices(client, options, options)
+  process.stdout.write(servicesText(services, form))
+  return EXIT.done
+}
+
+async function listInstances(
+  client: MusterClient,
+  name: string,
+  options: DiscoverOptions,
+  form: InstanceForm,
+): Promise<number> {
+  const place = placeOf(name, options)
+  const { addresses, records, index, isKnown } = await readService(client, place, options)
+  const instances = instancesIn(place, addresses, records)
+  process.stdout.write(instanceText({ name: place.name, instances, index, stale: false }, form))
+  if (instances.length > 0) return EXIT.done
+  if (!isKnown) say(`there is no service "${place.name}" below ${topOf(options)}: "muster discover" lists the services`)
+  else if (instancesIn({ ...place, healthyOnly: false }, addresses, records).length > 0) {
+    say(`no instance of "${place.name}" is healthy: --all says why`)
+  }
+  return EXIT.nobody
 }
 
 /** What was printed, and whether it is said that it may be old. */

@@ -5,6 +5,7 @@
  */
 import type { InstanceList } from '../../../src/catalog/discover.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
+import { reasonText, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { printable } from '../../../src/platform/printable.ts'
 
 /** Names for `--output`. */
@@ -12,6 +13,7 @@ export const INSTANCE_FORMS = ['table', 'json', 'env'] as const
 export type InstanceForm = (typeof INSTANCE_FORMS)[number]
 
 const HEADS = ['ID', 'ADDRESS', 'STATUS', 'TAGS'] as const
+const STATUSES = ['passing', 'warning', 'critical', 'draining'] as const
 /** Variables for single instances stop here; the list of addresses holds all of them. */
 const NUMBERED_MAX = 1_000
 
@@ -21,12 +23,36 @@ export function instanceText(list: InstanceList, form: InstanceForm): string {
   return form === 'env' ? environmentText(list) : tableText(list)
 }
 
+/** The services with their counts, in lines. */
+export function servicesText(
+  services: ReadonlyMap<string, readonly ServiceInstance[]>,
+  form: 'table' | 'json',
+): string {
+  const counted = Array.from(services, ([name, instances]) => {
+    const counts = STATUSES.map(
+      (status) => [status, instances.filter((each) => each.status === status).length] as const,
+    )
+    return { name, ...Object.fromEntries(counts) }
+  })
+  if (form === 'json') return `${JSON.stringify({ services: counted })}\n`
+  const heads = ['SERVICE', ...STATUSES.map((status) => status.toUpperCase())]
+  return columns([heads, ...counted.map((service) => Object.values(service).map(String))])
+}
+
+/** The two columns for reasons are there only when somebody gives one. */
 function tableText({ instances }: InstanceList): string {
-  const rows = instances.map((instance) =>
-    [instance.id, formatAddress(instance), instance.status, instance.tags.join(',')].map(printable),
-  )
-  const widths = HEADS.map((head, at) => Math.max(head.length, ...rows.map((cells) => (cells[at] ?? '').length)))
-  const lines = [HEADS, ...rows].map((cells) => cells.map((cell, at) => cell.padEnd(widths[at] ?? 0)).join('  '))
+  const hasReasons = instances.some(({ reason }) => reason !== undefined)
+  const rows = instances.map((instance) => {
+    const { id, status, tags, since } = instance
+    return [id, formatAddress(instance), status, tags.join(','), ...(hasReasons ? [since, reasonText(instance)] : [])]
+  })
+  return columns([hasReasons ? [...HEADS, 'SINCE', 'REASON'] : HEADS, ...rows])
+}
+
+function columns(table: readonly (readonly string[])[]): string {
+  const rows = table.map((cells) => cells.map(printable))
+  const widths = rows[0]?.map((_, at) => rows.reduce((most, cells) => Math.max(most, cells[at]?.length ?? 0), 0))
+  const lines = rows.map((cells) => cells.map((cell, at) => cell.padEnd(widths?.[at] ?? 0)).join('  '))
   return lines.map((line) => `${line.trimEnd()}\n`).join('')
 }
 

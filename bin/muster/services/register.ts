@@ -5,8 +5,8 @@
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
-import { type CheckOptions, checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
-import { type Service, settleService } from '../../../src/agents/register/service.ts'
+import type { CheckOptions } from '../../../src/agents/register/checks/check.ts'
+import { type Service, type ServiceOptions, settleService } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { keysOf } from '../../../src/catalog/layouts/keys.ts'
@@ -19,9 +19,10 @@ import { sayWhyItEnds } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { type AgentFlags, addAgentOptions, announcingOf } from './agent-flags.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
+import { addCheckOptions, type CheckFlags, checkOf } from './check-flags.ts'
 import { FileServices } from './file-services.ts'
 
-interface RegisterFlags extends AgentFlags {
+interface RegisterFlags extends AgentFlags, CheckFlags {
   readonly port?: number
   readonly host?: string
   readonly ip?: string
@@ -31,14 +32,6 @@ interface RegisterFlags extends AgentFlags {
   readonly attr?: Readonly<Record<string, string>>
   readonly weight?: number
   readonly priority?: number
-  readonly check?: string
-  /** Milliseconds, and so the other times of the check. */
-  readonly checkInterval?: number
-  readonly checkTimeout?: number
-  readonly rise?: number
-  readonly fall?: number
-  readonly initialStatus?: string
-  readonly deregisterAfter?: number
   readonly file?: string
   readonly linger: number
 }
@@ -48,9 +41,10 @@ With a COMMAND, the address is removed from the store before the command is stop
 the command. TERM and INT stop both. Other signals are passed on, but with --file, HUP reads the file again.
 Without a COMMAND, HUP reads --file again, USR1 compares with the store, and USR2 logs the status.
 
-CHECK is http://…, /path, tcp, tcp://HOST:PORT or cmd:COMMAND.
+CHECK is http://…, /path, tcp, tcp://HOST:PORT or cmd:COMMAND. With --check-server-name, --check-ca or
+--check-skip-verify, /path is requested over HTTPS.
 
-To take the service out of use without stopping it: muster agent drain NAME
+To take the service out of use without stopping it: muster drain NAME
 
 Examples:
   muster register web --port 8080 --check /health -- node server.js
@@ -58,7 +52,6 @@ Examples:
   muster register --file services.yaml
   muster register web --port 8080 --layout registrator,skydns2 --domain cluster.local`
 
-const COUNT_MAX = 1_000
 const WEIGHT_MAX = 65_535
 
 /** Adds the command. */
@@ -81,13 +74,7 @@ export function addRegister(program: Command): void {
       'instances with the lowest priority are used first (default: 10)',
       wholeNumber(0, WEIGHT_MAX),
     )
-    .option('--check <CHECK>', 'how to check that it is healthy')
-    .option('--check-interval <DURATION>', 'time between checks (default: 10s)', spanMs)
-    .option('--check-timeout <DURATION>', 'how long one check may take (default: 5s)', spanMs)
-    .option('--rise <N>', 'successes in a row that make it passing (default: 1)', wholeNumber(1, COUNT_MAX))
-    .option('--fall <N>', 'failures in a row that make it critical (default: 2)', wholeNumber(1, COUNT_MAX))
-    .option('--initial-status <STATUS>', 'status before the first check: passing or critical (default: critical)')
-    .option('--deregister-after <DURATION>', 'remove its record too after it was critical for this long', spanMs)
+  addCheckOptions(command)
     .option('--file <FILE>', 'announce the services in this file: YAML, TOML or JSON')
     .option('--linger <DURATION>', 'how long to wait between removing the address and stopping the command', spanMs, 0)
   withManners(addAgentOptions(command), { takesDashes: false })
@@ -107,11 +94,12 @@ async function run(name: string, rest: readonly string[], flags: RegisterFlags):
   try {
     const settings = announcingOf(flags)
     const { file } = flags
+    const check = checkOf(flags)
     const command = file === undefined || name === '' ? rest : [name, ...rest]
     const read = (): Promise<readonly Service[]> =>
       file === undefined
-        ? Promise.resolve([settleService(serviceOf(name, flags), settings.ttl, flags.hostname)])
-        : readServices(file, settings.ttl, flags.hostname)
+        ? Promise.resolve([settleService(serviceOf(name, flags, check), settings.ttl, flags.hostname)])
+        : readServices(file, settings.ttl, flags.hostname, flags)
     // Mistakes are told before anything is started.
     const services = await read()
     if (flags.dryRun === true) {
@@ -150,15 +138,16 @@ function fileFeed(
   }
 }
 
-function serviceOf(name: string, flags: RegisterFlags): Parameters<typeof settleService>[0] {
+function serviceOf(name: string, flags: RegisterFlags, check: CheckOptions | undefined): ServiceOptions {
   const { port = 0, host = flags.ip, id, proto, tags, attr, weight, priority } = flags
   if (proto !== undefined && proto !== 'tcp' && proto !== 'udp') {
     throw new RegisterError('MUSTER_REGISTER_BAD_INSTANCE', `--proto is "${proto}": expected tcp or udp`)
   }
-  const check = checkOf(flags)
   return {
     ...{ name, port },
     ...(host === undefined ? {} : { host }),
+    ...(flags.interface === undefined ? {} : { interface: flags.interface }),
+    ...(flags.subnet === undefined ? {} : { subnet: flags.subnet }),
     ...(id === undefined ? {} : { id }),
     ...(proto === undefined ? {} : { proto }),
     ...(tags === undefined ? {} : { tags: tags.split(',').filter((tag) => tag !== '') }),
@@ -166,23 +155,6 @@ function serviceOf(name: string, flags: RegisterFlags): Parameters<typeof settle
     ...(weight === undefined ? {} : { weight }),
     ...(priority === undefined ? {} : { priority }),
     ...(check === undefined ? {} : { check }),
-  }
-}
-
-function checkOf(flags: RegisterFlags): CheckOptions | undefined {
-  const { check, checkInterval, checkTimeout, rise, fall, initialStatus, deregisterAfter } = flags
-  if (check === undefined) return undefined
-  if (initialStatus !== undefined && initialStatus !== 'passing' && initialStatus !== 'critical') {
-    throw new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', '--initial-status must be passing or critical')
-  }
-  return {
-    ...checkOptionsOf(check),
-    ...(checkInterval === undefined ? {} : { interval: checkInterval / 1000 }),
-    ...(checkTimeout === undefined ? {} : { timeout: checkTimeout / 1000 }),
-    ...(rise === undefined ? {} : { rise }),
-    ...(fall === undefined ? {} : { fall }),
-    ...(initialStatus === undefined ? {} : { initialStatus }),
-    ...(deregisterAfter === undefined ? {} : { deregisterAfter: deregisterAfter / 1000 }),
   }
 }
 

@@ -9,7 +9,8 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { SILENT } from '../../../src/agents/log.ts'
 import { checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
-import { ownAddress, ownAddress6, type Service } from '../../../src/agents/register/service.ts'
+import { type AddressChoice, isChosen, ownAddress, ownAddress6 } from '../../../src/agents/register/own-address.ts'
+import type { Service } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import type { Engine } from '../../../src/agents/registrator/engine.ts'
 import { Nonsense } from '../../../src/agents/registrator/engine-json.ts'
@@ -58,7 +59,8 @@ services are stored at the root. Instead of REGISTRY you can give --endpoints, -
 
 Labels or environment variables of a container describe its services: SERVICE_NAME, SERVICE_ID, SERVICE_TAGS,
 SERVICE_IGNORE, SERVICE_<KEY>, and SERVICE_<PORT>_<KEY> for one port. Checks are SERVICE_CHECK_HTTP, _HTTPS, _TCP and
-_CMD, with _INTERVAL, _TIMEOUT, _RISE, _FALL, _INITIAL_STATUS and _DEREGISTER_AFTER. With no check set, the image's
+_CMD, with _INTERVAL, _TIMEOUT, _RISE, _FALL, _INITIAL_STATUS and _DEREGISTER_AFTER. HTTP checks take
+_HTTP_METHOD, _HEADERS, _USER, _STATUS, _TLS_SERVER_NAME, _TLS_CA and _TLS_SKIP_VERIFY. With no check set, the image's
 HEALTHCHECK is used, then --check-default.
 
 Signals: TERM and INT exit and leave the entries to their TTL, so that a restart removes nobody. HUP reads --file
@@ -128,7 +130,7 @@ async function run(registryText: string | undefined, given: RegistratorFlags): P
     if (rules.ip !== (flags.ip ?? ''))
       notes.push(`-ip ${flags.ip} has a port, but each service has its own port: using ${rules.ip}`)
     // Mistakes are told before anything is started.
-    const read = (): Promise<readonly Service[]> => servicesIn(flags.file, rules, settings)
+    const read = (): Promise<readonly Service[]> => servicesIn(flags.file, rules, settings, flags)
     const services = await read()
     if (flags.dryRun === true) {
       for (const note of notes) say(note)
@@ -178,8 +180,9 @@ async function servicesIn(
   file: string | undefined,
   { hostName, deregisterAfter }: ContainerRules,
   { ttl }: AnnounceSettings,
+  choice: AddressChoice,
 ): Promise<readonly Service[]> {
-  const read = file === undefined ? [] : await readServices(file, ttl, hostName)
+  const read = file === undefined ? [] : await readServices(file, ttl, hostName, choice)
   return read.map((service) => ({
     ...service,
     instance: { ...service.instance, agent: hostName },
@@ -253,12 +256,15 @@ function engineFeed({ agent, store, log, signal }: AgentParts, feed: EngineFeed)
 }
 
 function rulesOf(flags: RegistratorFlags): ContainerRules {
+  if (flags.ip !== undefined && isChosen(flags)) {
+    throw new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', 'give --ip, or --interface or --subnet, not both')
+  }
   return {
     hostName: flags.hostname ?? hostname(),
     // Each service has a port of its own.
     ip: parseAddress(flags.ip ?? '')?.host ?? flags.ip ?? '',
-    ownAddress: ownAddress(),
-    ownAddress6: ownAddress6(),
+    ownAddress: ownAddress(flags),
+    ownAddress6: ownAddress6(flags),
     internal: flags.internal === true,
     explicit: flags.explicit === true,
     ipLabel: flags.useIpFromLabel ?? '',

@@ -11,6 +11,7 @@ import type { AgentLog } from '../log.ts'
 import { Announcement, type AnnouncementStatus } from './announcement.ts'
 import type { CheckResult } from './checks/check.ts'
 import type { AgentContext } from './context.ts'
+import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
 import { OutageLog } from './outage-log.ts'
 import type { KeyStore } from './ports.ts'
 import { Semaphore } from './semaphore.ts'
@@ -31,6 +32,8 @@ export interface AgentOptions {
   readonly store: KeyStore
   readonly settings: RegistrationSettings
   readonly log: AgentLog
+  /** Missing: drains in the store are read at the start, and not followed. */
+  readonly follow?: FollowDirectories | undefined
   /** How long removing may take, of one instance or of all at the end. Milliseconds. */
   readonly shutdownMs: number
   /** Nothing is announced before its check has looked once. */
@@ -51,11 +54,13 @@ export class Agent {
   readonly #drained = new Set<string>()
   #closed = false
 
-  constructor({ store, settings, log, shutdownMs, looksFirst = false, takesOver = false }: AgentOptions) {
+  constructor({ store, settings, log, follow, shutdownMs, looksFirst = false, takesOver = false }: AgentOptions) {
     const [storeGate, checkGate] = [new Semaphore(STORE_REQUESTS_MAX), new Semaphore(CHECKS_MAX)]
     const isAnnounced = (key: string): boolean => this.#wanted.has(key)
     const outages = new OutageLog(log)
-    this.#around = { store, settings, log, storeGate, checkGate, looksFirst, takesOver, outages, isAnnounced }
+    const drains = follow && new DrainWatch(follow, store, settings.refreshMs)
+    const shared = { store, settings, log, storeGate, checkGate, outages, drains }
+    this.#around = { ...shared, looksFirst, takesOver, isAnnounced }
     this.#shutdownMs = shutdownMs
   }
 

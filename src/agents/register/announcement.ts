@@ -1,19 +1,22 @@
 /**
  * One service of this machine, announced as it is: well, unwell, or being emptied.
  *
- * Owns: the status that follows from checks and drains, since when, and taking out what was critical for too long. Leaves to
+ * Owns: the status that follows from checks and drains, why and since when, and taking out what was critical for too long. Leaves to
  * others: the store (registration), looking (checks).
  */
+import { LOCAL_DRAIN } from '../../catalog/drain.ts'
 import { keysOf } from '../../catalog/layouts/keys.ts'
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
 import type { CheckResult } from './checks/check.ts'
 import { Checker } from './checks/checker.ts'
+import { checkName } from './checks/reason.ts'
 import type { AgentContext } from './context.ts'
 import { LegacyKeys } from './legacy-keys.ts'
 import type { StoreState } from './ports.ts'
 import { wasHealthyBefore } from './previous-registration.ts'
 import { Registration } from './registration.ts'
 import { describeInstance, type Service } from './service.ts'
+import { StoredDrain } from './stored-drain.ts'
 
 /** What is known of an announcement now, whether or not the store can be asked. */
 export interface AnnouncementStatus {
@@ -25,7 +28,7 @@ export interface AnnouncementStatus {
   /** RFC 3339. */
   readonly since: string
   readonly tags: readonly string[]
-  /** What the last change of health was for; empty: none yet. */
+  /** What its check has found, or why the store asks for a drain; empty: nothing yet. */
   readonly reason: string
   readonly store: StoreState
   /** Seconds since the store agreed; null: it never did. */
@@ -38,16 +41,20 @@ export class Announcement {
   readonly #around: AgentContext
   readonly #registration: Registration
   readonly #legacyKeys: LegacyKeys | undefined
+  readonly #storedDrain: StoredDrain
   #service: Service
   #checker: Checker | undefined
   #health: CheckResult['status']
   #reason = ''
+  /** Through the agent's socket or the library. */
   #drained = false
   /** Critical for longer than `deregisterAfter`. */
   #outOfTime = false
   #timer: NodeJS.Timeout | undefined
   #status: InstanceStatus
   #since = nowText()
+  /** What the store was told last; undefined: nothing yet. */
+  #told: string | undefined
   #closed = false
   readonly #over = new AbortController()
   #closing: Promise<boolean> | undefined
@@ -67,6 +74,7 @@ export class Announcement {
     this.#status = drained ? 'draining' : this.#health
     const { store, settings, storeGate, outages, log } = around
     this.#registration = new Registration(store, settings, storeGate, outages, log)
+    this.#storedDrain = new StoredDrain(service.instance, around, () => this.#update())
     // Who announces once leaves nothing that could be taken back.
     this.#legacyKeys = around.looksFirst === true ? undefined : LegacyKeys.of(service, around)
     if (around.takesOver === true && around.looksFirst !== true && service.check?.initialStatus === 'critical') {
@@ -74,12 +82,11 @@ export class Announcement {
       return
     }
     this.#begin()
-    if (around.looksFirst === true && this.#checker !== undefined) {
-      this.#looking = this.#checker.firstLook.then(() => {
-        this.#looking = undefined
-        if (!this.#closed) this.#tellStore()
-      })
-    } else this.#tellStore()
+    if (around.looksFirst !== true) return
+    this.#looking = this.#checker?.firstLook.then(() => {
+      this.#looking = undefined
+      this.#update()
+    })
   }
 
   get service(): Service {
@@ -88,9 +95,12 @@ export class Announcement {
 
   get status(): AnnouncementStatus {
     const { name, id, host, port, tags } = this.#service.instance
-    const { state, error, agreedMsAgo } = this.#registration
+    const { agreedMsAgo, error = this.#storedDrain.error } = this.#registration
+    const { state } = this.#registration
+    const store = state === 'pending' && error !== undefined ? 'away' : state
+    const reason = this.#storedDrain.reason ?? this.#reason
     return {
-      ...{ name, id, host, port, status: this.#status, since: this.#since, tags, reason: this.#reason, store: state },
+      ...{ name, id, host, port, status: this.#status, since: this.#since, tags, reason, store },
       agreedSecondsAgo: agreedMsAgo === undefined ? null : Math.floor(agreedMsAgo / 1000),
       error: error?.message ?? '',
     }
@@ -104,6 +114,8 @@ export class Announcement {
   /** Resolves when the store holds what is the case now. Rejects when closed before. */
   async settled(): Promise<void> {
     await this.#looking
+    if (!this.#storedDrain.isKnown) await this.#storedDrain.settled()
+    if (this.#told === undefined) throw new Error('the registration was closed')
     return this.#registration.settled()
   }
 
@@ -114,19 +126,22 @@ export class Announcement {
     return this.settled()
   }
 
-  /** Takes a drain back; resolves when the store says so. */
-  undrain(): Promise<void> {
+  /** Takes a drain back, also one that stands in the store; resolves when the store says so. @throws ClientError */
+  async undrain(): Promise<void> {
     this.#drained = false
     this.#update()
+    await this.#storedDrain.remove()
     return this.settled()
   }
 
   /** Health as somebody else found it; for services that are checked elsewhere. */
   tell(result: CheckResult): void {
     if (this.#closed) return
-    if (result.status !== this.#health) {
-      const { name, id } = this.#service.instance
-      this.#around.log.info({ name, id, status: result.status, reason: result.output }, 'health has changed')
+    const { name, id } = this.#service.instance
+    const fields = { name, id, status: result.status, reason: result.output }
+    if (result.status !== this.#health) this.#around.log.info(fields, 'health has changed')
+    else if (result.status !== 'passing' && result.output !== this.#reason) {
+      this.#around.log.info(fields, 'the check does not pass')
     }
     this.#health = result.status
     this.#reason = result.output
@@ -147,15 +162,18 @@ export class Announcement {
       this.#checker = undefined
       // Another way to look at the same address makes it no worse: a healthy one would vanish until the first look.
       const staysGood = service.check !== undefined && this.#health !== 'critical' && isSamePlace(before, service)
-      if (!staysGood) this.#health = service.initialStatus
+      if (!staysGood) {
+        this.#health = service.initialStatus
+        this.#reason = ''
+      }
       this.#begin()
     }
     this.#update()
-    this.#tellStore()
   }
 
   resync(): void {
     this.#registration.resync()
+    void this.#storedDrain.read()
   }
 
   /**
@@ -175,6 +193,7 @@ export class Announcement {
     const [done] = await Promise.all([
       this.#registration.close(deregister, timeoutMs),
       this.#checker?.close(),
+      this.#storedDrain.close(),
       this.#legacyKeys?.close(deregister, timeoutMs),
     ])
     if (hasYielded) return done
@@ -201,14 +220,16 @@ export class Announcement {
     this.#looking = undefined
     if (this.#closed) return
     this.#health = wasWell ? 'passing' : this.#service.initialStatus
-    this.#status = this.#drained ? 'draining' : this.#health
     this.#begin()
-    this.#tellStore()
+    this.#update()
   }
 
   #begin(): void {
     const { check, instance } = this.#service
     this.#around.log.info({ status: this.#health }, `announcing ${describeInstance(instance)}`)
+    if (check?.target.kind === 'http' && check.target.url.includes('#')) {
+      this.#around.log.warn({}, 'the URL of the check has a "#", and what follows it is not sent: write %23 to send it')
+    }
     if (check !== undefined) {
       const initialStatus = this.#health === 'critical' ? 'critical' : 'passing'
       this.#checker = new Checker({ ...check, initialStatus }, this.#around.checkGate, (result) => this.tell(result))
@@ -217,13 +238,11 @@ export class Announcement {
   }
 
   #update(): void {
-    if (this.#closed) return
-    const status = this.#drained ? 'draining' : this.#health
-    const before = this.#outOfTime
+    if (this.#closed || this.#isTakingOver) return
+    const status = this.#drained || this.#storedDrain.reason !== undefined ? 'draining' : this.#health
     if (this.#health !== 'critical') this.#outOfTime = false
     // Also while it drains, and its status stays the same.
     this.#watchTime()
-    if (status === this.#status && before === this.#outOfTime) return
     if (status !== this.#status) this.#since = nowText()
     this.#status = status
     this.#tellStore()
@@ -244,13 +263,24 @@ export class Announcement {
       }, afterMs)
   }
 
+  /** Not before the store has said whether the instance is drained: it would get traffic for a moment after each restart. */
   #tellStore(): void {
-    if (this.#looking !== undefined) return
+    if (this.#looking !== undefined || !this.#storedDrain.isKnown) return
     const { instance, exposedPort } = this.#service
-    const shown: ServiceInstance = { ...instance, status: this.#status, since: this.#since }
+    const shown: ServiceInstance = { ...instance, status: this.#status, since: this.#since, ...this.#why() }
     const wanted = this.#outOfTime ? undefined : shown
+    const text = JSON.stringify([wanted, exposedPort])
+    if (text === this.#told) return
+    this.#told = text
     this.#registration.want(wanted, exposedPort)
     this.#legacyKeys?.want(wanted, exposedPort)
+  }
+
+  #why(): Pick<ServiceInstance, 'reason' | 'check'> {
+    if (this.#status === 'draining') return { reason: this.#storedDrain.reason ?? LOCAL_DRAIN }
+    if (this.#status === 'passing' || this.#reason === '') return {}
+    const { check } = this.#service
+    return { reason: this.#reason, ...(check === undefined ? {} : { check: checkName(check.target) }) }
   }
 }
 

@@ -80,6 +80,13 @@ export function clientStore(client: KeysClient, timeoutMs: number): KeyStore {
         throw error
       }
     },
+    async remove(path, signal) {
+      try {
+        await client.delete(path, call(signal))
+      } catch (error) {
+        if (!isNothingThere(error)) throw error
+      }
+    },
     async removeDirectory(path, signal) {
       try {
         await client.delete(path, { ...call(signal), recursive: true })

@@ -1,6 +1,7 @@
 /** The store, the settings and the bounds that all instances of one agent use. Types only. */
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import type { AgentLog } from '../log.ts'
+import type { DrainWatch } from './drain-watch.ts'
 import type { OutageLog } from './outage-log.ts'
 import type { KeyStore } from './ports.ts'
 import type { Semaphore } from './semaphore.ts'
@@ -15,6 +16,8 @@ export interface AgentContext {
   /** Checks at a time. */
   readonly checkGate: Semaphore
   readonly log: AgentLog
+  /** Missing: a drain in the store is read at the start, and not followed. */
+  readonly drains?: DrainWatch | undefined
   /** Nothing is announced before its check has looked once. */
   readonly looksFirst?: boolean
   /** What an earlier agent left as well stays so until a check says otherwise. */

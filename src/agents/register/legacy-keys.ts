@@ -29,6 +29,8 @@ export class LegacyKeys {
   readonly #over = new AbortController()
   readonly #running: Promise<void>
   #wanted: readonly [ServiceInstance | undefined, number]
+  /** Until the status is known, nothing is written. */
+  #isWanted = false
   #registration: Registration | undefined
   #removes = true
   #removeMs = REMOVE_MS_MAX
@@ -67,6 +69,7 @@ export class LegacyKeys {
   /** As a registration's. */
   want(instance: ServiceInstance | undefined, exposedPort: number): void {
     this.#wanted = [instance, exposedPort]
+    this.#isWanted = true
     this.#tell()
   }
 
@@ -81,7 +84,7 @@ export class LegacyKeys {
 
   #tell(): void {
     const [instance, exposedPort] = this.#wanted
-    this.#registration?.want(instance && { ...instance, ...this.#names }, exposedPort)
+    if (this.#isWanted) this.#registration?.want(instance && { ...instance, ...this.#names }, exposedPort)
   }
 
   async #run(): Promise<void> {

@@ -40,6 +40,8 @@ export interface KeyStore {
   refresh(path: string, ttl: number, signal: AbortSignal): Promise<BeatenKey | undefined>
   /** Removes a key if it has this value: `other`: it has another and stays. */
   removeIf(path: string, value: string, signal: AbortSignal): Promise<'removed' | 'gone' | 'other'>
+  /** Removes a key, if it is there. */
+  remove(path: string, signal: AbortSignal): Promise<void>
   /** Removes a directory with all that is in it, if it is there. */
   removeDirectory(path: string, signal: AbortSignal): Promise<void>
   /** Adds a key with a TTL; false: something is there. */

@@ -10,6 +10,7 @@ import type { Keys } from '../../client/keys.ts'
 import { type AgentLog, SILENT } from '../log.ts'
 import { Announcement, type AnnouncementStatus } from './announcement.ts'
 import { clientStore, type KeysClient, requestTimeoutMs } from './client-store.ts'
+import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
 import { OutageLog } from './outage-log.ts'
 import { Semaphore } from './semaphore.ts'
 import { type ServiceOptions, settleService } from './service.ts'
@@ -27,7 +28,7 @@ export interface Registered {
   readonly status: AnnouncementStatus
   /** No new connections from now on; resolves when the store says so. @throws ClientError; the signal's reason. */
   drain(options?: WaitOptions): Promise<void>
-  /** Takes a drain back; resolves when the store says so. @throws ClientError; the signal's reason. */
+  /** Takes a drain back, also one of `muster drain`; resolves when the store says so. @throws ClientError; the signal's reason. */
   undrain(options?: WaitOptions): Promise<void>
   /** Compares with the store soon, not only when it is time. */
   resync(): void
@@ -49,7 +50,7 @@ export interface CloseOptions {
 }
 
 /** What registering asks of a client. */
-export type RegisterClient = KeysClient & Pick<Keys, 'closed'>
+export type RegisterClient = KeysClient & Pick<Keys, 'closed' | 'follow'>
 
 const CLOSE_MS_MAX = 5_000
 /** The same where the store refuses us: it will hardly let us remove what little it let us write. */
@@ -73,8 +74,10 @@ export async function register(client: RegisterClient, options: RegisterOptions)
   const { signal, logger = SILENT } = options
   signal?.throwIfAborted()
   const outages = new WatchedOutages(logger)
+  const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
   const announcement = new Announcement(settleService(options, settings.ttl), {
-    store: clientStore(client, requestTimeoutMs(settings.refreshMs)),
+    store,
+    drains: new DrainWatch(followOne(client), store, settings.refreshMs),
     settings,
     storeGate: new Semaphore(1),
     checkGate: new Semaphore(1),
@@ -105,6 +108,13 @@ export async function register(client: RegisterClient, options: RegisterOptions)
   } catch (error) {
     await close(true, isUnauthorized(error) ? REFUSED_CLOSE_MS_MAX : CLOSE_MS_MAX)
     throw error
+  }
+}
+
+/** One service has one directory of drains, and `follow` knows the client's prefix. */
+function followOne(client: RegisterClient): FollowDirectories {
+  return async function* ([directory = ''], options) {
+    for await (const view of client.follow(directory, options)) yield new Map([[directory, view]])
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * One instance in the store: written, kept alive, compared, removed.
  *
- * Owns: what is believed to stand in the store, the heartbeat, re-registering what is gone, giving way to a later registration,
+ * Owns: the order of writes, the heartbeat, re-registering what is gone, giving way to a later registration,
  * back-off, the quiet comparison. Leaves to others: which keys (`layouts/`), what the instance's status is (announcement).
  *
  * All requests of one registration go one after the other, so that nothing overtakes: an address never comes before its
@@ -15,6 +15,7 @@ import { ClientError } from '../../client/errors.ts'
 import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
+import { type Held, HeldKeys } from './held-keys.ts'
 import { KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
 import type { BeatenKey, KeyStore, StoreState } from './ports.ts'
@@ -23,16 +24,6 @@ import type { Semaphore } from './semaphore.ts'
 /** Once closing begins, so long for what is under way before it is cut off. Milliseconds. */
 const UNDER_WAY_MS_MAX = 300
 const BACK_OFF_MS_MAX = 5_000
-/** Values that a key may have while answers to writes are missing. More: the oldest is forgotten, and left to its TTL. */
-const CANDIDATES_MAX = 4
-/** A key that we wrote, or may have written. */
-interface Held {
-  readonly key: PlacedKey
-  /** Whether it surely stands there with the key's value. */
-  readonly sure: boolean
-  /** The values that it may have. */
-  readonly values: readonly string[]
-}
 
 export class Registration {
   readonly #store: KeyStore
@@ -43,8 +34,7 @@ export class Registration {
   readonly #log: AgentLog
   readonly #alarm = new Alarm()
   readonly #over = new AbortController()
-  /** In the order in which they were written. */
-  readonly #held = new Map<string, Held>()
+  readonly #held: HeldKeys
   #instance: ServiceInstance | undefined
   #exposedPort = 0
   #wanted: readonly PlacedKey[] = []
@@ -67,6 +57,7 @@ export class Registration {
 
   constructor(store: KeyStore, settings: RegistrationSettings, gate: Semaphore, outages: OutageLog, log: AgentLog) {
     this.#store = store
+    this.#held = new HeldKeys(store)
     this.#settings = settings
     this.#gate = gate
     this.#outages = outages
@@ -206,10 +197,7 @@ export class Registration {
     const wanted = this.#wanted
     const paths = new Set(wanted.map(({ path }) => path))
     const surplus = [...this.#held.values()].reverse().filter(({ key }) => !paths.has(key.path))
-    const isMissing = (key: PlacedKey): boolean => {
-      const held = this.#held.get(key.path)
-      return held?.sure !== true || held.key.value !== key.value
-    }
+    const isMissing = (key: PlacedKey): boolean => this.#held.lacks(key)
     if (this.#hasYielded || (surplus.length === 0 && !wanted.some(isMissing))) return []
     if (this.#wasOurs) {
       const keys = [...[...this.#held.values()].map(({ key }) => key), ...wanted]
@@ -221,7 +209,11 @@ export class Registration {
       }
     }
     const failures = new Map<LayoutName, ClientError>()
-    for (const held of surplus) await this.#attempt(held.key, failures, () => this.#remove(held, signal))
+    if (surplus.length > 0) await this.#sayWhyFirst(wanted, signal)
+    for (const held of surplus) {
+      const isWithin = (): Promise<boolean | undefined> => this.#isWithin(held.key, signal)
+      await this.#attempt(held.key, failures, () => this.#held.remove(held, isWithin, signal))
+    }
     for (const key of wanted) {
       // A wish that came meanwhile may be to take this very address away.
       if (wanted !== this.#wanted) break
@@ -243,29 +235,19 @@ export class Registration {
   }
 
   async #write(key: PlacedKey, signal: AbortSignal): Promise<void> {
-    const { path, value, kind } = key
-    const before = this.#held.get(path)?.values ?? []
-    const values = [value, ...before.filter((other) => other !== value)].slice(0, CANDIDATES_MAX)
-    // Noted before it is sent: if the answer is lost, it counts as perhaps there.
-    this.#held.set(path, { key, sure: false, values })
     this.#keyOwner.note(key)
-    const { ttl } = this.#instance as ServiceInstance
-    if (kind === 'shared') await this.#store.add(path, value, signal)
-    else if (kind === 'directory') await this.#store.makeDirectory(path, ttl, signal)
-    else await this.#store.write(path, value, kind === 'inside' ? undefined : ttl, signal)
-    this.#held.set(path, { key, sure: true, values: [value] })
+    await this.#held.write(key, (this.#instance as ServiceInstance).ttl, signal)
     if (this.#keyOwner.tells(key)) this.#wasOurs = true
   }
 
-  async #remove({ key, values }: Held, signal: AbortSignal): Promise<void> {
-    if (key.kind === 'own') {
-      // Only with a value of ours: a successor under the same id may stand there already.
-      for (const value of values) if ((await this.#store.removeIf(key.path, value, signal)) !== 'other') break
-    } else if (key.kind === 'directory') {
-      // One that has nothing in it yet is what we made.
-      if ((await this.#isWithin(key, signal)) !== false) await this.#store.removeDirectory(key.path, signal)
-    }
-    this.#held.delete(key.path)
+  /**
+   * Between losing its address and saying why, an instance would be missing from every list, and Prometheus would drop it for a while. So
+   * a record that is there is rewritten first. If that fails the address goes all the same.
+   */
+  async #sayWhyFirst(wanted: readonly PlacedKey[], signal: AbortSignal): Promise<void> {
+    const record = wanted.find(({ layout, tells }) => layout === 'registrator' && tells === true)
+    if (record === undefined || this.#held.get(record.path)?.sure !== true || !this.#held.lacks(record)) return
+    await this.#attempt(record, new Map(), () => this.#write(record, signal))
   }
 
   async #beat(signal: AbortSignal): Promise<void> {

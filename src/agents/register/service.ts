@@ -4,10 +4,12 @@
  * Owns: defaults and checks of one description; the address and id that are not given. Leaves to others: where descriptions come
  * from (command line, file, containers, programs).
  */
-import { hostname, networkInterfaces } from 'node:os'
+import { hostname } from 'node:os'
+import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, instanceId, parseAddress, serviceName, tidyName } from '../../catalog/names.ts'
 import { makeInstance, type ServiceInstance } from '../../catalog/record.ts'
 import { type Check, type CheckOptions, checkOptionsOf, settleCheck } from './checks/check.ts'
+import { isChosen, ownAddress } from './own-address.ts'
 
 /** What is announced. */
 export interface ServiceOptions {
@@ -15,6 +17,10 @@ export interface ServiceOptions {
   readonly port: number
   /** Where others reach it, with a port where that is another one; else this machine's first address that is not loopback. */
   readonly host?: string
+  /** Instead of `host`: this machine's address on that interface, as `eth1`. */
+  readonly interface?: string
+  /** Instead of `host`: this machine's address in that subnet, as `10.1.0.0/16`. */
+  readonly subnet?: string
   /** Else `<host name>:<name>:<port>`. */
   readonly id?: string
   readonly proto?: 'tcp' | 'udp'
@@ -62,8 +68,14 @@ export interface Service {
 export function settleService(options: ServiceOptions, ttl: number, hostName = hostname()): Service {
   const { port, exposedPort = port, check, checkedElsewhere = false } = options
   const name = serviceName(options.name, options)
+  if (options.host !== undefined && isChosen(options)) {
+    throw new RegisterError(
+      'MUSTER_REGISTER_BAD_SETTINGS',
+      `give "${name}" a host, or an interface or subnet, not both`,
+    )
+  }
   const whole = parseAddress(options.host ?? '')
-  const host = whole?.host ?? options.host?.replace(/^\[(.*)\]$/, '$1') ?? ownAddress()
+  const host = whole?.host ?? options.host?.replace(/^\[(.*)\]$/, '$1') ?? ownAddress(options)
   const { proto = 'tcp', tags = [], attrs = {}, agent = '', weight, priority, text } = options
   // A name with slashes makes directories; one of an id would hide the instance from who lists its service.
   const idOf = (name: string): string =>
@@ -96,23 +108,4 @@ export function keyOfInstance({ name, id }: Pick<ServiceInstance, 'name' | 'id'>
 /** For messages. */
 export function describeInstance(instance: ServiceInstance): string {
   return `${keyOfInstance(instance)} at ${formatAddress(instance)}`
-}
-
-/** This machine's first address that is not loopback, IPv4 before IPv6; loopback where there is no other. */
-export function ownAddress(): string {
-  const addresses = ownAddresses()
-  return (addresses.find(({ family }) => family === 'IPv4') ?? addresses[0])?.address ?? '127.0.0.1'
-}
-
-/** The IPv6 address beside it, on the same interface; empty: there is none. */
-export function ownAddress6(): string {
-  const addresses = ownAddresses()
-  const { name } = addresses.find(({ address }) => address === ownAddress()) ?? {}
-  return addresses.find((each) => each.name === name && each.family === 'IPv6')?.address ?? ''
-}
-
-function ownAddresses(): readonly { readonly name: string; readonly address: string; readonly family: string }[] {
-  return Object.entries(networkInterfaces())
-    .flatMap(([name, list]) => (list ?? []).map((each) => ({ ...each, name })))
-    .filter(({ internal, address }) => !internal && !/^(169\.254\.|fe80:)/i.test(address))
 }

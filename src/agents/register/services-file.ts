@@ -18,18 +18,37 @@ import { parseAddress } from '../../catalog/names.ts'
 import { readTextFile } from '../../platform/text-file.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
+import { HTTP_OPTIONS, type HttpCheckOptions } from './checks/http-target.ts'
 import { secondsOf } from './durations.ts'
+import { type AddressChoice, isChosen, ownAddress } from './own-address.ts'
 import { keyOfInstance, type Service, type ServiceOptions, settleService } from './service.ts'
 
 const SERVICES_MAX = 10_000
 const ALIASES_MAX = 10 * SERVICES_MAX
 
+/** Fields whose values are text for others to read. */
+const WRITTEN: ReadonlySet<unknown> = new Set(['attrs', 'tags', 'headers'])
+
 type Fields = Readonly<Record<string, unknown>>
 
-/** The services of a file, settled. @param ttl whole seconds. @throws RegisterError `MUSTER_REGISTER_BAD_FILE` */
-export async function readServices(path: string, ttl: number, hostName?: string): Promise<readonly Service[]> {
+/**
+ * The services of a file, settled.
+ *
+ * @param ttl whole seconds
+ * @param choice for those that say nothing of their address
+ * @throws RegisterError `MUSTER_REGISTER_BAD_FILE`
+ */
+export async function readServices(
+  path: string,
+  ttl: number,
+  hostName?: string,
+  choice: AddressChoice = {},
+): Promise<readonly Service[]> {
   try {
-    const services = servicesIn(parse(path, readTextFile(path))).map((options) => settleService(options, ttl, hostName))
+    const services = servicesIn(parse(path, readTextFile(path))).map((options) => {
+      const isPlaced = options.host !== undefined || isChosen(options)
+      return settleService(isPlaced ? options : { ...options, host: ownAddress(choice) }, ttl, hostName)
+    })
     const keys = new Set<string>()
     for (const { instance } of services) {
       const key = keyOfInstance(instance)
@@ -50,7 +69,7 @@ export async function readServices(path: string, ttl: number, hostName?: string)
 function parse(path: string, text: string): unknown {
   const name = path.toLowerCase()
   if (name.endsWith('.toml')) return readToml(text)
-  if (name.endsWith('.json')) return parseJson(text)
+  if (name.endsWith('.json')) return readJson(text)
   // `<<: *common` is of YAML 1.1, and still what people write.
   const document = readYaml(text, { merge: true })
   const seen = new Set<Node>()
@@ -61,19 +80,28 @@ function parse(path: string, text: string): unknown {
   return document.toJS({ maxAliasCount: ALIASES_MAX })
 }
 
-/** The parser draws the place, over several lines. */
+/** The parser draws the place, over several lines. Those may hold the secret of a check, so its error is not kept as the cause. */
 function readToml(text: string): unknown {
   try {
     return parseToml(text)
   } catch (error) {
     if (!(error instanceof TomlError)) throw error
-    throw new Error(`line ${error.line}: ${error.message.split('\n', 1)}`, { cause: error })
+    throw new Error(`line ${error.line}: ${error.message.split('\n', 1)}`)
   }
 }
 
-/** Fields whose values are text for others to read. */
+/** The same for JSON, whose parser quotes the text around the mistake. */
+function readJson(text: string): unknown {
+  try {
+    return parseJson(text)
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    throw new Error(error.message.replace(/, (\.\.\.)?".*"(\.\.\.)? is not valid JSON$/s, ' in JSON'))
+  }
+}
+
 function isWritten({ key }: Pair): boolean {
-  return isScalar(key) && (key.value === 'attrs' || key.value === 'tags')
+  return isScalar(key) && WRITTEN.has(key.value)
 }
 
 /** YAML makes 1.1 of 1.10, 7 of 007, and true of True. @param seen nodes that were looked at, for some stand in several places */
@@ -102,7 +130,7 @@ function parseJson(text: string): unknown {
   return JSON.parse(text, function (this: object, key: string, value: unknown, context?: { readonly source?: string }) {
     if (typeof value === 'number' && context?.source !== undefined) {
       written.set(this, (written.get(this) ?? new Map()).set(key, context.source))
-    } else if ((key === 'attrs' || key === 'tags') && typeof value === 'object' && value !== null) {
+    } else if (WRITTEN.has(key) && typeof value === 'object' && value !== null) {
       Object.assign(value, Object.fromEntries(written.get(value) ?? []))
     }
     return value
@@ -123,6 +151,8 @@ const SERVICE_FIELDS = [
   'name',
   'port',
   'host',
+  'interface',
+  'subnet',
   'id',
   'proto',
   'tags',
@@ -147,8 +177,9 @@ function serviceIn(fields: Fields, where: string): ServiceOptions {
     name,
     port,
     ...given({ host: text('host'), id: text('id'), proto, text: text('text') }),
+    ...given({ interface: text('interface'), subnet: text('subnet') }),
     ...given({ weight: number('weight'), priority: number('priority'), exposedPort: number('exposedPort') }),
-    ...given({ tags: tagsIn(fields['tags'], where), attrs: attrsIn(fields['attrs'], where) }),
+    ...given({ tags: tagsIn(fields['tags'], where), attrs: textsIn(fields['attrs'], `${where}.attrs`) }),
     ...(check === undefined ? {} : { check: checkIn(check, `${where}.check`) }),
   }
 }
@@ -156,6 +187,7 @@ function serviceIn(fields: Fields, where: string): ServiceOptions {
 const CHECK_FIELDS = [
   ...['http', 'tcp', 'cmd', 'interval', 'timeout', 'rise', 'fall'],
   ...['initialStatus', 'initial-status', 'deregisterAfter', 'deregister-after'],
+  ...HTTP_OPTIONS,
 ]
 
 function checkIn(check: unknown, where: string): CheckOptions | string {
@@ -179,7 +211,19 @@ function checkIn(check: unknown, where: string): CheckOptions | string {
       initialStatus: initialStatusIn(check, where),
       deregisterAfter: seconds('deregisterAfter') ?? seconds('deregister-after'),
     }),
+    ...httpOptionsIn(check, where),
   }
+}
+
+function httpOptionsIn(check: Fields, where: string): HttpCheckOptions {
+  const text = (name: string): string | undefined => typed(check, name, 'string', where)
+  return given({
+    ...{ method: text('method'), user: text('user'), serverName: text('serverName'), ca: text('ca') },
+    headers: textsIn(check['headers'], `${where}.headers`),
+    // A number, a text, or a list of them.
+    status: check['status'] === undefined ? undefined : String(check['status']),
+    skipVerify: typed(check, 'skipVerify', 'boolean', where),
+  })
 }
 
 function initialStatusIn(check: Fields, where: string): 'passing' | 'critical' | undefined {
@@ -203,12 +247,12 @@ function tagsIn(tags: unknown, where: string): readonly string[] | undefined {
   throw new Error(`${where}.tags is not a list of strings`)
 }
 
-function attrsIn(attrs: unknown, where: string): Readonly<Record<string, string>> | undefined {
-  if (attrs === undefined) return undefined
-  if (!isFields(attrs)) throw new Error(`${where}.attrs is not a map`)
+function textsIn(map: unknown, where: string): Readonly<Record<string, string>> | undefined {
+  if (map === undefined) return undefined
+  if (!isFields(map)) throw new Error(`${where} is not a map`)
   return Object.fromEntries(
-    Object.entries(attrs).map(([name, value]) => {
-      if (typeof value === 'object' && value !== null) throw new Error(`${where}.attrs.${name} is not a string`)
+    Object.entries(map).map(([name, value]) => {
+      if (typeof value === 'object' && value !== null) throw new Error(`${where}.${name} is not a string`)
       return [name, String(value ?? '')]
     }),
   )
@@ -216,6 +260,7 @@ function attrsIn(attrs: unknown, where: string): Readonly<Record<string, string>
 
 function typed(fields: Fields, name: string, type: 'string', where: string): string | undefined
 function typed(fields: Fields, name: string, type: 'number', where: string): number | undefined
+function typed(fields: Fields, name: string, type: 'boolean', where: string): boolean | undefined
 function typed(fields: Fields, name: string, type: string, where: string): unknown {
   const value = fields[name]
   if (value === undefined || typeof value === type) return value

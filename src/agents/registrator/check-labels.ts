@@ -3,8 +3,10 @@
  *
  * Owns: reading these values. What cannot be read is named and left out: the service itself is announced all the same.
  */
+import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, type HostPort, parseAddress } from '../../catalog/names.ts'
 import type { CheckOptions } from '../register/checks/check.ts'
+import { type HttpCheckOptions, headersIn, PEM_START, settleHttp } from '../register/checks/http-target.ts'
 import { secondsOf } from '../register/durations.ts'
 
 export interface CheckRules {
@@ -74,8 +76,11 @@ function targetOf(
     const path = given(`check_${scheme}`)
     if (path === undefined) continue
     const http = urlOf(scheme, formatAddress(own), path)
-    if (/^https?:\/\//.test(http) && URL.canParse(http)) return { http }
-    notes.push(unread(`check_${scheme}`, metadata, 'a path'))
+    if (/^https?:\/\//.test(http) && URL.canParse(http)) {
+      return { http, ...httpOptionsOf(given, { http, own, allowsCommands }, notes) }
+    }
+    // It may hold a login, so it is not repeated.
+    notes.push(`ignored: SERVICE_CHECK_${scheme.toUpperCase()} is neither a path nor a URL`)
   }
   const tcp = given('check_tcp')
   // Consul's users write anything for yes.
@@ -89,6 +94,50 @@ function targetOf(
   if (command !== undefined) notes.push('ignored: its check is a command, which needs --allow-cmd-checks')
   if (given('check_ttl') !== undefined) notes.push('ignored: SERVICE_CHECK_TTL works only with Consul')
   return undefined
+}
+
+/** An option that cannot be used is left out by itself: the check stays, and fails if it needed that. */
+function httpOptionsOf(
+  given: (key: string) => string | undefined,
+  { http, own, allowsCommands }: { readonly http: string; readonly own: HostPort; readonly allowsCommands: boolean },
+  notes: string[],
+): HttpCheckOptions {
+  const method = (text: string): HttpCheckOptions => {
+    // A container chooses the address too, and must not make the agent change something there.
+    if (allowsCommands || /^(get|head|options)$/i.test(text)) return { method: text }
+    throw refused('a method other than GET, HEAD or OPTIONS needs --allow-cmd-checks')
+  }
+  const readers: Readonly<Record<string, (text: string) => HttpCheckOptions>> = {
+    check_http_method: method,
+    check_https_method: method,
+    check_headers: (text) => ({ headers: headersIn(text.split(/\r?\n/)) }),
+    check_user: (user) => ({ user }),
+    check_status: (status) => ({ status }),
+    check_tls_server_name: (serverName) => ({ serverName }),
+    check_tls_skip_verify: (text) => (/^(false|0|no)$/i.test(text) ? {} : { skipVerify: true }),
+    check_tls_ca: (ca) => {
+      if (ca.includes(PEM_START)) return { ca }
+      throw refused('expected the certificate itself, in PEM: containers cannot name files of this machine')
+    },
+  }
+  let options: HttpCheckOptions = {}
+  for (const [key, read] of Object.entries(readers)) {
+    const text = given(key)
+    if (text === undefined) continue
+    try {
+      const more = { ...options, ...read(text) }
+      settleHttp(http, more, own)
+      options = more
+    } catch (error) {
+      if (!(error instanceof RegisterError)) throw error
+      notes.push(`ignored: SERVICE_${key.toUpperCase()}: ${error.message}`)
+    }
+  }
+  return options
+}
+
+function refused(why: string): RegisterError {
+  return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', why)
 }
 
 function bounded(

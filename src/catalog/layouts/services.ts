@@ -15,6 +15,9 @@ import type { Layout } from './layout.ts'
 /** Name of the hidden directory within a service's that holds the records. */
 export const META_NAME = '_meta'
 
+/** Characters of a service's name, an id and a bare address together. Longer ones are nobody's registration, and fit no record. */
+const BARE_CHARS_MAX = 8 * 1024
+
 /** Directory of a service. @param prefix of all services, clean. */
 export function serviceDirectory(prefix: string, service: string): string {
   return `${prefix === '/' ? '' : prefix}/${service}`
@@ -60,5 +63,6 @@ export function readInstance(
   const address = parseAddress(value)
   if (address === undefined) return parseRecord(service, id, value)
   if (told !== undefined) return { ...told, ...address }
+  if (service.length + id.length + value.length > BARE_CHARS_MAX) return undefined
   return makeInstance({ name: service, id, ...address, ttl: 0 })
 }

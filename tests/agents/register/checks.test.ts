@@ -52,12 +52,15 @@ describe('over HTTP', () => {
     [500, 'critical'],
   ] as const)('%i is %s', async (code, status) => {
     const port = await portOf(createHttp((_, response) => response.writeHead(code).end('x')))
-    expect(await checkHttp(`http://127.0.0.1:${port}/`, never)).toEqual({ status, output: `status ${code}` })
+    expect(await checkHttp({ kind: 'http', url: `http://127.0.0.1:${port}/` }, never)).toEqual({
+      status,
+      output: `status ${code}`,
+    })
   })
 
   test('no answer, half an answer and an endless one are not waited for', async () => {
     const silent = await portOf(createTcp((socket) => socket.on('error', () => {}).resume()))
-    expect(await checkHttp(`http://127.0.0.1:${silent}/`, soon())).toEqual({
+    expect(await checkHttp({ kind: 'http', url: `http://127.0.0.1:${silent}/` }, soon())).toEqual({
       status: 'critical',
       output: 'no answer in time',
     })
@@ -68,10 +71,12 @@ describe('over HTTP', () => {
         response.on('close', () => clearInterval(timer))
       }),
     )
-    expect((await checkHttp(`http://127.0.0.1:${endless}/`, AbortSignal.timeout(10_000))).output).not.toBe(
-      'no answer in time',
-    )
-    expect(await checkHttp(`http://127.0.0.1:${await deadPort()}/`, never)).toMatchObject({ status: 'critical' })
+    expect(
+      (await checkHttp({ kind: 'http', url: `http://127.0.0.1:${endless}/` }, AbortSignal.timeout(10_000))).output,
+    ).not.toBe('no answer in time')
+    expect(await checkHttp({ kind: 'http', url: `http://127.0.0.1:${await deadPort()}/` }, never)).toMatchObject({
+      status: 'critical',
+    })
   })
 })
 
@@ -118,10 +123,11 @@ describe('a checker', () => {
     const check: Check = settleCheck({ cmd: `test -e ${file}`, interval: 0.02, fall: 1 }, own)
     const seen: string[] = []
     const checker = new Checker(check, new Semaphore(1), ({ status }) => seen.push(status))
+    await eventually('the first reason', () => seen.length === 1)
     await writeFile(file, '')
-    await eventually('passing', () => seen.length === 1)
+    await eventually('passing', () => seen.length === 2)
     await checker.close()
-    expect(seen).toEqual(['passing'])
+    expect(seen).toEqual(['critical', 'passing'])
     expect(checker.status).toBe('passing')
   })
 })

@@ -21,13 +21,13 @@ describe('registering', () => {
     expect(store.keys.size).toBe(0)
   })
 
-  test('takes the address away before it says that the instance is draining, and brings it back', async () => {
+  test('says that the instance is draining before it takes the address away, and brings it back', async () => {
     const { store, registration } = rig({ refreshMs: 100_000 })
     registration.want(api)
     await registration.settled()
     registration.want({ ...api, status: 'draining' })
     await registration.settled()
-    expect(store.calls.slice(2)).toEqual([`read ${META}`, `remove ${ADDRESS}`, `write ${META}`])
+    expect(store.calls.slice(2)).toEqual([`read ${META}`, `write ${META}`, `remove ${ADDRESS}`])
     registration.want(api)
     await registration.settled()
     expect(store.keys.get(ADDRESS)).toBe('10.0.0.5:80')

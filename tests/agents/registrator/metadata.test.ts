@@ -196,7 +196,7 @@ describe('checks', () => {
     ['RISE=0', 'SERVICE_CHECK_RISE is "0": expected 1 to 1000'],
     ['FALL=many', 'SERVICE_CHECK_FALL is "many": expected 1 to 1000'],
     ['INITIAL_STATUS=ok', 'SERVICE_CHECK_INITIAL_STATUS is "ok": expected passing or critical'],
-    ['HTTPS=ftp://a', 'SERVICE_CHECK_HTTPS is "ftp://a": expected a path'],
+    ['HTTPS=ftp://a', 'SERVICE_CHECK_HTTPS is neither a path nor a URL'],
     ['TTL=30s', 'SERVICE_CHECK_TTL works only with Consul'],
   ])('what cannot be read is named, and the service stays: %s', (pair, note) => {
     const tcp = /^(HTTPS|TTL)/.test(pair) ? [] : ['SERVICE_CHECK_TCP=true']

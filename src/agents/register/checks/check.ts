@@ -5,7 +5,8 @@
  * `command-check.ts`), counting (`tally.ts`).
  */
 import { RegisterError } from '../../../catalog/errors.ts'
-import { formatAddress, type HostPort, parseAddress } from '../../../catalog/names.ts'
+import { type HostPort, parseAddress } from '../../../catalog/names.ts'
+import { HTTP_OPTIONS, type HttpCheckOptions, type HttpTarget, settleHttp } from './http-target.ts'
 
 /** What one look at the service found. */
 export interface CheckResult {
@@ -15,7 +16,7 @@ export interface CheckResult {
 }
 
 export type CheckTarget =
-  | { readonly kind: 'http'; readonly url: string }
+  | HttpTarget
   | { readonly kind: 'tcp'; readonly host: string; readonly port: number }
   | { readonly kind: 'cmd'; readonly command: string }
 
@@ -35,7 +36,7 @@ export interface Check {
 }
 
 /** A check as users write it. Exactly one of `http`, `tcp` and `cmd`. */
-export interface CheckOptions {
+export interface CheckOptions extends HttpCheckOptions {
   /** URL, or a path at the instance's own address. 2xx and 3xx pass, 429 warns. */
   readonly http?: string
   /** `host:port`, or `true` or empty for the instance's own address. Passes when it accepts a connection. */
@@ -67,7 +68,11 @@ export function checkOptionsOf(text: string): CheckOptions {
   if (text === 'tcp') return { tcp: true }
   if (text.startsWith('tcp://')) return { tcp: text.slice('tcp://'.length) }
   if (text.startsWith('cmd:')) return { cmd: text.slice('cmd:'.length) }
-  throw wrong(`"${text}" is not a check: expected http://…, /path, tcp, tcp://host:port or cmd:…`)
+  // The rest may hold a secret.
+  const [start] = /^[\w.-]{0,40}(?::\/\/)?/.exec(text) ?? []
+  throw wrong(
+    `"${start}${start === text ? '' : '…'}" is not a check: expected http://…, /path, tcp, tcp://host:port or cmd:…`,
+  )
 }
 
 /**
@@ -90,14 +95,13 @@ export function settleCheck(options: CheckOptions, own: HostPort): Check {
   }
 }
 
-function targetOf({ http, tcp, cmd }: CheckOptions, own: HostPort): CheckTarget {
+function targetOf(options: CheckOptions, own: HostPort): CheckTarget {
+  const { http, tcp, cmd } = options
   const given = [http !== undefined, tcp !== undefined && tcp !== false, cmd !== undefined]
   if (given.filter(Boolean).length !== 1) throw wrong('a check needs exactly one of http, tcp and cmd')
-  if (http !== undefined) {
-    const url = http.startsWith('/') ? `http://${formatAddress(own)}${http}` : http
-    if (!/^https?:\/\//.test(url) || !URL.canParse(url)) throw wrong(`"${http}" is neither a URL nor a path`)
-    return { kind: 'http', url }
-  }
+  if (http !== undefined) return settleHttp(http, options, own)
+  const stray = HTTP_OPTIONS.find((name) => options[name] !== undefined)
+  if (stray !== undefined) throw wrong(`"${stray}" is for HTTP checks, and this check is none`)
   if (cmd !== undefined) {
     if (cmd.trim() === '') throw wrong('the command of a check is empty')
     return { kind: 'cmd', command: cmd }

@@ -1,5 +1,5 @@
 /**
- * Looks at one service again and again, and says so when its status changes.
+ * Looks at one service again and again, and says so when its status changes, or the reason for a bad one.
  *
  * Owns: the loop, the time limit of each look, looking more often until the first success. Leaves to others: one look, counting.
  */
@@ -8,6 +8,7 @@ import type { Semaphore } from '../semaphore.ts'
 import type { Check, CheckResult, CheckTarget } from './check.ts'
 import { checkCommand } from './command-check.ts'
 import { checkHttp } from './http-check.ts'
+import { shownOutput } from './reason.ts'
 import { Tally } from './tally.ts'
 import { checkTcp } from './tcp-check.ts'
 
@@ -15,6 +16,8 @@ import { checkTcp } from './tcp-check.ts'
 const EAGER_MS = 500
 /** After so many looks it is not coming up, and is looked at as others are. */
 const EAGER_LOOKS_MAX = 120
+/** Each new reason is a write to the store, and a command may print the time. So the pause between two doubles up to this. Milliseconds. */
+const REASON_PAUSE_MS = { first: 500, max: 300_000 } as const
 
 export class Checker {
   readonly #check: Check
@@ -25,8 +28,9 @@ export class Checker {
   readonly #alarm = new Alarm()
   readonly #running: Promise<void>
   readonly #firstLook = Promise.withResolvers<void>()
+  #told = { output: '', pauseMs: 0, atMs: 0 }
 
-  /** @param onChange is called with the new status and the look that led to it, never with the initial one, nor after `close`. */
+  /** @param onChange is called with a new status and the look that led to it, and with a new reason for a bad one; never after `close`. */
   constructor(check: Check, gate: Semaphore, onChange: (result: CheckResult) => void) {
     this.#check = check
     this.#gate = gate
@@ -67,12 +71,25 @@ export class Checker {
       if (this.#over.signal.aborted) return
       const before = this.#tally.status
       const status = this.#tally.note(result)
-      if (status !== before) this.#onChange({ status, output: result.output })
+      const output = shownOutput(target, result.output)
+      if (status !== before) this.#tell({ status, output }, 0)
+      else if (status !== 'passing' && status === result.status) this.#tellIfNew({ status, output })
       this.#firstLook.resolve()
       eagerLooks = status === 'critical' ? Math.max(0, eagerLooks - 1) : 0
       const pauseMs = eagerLooks > 0 ? Math.min(intervalMs, EAGER_MS) : intervalMs * (0.95 + Math.random() / 10)
       await this.#alarm.sleepUntil(performance.now() + pauseMs)
     }
+  }
+
+  #tellIfNew(result: CheckResult): void {
+    const { output, pauseMs, atMs } = this.#told
+    if (result.output === output || performance.now() < atMs + pauseMs) return
+    this.#tell(result, Math.min(REASON_PAUSE_MS.max, 2 * pauseMs || REASON_PAUSE_MS.first))
+  }
+
+  #tell(result: CheckResult, pauseMs: number): void {
+    this.#told = { output: result.output, pauseMs, atMs: performance.now() }
+    this.#onChange(result)
   }
 
   async #look(target: CheckTarget, timeoutMs: number): Promise<CheckResult> {
@@ -95,7 +112,7 @@ export class Checker {
 function lookAt(target: CheckTarget, signal: AbortSignal): Promise<CheckResult> {
   switch (target.kind) {
     case 'http':
-      return checkHttp(target.url, signal)
+      return checkHttp(target, signal)
     case 'tcp':
       return checkTcp(target.host, target.port, signal)
     case 'cmd':

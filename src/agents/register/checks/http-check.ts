@@ -1,33 +1,66 @@
 /**
  * A look over HTTP: does the service answer, and with what status.
  *
- * Owns: one request. Each goes over a connection of its own, as a new client's would.
+ * Owns: one request. Each goes over a connection of its own, as a new client's would. The body is never told: a health page may repeat the
+ * request, with its secrets.
  */
-import { Agent, request } from 'undici'
+import { once } from 'node:events'
+import http, { type IncomingMessage } from 'node:http'
+import https, { type RequestOptions } from 'node:https'
 import { systemCaContext } from '../../../platform/system-cas.ts'
 import type { CheckResult } from './check.ts'
+import type { HttpTarget } from './http-target.ts'
 
 /** Bytes of the body that are read, so that the service can finish its answer; the rest is cut off. */
 const BODY_BYTES_MAX = 64 * 1024
 
 /** Asks once. Never rejects. Redirects are not followed: whoever sends one is alive. */
-export async function checkHttp(url: string, signal: AbortSignal): Promise<CheckResult> {
-  const connect = /^https:/i.test(url) ? { secureContext: systemCaContext() } : {}
-  const agent = new Agent({ pipelining: 0, connections: 1, connect })
+export async function checkHttp(target: HttpTarget, signal: AbortSignal): Promise<CheckResult> {
   try {
-    const { statusCode, body } = await request(url, {
-      dispatcher: agent,
-      signal,
-      headers: { 'user-agent': 'muster-check', connection: 'close' },
-    })
-    await body.dump({ limit: BODY_BYTES_MAX, signal })
-    const status = statusCode < 400 ? 'passing' : statusCode === 429 ? 'warning' : 'critical'
-    return { status, output: `status ${statusCode}` }
+    const code = await statusOf(target, signal)
+    const passes = target.statuses?.some(([first, last]) => code >= first && code <= last) ?? code < 400
+    return { status: passes ? 'passing' : code === 429 ? 'warning' : 'critical', output: `status ${code}` }
   } catch (error) {
     return { status: 'critical', output: signal.aborted ? 'no answer in time' : reasonOf(error) }
-  } finally {
-    await agent.destroy()
   }
+}
+
+async function statusOf(target: HttpTarget, signal: AbortSignal): Promise<number> {
+  const { method = 'GET', serverName } = target
+  const url = Object.assign(new URL(target.url), { username: '', password: '' })
+  const host = serverName === undefined ? {} : { host: url.port === '' ? serverName : `${serverName}:${url.port}` }
+  const headers = { 'user-agent': 'muster-check', connection: 'close', ...host, ...target.headers }
+  const options = { method, headers, signal, agent: false }
+  const request =
+    url.protocol === 'https:' ? https.request(url, { ...options, ...tlsOf(target) }) : http.request(url, options)
+  try {
+    // It stays: a connection that is cut off may still have something to say.
+    request.on('error', () => {}).end()
+    const [response] = (await once(request, 'response', { signal })) as [IncomingMessage]
+    await skipBody(response)
+    signal.throwIfAborted()
+    return response.statusCode ?? 0
+  } finally {
+    request.destroy()
+  }
+}
+
+function tlsOf({ serverName, ca, skipVerify }: HttpTarget): RequestOptions {
+  const name = serverName === undefined ? {} : { servername: serverName }
+  if (skipVerify === true) return { ...name, rejectUnauthorized: false }
+  return { ...name, ...(ca === undefined ? { secureContext: systemCaContext() } : { ca }) }
+}
+
+/** The status is what counts, also when the body breaks off. */
+function skipBody(response: IncomingMessage): Promise<void> {
+  return new Promise((done) => {
+    let bytes = 0
+    response.on('error', () => {}).on('close', done)
+    response.on('data', ({ length }: Buffer) => {
+      bytes += length
+      if (bytes > BODY_BYTES_MAX) response.destroy()
+    })
+  })
 }
 
 /** The reason for an error of several addresses stands in its parts. */

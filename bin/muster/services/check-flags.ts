@@ -1,0 +1,85 @@
+/**
+ * The options of `muster register` that describe a check.
+ *
+ * Owns: their words. Leaves to others: their bounds and mistakes (`src/agents/register/checks/`).
+ */
+import type { Command } from 'commander'
+import { type CheckOptions, checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
+import { type HttpCheckOptions, headersIn } from '../../../src/agents/register/checks/http-target.ts'
+import { RegisterError } from '../../../src/catalog/errors.ts'
+import { wholeNumber } from '../cli/connection.ts'
+import { spanMs } from '../cli/go-values.ts'
+
+export interface CheckFlags {
+  readonly check?: string
+  /** Milliseconds, and so the other times. */
+  readonly checkInterval?: number
+  readonly checkTimeout?: number
+  readonly rise?: number
+  readonly fall?: number
+  readonly initialStatus?: string
+  readonly deregisterAfter?: number
+  readonly checkMethod?: string
+  readonly checkHeader?: readonly string[]
+  readonly checkUser?: string
+  readonly checkStatus?: string
+  readonly checkServerName?: string
+  readonly checkCa?: string
+  readonly checkSkipVerify?: boolean
+}
+
+const COUNT_MAX = 1_000
+
+/** Adds them. */
+export function addCheckOptions(command: Command): Command {
+  const collect = (line: string, before: readonly string[] = []): readonly string[] => [...before, line]
+  return command
+    .option('--check <CHECK>', 'how to check that it is healthy')
+    .option('--check-interval <DURATION>', 'time between checks (default: 10s)', spanMs)
+    .option('--check-timeout <DURATION>', 'how long one check may take (default: 5s)', spanMs)
+    .option('--check-method <METHOD>', 'method of an HTTP check (default: GET)')
+    .option('--check-header <HEADER>', 'header of an HTTP check, as "Name: value"; may be repeated', collect)
+    .option('--check-user <USER:PASSWORD>', 'basic login of an HTTP check')
+    .option('--check-status <STATUSES>', 'HTTP statuses that pass, as in 204 or 200-299,401 (default: 200-399)')
+    .option('--check-server-name <NAME>', 'name that the certificate of an HTTPS check must have')
+    .option('--check-ca <FILE>', "CA that signed that certificate (default: this machine's CAs)")
+    .option('--check-skip-verify', 'accept any certificate in an HTTPS check')
+    .option('--rise <N>', 'successes in a row that make it passing (default: 1)', wholeNumber(1, COUNT_MAX))
+    .option('--fall <N>', 'failures in a row that make it critical (default: 2)', wholeNumber(1, COUNT_MAX))
+    .option('--initial-status <STATUS>', 'status before the first check: passing or critical (default: critical)')
+    .option('--deregister-after <DURATION>', 'remove its record too after it was critical for this long', spanMs)
+}
+
+/** Undefined: there is none. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
+export function checkOf(flags: CheckFlags): CheckOptions | undefined {
+  const { check, checkInterval, checkTimeout, rise, fall, initialStatus, deregisterAfter } = flags
+  const http = httpOptionsOf(flags)
+  if (check === undefined) {
+    if (Object.keys(http).length === 0) return undefined
+    throw wrong('the options of an HTTP check need --check; in a file of services they are fields of "check"')
+  }
+  if (initialStatus !== undefined && initialStatus !== 'passing' && initialStatus !== 'critical') {
+    throw wrong('--initial-status must be passing or critical')
+  }
+  return {
+    ...checkOptionsOf(check),
+    ...http,
+    ...(checkInterval === undefined ? {} : { interval: checkInterval / 1000 }),
+    ...(checkTimeout === undefined ? {} : { timeout: checkTimeout / 1000 }),
+    ...(rise === undefined ? {} : { rise }),
+    ...(fall === undefined ? {} : { fall }),
+    ...(initialStatus === undefined ? {} : { initialStatus }),
+    ...(deregisterAfter === undefined ? {} : { deregisterAfter: deregisterAfter / 1000 }),
+  }
+}
+
+function httpOptionsOf(flags: CheckFlags): HttpCheckOptions {
+  const { checkMethod: method, checkHeader, checkUser: user, checkStatus: status } = flags
+  const { checkServerName: serverName, checkCa: ca, checkSkipVerify: skipVerify } = flags
+  const all = { method, headers: checkHeader && headersIn(checkHeader), user, status, serverName, ca, skipVerify }
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== undefined))
+}
+
+function wrong(message: string): RegisterError {
+  return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
+}

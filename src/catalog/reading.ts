@@ -1,0 +1,98 @@
+/**
+ * Reading what is registered, once.
+ *
+ * Owns: the requests for one service and for all of them. Leaves to others: what the keys mean (`instance-list.ts`), following them
+ * (`discover.ts`).
+ */
+import { isNothingThere, type Keys } from '../client/keys.ts'
+import { idIn, instancesIn, type LookOptions, type ServicePlace, topOf, type Values } from './instance-list.ts'
+import { metaDirectory, serviceDirectory } from './layouts/services.ts'
+import type { ServiceInstance } from './record.ts'
+
+/** Services that are read side by side. */
+const READS_AT_ONCE = 16
+
+export interface ReadOptions {
+  readonly signal?: AbortSignal | undefined
+  readonly quorum?: boolean
+}
+
+/** The keys of one service. */
+export interface ServiceKeys {
+  readonly addresses: Values
+  readonly records: Values
+  /** Whether it has a directory. That stays when the last instance goes. */
+  readonly isKnown: boolean
+  readonly index: number
+}
+
+/** @throws ClientError; the signal's reason. */
+export async function readService(client: Keys, place: ServicePlace, options: ReadOptions): Promise<ServiceKeys> {
+  // Addresses first: a record is written before its address, so that each address finds its record.
+  const { values: addresses, isThere, index } = await readValues(client, place.directory, options)
+  const records = place.records === undefined ? undefined : await readValues(client, place.records, options)
+  return { addresses, records: records?.values ?? new Map(), isKnown: isThere, index }
+}
+
+/** All instances of all services, by name and in that order. @throws RegisterError on a prefix that is none; as `readService`. */
+export async function readAllServices(
+  client: Keys,
+  look: LookOptions,
+  options: ReadOptions,
+): Promise<ReadonlyMap<string, readonly ServiceInstance[]>> {
+  const top = topOf(look)
+  const found: [string, readonly ServiceInstance[]][] = []
+  let names = (await readValues(client, top, options)).directories
+  while (names.length > 0) {
+    const left = names.values()
+    const deeper: string[] = []
+    const work = async (): Promise<void> => {
+      for (const name of left) {
+        const place = placeAt(top, name, look)
+        const { values, directories } = await readValues(client, place.directory, options)
+        const records = place.records === undefined ? undefined : await readValues(client, place.records, options)
+        const instances = instancesIn(place, values, records?.values ?? new Map())
+        // What only stands between the top and a name with a slash is no service, and neither is a directory of other keys.
+        const isEmpty = values.size === 0 && directories.length === 0
+        const isLeft = look.tags === undefined && (isEmpty || records?.isThere === true)
+        if (instances.length > 0 || isLeft) found.push([name, instances])
+        for (const below of directories) deeper.push(`${name}/${below}`)
+      }
+    }
+    await Promise.all(Array.from({ length: READS_AT_ONCE }, work))
+    names = deeper
+  }
+  return new Map(found.sort(([one], [other]) => (one < other ? -1 : 1)))
+}
+
+/** As `placeOf`, for a name that was found in the store and need not be one that may be registered. */
+function placeAt(top: string, name: string, { layout = 'registrator', tags }: LookOptions): ServicePlace {
+  const records = layout.startsWith('skydns2') ? undefined : metaDirectory(top, name)
+  return { name, directory: serviceDirectory(top, name), records, healthyOnly: false, tags }
+}
+
+/** What stands directly in a directory. */
+export interface Listing {
+  readonly values: Values
+  readonly directories: readonly string[]
+  readonly isThere: boolean
+  readonly index: number
+}
+
+/** @throws ClientError; the signal's reason. */
+export async function readValues(client: Keys, directory: string, options: ReadOptions): Promise<Listing> {
+  const values = new Map<string, string>()
+  const directories: string[] = []
+  try {
+    const { node, index } = await client.get(directory, { signal: options.signal, quorum: options.quorum === true })
+    for (const { key = '', value, dir } of node.nodes ?? []) {
+      const id = idIn(directory === '/' ? '' : directory, key)
+      if (id !== undefined && dir === true) directories.push(id)
+      else if (id !== undefined && value !== undefined) values.set(id, value)
+    }
+    return { values, directories, isThere: true, index }
+  } catch (error) {
+    if (!isNothingThere(error)) throw error
+    return { values, directories, isThere: false, index: error.index }
+  }
+}

@@ -1,0 +1,60 @@
+/** Drains in the store reach an agent with several services and a program, on muster and on etcd. */
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { expect, onTestFinished, test } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
+import { Agent } from '../../../src/agents/register/agent.ts'
+import { clientStore } from '../../../src/agents/register/client-store.ts'
+import { register } from '../../../src/agents/register/register.ts'
+import { settleService } from '../../../src/agents/register/service.ts'
+import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { FakeKeyStore } from '../../support/fake-key-store.ts'
+import { describeOnStores } from '../../support/store-servers.ts'
+
+test('an instance that turns healthy before its drain was read gets no address', async () => {
+  const store = new FakeKeyStore()
+  store.keys.set('/services/a/_drain/x', 'why')
+  const [answer, read] = [Promise.withResolvers<void>(), store.read.bind(store)]
+  store.read = (path) => (path.includes('_drain') ? answer.promise.then(() => read(path)) : read(path))
+  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 5_000 })
+  onTestFinished(async () => void (await agent.close(true)))
+  const service = settleService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
+  agent.add(service)
+  agent.add(service, { status: 'passing', output: '' })
+  // Time enough for a write, which this store makes at once.
+  for (let turn = 0; turn < 10; turn += 1) await nextTurn()
+  expect(store.writes).toEqual([])
+  answer.resolve()
+  await agent.settled()
+  expect(store.writes).toEqual(['write /services/a/_meta/x'])
+})
+
+describeOnStores('a drain in the store', (server) => {
+  test('reaches each service of an agent, also one that is added later', async () => {
+    const client = server.client()
+    const settings = settleAnnouncing({ refresh: 0.2, resync: 0 })
+    const follow = client.followTogether.bind(client)
+    const agent = new Agent({ store: clientStore(client, 5_000), settings, log: SILENT, shutdownMs: 5_000, follow })
+    onTestFinished(async () => void (await agent.close(true)))
+    const add = (name: string): void => agent.add(settleService({ name, id: 'x', host: 'h', port: 1 }, 30))
+    const seen = (): string => agent.status.map(({ status, reason }) => `${status} ${reason}`.trim()).join()
+    for (const name of ['a', 'b']) add(name)
+    await agent.settled()
+    await client.set('/services/b/_drain/x', 'one')
+    await expect.poll(seen).toBe('passing,draining one')
+    add('c')
+    await agent.settled()
+    await client.set('/services/c/_drain/x', 'two')
+    await client.delete('/services/b/_drain/x')
+    await expect.poll(seen).toBe('passing,passing,draining two')
+  })
+
+  test('holds from the first announcement of a program, and is followed below the prefix of its client', async () => {
+    const client = server.client().namespace('/team')
+    await client.set('/services/web/_drain/x', 'why')
+    await using registered = await register(client, { name: 'web', id: 'x', host: 'h', port: 1 })
+    expect(registered.status.status).toBe('draining')
+    await expect(client.get('/services/web/x')).rejects.toMatchObject({ code: 100 })
+    await client.delete('/services/web/_drain/x')
+    await expect.poll(() => client.get('/services/web/x').then(({ node }) => node.value, String)).toBe('h:1')
+  })
+})
