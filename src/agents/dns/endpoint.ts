@@ -16,7 +16,7 @@ export interface Endpoint {
   readonly ttl: number
   /** Strings of its TXT record; none: it has no such record. */
   readonly texts: readonly string[]
-  /** The name by which SRV records tell its address; empty: one that is made of the address. Not needed where `host` is a name itself. */
+  /** The name by which SRV records tell it; empty: `host`, or a name that is made of the address. */
   readonly target: string
 }
 

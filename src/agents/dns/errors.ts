@@ -3,6 +3,7 @@
  *
  * Owns: the codes, which are API, and the class that carries them. Leaves to others: failures of the store (`ClientError`).
  */
+import { ApiError } from '../../client/errors.ts'
 import { CodedError } from '../../platform/coded-error.ts'
 
 /** Every code of a DnsError. Never reused. */
@@ -14,4 +15,9 @@ export type DnsErrorCode =
 
 export class DnsError extends CodedError<DnsErrorCode> {
   override readonly name = 'DnsError'
+}
+
+/** Whether the store refuses the login, or has no right for the user. */
+export function isDenied(error: unknown): boolean {
+  return error instanceof ApiError && (error.status === 401 || error.status === 403)
 }

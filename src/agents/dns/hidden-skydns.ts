@@ -1,50 +1,100 @@
 /**
  * Records under `/skydns` below names like `_tcp`, as `_http._tcp.skydns.local`: the store hides them from those who follow what is above.
+ * It does not tell of the directories that it makes on the way to them either.
  *
- * Owns: reading their directory when they are asked for, how many such questions may wait. Leaves to others: what records say (`skydns.ts`).
+ * Owns: reading both when they are asked for, how many such questions may wait. Leaves to others: what records say (`skydns.ts`).
  */
-import type { Values } from '../../catalog/instance-list.ts'
-import { type Found, UNKNOWN } from './endpoint.ts'
-import type { HiddenDirectories } from './hidden.ts'
+import { type Found, NOBODY, UNKNOWN } from './endpoint.ts'
+import type { Entry, HiddenDirectories } from './hidden.ts'
 import { emptyFolder, type Folder } from './key-tree.ts'
 import { findSkydns } from './skydns.ts'
 
 /** Anybody can ask for names that nobody has heard of, and each costs the store a reading. */
 const READING_MAX = 16
 
+type Answer = Found | undefined
+
+export interface HiddenSkydnsSources {
+  /** Reads all that is below a directory. */
+  readonly hidden: HiddenDirectories
+  /** Reads only whether it is there. */
+  readonly above: HiddenDirectories
+  /** What the watch has told. */
+  readonly followed: () => Folder
+}
+
 export class HiddenSkydns {
-  readonly #directories: HiddenDirectories
+  readonly #sources: HiddenSkydnsSources
   readonly #ttl: number
   #reading = 0
 
   /** @param ttl of records that do not say theirs. Seconds. */
-  constructor(directories: HiddenDirectories, ttl: number) {
-    this.#directories = directories
+  constructor(sources: HiddenSkydnsSources, ttl: number) {
+    this.#sources = sources
     this.#ttl = ttl
   }
 
   /** @param labels of the whole name, in lower case. @returns undefined: nothing stands there. */
-  find(labels: readonly string[]): Found | undefined | Promise<Found | undefined> {
+  find(labels: readonly string[]): Answer | Promise<Answer> {
     const parts = labels.toReversed()
-    const hidden = parts.findLastIndex((part) => part.startsWith('_')) + 1
     // A label may have any byte, and must not lead to other keys.
-    if (hidden === 0 || parts.some((part) => !/^[\w-]+$/.test(part))) return undefined
+    if (parts.some((part) => !/^([\w-]+|\*)$/.test(part))) return undefined
+    const depth = parts.findLastIndex((part) => part.startsWith('_')) + 1
+    if (depth === 0) return this.#findAbove(parts, this.#knownDepth(parts) + 1)
     if (this.#reading >= READING_MAX) return UNKNOWN
-    const path = `/skydns/${parts.slice(0, hidden).join('/')}`
-    const answer = (values: Values): Found | undefined => {
-      if (values.size === 0) return undefined
-      let folder: Folder = { ...emptyFolder(), values: new Map(values) }
-      for (const part of parts.slice(0, hidden).toReversed())
-        folder = { ...emptyFolder(), folders: new Map([[part, folder]]) }
-      const found = findSkydns(folder, labels, this.#ttl)
-      return found === undefined ? undefined : { ...found, refresh: () => this.#directories.refresh(path) }
-    }
-    const values = this.#directories.read(path)
-    if (!(values instanceof Promise)) return answer(values)
-    this.#reading += 1
-    return values.then((late) => {
-      this.#reading -= 1
-      return answer(late)
+    const { hidden } = this.#sources
+    const way = parts.slice(0, depth)
+    return this.#read(hidden, way, (entry) => {
+      const found = entry === undefined ? undefined : findSkydns(treeWith(way, entry), labels, this.#ttl)
+      if (found !== undefined) return { ...found, refresh: () => hidden.refresh(pathOf(way)) }
+      // Below a hidden directory too, others are made for hidden keys alone.
+      return entry === undefined || depth === parts.length ? undefined : this.#findAbove(parts, parts.length)
     })
   }
+
+  /** Goes down one directory at a time. So where nobody uses SkyDNS, one remembered reading answers for all names that do not exist. */
+  #findAbove(parts: readonly string[], depth: number): Answer | Promise<Answer> {
+    if (depth > parts.length) return NOBODY
+    if (this.#reading >= READING_MAX) return undefined
+    return this.#read(this.#sources.above, parts.slice(0, depth), (entry) =>
+      typeof entry === 'object' ? this.#findAbove(parts, depth + 1) : undefined,
+    )
+  }
+
+  #knownDepth(parts: readonly string[]): number {
+    let folder: Folder | undefined = this.#sources.followed()
+    const unknown = parts.findIndex((part) => {
+      folder = folder?.folders.get(part)
+      return folder === undefined
+    })
+    return unknown < 0 ? parts.length : unknown
+  }
+
+  #read(
+    directories: HiddenDirectories,
+    way: readonly string[],
+    then: (entry: Entry) => Answer | Promise<Answer>,
+  ): Answer | Promise<Answer> {
+    const entry = directories.read(pathOf(way))
+    if (!(entry instanceof Promise)) return then(entry)
+    this.#reading += 1
+    return entry.then((late) => {
+      this.#reading -= 1
+      return then(late)
+    })
+  }
+}
+
+function pathOf(way: readonly string[]): string {
+  return `/skydns/${way.join('/')}`
+}
+
+/** A tree that has nothing but this entry. */
+function treeWith(way: readonly string[], entry: Folder | string): Folder {
+  return way.reduceRight<Folder | string>((below, part) => {
+    const folder = emptyFolder()
+    if (typeof below === 'string') folder.values.set(part, below)
+    else folder.folders.set(part, below)
+    return folder
+  }, entry) as Folder
 }

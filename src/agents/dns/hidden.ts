@@ -4,8 +4,11 @@
  * Owns: reading them ahead, so that they are known when the store goes away; again when something beside them has changed; and now
  * and then while they are asked for. Leaves to others: which directories, what the values mean.
  */
-import { idIn, type Values } from '../../catalog/instance-list.ts'
+import { isDeepStrictEqual } from 'node:util'
 import { isNothingThere, type Keys } from '../../client/keys.ts'
+import type { NodeJson } from '../../client/node.ts'
+import { isDenied } from './errors.ts'
+import { emptyFolder, type Folder } from './key-tree.ts'
 
 const FRESH_MS_DEFAULT = 10_000
 /** An answer waits for a reading no longer; then it goes without. Milliseconds. */
@@ -13,15 +16,16 @@ const READ_MS_MAX = 1_000
 /** Directories that are read ahead at a time. */
 const AHEAD_MAX = 8
 
-const NONE: Values = new Map()
+/** What stands at a path: a directory, the value of a key, or nothing. */
+export type Entry = Folder | string | undefined
 
 interface Kept {
-  values: Values
+  entry: Entry
   readAtMs: number
   /** Changes beside it so far, and how many of them the last reading has seen: an answer waits for one that has seen all. */
   changes: number
   seen: number
-  reading: { readonly sees: number; readonly values: Promise<Values> } | undefined
+  reading: { readonly sees: number; readonly entry: Promise<Entry> } | undefined
 }
 
 export interface HiddenOptions {
@@ -29,6 +33,8 @@ export interface HiddenOptions {
   readonly signal: AbortSignal
   /** Values are others than before. */
   readonly onChange: () => void
+  /** Only whether a directory is there is kept, and nothing of what is in it. */
+  readonly isShallow?: boolean
   /** What is older is read again behind an answer. Milliseconds; 10 s. */
   readonly freshMs?: number
   /** Directories that are remembered; the oldest goes first. All when missing. */
@@ -45,12 +51,12 @@ export class HiddenDirectories {
     this.#options = options
   }
 
-  /** What stands in a directory, at once where it is known. Never rejects. */
-  read(path: string): Values | Promise<Values> {
+  /** What stands at a path, at once where it is known. Never rejects. */
+  read(path: string): Entry | Promise<Entry> {
     const kept = this.#of(path)
     if (kept.seen < kept.changes) return this.#load(path, kept)
     this.refresh(path)
-    return kept.values
+    return kept.entry
   }
 
   /** Has a directory read again, if that was long ago. */
@@ -99,7 +105,7 @@ export class HiddenDirectories {
   #of(path: string): Kept {
     let kept = this.#kept.get(path)
     if (kept === undefined) {
-      kept = { values: NONE, readAtMs: -Infinity, changes: 1, seen: 0, reading: undefined }
+      kept = { entry: undefined, readAtMs: -Infinity, changes: 1, seen: 0, reading: undefined }
       this.#kept.set(path, kept)
       const [oldest = path] = this.#kept.keys()
       if (this.#kept.size > (this.#options.keptMax ?? Infinity)) this.#kept.delete(oldest)
@@ -107,44 +113,45 @@ export class HiddenDirectories {
     return kept
   }
 
-  #load(path: string, kept: Kept): Promise<Values> {
+  #load(path: string, kept: Kept): Promise<Entry> {
     const sees = kept.changes
-    if (kept.reading?.sees === sees) return kept.reading.values
-    const values = this.#ask(path, kept.seen > 0).then((read) => {
+    if (kept.reading?.sees === sees) return kept.reading.entry
+    const entry = this.#ask(path, kept.seen > 0).then((read) => {
       kept.readAtMs = performance.now()
-      if (kept.reading?.values === values) kept.reading = undefined
+      if (kept.reading?.entry === entry) kept.reading = undefined
       // An older reading may end after a newer one.
-      if (sees < kept.seen) return kept.values
+      if (sees < kept.seen) return kept.entry
       kept.seen = sees
-      if (read === undefined || isSame(read, kept.values)) return kept.values
-      kept.values = read
+      if (read === undefined || isDeepStrictEqual(read.entry, kept.entry)) return kept.entry
+      kept.entry = read.entry
       this.#options.onChange()
-      return read
+      return read.entry
     })
-    kept.reading = { sees, values }
-    return values
+    kept.reading = { sees, entry }
+    return entry
   }
 
-  /** @returns undefined: nobody answers in time, or we may not read it. */
-  async #ask(path: string, quorum: boolean): Promise<Values | undefined> {
-    const { client, signal } = this.#options
+  /** @returns undefined: nobody answers in time. What we may not read is not there. */
+  async #ask(path: string, quorum: boolean): Promise<{ readonly entry: Entry } | undefined> {
+    const { client, signal, isShallow = false } = this.#options
     try {
       const soon = AbortSignal.any([signal, AbortSignal.timeout(READ_MS_MAX)])
-      const { node } = await client.get(path, { signal: soon, quorum })
-      const values = new Map<string, string>()
-      for (const { key = '', value } of node.nodes ?? []) {
-        const id = idIn(path, key)
-        if (id !== undefined && value !== undefined) values.set(id, value)
-      }
-      return values
+      const { node } = await client.get(path, { signal: soon, quorum, recursive: !isShallow })
+      return { entry: entryOf(isShallow ? { ...node, nodes: [] } : node) }
     } catch (error) {
-      return isNothingThere(error) ? NONE : undefined
+      return isNothingThere(error) || isDenied(error) ? { entry: undefined } : undefined
     }
   }
 }
 
-function isSame(one: Values, other: Values): boolean {
-  if (one.size !== other.size) return false
-  for (const [id, value] of one) if (other.get(id) !== value) return false
-  return true
+function entryOf({ dir, value = '', nodes = [] }: NodeJson): Folder | string {
+  if (dir !== true) return value
+  const folder = emptyFolder()
+  for (const node of nodes) {
+    const name = node.key?.slice(node.key.lastIndexOf('/') + 1) ?? ''
+    const entry = entryOf(node)
+    if (typeof entry === 'string') folder.values.set(name, entry)
+    else folder.folders.set(name, entry)
+  }
+  return folder
 }

@@ -1,17 +1,17 @@
 /**
  * Addresses of hosts elsewhere, for services that are registered by a name.
  *
- * Owns: asking the servers for other names, remembering what they said for as long as they allow. Leaves to others: who is asked for
+ * Owns: asking the servers for other names, or else this machine; remembering what they said for as long as they allow. Leaves to others: who is asked for
  * (`zone.ts`), passing on questions of clients (`forward.ts`).
  */
-import { Resolver } from 'node:dns/promises'
+import { lookup, Resolver } from 'node:dns/promises'
 import { formatAddress } from '../../catalog/names.ts'
 import type { DnsAddress } from './settings.ts'
 
 /** Names that are remembered; the oldest goes first. */
 const HOSTS_MAX = 1_000
 const TIMEOUT_MS = 2_000
-/** What is not there is asked about again after so long, and what may be remembered for longer is, too. Milliseconds. */
+/** What is not there, or comes without a TTL, is asked about again after so long. What may be remembered for longer is, too. Milliseconds. */
 const NOTHING_MS = 5_000
 const KEPT_MS_MAX = 300_000
 
@@ -24,7 +24,7 @@ export class Hosts {
   readonly #resolver: Resolver | undefined
   readonly #known = new Map<string, Known>()
 
-  /** @param servers none: nobody can be asked. */
+  /** @param servers none: this machine's own resolver is asked, which knows `/etc/hosts` too. */
   constructor(servers: readonly DnsAddress[]) {
     if (servers.length === 0) return
     this.#resolver = new Resolver({ timeout: TIMEOUT_MS, tries: 2 })
@@ -54,8 +54,8 @@ export class Hosts {
   }
 
   async #ask(host: string, family: 4 | 6, keep: (untilMs: number) => void): Promise<readonly string[] | undefined> {
-    if (this.#resolver === undefined) return undefined
     try {
+      if (this.#resolver === undefined) return await askMachine(host, family).finally(() => keep(soon()))
       const records =
         family === 4
           ? await this.#resolver.resolve4(host, { ttl: true })
@@ -64,9 +64,23 @@ export class Hosts {
       keep(performance.now() + Math.min(KEPT_MS_MAX, ttl * 1000))
       return records.map(({ address }) => address)
     } catch (error) {
-      keep(performance.now() + NOTHING_MS)
+      keep(soon())
       const code = error instanceof Error && 'code' in error ? error.code : undefined
       return code === 'ENODATA' || code === 'ENOTFOUND' ? [] : undefined
     }
   }
+}
+
+/** The lookup cannot be cancelled, so only the waiting for it ends. */
+function askMachine(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
+  return new Promise((done, failed) => {
+    const timer = setTimeout(() => done(undefined), 2 * TIMEOUT_MS).unref()
+    lookup(host, { family, all: true })
+      .then((found) => done(found.map(({ address }) => address)), failed)
+      .finally(() => clearTimeout(timer))
+  })
+}
+
+function soon(): number {
+  return performance.now() + NOTHING_MS
 }

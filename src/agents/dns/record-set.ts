@@ -1,7 +1,7 @@
 /**
  * Records of one answer that take turns in being the first, since most programs take the first.
  *
- * Owns: who is first, by weight. Pure: chance comes from the caller.
+ * Owns: how many fit, and who of them is first, by weight. Pure: chance comes from the caller.
  */
 import type { DnsRecord } from './record.ts'
 
@@ -24,12 +24,28 @@ export class RecordSet {
     })
   }
 
-  /** The place of the record that comes first; the others follow in their order, round. @param chance from 0 to below 1. */
-  first(chance: number): number {
-    if (this.#sums === undefined) return Math.floor(chance * this.records.length)
-    const wanted = chance * (this.#sums.at(-1) ?? 0)
+  /** How many of the records, from the first on, fit into so many bytes. */
+  fitting(bytesMax: number): number {
+    if (this.bytes <= bytesMax) return this.records.length
+    let bytes = 0
+    const count = this.records.findIndex((record) => {
+      bytes += record.bytes.length
+      return bytes > bytesMax
+    })
+    return count < 0 ? this.records.length : count
+  }
+
+  /**
+   * The place of the record that comes first; the others follow in their order, round.
+   *
+   * @param chance from 0 to below 1.
+   * @param count of the records that are sent.
+   */
+  first(chance: number, count: number): number {
+    if (this.#sums === undefined) return Math.floor(chance * count)
+    const wanted = chance * (this.#sums[count - 1] ?? 0)
     let low = 0
-    let high = this.#sums.length - 1
+    let high = count - 1
     while (low < high) {
       const middle = (low + high) >> 1
       if ((this.#sums[middle] ?? 0) > wanted) high = middle

@@ -6,6 +6,7 @@
  */
 import { encode } from 'dns-packet'
 import { HEAD_BYTES, type Question, RCODE } from './question.ts'
+import type { DnsRecord } from './record.ts'
 import type { RecordSet } from './record-set.ts'
 
 /** What is known of a name. */
@@ -28,8 +29,8 @@ export interface ReplyOptions {
   readonly chance: number
 }
 
-/** Bytes of a reply over UDP that pass every network in one piece. Source: DNS flag day 2020. */
-export const UDP_BYTES_MAX = 1232
+/** What we offer to receive over UDP: so many bytes pass every network in one piece. Source: DNS flag day 2020. */
+const OFFERED_BYTES = 1232
 
 const FLAG = { response: 0x8000, authoritative: 0x0400, cut: 0x0200, resolvesAll: 0x0080 } as const
 /** Opcode, recursion desired and checking disabled are repeated. */
@@ -40,7 +41,7 @@ const EDNS_BAD_VERSION = ednsRecord(false, RCODE.badVersion >> 4)
 
 function ednsRecord(wantsSignatures: boolean, extendedRcode: number): Buffer {
   const flags = wantsSignatures ? 0x8000 : 0
-  const record = { type: 'OPT', name: '.', udpPayloadSize: UDP_BYTES_MAX, flags, extendedRcode } as const
+  const record = { type: 'OPT', name: '.', udpPayloadSize: OFFERED_BYTES, flags, extendedRcode } as const
   const whole = { ...record, ednsVersion: 0, flag_do: wantsSignatures, options: [] }
   return encode({ type: 'response', additionals: [whole] }).subarray(HEAD_BYTES)
 }
@@ -61,16 +62,17 @@ export function writeReply(asked: Question, answer: Answer, options: ReplyOption
   const extras: Buffer[] = []
   for (const set of sets) {
     const { records } = set
-    const first = set.first(chance)
-    for (let turn = 0; turn < records.length && !isCut; turn += 1) {
-      const { bytes, extra } = records[(first + turn) % records.length] as (typeof records)[number]
-      if (at + bytes.length > room) isCut = true
-      else {
-        at += bytes.copy(reply, at)
-        answers += 1
-        if (extra !== undefined) extras.push(extra)
-      }
+    // The same records each time, and only their order changes: HAProxy takes out every server that is missing from an answer.
+    const count = set.fitting(room - at)
+    const first = set.first(chance, count)
+    for (let turn = 0; turn < count; turn += 1) {
+      at += (records[(first + turn) % count] as DnsRecord).bytes.copy(reply, at)
+      const { extra } = records[turn] as DnsRecord
+      if (extra !== undefined) extras.push(extra)
     }
+    answers += count
+    isCut = count < records.length
+    if (isCut) break
   }
   let authorities = 0
   if (authority !== undefined && at + authority.length <= room) {

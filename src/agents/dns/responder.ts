@@ -8,11 +8,13 @@ import type { AgentLog } from '../log.ts'
 import { isOfOwnNetworks } from './client-address.ts'
 import type { Forwarder } from './forward.ts'
 import { type Question, RCODE, type Refusal, readQuestion } from './question.ts'
-import { type Answer, UDP_BYTES_MAX, writeRefusal, writeReply } from './reply.ts'
+import { type Answer, writeRefusal, writeReply } from './reply.ts'
 import type { Zone } from './zone.ts'
 
 /** What every client takes. Source: RFC 1035, 2.3.4. It is also all that strangers get over UDP: their address may be a victim's. */
 const UDP_BYTES_ALWAYS = 512
+/** What fits into a datagram. Our own networks get what they offer: HAProxy does not ask again over TCP. */
+const UDP_BYTES_MAX = 65_507
 const TCP_BYTES_MAX = 65_535
 
 export interface ResponderOptions {
@@ -32,25 +34,26 @@ export class Responder {
   /**
    * Undefined: nothing is said. Never throws or rejects.
    * @param from address of the client.
+   * @param to address at which it asked.
    */
-  answer(packet: Buffer, from: string, isTcp: boolean): Buffer | undefined | Promise<Buffer | undefined> {
+  answer(packet: Buffer, from: string, isTcp: boolean, to = ''): Buffer | undefined | Promise<Buffer | undefined> {
     let question: Question | Refusal | undefined
     try {
       question = readQuestion(packet)
       if (question === undefined) return undefined
       if ('rcode' in question) return writeRefusal(question, question.rcode)
-      const reply = this.#reply(question, from, isTcp)
+      const reply = this.#reply(question, from, isTcp, to)
       return reply instanceof Promise ? reply.catch((error: unknown) => this.#failed(question, error)) : reply
     } catch (error) {
       return this.#failed(question, error)
     }
   }
 
-  #reply(question: Question, from: string, isTcp: boolean): Buffer | Promise<Buffer> {
+  #reply(question: Question, from: string, isTcp: boolean, to: string): Buffer | Promise<Buffer> {
     const { zone } = this.#options
     const domain = zone.domainOf(question.name)
     if (domain === undefined) return this.#passOn(question, from, isTcp)
-    const answer = zone.ask(question.name, domain, question.type)
+    const answer = zone.ask({ name: question.name, domain, type: question.type }, to)
     if (answer instanceof Promise) return answer.then((late) => this.#write(question, late, from, isTcp))
     return this.#write(question, answer, from, isTcp)
   }

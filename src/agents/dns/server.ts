@@ -5,14 +5,17 @@
  */
 import type { Keys } from '../../client/keys.ts'
 import type { AgentLog } from '../log.ts'
+import { ADDRESSES_MAX } from './datagrams.ts'
+import { FollowedServices } from './followed-services.ts'
 import { FORWARDED_MAX, Forwarder } from './forward.ts'
 import { HiddenDirectories } from './hidden.ts'
 import { HiddenSkydns } from './hidden-skydns.ts'
 import { Hosts } from './hosts.ts'
-import { emptyFolder } from './key-tree.ts'
+import { type Change, emptyFolder, type Folder } from './key-tree.ts'
 import { Responder } from './responder.ts'
+import type { OpenServices, ServiceSource } from './service-source.ts'
 import { ServiceNames } from './services.ts'
-import type { DnsAddress, DnsSettings } from './settings.ts'
+import { type DnsAddress, type DnsSettings, isAnyAddress } from './settings.ts'
 import { CONNECTIONS_MAX, DnsSockets } from './sockets.ts'
 import { Subtree } from './subtree.ts'
 import { Zone } from './zone.ts'
@@ -23,52 +26,63 @@ const HIDDEN_MAX = 1_000
 
 /** How many files a server of names may have open: whoever lives in the same process has to have others left. */
 export function dnsFilesMax({ listen, forward }: Pick<DnsSettings, 'listen' | 'forward'>): number {
-  return listen.length * (CONNECTIONS_MAX + 2) + (forward.length === 0 ? 0 : FORWARDED_MAX)
+  const ownSockets = listen.filter(({ host }) => isAnyAddress(host)).length * ADDRESSES_MAX
+  return listen.length * (CONNECTIONS_MAX + 2) + ownSockets + (forward.length === 0 ? 0 : FORWARDED_MAX)
 }
 
 export class DnsServer {
   readonly #over: AbortController
   readonly #sockets: readonly DnsSockets[]
-  readonly #subtrees: readonly Subtree[]
+  readonly #followers: readonly Promise<void>[]
   readonly #forwarder: Forwarder
   readonly #hosts: Hosts
 
   private constructor(
     over: AbortController,
     sockets: readonly DnsSockets[],
-    subtrees: readonly Subtree[],
+    followers: readonly Promise<void>[],
     forwarder: Forwarder,
     hosts: Hosts,
   ) {
     this.#over = over
     this.#sockets = sockets
-    this.#subtrees = subtrees
+    this.#followers = followers
     this.#forwarder = forwarder
     this.#hosts = hosts
   }
 
   /**
    * Listens at once. Until the store was read, names of ours are answered by SERVFAIL, upon which clients ask again.
+   * @param openServices Missing: the services are followed through the client, as the records of SkyDNS always are.
    * @throws DnsError `MUSTER_DNS_LISTEN`
    */
-  static async open(settings: DnsSettings, client: Keys, log: AgentLog): Promise<DnsServer> {
+  static async open(
+    settings: DnsSettings,
+    client: Keys,
+    log: AgentLog,
+    openServices?: OpenServices,
+  ): Promise<DnsServer> {
     const over = new AbortController()
     const { signal } = over
     const { prefix, ttl, forward } = settings
     const forwarder = new Forwarder(forward)
     const hosts = new Hosts(forward)
-    const records = new HiddenDirectories({ client, signal, onChange: () => zone.forget() })
-    const services = new ServiceNames({ prefix, records, ttl })
-    const hidden = new HiddenDirectories({ client, signal, onChange: () => zone.forget(), keptMax: HIDDEN_MAX })
-    const subtrees: Subtree[] = []
+    let sources: { readonly skydns: Subtree; readonly services: ServiceSource } | undefined
+    const onChange = (): void => zone.forget()
+    const services = new ServiceNames(() => sources?.services as ServiceSource, ttl)
+    const followed = (): Folder => sources?.skydns.top ?? emptyFolder()
+    const hidden = new HiddenDirectories({ client, signal, onChange, keptMax: HIDDEN_MAX })
+    const above = new HiddenDirectories({ client, signal, onChange, keptMax: HIDDEN_MAX, isShallow: true })
     const zone: Zone = new Zone(settings, {
       services,
-      skydns: () => subtrees[0]?.top ?? emptyFolder(),
-      hiddenSkydns: new HiddenSkydns(hidden, ttl),
-      index: () =>
-        subtrees.length > 0 && subtrees.every(({ isKnown }) => isKnown)
-          ? Math.max(...subtrees.map(({ index }) => index))
-          : undefined,
+      skydns: followed,
+      hiddenSkydns: new HiddenSkydns({ hidden, above, followed }, ttl),
+      index: () => {
+        const index = sources?.services.index
+        return index === undefined || sources?.skydns.isKnown !== true
+          ? undefined
+          : Math.max(index, sources.skydns.index)
+      },
       lookUp: (host, family) => hosts.lookUp(host, family),
     })
     const responder = new Responder({ zone, forwarder, log })
@@ -79,16 +93,22 @@ export class DnsServer {
       await Promise.all(sockets.map((each) => each.close()))
       throw error
     }
-    const skydns = new Subtree(SKYDNS, { client, log, signal, onChange: () => zone.forget() })
-    const registered: Subtree = new Subtree(prefix, {
-      ...{ client, log, signal },
-      onChange: (changes) => {
-        services.update(registered.top, changes)
-        zone.forget()
-      },
-    })
-    subtrees.push(skydns, registered)
-    return new DnsServer(over, sockets, subtrees, forwarder, hosts)
+    const servicesChanged = (isStructural: boolean): void => {
+      if (isStructural) services.forget()
+      zone.forget()
+    }
+    const skydnsChanged = (changes: readonly Change[] | undefined): void => {
+      // The right to read may be gone.
+      if (changes === undefined) for (const each of [hidden, above]) each.keepOnly(new Set())
+      zone.forget()
+    }
+    sources = {
+      skydns: new Subtree(SKYDNS, { client, log, signal, onChange: skydnsChanged }),
+      services:
+        openServices?.(signal, servicesChanged) ??
+        new FollowedServices(prefix, { client, log, signal }, servicesChanged),
+    }
+    return new DnsServer(over, sockets, [sources.skydns.done, sources.services.done], forwarder, hosts)
   }
 
   /** With true ports. */
@@ -100,6 +120,6 @@ export class DnsServer {
     this.#over.abort()
     this.#forwarder.close()
     this.#hosts.close()
-    await Promise.all([...this.#sockets.map((each) => each.close()), ...this.#subtrees.map(({ done }) => done)])
+    await Promise.all([...this.#sockets.map((each) => each.close()), ...this.#followers])
   }
 }

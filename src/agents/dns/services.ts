@@ -2,61 +2,49 @@
  * Names of registered services: `web`, `v2.web` by tag, `ID.web`, `_web._tcp`. What stands behind them (`.service.muster`) is the
  * zone's.
  *
- * Owns: which directory is meant by a name, which of its instances. DNS knows no upper case, so `cAdvisor` is found as `cadvisor`; and
- * `production/api` is `api.production`, as parts of names go from the smallest to the largest. Leaves to others: what an instance
- * is (`catalog/instance-list.ts`).
+ * Owns: which service is meant by a name, which of its instances. DNS knows no upper case, so `cAdvisor` is found as `cadvisor`; and
+ * `production/api` is `api.production`, as parts of names go from the smallest to the largest. Leaves to others: the instances (the source).
+ *
+ * Every name above an existing one exists. Resolvers ask label by label, and take "no such name" for all that is below it (RFC 8020).
  */
-import { instancesIn, type ServicePlace, type Values } from '../../catalog/instance-list.ts'
-import { metaDirectory, serviceDirectory } from '../../catalog/layouts/services.ts'
 import { label } from '../../catalog/layouts/skydns2.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import { type Endpoint, type Found, NOBODY } from './endpoint.ts'
-import type { HiddenDirectories } from './hidden.ts'
-import type { Change, Folder } from './key-tree.ts'
-
-/** Directories of records that are known before those of services that are gone are looked for. */
-const FORGOTTEN_MIN = 1_000
+import type { ServiceSource } from './service-source.ts'
 
 /** What an SRV record can say of priority and weight. Records of instances have whatever somebody wrote. */
 const U16_MAX = 65_535
 
-export interface ServiceOptions {
-  /** Clean path of the directory of all services. */
-  readonly prefix: string
-  readonly records: HiddenDirectories
-  /** Seconds for which others may remember an answer. */
-  readonly ttl: number
+type Instances = readonly ServiceInstance[]
+
+/** One way to read a name. */
+interface Reading {
+  /** As the source calls them. Two that differ only in case are one here. */
+  readonly services: readonly string[]
+  /** Undefined: the name does not exist. Empty: it is only above one that does. */
+  choose(instances: Instances): Instances | undefined
 }
 
-/** A directory with instances. */
-interface Service {
-  readonly place: ServicePlace
-  readonly addresses: Values
+interface Names {
+  readonly services: ReadonlyMap<string, readonly string[]>
+  /** Those that have a service below them; the empty one too. */
+  readonly above: ReadonlySet<string>
 }
 
 export class ServiceNames {
-  readonly #options: ServiceOptions
-  #top: Folder | undefined
-  /** By their names in lower case. Two that differ only in that are one here. Undefined: to be made anew. */
-  #services: Map<string, Service[]> | undefined
+  readonly #source: () => ServiceSource
+  readonly #ttl: number
+  #names: Names | undefined
 
-  constructor(options: ServiceOptions) {
-    this.#options = options
+  /** @param ttl Seconds for which others may remember an answer. */
+  constructor(source: () => ServiceSource, ttl: number) {
+    this.#source = source
+    this.#ttl = ttl
   }
 
-  /** Something has changed below the directory. @param changes undefined: anything may have. */
-  update(top: Folder, changes: readonly Change[] | undefined): void {
-    const { records, prefix } = this.#options
-    this.#top = top
-    if (changes === undefined || changes.some(({ isStructural }) => isStructural)) this.#services = undefined
-    if (changes === undefined) {
-      records.keepOnly(this.#recordPaths())
-      return
-    }
-    const touched = changes.filter(({ folder }) => folder !== '')
-    records.outdate(new Set(touched.map(({ folder }) => metaDirectory(prefix, folder))))
-    // Services come and go under ever new names.
-    if (records.size > FORGOTTEN_MIN && records.size > 2 * this.#all().size) records.forgetOthers(this.#recordPaths())
+  /** Services have come or gone. */
+  forget(): void {
+    this.#names = undefined
   }
 
   /**
@@ -64,87 +52,85 @@ export class ServiceNames {
    * @returns undefined: no such name.
    */
   find(labels: readonly string[]): Found | undefined | Promise<Found | undefined> {
-    const [first = '', second = ''] = labels
-    if (second.startsWith('_') && first.startsWith('_')) {
-      // RFC 2782; Consul takes a tag for the protocol.
-      const kind = second.slice(1)
-      const name = [first.slice(1), ...labels.slice(2)].join('.')
-      return this.#select(name, (instances) => instances.filter((one) => one.proto === kind || hasTag(one, kind)))
-    }
-    for (let at = 0; at < labels.length; at += 1) {
-      const name = labels.slice(at).join('.')
-      if (!this.#all().has(name)) continue
-      if (at === 0) return this.#select(name, (instances) => instances)
-      const which = labels.slice(0, at).join('.')
-      return this.#select(name, (instances) => {
-        const meant = instances.filter(({ id }) => id.toLowerCase() === which || label(id) === which)
-        return meant.length > 0 ? meant : instances.filter((one) => hasTag(one, which))
-      })
-    }
-    return undefined
-  }
-
-  /** @param choose an empty choice out of some: the name does not exist. */
-  #select(
-    name: string,
-    choose: (instances: readonly ServiceInstance[]) => readonly ServiceInstance[],
-  ): Found | undefined | Promise<Found | undefined> {
-    const services = this.#all().get(name)
-    if (services === undefined) return undefined
+    const source = this.#source()
+    const readings = this.#readingsOf(labels)
+    const names = readings.flatMap(({ services }) => services)
     const refresh = (): void => {
-      for (const service of services) this.#options.records.refresh(recordsOf(service))
+      for (const name of names) source.refresh?.(name)
     }
-    const answer = (records: readonly Values[]): Found | undefined => {
-      const instances = services.flatMap(({ place, addresses }, at) =>
-        instancesIn(place, addresses, records[at] ?? NONE),
-      )
-      const chosen = choose(instances)
-      if (chosen.length === 0) return instances.length === 0 ? NOBODY : undefined
-      return { endpoints: chosen.map((instance) => this.#endpointOf(instance)), chooses: true, refresh }
+    const answer = (lists: readonly Instances[]): Found | undefined => {
+      let exists = this.#isAbove(labels)
+      for (const { services, choose } of readings) {
+        const instances = services.flatMap((name) => lists[names.indexOf(name)] ?? [])
+        // With nobody there it is not known which tags and ids the service has.
+        const chosen = instances.length === 0 ? [] : choose(instances)
+        if (chosen?.[0] !== undefined) return { endpoints: chosen.map(this.#endpointOf), chooses: true, refresh }
+        exists ||= chosen !== undefined
+      }
+      return exists ? NOBODY : undefined
     }
-    const records = services.map((service) => this.#options.records.read(recordsOf(service)))
-    return records.every((values) => !(values instanceof Promise))
-      ? answer(records as readonly Values[])
-      : Promise.all(records).then(answer)
+    const lists = names.map((name) => source.instances(name))
+    return lists.some((list) => list instanceof Promise)
+      ? Promise.all(lists).then(answer)
+      : answer(lists as Instances[])
   }
 
-  #recordPaths(): ReadonlySet<string> {
-    return new Set([...this.#all().values()].flat().map(recordsOf))
+  #readingsOf(labels: readonly string[]): readonly Reading[] {
+    const readings: Reading[] = []
+    const add = (name: readonly string[], choose: Reading['choose']): void => {
+      const services = this.#all().services.get(name.join('.'))
+      if (services !== undefined) readings.push({ services, choose })
+    }
+    const [first = '', second = '', ...rest] = labels
+    // RFC 2782; Consul takes a tag for the protocol.
+    if (first.startsWith('_') && second.startsWith('_')) {
+      add([first.slice(1), ...rest], (instances) => ofKind(instances, second.slice(1)))
+    }
+    add(labels, (instances) => instances)
+    for (let at = 1; at < labels.length; at += 1) {
+      add(labels.slice(at), (instances) => called(instances, labels.slice(0, at).join('.')))
+    }
+    return readings
   }
 
-  #endpointOf({ id, host, port, priority, weight, tags, text }: ServiceInstance): Endpoint {
+  /** `production` is above `api.production`, and `_tcp.production` above `_api._tcp.production`. */
+  #isAbove(labels: readonly string[]): boolean {
+    const { above } = this.#all()
+    return above.has(labels.join('.')) || (labels[0]?.startsWith('_') === true && above.has(labels.slice(1).join('.')))
+  }
+
+  readonly #endpointOf = ({ id, host, port, priority, weight, tags, text }: ServiceInstance): Endpoint => {
     // Attributes stay out: containers' come from their environment, and anybody may ask.
     const texts = [text, `id=${id}`, tags.length === 0 ? '' : `tags=${tags.join(',')}`].filter((each) => each !== '')
     const [asked, share] = [Math.min(priority, U16_MAX), Math.min(weight, U16_MAX)]
-    return { host, port, priority: asked, weight: share, ttl: this.#options.ttl, texts, target: '' }
+    return { host, port, priority: asked, weight: share, ttl: this.#ttl, texts, target: '' }
   }
 
-  #all(): ReadonlyMap<string, readonly Service[]> {
-    if (this.#services !== undefined) return this.#services
-    const services = new Map<string, Service[]>()
-    const { prefix } = this.#options
-    const add = (folder: Folder, path: string, name: string): void => {
-      for (const [part, below] of folder.folders) {
-        const key = path === '' ? part : `${path}/${part}`
-        const named = name === '' ? part.toLowerCase() : `${part.toLowerCase()}.${name}`
-        const directory = serviceDirectory(prefix, key)
-        const place = { name: key, directory, records: metaDirectory(prefix, key), healthyOnly: true }
-        const others = services.get(named)
-        if (others === undefined) services.set(named, [{ place, addresses: below.values }])
-        else others.push({ place, addresses: below.values })
-        add(below, key, named)
-      }
+  #all(): Names {
+    if (this.#names !== undefined) return this.#names
+    const services = new Map<string, string[]>()
+    const above = new Set([''])
+    for (const service of this.#source().names()) {
+      const name = service.toLowerCase().split('/').reverse().join('.')
+      services.set(name, [...(services.get(name) ?? []), service].sort())
+      for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1)) above.add(name.slice(dot + 1))
     }
-    if (this.#top !== undefined) add(this.#top, '', '')
-    this.#services = services
-    return services
+    this.#names = { services, above }
+    return this.#names
   }
 }
 
-const NONE: Values = new Map()
+function ofKind(instances: Instances, kind: string): Instances | undefined {
+  const chosen = instances.filter((one) => one.proto === kind || hasTag(one, kind))
+  return chosen.length > 0 ? chosen : undefined
+}
 
-function recordsOf({ place }: Service): string {
-  return place.records ?? ''
+/** By id, or else by tag. */
+function called(instances: Instances, which: string): Instances | undefined {
+  const byId = instances.filter(({ id }) => id.toLowerCase() === which || label(id) === which)
+  const chosen = byId.length > 0 ? byId : instances.filter((one) => hasTag(one, which))
+  const isBelow = (word: string): boolean => word.toLowerCase().endsWith(`.${which}`)
+  return chosen.length > 0 || instances.some(({ id, tags }) => isBelow(id) || tags.some(isBelow)) ? chosen : undefined
 }
 
 function hasTag({ tags }: ServiceInstance, which: string): boolean {

@@ -92,10 +92,14 @@ function domainOf(text: string): string {
   return domain
 }
 
+/** Whether it stands for all addresses of the machine. */
+export function isAnyAddress(host: string): boolean {
+  return /^[0.:]+$/.test(host)
+}
+
 function isOwn(own: string, other: string): boolean {
   if (own === other) return true
-  const isAny = own === '0.0.0.0' || own === '::'
-  return isAny && isIP(own) === isIP(other) && (other.startsWith('127.') || isOfThisMachine(other))
+  return isAnyAddress(own) && isIP(own) === isIP(other) && (other.startsWith('127.') || isOfThisMachine(other))
 }
 
 function isOfThisMachine(host: string): boolean {

@@ -2,8 +2,9 @@
  * Names of records under `/skydns`, found as SkyDNS 2 finds them: `/skydns/local/skydns/east/web` is `web.east.skydns.local`, and a name
  * stands for all that is below it.
  *
- * Owns: wildcards, groups, weights as shares of 100, names for addresses, `targetstrip`. Pure.
+ * Owns: wildcards, fields in any case, groups, weights as shares of 100, names for addresses, `targetstrip`. Pure.
  */
+import { isIP } from 'node:net'
 import type { Endpoint, Found } from './endpoint.ts'
 import type { Folder } from './key-tree.ts'
 
@@ -30,13 +31,14 @@ interface SkyRecord extends Endpoint {
  */
 export function findSkydns(top: Folder, labels: readonly string[], ttl: number): Found | undefined {
   const parts = labels.toReversed()
-  const star = parts.indexOf('*')
+  const star = parts.findIndex(isWildcard)
   let folder: Folder = top
   for (const [at, part] of parts.slice(0, star < 0 ? parts.length : star).entries()) {
     const below = folder.folders.get(part)
     if (below === undefined) {
-      const value = at === parts.length - 1 ? folder.values.get(part) : undefined
-      const record = value === undefined ? undefined : recordOf(parts, value, ttl)
+      // A record in the place of a directory is the answer, whatever wildcards follow.
+      const value = at === parts.length - 1 || at === star - 1 ? folder.values.get(part) : undefined
+      const record = value === undefined ? undefined : recordOf(parts.slice(0, at + 1), value, ttl)
       return value === undefined ? undefined : found(record === undefined ? [] : [record])
     }
     folder = below
@@ -57,14 +59,23 @@ export function findSkydns(top: Folder, labels: readonly string[], ttl: number):
   return records.length === 0 && star >= 0 ? undefined : found(records)
 }
 
+/** In the order of their names, so that every server cuts a long answer at the same place. */
 function* valuesBelow(folder: Folder, path: readonly string[]): Generator<readonly [readonly string[], string]> {
-  for (const [name, value] of folder.values) yield [[...path, name], value]
-  for (const [name, below] of folder.folders) yield* valuesBelow(below, [...path, name])
+  for (const [name, value] of byName(folder.values)) yield [[...path, name], value]
+  for (const [name, below] of byName(folder.folders)) yield* valuesBelow(below, [...path, name])
+}
+
+function byName<T>(entries: ReadonlyMap<string, T>): readonly (readonly [string, T])[] {
+  return [...entries].sort(([one], [other]) => (one < other ? -1 : 1))
+}
+
+function isWildcard(part: string): boolean {
+  return part === '*' || part === 'any'
 }
 
 /** Whether a path begins with these parts, of which some stand for any. */
 function isMeant(parts: readonly string[], path: readonly string[]): boolean {
-  return parts.every((part, at) => (at < path.length && (part === '*' || part === 'any')) || part === path[at])
+  return parts.every((part, at) => (at < path.length && isWildcard(part)) || part === path[at])
 }
 
 function found(records: readonly SkyRecord[]): Found {
@@ -98,24 +109,34 @@ function groupOf(records: readonly SkyRecord[]): readonly SkyRecord[] {
 /** Undefined: it is no record. */
 function recordOf(path: readonly string[], value: string, ttl: number): SkyRecord | undefined {
   if (value.length > CHARS_MAX) return undefined
-  let fields: Readonly<Record<string, unknown>>
-  try {
-    fields = JSON.parse(value)
-  } catch {
-    return undefined
-  }
-  if (typeof fields !== 'object' || fields === null) return undefined
-  const { host, text, group } = fields
+  const fields = fieldsOf(value)
+  if (fields === undefined) return undefined
+  const { text, group } = fields
+  const host = typeof fields['host'] === 'string' ? fields['host'].replace(/\.$/, '') : ''
+  // No question leads to a key with a dot or a capital in its name. An address below one gets a name that is made of the address.
+  const ownName = path.some((part) => /[.A-Z]/.test(part)) ? [] : path.toReversed()
   return {
     path,
-    host: typeof host === 'string' ? host.replace(/\.$/, '') : '',
+    host,
     port: wholeOf(fields['port'], 0),
     priority: wholeOf(fields['priority'], PRIORITY_DEFAULT),
     weight: wholeOf(fields['weight'], WEIGHT_DEFAULT),
     ttl: wholeOf(fields['ttl'], ttl, TTL_MAX),
     texts: typeof text === 'string' && text !== '' ? [text] : [],
     group: typeof group === 'string' ? group : '',
-    target: stripped(path.toReversed(), wholeOf(fields['targetstrip'], 0)).join('.'),
+    target: stripped(isIP(host) === 0 ? host.split('.') : ownName, wholeOf(fields['targetstrip'], 0)).join('.'),
+  }
+}
+
+/** By their names in lower case: Go reads `Host` as `host`, and SkyDNS's own examples have both. Undefined: it is no object. */
+function fieldsOf(value: string): Readonly<Record<string, unknown>> | undefined {
+  try {
+    const parsed: unknown = JSON.parse(value)
+    if (typeof parsed !== 'object' || parsed === null) return undefined
+    const said = Object.entries(parsed).filter(([, field]) => field !== null)
+    return Object.fromEntries(said.map(([name, field]) => [name.toLowerCase(), field]))
+  } catch {
+    return undefined
   }
 }
 

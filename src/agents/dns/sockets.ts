@@ -1,20 +1,19 @@
 /**
  * One address, listened at over UDP and TCP.
  *
- * Owns: both sockets on one port, their bounds, their end. Leaves to others: what is answered (`responder.ts`).
+ * Owns: both on one port, the connections over TCP and their bounds, the end. Leaves to others: UDP (`datagrams.ts`), what is answered
+ * (`responder.ts`).
  */
-import { createSocket, type Socket as UdpSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from 'node:net'
 import process from 'node:process'
 import { formatAddress } from '../../catalog/names.ts'
+import { Datagrams } from './datagrams.ts'
 import { DnsError } from './errors.ts'
 import type { Responder } from './responder.ts'
 import type { DnsAddress } from './settings.ts'
 import { Frames, framed } from './tcp-frames.ts'
 
-/** Answers that the system has not taken yet; more are dropped, and clients ask again. */
-const UNSENT_MAX = 10_000
 /** Connections over TCP; more are closed at once. */
 export const CONNECTIONS_MAX = 128
 /** A connection on which nothing happens is closed. Milliseconds. */
@@ -28,17 +27,19 @@ const UNREAD_BYTES_MAX = 256 * 1024
 const TRIES_MAX = 20
 
 export class DnsSockets {
-  readonly #udp: UdpSocket
+  /** With the true port. */
+  readonly address: DnsAddress
+  readonly #udp: Datagrams
   readonly #tcp: Server
   readonly #responder: Responder
   readonly #connections = new Set<Socket>()
 
-  private constructor(udp: UdpSocket, tcp: Server, responder: Responder) {
+  private constructor(udp: Datagrams, tcp: Server, responder: Responder) {
+    const { address: host, port } = tcp.address() as AddressInfo
+    this.address = { host, port }
     this.#udp = udp
     this.#tcp = tcp
     this.#responder = responder
-    udp.on('message', (packet, { address, port }) => this.#datagram(packet, address, port))
-    udp.on('error', () => {})
     tcp.on('connection', (socket) => this.#connected(socket))
     tcp.on('error', () => {})
   }
@@ -47,58 +48,22 @@ export class DnsSockets {
   static async open({ host, port }: DnsAddress, responder: Responder): Promise<DnsSockets> {
     for (let tries = 1; ; tries += 1) {
       const tcp = createServer()
-      // Addresses are never looked up: they are addresses.
-      const family = isIPv6(host) ? 'udp6' : 'udp4'
-      const udp = createSocket({
-        type: family,
-        ipv6Only: isIPv6(host),
-        recvBufferSize: 1024 * 1024,
-        lookup: (address, _options, done) => done(null, address, family === 'udp6' ? 6 : 4),
-      })
       try {
         tcp.listen({ host, port, ipv6Only: isIPv6(host) })
         await once(tcp, 'listening')
-        // It may say so before bind returns.
-        const bound = once(udp, 'listening')
-        udp.bind((tcp.address() as AddressInfo).port, host)
-        await bound
+        const udp = await Datagrams.open({ host, port: (tcp.address() as AddressInfo).port }, responder)
         return new DnsSockets(udp, tcp, responder)
       } catch (error) {
         tcp.close()
-        udp.close()
         if (port === 0 && tries < TRIES_MAX && codeOf(error) === 'EADDRINUSE') continue
         throw new DnsError('MUSTER_DNS_LISTEN', whyNot({ host, port }, error), error)
       }
     }
   }
 
-  get address(): DnsAddress {
-    const { address, port } = this.#udp.address()
-    return { host: address, port }
-  }
-
   async close(): Promise<void> {
     for (const socket of this.#connections) socket.destroy()
-    await Promise.all([
-      new Promise<void>((done) => this.#udp.close(done)),
-      new Promise<void>((done) => this.#tcp.close(() => done())),
-    ])
-  }
-
-  #datagram(packet: Buffer, host: string, port: number): void {
-    const reply = this.#responder.answer(packet, host, false)
-    if (reply instanceof Promise) void reply.then((late) => this.#send(late, host, port))
-    else this.#send(reply, host, port)
-  }
-
-  #send(reply: Buffer | undefined, host: string, port: number): void {
-    // Nobody can be answered at port 0.
-    if (reply === undefined || port === 0) return
-    try {
-      if (this.#udp.getSendQueueCount() < UNSENT_MAX) this.#udp.send(reply, port, host, ignore)
-    } catch {
-      // It was closed meanwhile.
-    }
+    await Promise.all([this.#udp.close(), new Promise<void>((done) => this.#tcp.close(() => done()))])
   }
 
   #connected(socket: Socket): void {
@@ -130,7 +95,7 @@ export class DnsSockets {
           return
         }
         waiting += 1
-        const reply = this.#responder.answer(question, from, true)
+        const reply = this.#responder.answer(question, from, true, socket.localAddress)
         if (reply instanceof Promise) void reply.then(send).then(goOn)
         else send(reply)
       }
@@ -147,8 +112,6 @@ export class DnsSockets {
     })
   }
 }
-
-function ignore(): void {}
 
 function codeOf(error: unknown): unknown {
   return error instanceof Error && 'code' in error ? error.code : undefined

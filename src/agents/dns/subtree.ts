@@ -1,17 +1,19 @@
 /**
  * A directory of the store that is followed, for as long as the server of names runs.
  *
- * Owns: going on whatever happens: what is known stands while no server can be asked, and a refusal is asked about again, since rights
- * come back. Leaves to others: fail-over and lost events (the client), what the keys mean.
+ * Owns: going on whatever happens: what is known stands while no server can be asked. Without the right to read it, it is forgotten
+ * and asked for again, since rights come back. Leaves to others: fail-over and lost events (the client), what the keys mean.
  */
 import type { Keys } from '../../client/keys.ts'
 import { pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
-import { type Change, type Folder, KeyTree } from './key-tree.ts'
+import { isDenied } from './errors.ts'
+import { type Change, emptyFolder, type Folder, KeyTree } from './key-tree.ts'
 
 /** How long a refusal stands before the store is asked again. Milliseconds. */
 const REFUSED_MS = 10_000
-const REFUSED = 'names below this directory stay as they were: log in as a user who may read it, or let guests read it'
+const DENIED = 'names below this directory are not answered: log in as a user who may read it, or let guests read it'
+const FAILED = 'this directory cannot be read: its names stay as they were'
 
 export interface SubtreeOptions {
   readonly client: Keys
@@ -54,9 +56,10 @@ export class Subtree {
       } catch (error) {
         if (signal.aborted) return
         const reason = error instanceof Error ? error.message : String(error)
-        if (reason !== this.#reason) log.warn({ directory: this.#directory, reason }, REFUSED)
+        if (reason !== this.#reason) log.warn({ directory: this.#directory, reason }, isDenied(error) ? DENIED : FAILED)
         this.#reason = reason
         this.isKnown = true
+        if (isDenied(error)) this.#forget()
       }
       await pause(REFUSED_MS, signal)
     }
@@ -72,6 +75,11 @@ export class Subtree {
       this.#reason = undefined
       onChange(changes)
     }
+  }
+
+  #forget(): void {
+    this.#tree.top = emptyFolder()
+    this.#options.onChange(undefined)
   }
 
   #turn(failure: Error | undefined): void {

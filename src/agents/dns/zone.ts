@@ -3,9 +3,11 @@
  *
  * Owns: the form of names (`web.service.muster`, `web.service.dc1.consul`, `0a000005.addr.muster`, `web.skydns.local`), which records a
  * type of question gets, answers that are kept until something changes. Leaves to others: services (`services.ts`), records
- * of SkyDNS (`skydns.ts`), names of other domains (`hosts.ts`), bytes of replies (`reply.ts`).
+ * of SkyDNS (`skydns.ts`), addresses (`addresses.ts`), bytes of replies (`reply.ts`).
  */
 import { isIP } from 'node:net'
+import { networkInterfaces } from 'node:os'
+import { Addresses, type AddressSources, aliasOf, aliasSet } from './addresses.ts'
 import { type Endpoint, type Found, NOBODY, UNKNOWN } from './endpoint.ts'
 import type { HiddenSkydns } from './hidden-skydns.ts'
 import type { Folder } from './key-tree.ts'
@@ -14,6 +16,7 @@ import { addressOfLabel, type DnsRecord, isDnsName, labelOfAddress, recordBytes,
 import { RecordSet } from './record-set.ts'
 import type { Answer } from './reply.ts'
 import type { ServiceNames } from './services.ts'
+import { isAnyAddress } from './settings.ts'
 import { findSkydns } from './skydns.ts'
 
 /** While a name is asked for, what no watch shows of it is looked at so often. Milliseconds. */
@@ -21,10 +24,10 @@ const LOOK_MS = 5_000
 /** Answers that are kept, and records in them; all are dropped when there are more. */
 const ANSWERS_MAX = 10_000
 const RECORDS_MAX = 200_000
-/** Hosts that are looked up for one answer, elsewhere or among our own names. These may lead to each other, and in circles. */
-const HOSTS_MAX = 64
 /** What a record can hold. */
 const DATA_BYTES_MAX = 65_535
+/** The name of this server below each domain, as in SkyDNS. */
+const SERVER = 'ns.dns'
 
 export interface ZoneSettings {
   /** In lower case, without a dot at the end. */
@@ -41,11 +44,8 @@ export interface ZoneSources {
   readonly hiddenSkydns: HiddenSkydns
   /** Store index; undefined: it is not known yet what stands there. */
   readonly index: () => number | undefined
-  /** Addresses of a host elsewhere; undefined: nobody can be asked. Never rejects. */
-  readonly lookUp: (host: string, family: 4 | 6) => Promise<readonly string[] | undefined>
+  readonly lookUp: AddressSources['lookUp']
 }
-
-type Family = 4 | 6
 
 interface Kept {
   readonly answer: Answer
@@ -54,8 +54,10 @@ interface Kept {
 }
 
 /** What a question is about. */
-interface Asked {
+export interface Asked {
+  /** In lower case. */
   readonly name: string
+  /** Its own, of ours. */
   readonly domain: string
   readonly type: number
 }
@@ -63,6 +65,7 @@ interface Asked {
 export class Zone {
   readonly #settings: ZoneSettings
   readonly #sources: ZoneSources
+  readonly #addresses: Addresses
   readonly #answers = new Map<string, Kept>()
   /** Of each domain. */
   readonly #soas = new Map<string, { readonly index: number; readonly bytes: Buffer }>()
@@ -73,6 +76,11 @@ export class Zone {
   constructor(settings: ZoneSettings, sources: ZoneSources) {
     this.#settings = settings
     this.#sources = sources
+    this.#addresses = new Addresses({
+      isOurs: (name) => this.domainOf(name) !== undefined,
+      find: (name) => this.#find(name, this.domainOf(name) ?? ''),
+      lookUp: sources.lookUp,
+    })
   }
 
   /** The domain of ours to which a name belongs; undefined: it is somebody else's. */
@@ -90,8 +98,9 @@ export class Zone {
     this.#changes += 1
   }
 
-  /** @param name in lower case. @param domain its own, of ours. */
-  ask(name: string, domain: string, type: number): Answer | Promise<Answer> {
+  /** @param ownAddress at which the question came in. */
+  ask(asked: Asked, ownAddress: string): Answer | Promise<Answer> {
+    const { name, domain, type } = asked
     const key = `${type} ${name}`
     const kept = this.#answers.get(key)
     if (kept !== undefined) {
@@ -102,7 +111,8 @@ export class Zone {
       return kept.answer
     }
     if (this.#sources.index() === undefined) return { rcode: RCODE.failed, sets: [] }
-    const asked = { name, domain, type }
+    // It depends on the address that was asked, so it is not kept.
+    if (name === `${SERVER}.${domain}`) return this.#answerOf(asked, this.#server(name, ownAddress))
     const changes = this.#changes
     const answer = (found: Found | undefined): Answer | Promise<Answer> => {
       const made = this.#answerOf(asked, found)
@@ -129,27 +139,45 @@ export class Zone {
     const sky = findSkydns(skydns(), labels, this.#settings.ttl)
     if (sky !== undefined && sky.endpoints.length > 0) return sky
     const found = this.#findService(name === domain ? [] : name.slice(0, -domain.length - 1).split('.'))
-    if (found instanceof Promise) return found.then((late) => late ?? sky ?? hiddenSkydns.find(labels))
-    return found ?? sky ?? hiddenSkydns.find(labels)
+    const orElse = (service: Found | undefined): Found | undefined | Promise<Found | undefined> => {
+      // `_tcp` is above services, and may have hidden records of SkyDNS all the same.
+      if (service === NOBODY && name.startsWith('_')) return Promise.resolve(hiddenSkydns.find(labels)).then(orNobody)
+      return service ?? sky ?? (this.#isAboveOwn(name, domain) ? NOBODY : hiddenSkydns.find(labels))
+    }
+    return found instanceof Promise ? found.then(orElse) : orElse(found)
+  }
+
+  /** This server, unless records of SkyDNS name the servers. */
+  #server(name: string, ownAddress: string): Found {
+    const sky = findSkydns(this.#sources.skydns(), name.split('.'), this.#settings.ttl)
+    if (sky?.endpoints.some(({ host }) => isIP(host) !== 0) === true) return sky
+    return this.#only(isAnyAddress(ownAddress) ? machineAddress(ownAddress) : ownAddress)
+  }
+
+  #only(host: string): Found {
+    const { ttl } = this.#settings
+    return { endpoints: [{ host, port: 0, priority: 0, weight: 1, ttl, texts: [], target: '' }], chooses: false }
+  }
+
+  /** Whether this server's name, a datacenter or another domain of ours is below a name. */
+  #isAboveOwn(name: string, domain: string): boolean {
+    const { domains, datacenter } = this.#settings
+    return [`${SERVER}.${domain}`, `${datacenter}.${domain}`, ...domains].some((own) => own.endsWith(`.${name}`))
   }
 
   #findService(labels: readonly string[]): Found | undefined | Promise<Found | undefined> {
-    const isPlaced = labels.at(-1) === this.#settings.datacenter
-    const placed = isPlaced ? labels.slice(0, -1) : labels
+    const place = this.#settings.datacenter.split('.')
+    const isPlaced = labels.slice(-place.length).join('.') === this.#settings.datacenter
+    const placed = isPlaced ? labels.slice(0, -place.length) : labels
     const kind = placed.at(-1)
     const rest = placed.slice(0, -1)
     if (kind === undefined) return NOBODY
     if (kind === 'addr') {
       const host = addressOfLabel(rest[0] ?? '')
       if (rest.length !== 1 || host === undefined) return rest.length === 0 ? NOBODY : undefined
-      const { ttl } = this.#settings
-      return { endpoints: [{ host, port: 0, priority: 0, weight: 1, ttl, texts: [], target: '' }], chooses: false }
+      return this.#only(host)
     }
-    if (kind === 'service') {
-      // A name that has names below it exists: resolvers that ask part by part would stop at one that does not.
-      const isAbove = rest.length === 0 || (rest.length === 1 && rest[0]?.startsWith('_') === true)
-      return isAbove ? NOBODY : this.#sources.services.find(rest)
-    }
+    if (kind === 'service') return rest.length === 0 ? NOBODY : this.#sources.services.find(rest)
     // As clients of SkyDNS write it.
     return isPlaced ? undefined : this.#sources.services.find(placed)
   }
@@ -162,12 +190,20 @@ export class Zone {
       const sets = records.filter((set) => set.records.length > 0)
       return sets.length === 0 ? this.#nothing(RCODE.done, asked) : { rcode: RCODE.done, sets }
     }
+    const family = type === TYPE.a ? 4 : type === TYPE.aaaa ? 6 : undefined
+    const alias = name === domain || name === `${SERVER}.${domain}` ? undefined : aliasOf(found, name)
+    if (alias !== undefined) {
+      if (family === undefined) return answer([aliasSet(alias)])
+      return this.#addresses.behind(alias, family).then((set) => answer([aliasSet(alias), set]))
+    }
+    if (type === TYPE.ns && name === domain) return answer([this.#nameServers(domain)])
     if (type === TYPE.soa && name === domain) return answer([new RecordSet([{ bytes: this.#soa(domain) }])])
     if (type === TYPE.srv) return answer(this.#services(found, domain))
     if (type === TYPE.txt) return answer([texts(found)])
-    if (type === TYPE.a || type === TYPE.aaaa || type === TYPE.cname) {
-      const addresses = this.#addresses(found, type)
-      return addresses instanceof Promise ? addresses.then(answer) : answer(addresses)
+    if (family !== undefined) {
+      const set = this.#addresses.of(found, family)
+      if (!(set instanceof Promise)) return answer([set])
+      return set.then((late) => (late === undefined ? { rcode: RCODE.failed, sets: [] } : answer([late])))
     }
     if (type !== TYPE.any) return answer([])
     // Whoever wants all gets one kind: large answers to small questions are what attackers look for. Source: RFC 8482.
@@ -178,50 +214,9 @@ export class Zone {
     return answer([])
   }
 
-  #addresses({ endpoints, chooses }: Found, type: number): readonly RecordSet[] | Promise<readonly RecordSet[]> {
-    const chosen = chooses ? firstChoice(endpoints) : endpoints
-    const hosts = chosen.filter(({ host }) => isIP(host) === 0 && isDnsName(host))
-    const [only] = hosts
-    const alias = (host: Endpoint): DnsRecord => ({
-      bytes: recordBytes({ type: 'CNAME', name: '.', ttl: host.ttl, data: host.host }),
-    })
-    if (type === TYPE.cname) return only !== undefined && chosen.length === 1 ? [new RecordSet([alias(only)])] : []
-    const family = type === TYPE.a ? 4 : 6
-    if (only === undefined) return [addressSet(chosen, family, chooses)]
-    const seen = new Set<string>()
-    const lookUps = hosts.map(async (each) => {
-      const addresses = await this.#resolve(each.host, family, seen)
-      return addresses?.map((host) => ({ ...each, host }))
-    })
-    return Promise.all(lookUps).then((looked) => {
-      const known = looked.flatMap((each) => each ?? [])
-      // A name may have one other name and nothing beside it, so several are told by their addresses.
-      const isOurs = this.domainOf(only.host.toLowerCase()) !== undefined
-      if (chosen.length === 1 && known.length === 0 && isOurs) return []
-      if (chosen.length === 1) return [new RecordSet([alias(only)]), addressSet(known, family, false, only.host)]
-      const all = addressSet([...chosen.filter(({ host }) => isIP(host) !== 0), ...known], family, chooses)
-      if (all.records.length > 0 || looked.some((each) => each !== undefined)) return [all]
-      return [new RecordSet([alias(hosts[Math.floor(Math.random() * hosts.length)] ?? only)])]
-    })
-  }
-
-  /** Addresses of a host, of ours or elsewhere; undefined: nobody can be asked. @param seen hosts that were looked up for this answer. */
-  async #resolve(host: string, family: Family, seen: Set<string>): Promise<readonly string[] | undefined> {
-    const name = host.toLowerCase()
-    const domain = this.domainOf(name)
-    const isKnown = seen.has(name)
-    if (isKnown ? domain !== undefined : seen.size === HOSTS_MAX) return []
-    seen.add(name)
-    if (domain === undefined) return this.#sources.lookUp(host, family)
-    const found = (await this.#find(name, domain)) ?? NOBODY
-    const chosen = found.chooses ? firstChoice(found.endpoints) : found.endpoints
-    const lists = await Promise.all(
-      chosen.map((one) => {
-        const kind = isIP(one.host)
-        return kind === 0 ? this.#resolve(one.host, family, seen) : kind === family ? [one.host] : []
-      }),
-    )
-    return lists.flatMap((list) => list ?? [])
+  #nameServers(domain: string): RecordSet {
+    const { ttl } = this.#settings
+    return new RecordSet([{ bytes: recordBytes({ type: 'NS', name: '.', ttl, data: `${SERVER}.${domain}` }) }])
   }
 
   /** A set for each priority, the lowest first. */
@@ -239,7 +234,7 @@ export class Zone {
     const family = isIP(host)
     if (family === 0 && !isDnsName(host)) return undefined
     const named = isDnsName(endpoint.target) ? endpoint.target : ''
-    const target = family === 0 ? host : named || `${labelOfAddress(host)}.addr.${domain}`
+    const target = named || (family === 0 ? host : `${labelOfAddress(host)}.addr.${domain}`)
     const bytes = recordBytes({ type: 'SRV', name: '.', ttl, data: { priority, weight, port, target } })
     if (family === 0) return { bytes }
     return { bytes, extra: recordBytes({ type: family === 4 ? 'A' : 'AAAA', name: target, ttl, data: host }) }
@@ -255,7 +250,7 @@ export class Zone {
     const known = this.#soas.get(domain)
     if (known?.index === index) return known.bytes
     const { ttl } = this.#settings
-    const data = { mname: `ns.dns.${domain}`, rname: `hostmaster.${domain}`, serial: index % 2 ** 32, minimum: ttl }
+    const data = { mname: `${SERVER}.${domain}`, rname: `hostmaster.${domain}`, serial: index % 2 ** 32, minimum: ttl }
     const times = { refresh: 3600, retry: 600, expire: 86_400 }
     const bytes = recordBytes({ type: 'SOA', name: domain, ttl, data: { ...data, ...times } })
     this.#soas.set(domain, { index, bytes })
@@ -263,26 +258,15 @@ export class Zone {
   }
 }
 
-/** Whom those get who cannot choose: the lowest priority, and nobody of weight 0 while there are others. */
-function firstChoice(endpoints: readonly Endpoint[]): readonly Endpoint[] {
-  const willing = endpoints.filter(({ weight }) => weight > 0)
-  const open = willing.length > 0 ? willing : endpoints
-  const lowest = open.reduce((least, { priority }) => Math.min(least, priority), Infinity)
-  return open.filter(({ priority }) => priority === lowest)
+function orNobody(found: Found | undefined): Found {
+  return found === undefined || found === UNKNOWN ? NOBODY : found
 }
 
-/** One record an address, however many ports it has. @param name of the records; that which is asked for when missing. */
-function addressSet(endpoints: readonly Endpoint[], family: Family, isWeighted: boolean, name = '.'): RecordSet {
-  const weights = new Map<string, number>()
-  let ttl = Infinity
-  for (const endpoint of endpoints) {
-    if (isIP(endpoint.host) !== family || endpoint.host.includes('%')) continue
-    weights.set(endpoint.host, (weights.get(endpoint.host) ?? 0) + endpoint.weight)
-    ttl = Math.min(ttl, endpoint.ttl)
-  }
-  const type = family === 4 ? 'A' : 'AAAA'
-  const records = Array.from(weights.keys(), (data) => ({ bytes: recordBytes({ type, name, ttl, data }) }))
-  return new RecordSet(records, isWeighted ? [...weights.values()] : [])
+/** Where the system does not tell which address was asked: the first one of that family, loopback last. */
+function machineAddress(any: string): string {
+  const own = Object.values(networkInterfaces()).flatMap((list) => list ?? [])
+  const fitting = own.filter(({ address, scopeid = 0 }) => isIP(address) === isIP(any) && scopeid === 0)
+  return (fitting.find(({ internal }) => !internal) ?? fitting[0])?.address ?? ''
 }
 
 function texts({ endpoints }: Found): RecordSet {

@@ -34,9 +34,8 @@ test('other names are asked for at another server, and hosts of services are fou
   expect(await askUdp(port, 'db.service.muster', 'A')).toMatchObject({
     flag_ra: true,
     answers: [
-      { type: 'CNAME', name: 'db.service.muster', data: 'db.example.test' },
-      { type: 'A', name: 'db.example.test' },
-      { type: 'A', name: 'db.example.test' },
+      { type: 'A', name: 'db.service.muster' },
+      { type: 'A', name: 'db.service.muster' },
     ],
   })
   expect((await resolver.resolve4('both.service.muster')).toSorted()).toEqual([
@@ -47,13 +46,29 @@ test('other names are asked for at another server, and hosts of services are fou
   ])
 })
 
-test('without another server a host is told by its name, for whoever can look it up', async () => {
-  const { port, announce, settled } = await startDnsRig()
-  await announce('db', 'a', { host: 'db.example.test' })
+test('without another server this machine looks a host up', async () => {
+  const { resolver, announce, settled } = await startDnsRig()
+  await announce('db', 'a', { host: 'localhost' })
   await settled()
-  expect((await askUdp(port, 'db.service.muster', 'A')).answers).toMatchObject([
-    { type: 'CNAME', data: 'db.example.test' },
-  ])
+  expect(await resolver.resolve4('db.service.muster')).toEqual(['127.0.0.1'])
+})
+
+test('a name is an alias for every type of question, or for none', async () => {
+  const { port, announce, direct, settled } = await startDnsRig({ forward: await upstream() })
+  await announce('db', 'a', { host: 'db.example.test' })
+  await direct.set('/skydns/muster/alias', '{"host":"other.example.test"}')
+  await direct.set('/skydns/muster/port', '{"host":"other.example.test","port":80}')
+  await settled()
+  const firstTypes = async (name: string): Promise<string> => {
+    const types = ['A', 'AAAA', 'SRV', 'TXT', 'MX', 'CNAME'] as const
+    const replies = await Promise.all(types.map((type) => askUdp(port, name, type)))
+    return replies.map(({ answers }) => answers?.[0]?.type ?? '-').join(' ')
+  }
+  for (const name of ['db', 'a.db', '_db._tcp']) {
+    expect(await firstTypes(`${name}.service.muster`), name).toBe('A - SRV TXT - -')
+  }
+  expect(await firstTypes('port.muster')).toBe('A - SRV - - -')
+  expect(await firstTypes('alias.muster')).toBe('CNAME CNAME CNAME CNAME CNAME CNAME')
 })
 
 test('strangers are refused, and silence is a failure after the next server was asked', async () => {

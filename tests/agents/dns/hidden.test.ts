@@ -6,6 +6,10 @@ import { startStoreWire } from '../../support/store-wire.ts'
 
 const PATH = '/services/web/_meta'
 
+function folderOf(value: string) {
+  return { folders: new Map(), values: new Map([['a', value]]) }
+}
+
 async function rig(freshMs: number) {
   const wire = await startStoreWire()
   const over = new AbortController()
@@ -18,32 +22,32 @@ async function rig(freshMs: number) {
 test('the first reading is waited for, and later ones after a change beside the directory', async () => {
   const { hidden, direct, changes } = await rig(3_600_000)
   await direct.set(`${PATH}/a`, 'one')
-  expect(await hidden.read(PATH)).toEqual(new Map([['a', 'one']]))
+  expect(await hidden.read(PATH)).toEqual(folderOf('one'))
   await direct.set(`${PATH}/a`, 'two')
-  expect(hidden.read(PATH)).toEqual(new Map([['a', 'one']]))
+  expect(hidden.read(PATH)).toEqual(folderOf('one'))
   hidden.outdate([PATH])
   const reading = hidden.read(PATH)
   expect(reading).toBeInstanceOf(Promise)
-  expect(await reading).toEqual(new Map([['a', 'two']]))
-  expect(hidden.read(PATH)).toEqual(new Map([['a', 'two']]))
+  expect(await reading).toEqual(folderOf('two'))
+  expect(hidden.read(PATH)).toEqual(folderOf('two'))
   expect(changes()).toBe(2)
 })
 
 test('what is old is answered, and read again behind the answer', async () => {
   const { hidden, direct, changes } = await rig(0)
-  expect(await hidden.read(PATH)).toEqual(new Map())
+  expect(await hidden.read(PATH)).toBeUndefined()
   await direct.set(`${PATH}/a`, 'one')
-  expect(hidden.read(PATH)).toEqual(new Map())
+  expect(hidden.read(PATH)).toBeUndefined()
   await eventually('the reading', () => changes() === 1)
-  expect(hidden.read(PATH)).toEqual(new Map([['a', 'one']]))
+  expect(hidden.read(PATH)).toEqual(folderOf('one'))
 })
 
-test('without a store the last values stand, and a new directory counts as empty', async () => {
+test('without a store the last values stand, and a new directory counts as missing', async () => {
   const { hidden, direct, takeStoreAway } = await rig(0)
   await direct.set(`${PATH}/a`, 'one')
   await hidden.read(PATH)
   takeStoreAway()
   hidden.outdate([PATH])
-  expect(await hidden.read(PATH)).toEqual(new Map([['a', 'one']]))
-  expect(await hidden.read('/services/other/_meta')).toEqual(new Map())
+  expect(await hidden.read(PATH)).toEqual(folderOf('one'))
+  expect(await hidden.read('/services/other/_meta')).toBeUndefined()
 })

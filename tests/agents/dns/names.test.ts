@@ -1,6 +1,6 @@
 /** Which names registered services have, asked by Node's own resolver. */
 import { expect, test } from 'vitest'
-import { startDnsRig } from '../../support/dns-rig.ts'
+import { askUdp, startDnsRig } from '../../support/dns-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 
 test('a service has addresses of both kinds, ports, and texts without its attributes', async () => {
@@ -136,4 +136,48 @@ test('while the store is away names are answered from what is known, also those 
       (error: NodeJS.ErrnoException) => error.code === 'ENODATA',
     ),
   )
+})
+
+test('every name above one that exists exists too, whatever dots and underscores are in it', async () => {
+  const { port, announce, direct, settled } = await startDnsRig({
+    domain: 'muster,in.deep.muster',
+    datacenter: 'eu.west',
+  })
+  await announce('shop.example.com', 'host.lan:shop', { tags: ['v1.2.3', '_x._y'] })
+  await announce('team/prod/api', 'a')
+  await direct.set('/skydns/muster/far/east/_tcp/_http/deep/a', '{"host":"10.0.0.7"}')
+  await direct.set('/skydns/muster/_udp/plain/_dns/a', '{"host":"10.0.0.7"}')
+  await direct.set('/skydns/muster/_dmarc', '{"host":"10.0.0.7"}')
+  await settled()
+  const missing: string[] = []
+  for (const name of [
+    'v1.2.3.shop.example.com.service.eu.west',
+    '_x._y.shop.example.com.service',
+    'host.lan:shop.shop.example.com',
+    '_api._tcp.prod.team.service',
+    '_api._tcp.prod.team',
+    'api.prod.team.in.deep',
+    '0a000005.addr',
+    'ns.dns',
+    'a.deep._http._tcp.east.far',
+    'a._dns.plain._udp',
+    '_dmarc',
+  ]) {
+    const labels = `${name}.muster`.split('.')
+    expect((await askUdp(port, labels.join('.'), 'A')).answers, name).toHaveLength(1)
+    for (const above of labels.map((_, at) => labels.slice(at).join('.'))) {
+      if ((await askUdp(port, above, 'A')).rcode !== 'NOERROR') missing.push(above)
+    }
+  }
+  expect(missing).toEqual([])
+  for (const name of ['4.shop.example.com.service', 'org.service', 'west.far', 'b.plain._udp']) {
+    expect((await askUdp(port, `${name}.muster`, 'A')).rcode, name).toBe('NXDOMAIN')
+  }
+})
+
+test('the zone has a name server, whose address is the one that was asked', async () => {
+  const { resolver, settled } = await startDnsRig()
+  await settled()
+  expect(await resolver.resolveNs('muster')).toEqual(['ns.dns.muster'])
+  expect(await resolver.resolve4('ns.dns.muster')).toEqual(['127.0.0.1'])
 })

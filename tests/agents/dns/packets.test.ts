@@ -3,6 +3,7 @@ import { decode, encode } from 'dns-packet'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Forwarder } from '../../../src/agents/dns/forward.ts'
+import { readQuestion } from '../../../src/agents/dns/question.ts'
 import { recordBytes } from '../../../src/agents/dns/record.ts'
 import { RecordSet } from '../../../src/agents/dns/record-set.ts'
 import { Responder } from '../../../src/agents/dns/responder.ts'
@@ -23,13 +24,31 @@ test('an answer that does not fit is marked as cut, is as large as the client ta
   const { port, resolver } = await crowd(200)
   const plain = await askUdp(port, 'crowd.service.muster', 'A')
   expect([plain.flag_tc, plain.bytes <= 512, (plain.answers ?? []).length > 25]).toEqual([true, true, true])
-  const large = await askUdp(port, 'crowd.service.muster', 'A', { edns: 4096 })
-  expect([large.flag_tc, large.bytes > 1200, large.bytes <= 1232]).toEqual([true, true, true])
+  const large = await askUdp(port, 'crowd.service.muster', 'A', { edns: 2048 })
+  expect([large.flag_tc, large.bytes > 2030, large.bytes <= 2048]).toEqual([true, true, true])
+  const offered = await askUdp(port, 'crowd.service.muster', 'SRV', { edns: 16_384 })
+  expect([offered.flag_tc, offered.answers?.length]).toEqual([false, 200])
   const whole = decode(await overTcp(port, questionPacket('crowd.service.muster', 'A')))
   expect([whole.flag_tc, whole.answers?.length]).toEqual([false, 200])
   // As clients do it by themselves.
   expect(new Set(await resolver.resolve4('crowd.service.muster')).size).toBe(200)
 })
+
+test.each(['A', 'SRV'] as const)(
+  'an answer of %s that is cut has the same records each time, in changing order',
+  async (type) => {
+    const { port } = await crowd(100)
+    const [subsets, firsts] = [new Set<string>(), new Set<string>()]
+    for (let asked = 0; asked < 20; asked += 1) {
+      const { answers = [], flag_tc } = await askUdp(port, 'crowd.service.muster', type, { edns: 1232 })
+      const records = answers.map((record) => JSON.stringify(record))
+      expect(flag_tc).toBe(true)
+      firsts.add(records[0] as string)
+      subsets.add(records.toSorted().join())
+    }
+    expect([subsets.size, firsts.size > 1]).toEqual([1, true])
+  },
+)
 
 test('addresses beside services are left out first, which does not count as cut', async () => {
   const { port } = await crowd(10)
@@ -119,7 +138,8 @@ test('whatever arrives, there is no fault, and strangers get 512 bytes at most',
         if (reply === undefined) return
         if (reply instanceof Promise) throw new Error('nobody was to be asked')
         const isStranger = from === '203.0.113.7' || from === '2001:db8::1'
-        expect(reply.length).toBeLessThanOrEqual(isStranger ? 512 : 1232)
+        const read = readQuestion(packet)
+        expect(reply.length).toBeLessThanOrEqual(isStranger ? 512 : Math.max(512, read?.edns?.bytesMax ?? 0))
         // Only who asks a whole question gets more than what was sent.
         if ((reply.readUInt8(3) & 0xf) !== 0) expect(reply.length).toBeLessThanOrEqual(packet.length)
         expect(reply.readUInt16BE(0)).toBe(packet.readUInt16BE(0))

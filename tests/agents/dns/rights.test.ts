@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { settleDns } from '../../../src/agents/dns/settings.ts'
+import { SILENT } from '../../../src/agents/log.ts'
 import type { MusterClient } from '../../../src/client/client.ts'
 import { MusterClient as AnyClient } from '../../../src/entry/client.ts'
 import { resolverAt } from '../../support/dns-rig.ts'
@@ -32,4 +33,19 @@ test('a user finds the services that it may read; nobody finds none, and is told
   expect(await found(as('al:a'), 'secret.muster')).toBe('ENOTFOUND')
   expect(await found(nobody, 'web.service.muster')).toBe('ENOTFOUND')
   expect(warnings.join('\n')).toMatch(/"directory":"\/services".*log in as a user who may read it/)
+})
+
+test('what a user may no longer read is forgotten', async () => {
+  const { as } = await startWithUsersOn(['/services*'])
+  const root = as('root:r')
+  await root.set('/services/web/a', '10.0.0.5:80')
+  const server = await DnsServer.open(settleDns({ listen: '127.0.0.1:0' }), as('al:a'), SILENT)
+  onTestFinished(() => server.close())
+  const resolver = resolverAt(server.addresses[0]?.port ?? 0)
+  const answer = () => resolver.resolve4('web.service.muster').then(String, ({ code }: NodeJS.ErrnoException) => code)
+  await expect.poll(answer).toBe('10.0.0.5')
+  await root.request('DELETE', '/v2/auth/roles/part')
+  // An event ends the stream at once; without one its next heartbeat would.
+  await root.set('/services/web/b', '10.0.0.6:80')
+  await expect.poll(answer).toBe('ENOTFOUND')
 })

@@ -61,6 +61,25 @@ test('a name stands for all below it, and a star for any part', () => {
   })
 })
 
+test('fields are read in any case, `any` is a wildcard by itself, and a record answers for the wildcards below it', () => {
+  const tree = treeOf({
+    'east/web': { Host: '10.0.0.1', WEIGHT: 30, port: null },
+    'west/web': { host: '10.0.0.9', hOST: '10.0.0.2', Weight: 10 },
+  })
+  expect(foundIn(tree, 'web.any.')).toBe('10.0.0.1:75 10.0.0.2:25')
+  expect(foundIn(tree, 'x.*.web.east.')).toBe('10.0.0.1:100')
+})
+
+test('the target of an SRV record is stripped for a host name too, and is never a name that no question reaches', () => {
+  const tree = treeOf({
+    'db/a': { host: 'one.db.example', TargetStrip: 1 },
+    'db/b.lan': { host: '10.0.0.2' },
+    'db/c': { host: '10.0.0.3' },
+  })
+  const targets = findSkydns(tree.top, ['db', 'skydns', 'local'], 5)?.endpoints.map(({ target }) => target)
+  expect(targets).toEqual(['db.example', '', 'c.db.skydns.local'])
+})
+
 test('weights are shares of their priority, and the group of the shortest path takes its own', () => {
   const weighted = treeOf({
     'db/a': { host: '10.0.0.1', weight: 30 },

@@ -1,0 +1,18 @@
+/** Where the server of names learns of registered services: `followed-services.ts`, or within musterd the member's catalog. Types only. */
+import type { ServiceInstance } from '../../catalog/record.ts'
+
+export interface ServiceSource {
+  /** Store index of what is known; undefined: nothing is yet. */
+  readonly index: number | undefined
+  /** Of the services, as their directories have them. */
+  names(): Iterable<string>
+  /** Those that take connections, in the order of their priority and then their ids. Never rejects. */
+  instances(name: string): readonly ServiceInstance[] | Promise<readonly ServiceInstance[]>
+  /** Called now and then while a service is asked for. */
+  refresh?(name: string): void
+  /** Resolves when nothing runs any more, after the signal has aborted. */
+  readonly done: Promise<void>
+}
+
+/** @param onChange To be called after each change. `isStructural`: the names may be others. */
+export type OpenServices = (signal: AbortSignal, onChange: (isStructural: boolean) => void) => ServiceSource
