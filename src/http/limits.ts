@@ -34,7 +34,7 @@ export interface HttpLimits {
    * from it until there are fewer; meanwhile it is not seen when the client goes away. `connections/pipelining.ts`.
    */
   readonly pipelinedMax: number
-  /** Watches waiting or streaming. One more: error 300. `keys/watch.ts`. */
+  /** Watches waiting or streaming. One more: error 300. `keys/watch.ts`. And blocking queries; one more: 429. `consul/waiters.ts`. */
   readonly watchersMax: number
   /** Writes and quorum reads waiting for their answer. One more: error 300. `keys/routes.ts`. */
   readonly inFlightMax: number
@@ -55,6 +55,8 @@ export interface HttpLimits {
   readonly passwordsWaitingMax: number
   /** Exports being rendered at a time, and snapshots being sent. One more: 503. `muster/export.ts`, `muster/snapshot.ts`. */
   readonly exportsMax: number
+  /** Bytes of answers of Consul's API that are being rendered or sent; equal ones count once. More: 503. `consul/shared-bodies.ts`. */
+  readonly catalogBytesMax: number
   /** Searches of the history at a time, for `history` and `revert`. One more: error 300. `changes/past.ts`. */
   readonly historyReadsMax: number
   /**
@@ -95,6 +97,7 @@ export const HTTP_LIMITS: HttpLimits = {
   locksMax: 10_000,
   listingsMax: 64,
   exportsMax: 4,
+  catalogBytesMax: 256 * 1024 * 1024,
   historyReadsMax: 8,
   passwordsWaitingMax: 1000,
   streamBufferBytesMax: 1024 * 1024,

@@ -11,6 +11,8 @@ import { Guard } from './access/guard.ts'
 import { bindsEveryClient, onlyHosts } from './access/host-whitelist.ts'
 import { EventStreams } from './changes/event-streams.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
+import type { CatalogPort } from './consul/ports.ts'
+import { Waiters } from './consul/waiters.ts'
 import type { LocalLogLevel } from './etcd/log-level.ts'
 import { registerMemberMetrics } from './etcd/metrics.ts'
 import { PlainKeys } from './fast-path/keys.ts'
@@ -42,6 +44,8 @@ export interface HttpServerOptions {
   readonly console?: { readonly mode: ConsoleMode; readonly folder: string }
   /** Tells of all members. Missing: this one tells of itself alone. */
   readonly cluster?: ClusterPort
+  /** What Consul's API is answered from. Missing: it is not. */
+  readonly consul?: { readonly catalog: CatalogPort; readonly datacenter: string }
   /** muster's own version, shown at `/muster/v1/status`. */
   readonly version?: string
   /** Makes the server behind an https URL, told what `node:http` is told. Missing: https URLs cannot be listened at. */
@@ -61,6 +65,7 @@ export class HttpServer {
   readonly #limits: HttpLimits
   readonly #keys: KeysRoutes
   readonly #streams: EventStreams
+  readonly #waiters: Waiters
   readonly #app: LazyApp
   readonly #listeners: Listeners
   /** Where only metrics and health are served. */
@@ -78,6 +83,7 @@ export class HttpServer {
     const meter = options.metrics?.requests ?? new RequestMeter()
     this.#keys = new KeysRoutes(member, this.#limits, meter, slices, guard)
     this.#streams = new EventStreams(member, this.#limits, slices)
+    this.#waiters = new Waiters(this.#limits.watchersMax)
     if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.watchers)
     this.#app = new LazyApp({
       member,
@@ -89,6 +95,7 @@ export class HttpServer {
       limits: this.#limits,
       setLogLevel: options.setLogLevel ?? (() => {}),
       cluster: options.cluster,
+      consul: options.consul && { ...options.consul, waiters: this.#waiters },
       console: options.console ?? { mode: 'off', folder: '' },
       legacyEndpoints: options.legacyEndpoints ?? false,
       shared: {
@@ -154,7 +161,7 @@ export class HttpServer {
 
   /** Watches that wait or stream. */
   get watchers(): number {
-    return this.#keys.watchCount + this.#streams.count
+    return this.#keys.watchCount + this.#streams.count + this.#waiters.count
   }
 
   /** One more connection for clients, from within this process. @returns the client's end. @throws Error when nobody is served. */
@@ -175,6 +182,7 @@ export class HttpServer {
     const closed = [this.#listeners.close(graceMs), this.#metricsListeners.close(graceMs)]
     this.#keys.end()
     this.#streams.end()
+    this.#waiters.end()
     this.#end.abort()
     await Promise.all(closed)
     await this.#app.close()

@@ -4,6 +4,7 @@
  * Owns: that order. Decides nothing itself, and leaves to each folder how its part is built.
  */
 import { IdentityFile } from '../disk/identity-file.ts'
+import { MemberCatalog } from './catalog/member-catalog.ts'
 import { buildMemberPort } from './clients/build-port.ts'
 import { MemberDns } from './clients/dns.ts'
 import { buildHttpServer } from './clients/http-server.ts'
@@ -50,8 +51,9 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const own = new MemberReporter({ member: port, replica, figures: telemetry.stats, version, data: usage })
   const cluster = new ClusterView({ replica, own, transport, identity: handshakes.identity, tls: tls.peer })
   const peerServer = buildPeerServer(context, replication, health, own)
-  const http = buildHttpServer(context, port, cluster, telemetry.metrics)
-  const dns = new MemberDns(config, log, () => http.connect())
+  const catalog = new MemberCatalog(replica.store)
+  const http = buildHttpServer(context, { member: port, cluster, catalog, metrics: telemetry.metrics })
+  const dns = new MemberDns(config, log, { catalog, store: replica.store, connect: () => http.connect() })
   const serving = new Serving(context, { replica, port, http, dns, loading })
   const removal = new Removal({
     replica,
@@ -77,7 +79,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const { store, members } = replica
   const identityFile = new IdentityFile({ directory, clusterId, memberId: id, store, log, roster: members.roster })
   const lostPassword = new LostPassword({ directory, member: port, clock: systemClock, log })
-  telemetry.begin(replica, health, scrub)
+  telemetry.begin(replica, health, scrub, catalog)
   const ready = serving.begin(removal)
 
   // Stop: the checks first, then clients, then other members, and the disk last.
@@ -95,6 +97,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     const halfTime = setTimeout(() => replica.stop(), DRAIN_MS_MAX / 2)
     await http.close(DRAIN_MS_MAX)
     cluster.end()
+    catalog.drop()
     clearTimeout(halfTime)
     replica.stop()
     await driver.stop()

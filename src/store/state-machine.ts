@@ -45,6 +45,15 @@ export interface State {
   readonly marks: Marks
 }
 
+/** Hears of changes while they are applied, those of hidden keys too. Must be quick, and write nothing. */
+export interface StoreObserver {
+  /** @param removed The node that the event took away, if that may have been a directory. */
+  happened(event: Event, removed: Node | undefined): void
+  rightsChanged(): void
+  /** A snapshot was installed: anything may differ. */
+  replaced(): void
+}
+
 /** Somebody who waits for the state at one applied index. */
 interface Awaited {
   readonly index: number
@@ -60,6 +69,7 @@ export class StateMachine {
   readonly members = new MemberList(() => this.#tree)
   /** Users, roles, and whether requests are judged by them. */
   readonly auth: AuthTable
+  observer: StoreObserver | undefined
   #tree: Keyspace
   #history: History
   #eventWindow: EventWindow
@@ -276,6 +286,7 @@ export class StateMachine {
     this.members.refresh()
     this.auth.refresh()
     this.watchers.resume(missedFrom)
+    this.observer?.replaced()
     if (this.#awaited !== undefined) this.#tellAwaited(this.#awaited)
   }
 
@@ -329,6 +340,7 @@ export class StateMachine {
   #authChanged(command: AuthCommand): Outcome {
     if (!putAuth(this.#tree, command)) return this.#tree.fail(ErrorCode.compareFailed, 'auth')
     this.auth.refresh()
+    this.observer?.rightsChanged()
     const node = this.#tree.find('0/auth')
     assert(node !== undefined, 'every auth command leaves the subtree behind')
     return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
@@ -351,5 +363,6 @@ export class StateMachine {
     this.#history.record(event)
     this.#unsaved.add(event, this.#appliedIndex)
     this.watchers.notify(event, removed)
+    this.observer?.happened(event, removed)
   }
 }

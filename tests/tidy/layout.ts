@@ -87,10 +87,10 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   {
     folder: 'src/http/',
     values: ['src/api.ts', 'src/platform/', 'src/auth/'],
-    types: ['src/store/'],
+    types: ['src/store/', 'src/catalog/record.ts'],
     node: 'any',
     packages: ['fastify'],
-    says: 'http/ imports auth/ and types of store/; never raft/, replica/, disk/ or peer/',
+    says: 'http/ imports auth/, and types of store/ and of an instance; never raft/, replica/, disk/ or peer/',
   },
   {
     folder: 'src/client/',

@@ -91,10 +91,18 @@ export class Guard {
     return user ?? verifiedCommonName(socket) ?? addressOf(socket)
   }
 
-  /** Finds out who asks, for a request that names many keys. @param done As of `judgeKey`. */
-  identify(request: IncomingMessage, done: (asker: Asker | 'refused' | 'busy') => void): void {
+  /**
+   * Finds out who asks, for a request that names many keys.
+   *
+   * @param done As of `judgeKey`.
+   * @param header The login, where it came in another header than `Authorization`.
+   */
+  identify(
+    request: IncomingMessage,
+    done: (asker: Asker | 'refused' | 'busy') => void,
+    header = request.headers.authorization ?? '',
+  ): void {
     const { socket } = request
-    const header = request.headers.authorization ?? ''
     const found = (may: Asker['may']): void => done({ author: this.authorOf(socket, header), may })
     if (!this.enabled) found(() => true)
     else if (header === '') found((question) => this.#mayWithoutLogin(socket, question))

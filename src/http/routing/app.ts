@@ -10,6 +10,7 @@ import type { FastifyInstance } from 'fastify'
 import type { Cors } from '../access/cors.ts'
 import type { Guard } from '../access/guard.ts'
 import { changeRoutes, type SharedParts } from '../changes/routes.ts'
+import { type ConsulSources, consulRoutes } from '../consul/routes.ts'
 import { authRoutes } from '../etcd/auth.ts'
 import { debugRoutes } from '../etcd/debug.ts'
 import { healthRoutes } from '../etcd/health.ts'
@@ -50,6 +51,8 @@ export interface AppOptions {
   readonly console: { readonly mode: ConsoleMode; readonly folder: string }
   /** Tells of all members. Missing: this one tells of itself alone. */
   readonly cluster?: ClusterPort | undefined
+  /** Missing: Consul's API is not served. */
+  readonly consul?: ConsulSources | undefined
   /** Whether what 2.0 dropped is served. */
   readonly legacyEndpoints: boolean
   readonly shared: SharedParts
@@ -102,6 +105,10 @@ export function buildApp(options: AppOptions): FastifyInstance {
   app.register(storeIndexRoutes, { member, cors, guard })
   app.register(changeRoutes, { member, cors, guard, slices, limits, ...options.shared })
   if (options.cluster !== undefined) app.register(clusterReportRoutes, { cluster: options.cluster, cors, guard })
+  if (options.consul !== undefined) {
+    const { inFlight } = options.shared
+    app.register(consulRoutes, { member, cors, guard, slices, limits, version, inFlight, ...options.consul })
+  }
   return app
 }
 

@@ -1,32 +1,44 @@
 /**
  * Names of registered services, answered by the member itself (`--listen-dns`).
  *
- * Owns: how the server of names reads this member: as any client that has not logged in, over a connection within the process. So it
- * tells anybody what anybody may read, and nothing else. Leaves to others: everything about names (`agents/dns/`).
+ * Owns: how the server of names reads this member. Services come from its catalog, and records of SkyDNS over a connection within the
+ * process. Both tell what anybody may read without logging in, and nothing else. Leaves to others: everything about names (`agents/dns/`).
  */
 import type { Duplex } from 'node:stream'
 import type { Logger } from 'pino'
 import type { DnsServer } from '../../agents/dns/server.ts'
+import type { OpenServices } from '../../agents/dns/service-source.ts'
 import { type DnsSettings, settleDns } from '../../agents/dns/settings.ts'
 import { formatAddress } from '../../catalog/names.ts'
 import type { MusterClient } from '../../client/client.ts'
+import type { StateMachine } from '../../store/state-machine.ts'
+import { GuestServices } from '../catalog/guest-services.ts'
+import type { MemberCatalog } from '../catalog/member-catalog.ts'
 import type { Config } from '../config/config.ts'
+
+interface DnsSources {
+  readonly catalog: MemberCatalog
+  readonly store: StateMachine
+  readonly connect: () => Duplex
+}
 
 export class MemberDns {
   readonly #settings: DnsSettings | undefined
   readonly #host: string
   readonly #log: Logger
   readonly #connect: () => Duplex
+  readonly #openServices: OpenServices
   #isClosed = false
   #open: Promise<{ readonly server: DnsServer; readonly client: MusterClient }> | undefined
 
   /** @throws DnsError `MUSTER_DNS_BAD_SETTINGS` */
-  constructor(config: Config, log: Logger, connect: () => Duplex) {
+  constructor(config: Config, log: Logger, { catalog, store, connect }: DnsSources) {
     this.#settings = dnsSettings(config)
     // The host that requests name has to be one of the list.
     this.#host = config.hostWhitelist.find((host) => host !== '*') ?? 'localhost'
     this.#log = log
     this.#connect = connect
+    this.#openServices = (signal, onChange) => new GuestServices(catalog, store, signal, onChange)
   }
 
   /** Call once clients are served. Does nothing without the option. @throws DnsError `MUSTER_DNS_LISTEN` */
@@ -39,7 +51,7 @@ export class MemberDns {
     ])
     if (this.#isClosed) return
     const client = new MusterClient({ endpoints: [`http://${this.#host}`], connect: this.#connect })
-    this.#open = DnsServer.open(settings, client, this.#log).then((server) => ({ server, client }))
+    this.#open = DnsServer.open(settings, client, this.#log, this.#openServices).then((server) => ({ server, client }))
     try {
       const { server } = await this.#open
       for (const address of server.addresses) this.#log.info({ address: formatAddress(address) }, 'answering DNS')

@@ -1,5 +1,6 @@
 /** Builds the server for clients from the member's options and bounds. */
 import { join } from 'node:path'
+import type { CatalogPort } from '../../http/consul/ports.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import type { MemberPort } from '../../http/ports.ts'
 import { HttpServer } from '../../http/server.ts'
@@ -10,17 +11,23 @@ import type { MemberContext } from '../context.ts'
 import { memorySharesOf } from '../health/memory-rules.ts'
 import { advertisedHosts } from '../start/listen.ts'
 
+interface Served {
+  readonly member: MemberPort
+  readonly cluster: ClusterView
+  readonly catalog: CatalogPort
+  readonly metrics: Metrics
+}
+
 export function buildHttpServer(
   { config, log, tls, share, version, memoryBytes }: MemberContext,
-  member: MemberPort,
-  cluster: ClusterView,
-  metrics: Metrics,
+  { member, cluster, catalog, metrics }: Served,
 ): HttpServer {
   return new HttpServer({
     metrics,
     version,
     cluster,
     member,
+    consul: { catalog, datacenter: config.dnsDatacenter },
     log,
     setLogLevel: (level) => {
       log.level = level
@@ -33,6 +40,7 @@ export function buildHttpServer(
     limits: {
       bodyBytesMax: config.maxRequestBytes,
       bodiesBytesMax: Math.min(HTTP_LIMITS.bodiesBytesMax, memorySharesOf(memoryBytes).queue),
+      catalogBytesMax: Math.min(HTTP_LIMITS.catalogBytesMax, memorySharesOf(memoryBytes).queue),
       valueBytesMax: config.maxValueBytes,
       openFilesMax: share.filesMax,
       connectionsMax: share.clientConnections,

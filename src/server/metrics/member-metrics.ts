@@ -10,6 +10,7 @@ import { DiskUsage } from '../../disk/usage.ts'
 import { ROOM_STAGES } from '../../peer/vitals.ts'
 import type { Metrics } from '../../platform/metrics.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
+import type { MemberCatalog } from '../catalog/member-catalog.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import type { SpaceWatch } from '../health/disk-space.ts'
 import type { MemoryWatch } from '../health/memory.ts'
@@ -21,6 +22,7 @@ export interface MetricSources {
   readonly version: string
   readonly clusterId: string
   readonly store: StateMachine
+  readonly catalog: MemberCatalog
   /** Where the data are, and how much room they have. */
   readonly directory: string
   readonly data: DiskUsage
@@ -64,7 +66,7 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
   metrics.gauge('muster_watchers_catching_up', 'Watches that still get events of the past.', () => {
     return store.watchers.catchingUp
   })
-  measureServices(metrics, new ServiceCounts(store))
+  measureServices(metrics, new ServiceCounts(measured.catalog, store.auth))
 }
 
 function measureDisk(

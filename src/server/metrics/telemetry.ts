@@ -3,6 +3,7 @@ import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import type { Replica } from '../../replica/replica.ts'
+import type { MemberCatalog } from '../catalog/member-catalog.ts'
 import type { MemberContext } from '../context.ts'
 import type { Health } from '../health/health.ts'
 import type { Scrub } from '../health/scrub.ts'
@@ -33,11 +34,12 @@ export class Telemetry {
     this.stats.synced(ms)
   }
 
-  begin({ store }: Replica, { space, memory, time }: Health, scrub: Scrub): void {
+  begin({ store }: Replica, { space, memory, time }: Health, scrub: Scrub, catalog: MemberCatalog): void {
     const { version, clusterId, usage, directory, tls } = this.#context
     this.stats.begin()
     scrub.measure(this.metrics)
-    registerMetrics(this.metrics, { version, clusterId, store, data: usage, directory, tls, space, memory, time })
+    const parts = { store, catalog, data: usage, tls, space, memory, time }
+    registerMetrics(this.metrics, { version, clusterId, directory, ...parts })
   }
 
   end(): void {

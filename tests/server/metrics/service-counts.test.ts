@@ -5,6 +5,7 @@ import { registratorLayout } from '../../../src/catalog/layouts/services.ts'
 import { type InstanceStatus, makeInstance } from '../../../src/catalog/record.ts'
 import { DiskUsage } from '../../../src/disk/usage.ts'
 import { Metrics } from '../../../src/platform/metrics.ts'
+import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { registerMetrics } from '../../../src/server/metrics/member-metrics.ts'
 import { SERVICES_TOLD_MAX, ServiceCounts } from '../../../src/server/metrics/service-counts.ts'
 import type { MemberTls } from '../../../src/server/tls/member-tls.ts'
@@ -14,6 +15,10 @@ import { scratchDir } from '../../support/scratch.ts'
 
 const PLACE = { prefix: '/services', domain: '', exposedPort: 0 }
 const NONE = { passing: 0, warning: 0, critical: 0, draining: 0 }
+
+function countsOf({ store }: FakeMember): ServiceCounts {
+  return new ServiceCounts(new MemberCatalog(store), store.auth)
+}
 
 function put(member: FakeMember, path: string, value: string): void {
   member.apply({ kind: 'set', path, value, dir: false, ttl: undefined, refresh: false })
@@ -31,7 +36,7 @@ test('instances are counted by service and status, whoever registered them', asy
   register(member, 'web', 'c', 'critical')
   register(member, 'team/api', 'a', 'draining')
   put(member, '/services/old/host:box:80', '10.0.0.2:80')
-  const { told, up, down } = await new ServiceCounts(member.store).take()
+  const { told, up, down } = await countsOf(member).take()
   expect([...told]).toEqual([
     ['web', { ...NONE, passing: 1, warning: 1, critical: 1 }],
     ['old', { ...NONE, passing: 1 }],
@@ -46,7 +51,7 @@ test('a service whose instances are gone is still told, with none', async () => 
   for (const path of ['/services/web/a', '/services/web/_meta/a']) {
     member.apply({ kind: 'delete', path, dir: false, recursive: false })
   }
-  const { told, down } = await new ServiceCounts(member.store).take()
+  const { told, down } = await countsOf(member).take()
   expect([...told, down]).toEqual([['web', NONE], 1])
 })
 
@@ -57,7 +62,7 @@ test('with users, names are told that guests may read, and the others only count
   const role = { role: 'guest', permissions: { kv: { read: ['/services/open*'], write: [] } } }
   member.apply({ kind: 'auth', prevAuthIndex: 0, puts: [putRole(role), { key: 'enabled', value: 'true' }] })
   expect(member.store.auth.enabled).toBe(true)
-  const { told, up } = await new ServiceCounts(member.store).take()
+  const { told, up } = await countsOf(member).take()
   expect([...told.keys(), up]).toEqual(['open', 2])
 })
 
@@ -65,7 +70,7 @@ test('of very many services the first are told one by one, and all are counted',
   const member = new FakeMember()
   const count = SERVICES_TOLD_MAX + 500
   for (let at = 0; at < count; at += 1) register(member, `s${at}`, 'a')
-  const census = new ServiceCounts(member.store)
+  const census = countsOf(member)
   const { told, up } = await census.take()
   expect([told.size, up, told.has('s0'), told.has(`s${count - 1}`)]).toEqual([SERVICES_TOLD_MAX, count, true, false])
   // Whoever asks again soon gets the same.
@@ -85,6 +90,7 @@ test('a member tells of its version, disk, history, watches and services, whatev
   registerMetrics(metrics, {
     ...{ clusterId: 'c', version: '1.2.3', store: member.store, directory, data, tls },
     ...{ space: { boundBytes: 1e9, stage: 'low' }, time: { aheadMs: -3_600_000 } },
+    catalog: new MemberCatalog(member.store),
     memory: { memoryBytes: 2e9, limitBytes: 5e8, stage: 'full' },
   })
   const text = await eventually('the size of the disk', async () => {

@@ -400,7 +400,8 @@ describe('members that lead nowhere', () => {
       response.end('event')
     })
     const other = await proxyFor([watched.url], { answerMsMax: 100 })
-    expect(await ask(`${other.url}/v2/keys/a?wait=true`)).toMatchObject({ status: 200, text: 'event' })
+    const watches = ['v2/keys/a?wait=true', 'v1/health/service/web?index=7'].map((path) => ask(`${other.url}/${path}`))
+    for (const watch of await Promise.all(watches)) expect(watch).toMatchObject({ status: 200, text: 'event' })
   })
 })
 

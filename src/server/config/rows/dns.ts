@@ -32,7 +32,7 @@ export const DNS_ROWS = {
     placeholder: 'NAME',
     fallback: 'dc1',
     scope: 'member',
-    help: 'What clients of Consul may write between "service" and the domain: web.service.dc1.consul.',
+    help: "The datacenter for clients of Consul: in names like web.service.dc1.consul, and in Consul's HTTP API.",
   },
   dnsForward: {
     flag: 'dns-forward',

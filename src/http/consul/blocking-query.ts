@@ -1,0 +1,98 @@
+/**
+ * One request for a listing of the catalog, which may wait for a change.
+ *
+ * Owns: how fresh the answer is, when it is due, and its index. `X-Consul-Index` is a store index since which the answer has not changed.
+ * Store indexes are the same on all members, so a client may take it to any of them.
+ */
+import type { Guard } from '../access/guard.ts'
+import { endWithClient } from '../connections/half-close.ts'
+import type { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
+import type { MemberPort } from '../ports.ts'
+import type { Listing } from './listings.ts'
+import type { CatalogPort, ListedService } from './ports.ts'
+import { type ConsulQuery, ConsulRefusal } from './query.ts'
+import { type Reader, readerOf } from './reader.ts'
+import type { Receiver, SharedBodies } from './shared-bodies.ts'
+import type { Waiters } from './waiters.ts'
+
+/** As in Consul, a wait is longer by up to this share, so that clients that began together do not come back together. */
+const JITTER = 1 / 16
+
+export interface QueryParts {
+  readonly member: MemberPort
+  readonly guard: Guard
+  readonly catalog: CatalogPort
+  readonly datacenter: string
+  readonly waiters: Waiters
+  readonly bodies: SharedBodies
+  readonly inFlight: ConcurrencyLimit
+}
+
+/** @param path Of the request. @throws ConsulRefusal */
+export async function answerListing(
+  parts: QueryParts,
+  { path, listing, query }: { readonly path: string; readonly listing: Listing; readonly query: ConsulQuery },
+  receiver: Omit<Receiver, 'pairs'>,
+): Promise<void> {
+  const { member, guard, catalog, datacenter } = parts
+  const { response } = receiver
+  const { name } = listing
+  const { store } = member
+  const judgedAt = store.auth.index
+  let reader = await readerOf(response.req, guard, catalog.directory)
+  const isFresh = await catchUp(parts, query)
+  await catalog.current()
+
+  const indexNow = (): number => {
+    const own = name === undefined ? catalog.index : reader.mayRead(name) ? catalog.indexOf(name) : 1
+    // Other rights make another answer.
+    return Math.max(own, store.auth.index)
+  }
+  // The index of another cluster, or of this one before it was restored from a backup, would not be reached for a long time.
+  const isForeign = isFresh && query.index > store.storeIndex
+  const isDue = (): boolean => indexNow() > query.index
+  if (!isDue() && !isForeign) {
+    endWithClient(response)
+    await parts.waiters.wait(catalog, name, { response, ms: query.waitMs * (1 + JITTER * Math.random()), isDue })
+    await catalog.current()
+  }
+  if (store.auth.index !== judgedAt) reader = await readerOf(response.req, guard, catalog.directory)
+
+  const changedAt = indexNow()
+  // Another member may have told a later index for the same answer. Clients start over when theirs goes back.
+  const index = query.index > store.storeIndex ? changedAt : Math.max(changedAt, query.index)
+  const pairs = [
+    ...['Content-Type', 'application/json', 'X-Consul-Index', `${index}`],
+    ...['X-Consul-Effective-Consistency', isFresh ? 'consistent' : 'stale'],
+    // Go's client fails without these two.
+    ...['X-Consul-Knownleader', `${member.leader() !== undefined}`, 'X-Consul-Lastcontact', '0'],
+  ]
+  const audience = name === undefined ? reader.key : reader.mayRead(name)
+  const key = JSON.stringify([path, changedAt, audience, query.tags, query.isPassingOnly, query.isPretty])
+  const render = (): Iterable<string> => listing.render({ services: visible(catalog, name, reader), query, datacenter })
+  parts.bodies.send(key, render, { ...receiver, pairs })
+}
+
+/**
+ * Waits until this member has all that was acknowledged before the request. Without a leader only `consistent` fails: a proxy is better
+ * off with the last known instances than with none.
+ *
+ * @returns whether the leader has confirmed it.
+ */
+async function catchUp({ member, inFlight }: QueryParts, { consistency, index }: ConsulQuery): Promise<boolean> {
+  if (consistency === 'stale' && index <= member.store.storeIndex) return false
+  if (!inFlight.take()) throw new ConsulRefusal(429, 'too many requests are in flight at this member: ask again')
+  try {
+    if (consistency !== 'consistent') return await new Promise((done) => member.healthy(done))
+    if ((await new Promise((done) => member.quorumRead(done))) === undefined) return true
+    throw new ConsulRefusal(500, 'No cluster leader: ask again, or without consistent and max_stale')
+  } finally {
+    inFlight.leave()
+  }
+}
+
+function* visible(catalog: CatalogPort, name: string | undefined, reader: Reader): Generator<ListedService> {
+  for (const service of name === undefined ? catalog.services() : [catalog.service(name)]) {
+    if (service !== undefined && reader.mayRead(service.name)) yield service
+  }
+}

@@ -1,0 +1,40 @@
+/** What the routes of this folder need to know of registered services. `server/catalog/` fills it. Types only. */
+import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
+
+/** One instance. It never changes: a change makes a new one. */
+export interface ListedInstance {
+  readonly status: InstanceStatus
+  readonly createdIndex: number
+  /** Store index of the write that made it what it is, or a later one. */
+  readonly modifiedIndex: number
+  /** Parses its record anew each time. */
+  read(): ServiceInstance
+}
+
+export interface ListedService {
+  readonly name: string
+  /** In the order of their ids. */
+  readonly instances: readonly ListedInstance[]
+  readonly counts: Readonly<Record<InstanceStatus, number>>
+  /** Of all its instances, each once. */
+  readonly tags: readonly string[]
+}
+
+/** @param names The services that have changed. Undefined: any may have, or the rights to read them. */
+export type CatalogListener = (names: ReadonlySet<string> | undefined) => void
+
+export interface CatalogPort {
+  /** Clean path of the directory of all services. */
+  readonly directory: string
+  /** Resolves when the catalog shows all that this member has applied. Call it before anything is read. */
+  current(): Promise<void>
+  /** A store index since which no service has changed. */
+  readonly index: number
+  /** The same for one service, which need not exist. */
+  indexOf(name: string): number
+  service(name: string): ListedService | undefined
+  /** Those without an instance too. */
+  services(): Iterable<ListedService>
+  /** @returns what ends the listening. */
+  listen(listener: CatalogListener): () => void
+}

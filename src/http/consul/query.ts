@@ -1,0 +1,112 @@
+/**
+ * The parameters of a request to Consul's API. Pure.
+ *
+ * Owns: which are known, and refusing every other one: a filter that is ignored would send traffic to instances that it should keep out.
+ */
+
+/** A request that is answered by a sentence, as Consul answers errors. */
+export class ConsulRefusal extends Error {
+  readonly status: number
+
+  constructor(status: number, sentence: string) {
+    super(sentence)
+    this.status = status
+  }
+}
+
+export type Filter = 'tag' | 'passing'
+
+export interface ConsulQuery {
+  /** In lower case. An instance needs all of them. */
+  readonly tags: readonly string[]
+  readonly isPassingOnly: boolean
+  /** The answer waits for a change after this index; 0: it does not wait. */
+  readonly index: number
+  readonly waitMs: number
+  readonly consistency: 'default' | 'stale' | 'consistent'
+  readonly isPretty: boolean
+}
+
+/** As in Consul. Milliseconds. */
+const WAIT_MS = { fallback: 5 * 60_000, max: 10 * 60_000 } as const
+const UNIT_MS: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1e3, m: 6e4, h: 36e5 }
+const SPAN = /(\d+(?:\.\d*)?)(ns|us|µs|ms|s|m|h)/gy
+const SAID_CHARS_MAX = 40
+
+/** `cached` allows an old answer, and does not ask for one. */
+const EVERYWHERE = ['index', 'wait', 'stale', 'max_stale', 'consistent', 'cached', 'pretty', 'dc']
+
+/** What to do instead. Clients send some of these empty, which asks for nothing. */
+const INSTEAD: Readonly<Record<string, string>> = {
+  filter: 'select instances with tag and passing, or filter in the client',
+  'node-meta': 'nodes have no metadata here; select instances with tag',
+  near: 'muster does not measure distances',
+  ns: 'muster has no namespaces',
+  partition: 'muster has no partitions',
+  peer: 'muster has no peered clusters',
+  token: 'send the token in the header X-Consul-Token, which stays out of logs',
+  tag: 'it selects instances at /v1/health/service/NAME and /v1/catalog/service/NAME',
+  passing: 'it selects instances at /v1/health/service/NAME',
+}
+
+/** @param filters Those that this path has. @throws ConsulRefusal */
+export function readQuery(params: URLSearchParams, filters: readonly Filter[], datacenter: string): ConsulQuery {
+  for (const [name, value] of params) {
+    if (!EVERYWHERE.includes(name) && !filters.includes(name as Filter)) refuseUnlessIdle(name, value)
+  }
+  const dc = params.get('dc') || datacenter
+  if (dc.toLowerCase() !== datacenter.toLowerCase()) {
+    throw bad(`there is no datacenter ${said(dc)}: this one is "${datacenter}". --dns-datacenter gives it another name`)
+  }
+  const index = params.get('index') || '0'
+  if (!/^\d+$/.test(index)) throw bad(`index is ${said(index)}: expected the X-Consul-Index of an earlier answer`)
+  return {
+    tags: params.getAll('tag').flatMap((tag) => (tag === '' ? [] : [tag.toLowerCase()])),
+    isPassingOnly: isOn(params, 'passing'),
+    index: Number(index),
+    waitMs: Math.min(WAIT_MS.max, spanMs(params, 'wait') || WAIT_MS.fallback),
+    consistency: consistencyOf(params),
+    isPretty: params.has('pretty'),
+  }
+}
+
+function refuseUnlessIdle(name: string, value: string): void {
+  const instead = Object.hasOwn(INSTEAD, name) ? INSTEAD[name] : undefined
+  if (instead !== undefined && value === '' && name !== 'passing') return
+  if ((name === 'ns' || name === 'partition') && value === 'default') return
+  throw bad(`muster does not support the parameter ${said(name)} here: ${instead ?? 'leave it out'}`)
+}
+
+function consistencyOf(params: URLSearchParams): ConsulQuery['consistency'] {
+  const isStale = isOn(params, 'stale')
+  const isConsistent = isOn(params, 'consistent')
+  if (isStale && isConsistent) throw bad('stale and consistent contradict each other: give one of them')
+  // Nobody measures how old a member's state is, but a consistent answer keeps any bound.
+  if (isConsistent || spanMs(params, 'max_stale') > 0) return 'consistent'
+  return isStale ? 'stale' : 'default'
+}
+
+function isOn(params: URLSearchParams, name: string): boolean {
+  const value = params.get(name)
+  if (value === null || /^(0|f|false)$/i.test(value)) return false
+  if (/^(|1|t|true)$/i.test(value)) return true
+  throw bad(`${name} is ${said(value)}: expected true or false`)
+}
+
+/** A duration of Go; 0 where it is missing. */
+function spanMs(params: URLSearchParams, name: string): number {
+  const text = params.get(name) || '0'
+  const parts = [...text.matchAll(SPAN)]
+  if (text !== '0' && parts.map(([whole]) => whole).join('') !== text) {
+    throw bad(`${name} is ${said(text)}: expected a time with its unit, such as 30s or 5m`)
+  }
+  return parts.reduce((sum, [, number, unit = '']) => sum + Number(number) * (UNIT_MS[unit] ?? 0), 0)
+}
+
+function said(text: string): string {
+  return JSON.stringify(text.slice(0, SAID_CHARS_MAX))
+}
+
+function bad(sentence: string): ConsulRefusal {
+  return new ConsulRefusal(400, sentence)
+}

@@ -1,0 +1,115 @@
+/**
+ * Bodies of answers that many clients want at the same moment, as after a change that wakes them all.
+ *
+ * Owns: rendering each once and sending the same bytes to all, in slices of the loop; the bound of those bytes. A body is kept only while
+ * somebody is receiving it.
+ */
+import type { ServerResponse } from 'node:http'
+import type { HeaderPairs } from '../access/cors.ts'
+import type { Slices } from '../keys/slices.ts'
+import type { HttpLimits } from '../limits.ts'
+import { closeIfUnread, sendHead } from '../response/send.ts'
+import { ConsulRefusal } from './query.ts'
+
+/** Characters that are gathered before they become bytes. */
+const CHUNK_CHARS = 256 * 1024
+
+export interface Receiver {
+  readonly response: ServerResponse
+  readonly cors: HeaderPairs
+  readonly pairs: HeaderPairs
+  /** Answers with an error instead. */
+  fail(error: unknown): void
+}
+
+interface Body {
+  /** Undefined: it is whole. */
+  pieces: Iterator<string> | undefined
+  text: string
+  readonly chunks: Buffer[]
+  bytes: number
+  /** Have not been sent anything yet. */
+  readonly waiting: Set<Receiver>
+  /** Answers that have not ended. */
+  users: number
+}
+
+export class SharedBodies {
+  readonly #slices: Slices
+  readonly #limits: HttpLimits
+  readonly #bodies = new Map<string, Body>()
+  #bytes = 0
+
+  constructor(slices: Slices, limits: HttpLimits) {
+    this.#slices = slices
+    this.#limits = limits
+  }
+
+  /** @param key Equal for equal bodies only. */
+  send(key: string, render: () => Iterable<string>, receiver: Receiver): void {
+    if (receiver.response.destroyed) return
+    const body = this.#bodies.get(key) ?? newBody(render())
+    this.#bodies.set(key, body)
+    body.users += 1
+    receiver.response.on('close', () => {
+      body.users -= 1
+      if (body.users === 0) this.#forget(key, body)
+    })
+    body.waiting.add(receiver)
+    if (body.waiting.size > 1) return
+    const work = (pause: () => boolean): boolean => this.#work(key, body, pause)
+    if (!this.#slices.first(work)) this.#slices.add(work)
+  }
+
+  #work(key: string, body: Body, pause: () => boolean): boolean {
+    try {
+      while (body.pieces !== undefined && body.users > 0) {
+        this.#renderPiece(body, body.pieces)
+        if (pause()) return false
+      }
+    } catch (error) {
+      this.#forget(key, body)
+      for (const receiver of body.waiting) receiver.fail(error)
+      return true
+    }
+    for (const receiver of body.waiting) {
+      body.waiting.delete(receiver)
+      this.#write(body, receiver)
+      if (pause()) break
+    }
+    return body.waiting.size === 0
+  }
+
+  #renderPiece(body: Body, pieces: Iterator<string>): void {
+    const next = pieces.next()
+    if (next.done === true) body.pieces = undefined
+    else body.text += next.value
+    if (next.done !== true && body.text.length < CHUNK_CHARS) return
+    const chunk = Buffer.from(body.text)
+    body.text = ''
+    body.chunks.push(chunk)
+    body.bytes += chunk.length
+    this.#bytes += chunk.length
+    if (this.#bytes > this.#limits.catalogBytesMax) {
+      throw new ConsulRefusal(503, 'this member has no room for the answer now: ask again, or for fewer instances')
+    }
+  }
+
+  #write({ chunks, bytes }: Body, { response, cors, pairs }: Receiver): void {
+    if (response.destroyed) return
+    sendHead(response, 200, cors, [...pairs, 'Content-Length', `${bytes}`])
+    for (const chunk of chunks.slice(0, -1)) response.write(chunk)
+    response.end(chunks.at(-1))
+    closeIfUnread(response, this.#limits.stallMsMax)
+  }
+
+  #forget(key: string, body: Body): void {
+    if (this.#bodies.get(key) !== body) return
+    this.#bodies.delete(key)
+    this.#bytes -= body.bytes
+  }
+}
+
+function newBody(pieces: Iterable<string>): Body {
+  return { pieces: pieces[Symbol.iterator](), text: '', chunks: [], bytes: 0, waiting: new Set(), users: 0 }
+}

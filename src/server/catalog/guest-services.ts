@@ -1,0 +1,67 @@
+/**
+ * A member's catalog as its DNS server sees it.
+ *
+ * Owns: that DNS, which has no login, tells only what guests may read. Rights are looked at anew whenever they change.
+ */
+import type { ServiceSource } from '../../agents/dns/service-source.ts'
+import { mayGuest } from '../../auth/access.ts'
+import { AuthRecords } from '../../auth/records.ts'
+import { META_NAME, readInstance } from '../../catalog/layouts/services.ts'
+import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
+import type { StateMachine } from '../../store/state-machine.ts'
+import type { MemberCatalog } from './member-catalog.ts'
+
+export class GuestServices implements ServiceSource {
+  readonly done = Promise.resolve()
+  readonly #catalog: MemberCatalog
+  readonly #store: Pick<StateMachine, 'auth' | 'storeIndex'>
+  readonly #records: AuthRecords
+  /** Those of the catalog, whether or not guests may read them. Undefined: it is being built. */
+  #names: Set<string> | undefined
+
+  constructor(
+    catalog: MemberCatalog,
+    store: Pick<StateMachine, 'auth' | 'storeIndex'>,
+    signal: AbortSignal,
+    onChange: (isStructural: boolean) => void,
+  ) {
+    this.#catalog = catalog
+    this.#store = store
+    this.#records = new AuthRecords(() => store.auth)
+    const changed = (names?: ReadonlySet<string>): void => {
+      const isKnown = (name: string): boolean => this.#names?.has(name) === (catalog.service(name) !== undefined)
+      const isStructural = names === undefined || ![...names].every(isKnown)
+      if (isStructural) this.#names = new Set(Array.from(catalog.services(), ({ name }) => name))
+      onChange(isStructural)
+    }
+    signal.addEventListener('abort', catalog.listen(changed), { once: true })
+    void catalog.current().then(() => changed())
+  }
+
+  get index(): number | undefined {
+    return this.#names === undefined ? undefined : this.#store.storeIndex
+  }
+
+  names(): Iterable<string> {
+    return [...(this.#names ?? [])].filter((name) => this.#mayList(name))
+  }
+
+  instances(name: string): readonly ServiceInstance[] {
+    const hasRecords = this.#may(`/${name}/${META_NAME}`)
+    const entries = this.#mayList(name) ? (this.#catalog.service(name)?.instances ?? []) : []
+    return entries
+      .flatMap(({ id, value, record }) => readInstance(name, id, value, hasRecords ? record : undefined) ?? [])
+      .filter(isRoutable)
+      .sort((one, other) => one.priority - other.priority)
+  }
+
+  /** A guest who may read the directory of all services may list all below it. */
+  #mayList(name: string): boolean {
+    return ['', '/', `/${name}`, `/${name}/`].some((path) => this.#may(path))
+  }
+
+  #may(below: string): boolean {
+    const key = this.#catalog.directory + below
+    return !this.#store.auth.enabled || mayGuest(this.#records, { key, write: false, recursive: true })
+  }
+}

@@ -1,0 +1,181 @@
+/** A member's catalog is what the keys say, and its indexes never leave a client waiting with an old answer. */
+import { isDeepStrictEqual } from 'node:util'
+import fc from 'fast-check'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { putRole } from '../../../src/auth/records.ts'
+import { readInstance } from '../../../src/catalog/layouts/services.ts'
+import { isRoutable, type ServiceInstance } from '../../../src/catalog/record.ts'
+import { GuestServices } from '../../../src/server/catalog/guest-services.ts'
+import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
+import type { Command } from '../../../src/store/command.ts'
+import { FakeMember } from '../../support/fake-member.ts'
+
+const NAMES = ['a', 'b', 'a/x']
+const IDS = ['1', '2', 'x']
+
+const set = (path: string, value: string): Command => {
+  return { kind: 'set', path, value, dir: false, ttl: undefined, refresh: false }
+}
+const remove = (path: string): Command => ({ kind: 'delete', path, dir: true, recursive: true })
+const record = (status: string, tag = 't'): string => JSON.stringify({ host: 'h', port: 1, status, tags: [tag] })
+
+const commands = fc
+  .tuple(fc.constantFrom(...NAMES), fc.constantFrom(...IDS))
+  .chain(([name, id]) =>
+    fc.constantFrom(
+      ...['h:1', 'h:2', 'nonsense', record('warning')].map((value) => set(`/services/${name}/${id}`, value)),
+      ...[record('passing'), record('critical', 'u')].map((value) => set(`/services/${name}/_meta/${id}`, value)),
+      set(`/services/${name}/_drain/${id}`, 'why'),
+      ...[`/${name}/${id}`, `/${name}/_meta/${id}`, `/${name}/_meta`, `/${name}`, ''].map((at) =>
+        remove(`/services${at}`),
+      ),
+    ),
+  )
+
+/** Straight from the tree, for each id. `between`: it has a healthy record and no address. */
+function truthOf({ store }: FakeMember, name: string) {
+  const at = (path: string): string | undefined => store.tree.find(`/services/${name}/${path}`)?.value
+  return IDS.map((id) => {
+    const [value, meta] = [at(id), at(`_meta/${id}`)]
+    return readInstance(name, id, value, meta) ?? (value === undefined && meta !== undefined ? 'between' : undefined)
+  })
+}
+
+/** An instance between two states is missing, or stays as unhealthy as it was. */
+function isShownAs(truth: ReturnType<typeof truthOf>[number], shown: ServiceInstance | undefined): boolean {
+  return truth === 'between' ? shown === undefined || !isRoutable(shown) : isDeepStrictEqual(truth, shown)
+}
+
+function catalogOf(member: FakeMember): MemberCatalog {
+  const catalog = new MemberCatalog(member.store)
+  onTestFinished(() => catalog.drop())
+  return catalog
+}
+
+test('whenever it is built or asked, it shows the keys, and nothing has changed since the index that it tells', async () => {
+  const steps = fc.array(fc.record({ command: commands, next: fc.constantFrom('on', 'on', 'ask', 'drop') }), {
+    minLength: 10,
+    maxLength: 60,
+  })
+  await fc.assert(
+    fc.asyncProperty(steps, async (all) => {
+      const member = new FakeMember()
+      const catalog = catalogOf(member)
+      const changedAt = new Map<string, number>()
+      for (const { command, next } of all) {
+        const before = NAMES.map((name) => truthOf(member, name))
+        member.apply(command)
+        for (const [at, name] of NAMES.entries()) {
+          const old = before[at]?.map((each) => (each === 'between' ? undefined : each))
+          if (!truthOf(member, name).every((now, id) => isShownAs(now, old?.[id])))
+            changedAt.set(name, member.storeIndex)
+        }
+        if (next === 'drop') catalog.drop()
+        if (next !== 'ask') continue
+        await catalog.current()
+        for (const name of NAMES) {
+          const instances = catalog.service(name)?.instances.map((each) => each.read()) ?? []
+          const shown = IDS.map((id) => instances.find((each) => each.id === id))
+          expect(
+            truthOf(member, name).filter((truth, id) => !isShownAs(truth, shown[id])),
+            name,
+          ).toEqual([])
+          expect(catalog.service(name)?.tags ?? []).toEqual([...new Set(instances.flatMap(({ tags }) => tags))].sort())
+          for (const index of [catalog.indexOf(name), catalog.index]) {
+            expect(index, name).toBeGreaterThanOrEqual(changedAt.get(name) ?? 1)
+            expect(index, name).toBeLessThanOrEqual(member.storeIndex)
+          }
+        }
+      }
+    }),
+    { numRuns: 300 },
+  )
+})
+
+test('heartbeats and other services do not move an index, and a catalog that is built later tells the same', async () => {
+  const member = new FakeMember()
+  const early = catalogOf(member)
+  await early.current()
+  member.apply(set('/services/a/1', 'h:1'))
+  const index = member.storeIndex
+  member.apply({ kind: 'set', path: '/services/a/1', value: '', dir: false, ttl: 30, refresh: true })
+  member.apply(set('/services/a/1', 'h:1'))
+  member.apply(set('/services/a/_drain/1', ''))
+  member.apply(set('/services/b/1', 'h:1'))
+  await early.current()
+  expect(early.indexOf('a')).toBe(index)
+  early.drop()
+  const late = catalogOf(member)
+  await late.current()
+  expect([late.indexOf('a'), late.index]).toEqual([index, member.storeIndex])
+})
+
+test('an instance that recovers is never missing, and changes once', async () => {
+  const member = new FakeMember()
+  const catalog = catalogOf(member)
+  const seen: unknown[] = []
+  await catalog.current()
+  catalog.listen(() => seen.push(catalog.service('a')?.instances.map(({ status }) => status)))
+  for (const command of [
+    ...['critical', 'passing'].map((status) => set('/services/a/_meta/1', record(status))),
+    set('/services/a/1', 'h:1'),
+  ]) {
+    member.apply(command)
+    await catalog.current()
+  }
+  expect(seen).toEqual([['critical'], ['passing']])
+})
+
+test('a snapshot replaces it, and its listeners hear that', async () => {
+  const [member, other] = [new FakeMember(), new FakeMember()]
+  member.apply(set('/services/old/1', 'h:1'))
+  for (const id of IDS) other.apply(set(`/services/new/${id}`, 'h:1'))
+  const catalog = catalogOf(member)
+  await catalog.current()
+  const heard = vi.fn()
+  catalog.listen(heard)
+  member.store.install(other.store)
+  await catalog.current()
+  expect(Array.from(catalog.services(), ({ name, size }) => [name, size])).toEqual([['new', 3]])
+  expect(heard.mock.calls).toEqual([[undefined]])
+  expect(catalog.indexOf('new')).toBe(other.storeIndex)
+})
+
+test('the store has no observer until somebody asks, and none once nobody does', async () => {
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] })
+  onTestFinished(() => void vi.useRealTimers())
+  const member = new FakeMember()
+  const catalog = catalogOf(member)
+  expect(member.store.observer).toBeUndefined()
+  await catalog.current()
+  const stop = catalog.listen(() => {})
+  vi.advanceTimersByTime(3_600_000)
+  expect(member.store.observer).toBeDefined()
+  stop()
+  vi.advanceTimersByTime(1_200_000)
+  expect(member.store.observer).toBeUndefined()
+})
+
+test('DNS sees what guests may read, from the moment at which that changes', async () => {
+  const member = new FakeMember()
+  for (const name of ['a', 'b']) member.apply(set(`/services/${name}/1`, 'h:1'))
+  member.apply(set('/services/a/_meta/1', record('passing')))
+  const catalog = catalogOf(member)
+  const onChange = vi.fn()
+  const source = new GuestServices(catalog, member.store, new AbortController().signal, onChange)
+  const seenWith = async (read: string[]): Promise<unknown> => {
+    onChange.mockClear()
+    const puts = [
+      putRole({ role: 'guest', permissions: { kv: { read, write: [] } } }),
+      { key: 'enabled', value: 'true' },
+    ]
+    member.apply({ kind: 'auth', prevAuthIndex: member.store.auth.index, puts })
+    await catalog.current()
+    expect(onChange).toHaveBeenCalledWith(true)
+    return [[...source.names()], source.instances('a').map(({ tags }) => tags)]
+  }
+  expect(await seenWith(['/*'])).toEqual([['a', 'b'], [['t']]])
+  expect(await seenWith(['/services/a/*'])).toEqual([['a'], [['t']]])
+  expect(await seenWith(['/services'])).toEqual([['a', 'b'], [[]]])
+  expect(await seenWith([])).toEqual([[], []])
+})
