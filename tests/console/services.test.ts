@@ -13,7 +13,7 @@ import { startWithUsersOn } from '../support/users-on.ts'
 /** Requests that are under way at once. */
 const WRITERS = 32
 
-test('the command of an empty list announces a first service, and another drains it', async () => {
+test('the command of an empty list announces a first service, which is drained and put back', async () => {
   const { urls } = await startCluster({ members: 1 })
   const [url = ''] = urls
   const folder = await scratchDir()
@@ -22,9 +22,15 @@ test('the command of an empty list announces a first service, and another drains
   const agent = startMuster(folder, urls, await wordsOf(page, /register/))
   await line(page, /passing.*web.*8080/).click()
 
-  await runMuster(folder, urls, await wordsOf(page, /agent drain/))
+  await page.getByLabel('Reason').fill('new kernel')
+  await page.getByRole('button', { name: 'Drain', exact: true }).click()
   await page.getByText('none passing').first().waitFor()
-  await line(page, /draining.*web/).waitFor()
+  await line(page, /draining.*web.*new kernel/).waitFor()
+  await page.getByRole('button', { name: 'Put back into service' }).click()
+  await line(page, /passing.*web.*8080/).waitFor()
+
+  await runMuster(folder, urls, ['agent', 'drain', 'web'])
+  await line(page, /draining.*web.*drained on its own machine/).waitFor()
   await runMuster(folder, urls, await wordsOf(page, /agent undrain/))
   await line(page, /passing.*web.*8080/).waitFor()
 
@@ -33,7 +39,7 @@ test('the command of an empty list announces a first service, and another drains
   await page.getByText('no longer registered').waitFor()
   await page.getByRole('button', { name: 'Close' }).click()
   await line(page, /web.*no instance/).waitFor()
-  await page.getByText('2 came, 2 taken out').waitFor()
+  await page.getByText('3 came, 3 taken out').waitFor()
 })
 
 test('a service that dies is seen without a reload, and stands on top', async () => {
@@ -78,6 +84,7 @@ test('markup in names, ids, tags and attributes stays text', async () => {
     host: '10.0.0.1',
     port: 80,
     tags: ['<b>tag</b>'],
+    ttl: 30,
     attrs: { '<i>k</i>': '<script>document.title=1</script>' },
   }
   const directory = `/services/${encodeURIComponent(name)}`
@@ -87,7 +94,9 @@ test('markup in names, ids, tags and attributes stays text', async () => {
   await line(page, /<u>id.*<b>tag<\/b>/).click()
   const detail = page.getByRole('region', { name: '<u>id' })
   expect(await detail.textContent()).toContain('<script>document.title=1</script>')
-  expect(await detail.textContent()).toContain(`muster agent drain '${name}' '<u>id'`)
+  const drained = JSON.stringify({ ...record, status: 'draining', reason: 'drained on its own machine', check: '<b>c' })
+  await client.put(url, `${directory}/_meta/${encodeURIComponent('<u>id')}`, { value: drained })
+  await expect.poll(() => detail.textContent()).toContain(`muster agent undrain '${name}' '<u>id'`)
   expect(await page.locator('main').locator('img, u, b, i, script').count()).toBe(0)
   expect(await page.title()).toBe('Services · muster')
 })

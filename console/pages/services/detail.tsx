@@ -1,7 +1,7 @@
-/** One instance: all that its record says, and how to drain it. */
+/** One instance: all that its record says, and draining it. */
 import { hrefOf, isReadOnly } from '../../state.ts'
 import { Side } from '../live/side.tsx'
-import { Command } from './command.tsx'
+import { Drain } from './drain.tsx'
 import type { Instance } from './registry.ts'
 import { wholeTime } from './times.ts'
 
@@ -33,6 +33,20 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
           <Status status={status} />
           {since !== '' && ` since ${wholeTime(since)}`}
         </dd>
+        {instance.check !== undefined && (
+          <>
+            <dt>Check</dt>
+            <dd>
+              <code>{instance.check}</code>
+            </dd>
+          </>
+        )}
+        {instance.reason !== undefined && (
+          <>
+            <dt>Why</dt>
+            <dd>{instance.reason}</dd>
+          </>
+        )}
         {instance.hasRecord && (
           <>
             <dt>Tags</dt>
@@ -68,9 +82,9 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
           </>
         )}
       </dl>
-      {instance.hasRecord ? (
-        <Agent instance={instance} />
-      ) : (
+      {/* Only muster's agents write a TTL into the record. */}
+      {ttl > 0 && !isReadOnly.value && <Drain prefix={`/${directory.join('/')}`} instance={instance} />}
+      {!instance.hasRecord && (
         <p class="quiet">
           There is only an address and no record, as the old registrator writes it: nobody says how it is.
         </p>
@@ -80,20 +94,6 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
         <a href={hrefOf('live', service)}>Events</a>
       </p>
     </Side>
-  )
-}
-
-function Agent({ instance: { name, id, status, agent } }: { readonly instance: Instance }) {
-  const isDraining = status === 'draining'
-  const names = [name, id].some((word) => word.startsWith('-')) ? ['--', name, id] : [name, id]
-  const where = agent === '' ? 'on the machine that announces it' : `on ${agent}`
-  return (
-    <>
-      <h3>Checks{!isReadOnly.value && ' and draining'}</h3>
-      <p>Its agent answers on its own machine only. Run this {where}, as the agent's user:</p>
-      <Command words={['muster', 'agent', 'status']} />
-      {!isReadOnly.value && <Command words={['muster', 'agent', isDraining ? 'undrain' : 'drain', ...names]} />}
-    </>
   )
 }
 

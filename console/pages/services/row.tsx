@@ -34,14 +34,16 @@ export function LineRow({ line, isChosen, keysHref, onChoose }: LineRowProps) {
       </li>
     )
   }
-  const { id, address, status, tags, since } = line.instance
+  const { id, address, status, tags, since, reason } = line.instance
   return (
     <li>
       <button type="button" class="instance" aria-pressed={isChosen} onClick={choose}>
         <Status status={status} />
         <span class="id">{id}</span>
         <code>{address}</code>
-        <span class="labels">{tags.join(', ')}</span>
+        <span class="labels" title={reason}>
+          {reason ?? tags.join(', ')}
+        </span>
         <span class="since" title={wholeTime(since)}>
           {since !== '' && `since ${shortTime(since)}`}
         </span>

@@ -1,0 +1,101 @@
+/** Takes an instance out of service and puts it back, as `muster drain` and `muster undrain` do. */
+import { useSignal } from '@preact/signals'
+import { useEffect } from 'preact/hooks'
+import { drainDirectory, LOCAL_DRAIN } from '../../../src/catalog/drain.ts'
+import { REASON_CHARS_MAX } from '../../../src/catalog/record.ts'
+import { ApiError } from '../../api/http.ts'
+import { deleteKey, getKey, putKey } from '../../api/keys.ts'
+import { Notice } from '../../parts/notice.tsx'
+import { cluster } from '../../state.ts'
+import { Code, messageOf } from '../keys/messages.ts'
+import { Command } from './command.tsx'
+import type { Instance } from './registry.ts'
+
+export interface DrainProps {
+  /** Clean path of all services. */
+  readonly prefix: string
+  readonly instance: Instance
+}
+
+export function Drain({ prefix, instance }: DrainProps) {
+  const { name, id, status, reason } = instance
+  const key = `${drainDirectory(prefix, name)}/${id}`
+  /** Whether the store holds a drain; undefined: not known. The record says so only once the agent has followed. */
+  const isStored = useSignal<boolean | undefined>(undefined)
+  const isBusy = useSignal(false)
+  const problem = useSignal('')
+  /** Counts what was asked of the store, so that an old answer does not overwrite a newer one. */
+  const turns = useSignal(0)
+
+  const ask = async (work: Promise<unknown>, isThenStored: boolean): Promise<void> => {
+    const turn = ++turns.value
+    try {
+      await work
+      if (turn === turns.value) isStored.value = isThenStored
+    } catch (error) {
+      if (!(error instanceof ApiError && error.code === Code.notFound)) problem.value = messageOf(error)
+      else if (turn === turns.value) isStored.value = false
+    }
+  }
+  const change = async (work: Promise<unknown>, isThenStored: boolean): Promise<void> => {
+    problem.value = ''
+    isBusy.value = true
+    await ask(work, isThenStored)
+    isBusy.value = false
+  }
+  useEffect(() => {
+    if (!isBusy.value) void ask(getKey(cluster.value, key, { quorum: 'true' }), true)
+  }, [key, status, reason])
+  const drain = (event: SubmitEvent): void => {
+    event.preventDefault()
+    const value = String(new FormData(event.currentTarget as HTMLFormElement).get('reason'))
+    void change(putKey(cluster.value, key, { value }), true)
+  }
+
+  return (
+    <>
+      <h3>Draining</h3>
+      {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+      {isStored.value === true && (
+        <>
+          <p role="status">
+            {status === 'draining'
+              ? 'It stays drained until somebody puts it back, also if its agent restarts.'
+              : 'The drain is stored, and waits for the agent. An agent of release 1.0.0 does not follow it.'}
+          </p>
+          <button
+            type="button"
+            disabled={isBusy.value}
+            onClick={() => change(deleteKey(cluster.value, key, {}), false)}
+          >
+            Put back into service
+          </button>
+        </>
+      )}
+      {isStored.value === false && reason === LOCAL_DRAIN && <LocalDrain instance={instance} />}
+      {isStored.value === false && reason !== LOCAL_DRAIN && (
+        <form class="bar" onSubmit={drain}>
+          <label class="grows">
+            Reason
+            <input name="reason" maxLength={REASON_CHARS_MAX} />
+          </label>
+          <button type="submit" disabled={isBusy.value}>
+            Drain
+          </button>
+        </form>
+      )}
+    </>
+  )
+}
+
+function LocalDrain({ instance: { name, id, agent } }: { readonly instance: Instance }) {
+  const names = [name, id].some((word) => word.startsWith('-')) ? ['--', name, id] : [name, id]
+  return (
+    <>
+      <p>
+        Only its own machine can put it back. Run this {agent === '' ? 'there' : `on ${agent}`}, as the agent's user:
+      </p>
+      <Command words={['muster', 'agent', 'undrain', ...names]} />
+    </>
+  )
+}
