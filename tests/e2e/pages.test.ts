@@ -50,6 +50,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'backup.md': 'tests/e2e/backup-page.test.ts',
   'confd.md': 'tests/e2e/render-pages.test.ts',
   'configuration.md': 'tests/e2e/render-pages.test.ts',
+  'connect.md': 'tests/e2e/connect-page.test.ts',
   'console.md': 'tests/e2e/render-pages.test.ts',
   'dns.md': 'tests/e2e/dns.test.ts',
   'env.md': 'tests/e2e/render-pages.test.ts',

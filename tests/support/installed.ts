@@ -1,5 +1,5 @@
 /** Whether a program of somebody else is there, also among those for root. */
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 
 export function isInstalled(program: string): boolean {
   try {
@@ -8,4 +8,9 @@ export function isInstalled(program: string): boolean {
   } catch {
     return false
   }
+}
+
+/** Debian 12 builds its Prometheus without the reader for Consul. */
+export function hasPrometheusForConsul(): boolean {
+  return spawnSync('sh', ['-c', 'grep -q sd_consul_rpc_failures "$(command -v prometheus)"']).status === 0
 }

@@ -1,0 +1,14 @@
+entryPoints:
+  web:
+    address: 127.0.0.1:8000
+providers:
+  # By default Traefik takes a new configuration every two seconds at most.
+  providersThrottleDuration: 100ms
+  consulCatalog:
+    endpoint:
+      address: 127.0.0.1:2379
+    watch: true
+    exposedByDefault: false
+global:
+  checkNewVersion: false
+  sendAnonymousUsage: false
