@@ -2,6 +2,7 @@
 import type { Job, Row } from './row.ts'
 import { bulkJob } from './rows/bulk.ts'
 import { burstJob } from './rows/burst.ts'
+import { catalogJob } from './rows/catalog.ts'
 import { failoverJobs } from './rows/failover.ts'
 import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
 import { startJob } from './rows/start.ts'
@@ -21,6 +22,7 @@ export const JOBS: readonly Job[] = [
   transactionJob,
   authorsJob,
   burstJob,
+  catalogJob,
   ...failoverJobs,
 ]
 
