@@ -126,7 +126,7 @@ export class Announcement {
     return this.settled()
   }
 
-  /** Takes a drain back, also one that stands in the store; resolves when the store says so. @throws ClientError */
+  /** Takes a drain back, also one that stands in the store; resolves when the store says so. */
   async undrain(): Promise<void> {
     this.#drained = false
     this.#update()

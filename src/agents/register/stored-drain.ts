@@ -28,6 +28,7 @@ export class StoredDrain {
   readonly #over = new AbortController()
   readonly #stopFollowing: (() => void) | undefined
   #isDoubted = false
+  #isUnwanted = false
   #reading: Promise<void> | undefined
 
   /** @param onRead Called after each reading, never after `close`. */
@@ -54,10 +55,10 @@ export class StoredDrain {
     return this.#reading
   }
 
-  /** Takes the drain out of the store. @throws ClientError */
+  /** Takes the drain out of the store, and tries until the store answers. Without the right to, the drain stays. */
   async remove(): Promise<void> {
     if (this.reason === undefined) return
-    await this.#around.store.remove(this.#path, this.#over.signal)
+    this.#isUnwanted = true
     await this.read()
   }
 
@@ -89,11 +90,16 @@ export class StoredDrain {
   async #readOnce(signal: AbortSignal): Promise<void> {
     this.#isDoubted = false
     try {
+      if (this.#isUnwanted) {
+        await this.#around.store.remove(this.#path, signal)
+        this.#isUnwanted = false
+      }
       const found = await this.#around.store.read(this.#path, signal)
       this.reason = found?.directory === false ? found.value : undefined
     } catch (error) {
       // Who may write and not read cannot be drained from elsewhere, and is announced all the same.
       if (!isRefusal(error)) throw error
+      this.#isUnwanted = false
     }
     this.isKnown = true
     this.error = undefined

@@ -7,6 +7,7 @@ import { clientStore } from '../../../src/agents/register/client-store.ts'
 import { register } from '../../../src/agents/register/register.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
 import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { ClientError } from '../../../src/client/errors.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
 import { describeOnStores } from '../../support/store-servers.ts'
 
@@ -26,6 +27,34 @@ test('an instance that turns healthy before its drain was read gets no address',
   answer.resolve()
   await agent.settled()
   expect(store.writes).toEqual(['write /services/a/_meta/x'])
+})
+
+test('a local undrain while the store is away removes the stored drain once it is back', async () => {
+  const store = new FakeKeyStore()
+  store.keys.set('/services/a/_drain/x', 'why')
+  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 5_000 })
+  onTestFinished(async () => void (await agent.close(true)))
+  agent.add(settleService({ name: 'a', id: 'x', host: 'h', port: 1 }, 30))
+  await agent.settled()
+  store.goAway()
+  const undrained = agent.drain('a', 'x', false)
+  await expect.poll(() => agent.status[0]?.error).toBe('away')
+  store.comeBack()
+  expect((await undrained).status).toBe('passing')
+  expect([...store.keys.keys()]).toEqual(['/services/a/_meta/x', '/services/a/x'])
+})
+
+test('the address goes also when the store refuses the record that says why', async () => {
+  const store = new FakeKeyStore()
+  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 100 })
+  onTestFinished(async () => void (await agent.close(false)))
+  const service = settleService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
+  agent.add(service, { status: 'passing', output: '' })
+  await agent.settled()
+  store.write = () =>
+    Promise.reject(new ClientError('MUSTER_CLIENT_UNREACHABLE', 'full', { definite: true, retriable: true }))
+  agent.add(service, { status: 'critical', output: 'down' })
+  await expect.poll(() => [...store.keys.keys()]).toEqual(['/services/a/_meta/x'])
 })
 
 describeOnStores('a drain in the store', (server) => {
