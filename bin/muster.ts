@@ -2,18 +2,13 @@
 /**
  * The tool's command.
  *
- * Owns: the check of Node.js's version. Imports the rest (`muster/main.ts`) only after that, so that an old Node.js gets a sentence and not
- * a stack.
+ * Owns: the check of Node.js's version. Imports the rest (`muster/main.ts`) only after that, because an old Node.js cannot load it.
  */
 import process from 'node:process'
-import { refuseCommand } from '../src/platform/node-version.ts'
+import { isTooOld } from '../src/platform/node-version.ts'
 import { toolCacheFolder } from './loading/cache-folders.ts'
 
-const reason = refuseCommand('muster')
-if (reason !== undefined) {
-  process.stderr.write(`${reason}\n`)
-  process.exit(1)
-}
+if (isTooOld()) await (await import('./runtime/switch.ts')).switchRuntime('muster')
 // Node.js opens its debugger on this signal, for anybody on this machine. Commands that pass it on have a listener of their own.
 process.on('SIGUSR1', () => {})
 

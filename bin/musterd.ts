@@ -3,18 +3,14 @@
  * The server's command.
  *
  * Owns: the check of Node.js's version, and command lines that begin with a program: etcd's images have no entrypoint, so those written
- * for them say `etcd …` or `etcdctl …`. Imports the rest only after that, so that an old Node.js gets a sentence and not a stack.
+ * for them say `etcd …` or `etcdctl …`. Imports the rest only after that, because an old Node.js cannot load it.
  */
 import { basename } from 'node:path'
 import process from 'node:process'
-import { refuseCommand } from '../src/platform/node-version.ts'
+import { isTooOld } from '../src/platform/node-version.ts'
 import { serverCacheFolder } from './loading/cache-folders.ts'
 
-const reason = refuseCommand('musterd')
-if (reason !== undefined) {
-  process.stderr.write(`${reason}\n`)
-  process.exit(1)
-}
+if (isTooOld()) await (await import('./runtime/switch.ts')).switchRuntime('musterd')
 
 const program = basename(process.argv[2] ?? '')
 const isTool = program === 'etcdctl' || program === 'muster'

@@ -16,6 +16,7 @@ const PEER_CLIENT = '\0peer-client'
 const UNUSED_BY_ROUTES = ['@fastify/ajv-compiler', '@fastify/fast-json-stringify-compiler', 'light-my-request']
 const LEFT_OUT = '\0left-out:'
 const BUILTIN = '\0builtin:'
+const FOR_OLD_NODE = join(root, 'bin', 'runtime')
 
 /**
  * Modules of Node.js, but not by `import`: that looks at all that a module has, and so loads what few programs need.
@@ -24,16 +25,17 @@ const BUILTIN = '\0builtin:'
  */
 const builtins = {
   name: 'builtins',
-  resolveId(id, _, { kind }) {
+  resolveId(id, importer, { kind }) {
     const name = id.replace(/^node:/, '')
     if (kind !== 'import-statement' || !builtinModules.includes(name)) return null
+    if (importer?.startsWith(FOR_OLD_NODE)) return null
     return { id: `${BUILTIN}node:${name}`, moduleSideEffects: false }
   },
   async load(id) {
     if (!id.startsWith(BUILTIN)) return null
     const name = id.slice(BUILTIN.length)
     const names = Object.keys(await import(name)).filter((key) => key !== 'default' && key !== 'module.exports')
-    // An old Node.js lacks that function, and has to get as far as being refused in a sentence.
+    // An old Node.js lacks that function, and has to get as far as bin/runtime/.
     const found = `globalThis.process.getBuiltinModule?.('${name}') ?? {}`
     return [
       `const all = ${name === 'node:process' ? 'globalThis.process' : found}`,

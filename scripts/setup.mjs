@@ -6,7 +6,7 @@
  * on the Node.js that `node_modules` pins. Says nothing and costs a few milliseconds when there is nothing to do.
  */
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { isConsoleCurrent } from './console.mjs'
@@ -18,10 +18,11 @@ const lock = join(root, 'package-lock.json')
 const pinned = join(root, 'node_modules', 'node', 'bin', process.platform === 'win32' ? 'node.exe' : 'node')
 
 if (!isCurrent()) {
-  const status = await showing(progress(), install())
-  if (status !== 0) fail('npm ci failed: see the lines above')
-  if (!existsSync(pinned))
-    fail('the pinned Node.js was not installed: run `npm rebuild node` with install scripts allowed')
+  if (!(await showing(progress(), install()))) fail('npm failed: see the lines above')
+  if (!starts()) {
+    rmSync(pinned, { force: true })
+    fail('no Node.js from the registry runs on this machine: on Linux they need glibc 2.28 or newer')
+  }
 }
 
 if (!isConsoleCurrent()) {
@@ -36,21 +37,35 @@ function isCurrent() {
   return existsSync(pinned) && existsSync(installed) && statSync(installed).mtimeMs >= statSync(lock).mtimeMs
 }
 
-/** @returns {Promise<number | null>} npm's exit status */
-function install() {
+function starts() {
+  return spawnSync(pinned, ['--version']).status === 0
+}
+
+/** Only the package `node` needs its install script. The others would run on it before anybody knows that it starts. */
+async function install() {
+  const all = ['--ignore-scripts', '--include=dev', '--include=optional']
+  const fetchNode = () => npm('rebuild', 'node', '--ignore-scripts=false')
+  if (!((await npm('ci', ...all)) && (await fetchNode()))) return false
+  if (starts()) return true
+  process.stderr.write(
+    '\nThe pinned Node.js does not start, which usually means that libatomic1 is missing. Using Node.js 24.\n',
+  )
+  // It is first on the path, so npm itself would not start.
+  rmSync(pinned, { force: true })
+  return (await npm('install', '--no-save', ...all, 'node@24')) && (await fetchNode())
+}
+
+/**
+ * @param {string[]} args
+ * @returns {Promise<boolean>} whether it succeeded
+ */
+function npm(...args) {
   // The log level is spelt out because `npm run -s` would otherwise hand its silence on and hide what went wrong.
-  const options = [
-    '--loglevel=error',
-    '--no-progress',
-    '--no-audit',
-    '--no-fund',
-    '--include=dev',
-    '--include=optional',
-  ]
-  const npm = spawn('npm', ['ci', ...options], { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] })
+  const quiet = ['--loglevel=error', '--no-progress', '--no-audit', '--no-fund']
+  const child = spawn('npm', [...args, ...quiet], { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] })
   return new Promise((done) => {
-    npm.on('error', () => done(null))
-    npm.on('exit', done)
+    child.on('error', () => done(false))
+    child.on('exit', (status) => done(status === 0))
   })
 }
 

@@ -13,9 +13,15 @@ const RIGHTS_OF_OTHERS = 0o077
 
 /** Undefined: nothing is kept. */
 export function toolCacheFolder(): string | undefined {
+  return unlessChosen(userCacheFolder)
+}
+
+/** Undefined for a user without a home. */
+export function userCacheFolder(): string | undefined {
   const { XDG_CACHE_HOME, HOME } = process.env
   const caches = XDG_CACHE_HOME || (HOME && join(HOME, '.cache'))
-  return unlessChosen(() => (caches ? join(caches, 'muster') : undefined))
+  // Not with `join`, which the bundle does not give to a Node.js before 20.16.
+  return caches ? `${caches}/muster` : undefined
 }
 
 /** A server's user often has no home, or has its data directory for one. So this is a private folder among the temporary files. */

@@ -57,7 +57,7 @@ function addPages(doc: string): void {
   const { files } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {
     readonly files: readonly string[]
   }
-  for (const name of files.filter((file) => file !== 'dist')) {
+  for (const name of files.filter((file) => !/^(dist|scripts)\b/.test(file))) {
     mkdirSync(dirname(join(doc, name)), { recursive: true })
     cpSync(join(ROOT, name), join(doc, name), { recursive: true })
   }

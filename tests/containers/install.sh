@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Every way to get the two commands, from a fresh clone: the packed file, a git URL, the archive with Node.js inside and the Debian
-# package, these two on a Debian that has nothing but its base. Needs root, debootstrap, and what `npm run dist` asks for; leaves
+# package. The first two run on Node.js 20, the others on a Debian that has nothing but its base. Needs root, debootstrap, and what `npm run dist` asks for; leaves
 # nothing behind. Ends with the line `N passed, N failed`, and status 1 when something failed.
 set -uo pipefail
 cd "$(dirname "$0")/../.."
@@ -56,58 +56,70 @@ packs_again() {
   before=$(stat --format=%y "$installed") && (packs) && [ "$(stat --format=%y "$installed")" = "$before" ]
 }
 
-global_command_serves() {
-  npm install --global --prefix "$work/global" "$clone"/musterd-*.tgz || return 1
-  cd "$work" && with_new_node "$work/global/bin/muster" --version &&
-    with_new_node "$tests/serves.sh" '^musterd is ready' "$work/global/bin/musterd" --data-dir "$work/data-global"
+gets_old_nodes() {
+  local version
+  for version in 18 20; do
+    npm install --prefix "$work/node$version" "node-linux-$(here)@$version" &&
+      [[ $(with_old_node $version node --version) = v$version.* ]] || return 1
+  done
 }
 
-# Only the packages that it names itself are within its reach.
+packed_file_runs_main_job() {
+  cd "$work" && with_old_node 20 npm install --global --prefix "$work/global" "$clone"/musterd-*.tgz &&
+    with_old_node 20 "$tests/main-job.sh" "$work/global/bin"
+}
+
+# Only the packages that it names itself are within its reach. With a new Node.js nothing is fetched or changed.
 nested_command_serves() {
   mkdir "$work/nested" && cd "$work/nested" && echo '{ "private": true }' >package.json || return 1
-  npm install --install-strategy=nested "$clone"/musterd-*.tgz &&
+  with_new_node npm install --install-strategy=nested "$clone"/musterd-*.tgz && [ ! -e node_modules/musterd/dist/runtime ] &&
+    [ "$(head -1 node_modules/.bin/musterd)" = '#!/usr/bin/env node' ] &&
     with_new_node "$tests/serves.sh" '^musterd is ready' node_modules/.bin/musterd --data-dir "$work/data-nested"
+}
+
+# As after an installation without scripts. Node.js 26 does not start without libatomic, as on a slim Debian.
+first_run_brings_node() {
+  local musterd=$work/nested/node_modules/.bin/musterd muster=$work/nested/node_modules/.bin/muster said
+  cd "$work" && mkdir slim && : >slim/libatomic.so.1 || return 1
+  said=$(with_old_node 18 env npm_config_offline=true npm_config_cache="$work/empty" "$muster" --version 2>&1) && return 1
+  echo "$said"
+  [[ $said == *'needs Node.js 24 or newer, this is 18.'*'install a newer Node.js'* ]] || return 1
+  local -x LD_LIBRARY_PATH=$work/slim
+  with_old_node 18 "$muster" --version && ls nested/node_modules/musterd/dist/runtime/node-24.* &&
+    with_old_node 18 "$tests/serves.sh" '^musterd is ready' "$musterd" --data-dir "$work/data-slim" &&
+    with_old_node 18 "$tests/serves.sh" '^musterd is ready' node "$musterd" --data-dir "$work/data-slim"
 }
 
 # npm prepares this clone as it prepares one for `npm install --global .`: without installing its tools.
 git_url_brings_global_commands() {
-  local install=(npm install --global --prefix "$work/global-git" "git+file://$clone")
+  local install=(with_old_node 20 npm install --global --prefix "$work/global-git" "git+file://$clone")
   cd "$work" && [[ $("${install[@]}" 2>&1) == *'add --install-links'* ]] || return 1
-  "${install[@]}" --install-links &&
-    with_new_node "$tests/serves.sh" '^musterd is ready' "$work/global-git/bin/musterd" --data-dir "$work/data-global-git"
+  "${install[@]}" --install-links && with_old_node 20 "$tests/main-job.sh" "$work/global-git/bin"
 }
 
 git_url_brings_all() {
   mkdir "$work/project" && cd "$work/project" && echo '{ "private": true, "type": "module" }' >package.json || return 1
-  npm install "git+file://$clone" || return 1
+  with_old_node 20 npm install "git+file://$clone" || return 1
   cat >serve.js <<'JS'
 import { startServer } from 'musterd'
 await using server = await startServer()
 await server.client().set('/a', 'stored')
 console.log((await server.client().get('/a')).value)
 JS
-  [ "$(with_new_node node serve.js)" = stored ] &&
-    with_new_node "$tests/serves.sh" '^musterd is ready' node_modules/.bin/musterd --data-dir "$work/data-git"
+  # The project's own scripts stay on its own Node.js.
+  [ ! -e node_modules/.bin/node ] && [ "$(with_new_node node serve.js)" = stored ] &&
+    with_old_node 20 "$tests/serves.sh" '^musterd is ready' node_modules/.bin/musterd --data-dir "$work/data-git"
 }
 
-# refused VERSION COMMAND…: ends with status 1 and one sentence on the version. A stack of ours may stand around it, a TypeError may not.
-refused() {
-  local said
-  said=$(with_old_node "$@" 2>&1) && return 1
-  echo "$said"
-  grep --quiet 'musterd\?:\? needs Node.js 24 or newer, this is ' <<<"$said" && ! grep --quiet 'TypeError\|SyntaxError' <<<"$said"
-}
-
-old_node_gets_a_sentence() {
+# One sentence on the version. A stack of ours may stand around it, a TypeError may not.
+library_refuses_old_node() {
+  local entry said
   cd "$work/project" || return 1
-  local version
-  for version in 18 20; do
-    npm install --prefix "$work/node$version" "node@$version" &&
-      [[ $(with_old_node $version node --version) = v$version.* ]] &&
-      refused $version node_modules/.bin/musterd && refused $version node_modules/.bin/muster ls || return 1
+  for entry in musterd musterd/client; do
+    said=$(with_old_node 20 node --eval "import('$entry')" 2>&1) && return 1
+    echo "$said"
+    grep --quiet 'musterd needs Node.js 24 or newer, this is ' <<<"$said" && ! grep --quiet 'TypeError\|SyntaxError' <<<"$said" || return 1
   done
-  # An older one refuses by itself to load modules that ask for what it lacks.
-  refused 20 node --eval 'import("musterd")' && refused 20 node --eval 'import("musterd/client")'
 }
 
 makes_releases() {
@@ -149,11 +161,13 @@ debian_package_goes() {
 
 check 200 'npm pack works in a fresh clone' clones_and_packs
 check 45 'npm pack takes seconds in a clone that is set up' packs_again
-check 60 'npm install --global of the packed file brings a musterd that serves' global_command_serves
+check 90 'Node.js 18 and 20 are installed' gets_old_nodes
+check 150 'npm install --global of the packed file brings commands that run the main job' packed_file_runs_main_job
 check 60 'npm install --install-strategy=nested brings a musterd that serves' nested_command_serves
-check 200 'npm install of a git URL brings the commands and the library' git_url_brings_all
-check 300 'npm install --global of a git URL names the option that it needs, and works with it' git_url_brings_global_commands
-check 60 'a Node.js that is too old gets a sentence from both' old_node_gets_a_sentence
+check 150 'without install scripts the first command fetches a Node.js that runs here, or says why not' first_run_brings_node
+check 300 'npm install of a git URL brings the commands and the library' git_url_brings_all
+check 300 'npm install --global of a git URL names the option that it needs, and runs the main job with it' git_url_brings_global_commands
+check 60 'the library tells Node.js 20 what it needs' library_refuses_old_node
 check 300 'npm run dist makes an archive and a Debian package for both kinds of machine' makes_releases
 check 200 'a bare Debian is made' makes_bare_debian
 check 60 'the archive runs there, without Node.js' archive_runs

@@ -1,0 +1,54 @@
+/**
+ * Fetches a build of Node.js with npm, which knows the user's registry, proxy and CA.
+ *
+ * Owns: that only a file with the expected checksum is unpacked, and that only a program that runs here is kept.
+ */
+import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { chmodSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import process from 'node:process'
+import { isTooOld } from '../../src/platform/node-version.ts'
+import type { Release } from './releases.ts'
+
+const STEP_TIMEOUT_MS = 600_000
+
+/** Whether that file is a Node.js that starts on this machine and is new enough. */
+export function isUsable(node: string): boolean {
+  const { status, stdout } = spawnSync(node, ['--version'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] })
+  return status === 0 && !isTooOld(stdout.slice('v'.length))
+}
+
+/**
+ * @param target Where the program goes. Its directory exists.
+ * @returns false if the build does not run on this machine.
+ */
+export function fetchRelease({ name, version, integrity }: Release, target: string): boolean {
+  // Beside the target, so that a rename completes it: several commands may be fetching at once.
+  const scratch = mkdtempSync(join(dirname(target), 'fetching-'))
+  try {
+    // An install script runs inside the package. The user's .npmrc is where npm was started.
+    const project = process.env['INIT_CWD']
+    const flags = ['--pack-destination', scratch, '--prefer-offline', '--ignore-scripts', '--loglevel=error']
+    run('npm', ['pack', `${name}@${version}`, ...flags], project)
+    const packed = join(scratch, `${name}-${version}.tgz`)
+    if (`sha512-${createHash('sha512').update(readFileSync(packed)).digest('base64')}` !== integrity) {
+      throw new Error(`the registry's ${name}@${version} has the wrong checksum`)
+    }
+    run('tar', ['-xzf', packed, '--no-same-owner', '--strip-components=2', 'package/bin/node'], scratch)
+    const node = join(scratch, 'node')
+    chmodSync(node, 0o755)
+    if (!isUsable(node)) return false
+    renameSync(node, target)
+    return true
+  } finally {
+    rmSync(scratch, { recursive: true, force: true })
+  }
+}
+
+function run(program: string, args: readonly string[], cwd: string | undefined): void {
+  // Standard input and output belong to the command that the user asked for.
+  const { status, error } = spawnSync(program, args, { cwd, stdio: ['ignore', 'ignore', 2], timeout: STEP_TIMEOUT_MS })
+  if (status !== 0)
+    throw new Error(error === undefined ? `${program} failed` : `cannot run ${program}: ${error.message}`)
+}

@@ -1,0 +1,30 @@
+/**
+ * A fresh clone on a machine that has Node.js 20 and npm, and no more: not even libatomic, which a slim Debian lacks.
+ *
+ * Owns: the clone, and the environment of commands that run in it. What they install globally goes into a scratch directory.
+ */
+import { execFileSync } from 'node:child_process'
+import { mkdir, realpath, symlink, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { ROOT } from './child.ts'
+import { scratchDir } from './scratch.ts'
+
+export async function newMachine(): Promise<{ readonly cwd: string; readonly env: NodeJS.ProcessEnv }> {
+  const folder = await scratchDir()
+  const [cwd, prefix] = [join(folder, 'clone'), join(folder, 'usr')]
+  const [bin, lib] = [join(prefix, 'bin'), join(prefix, 'lib')]
+  for (const path of [bin, lib]) await mkdir(path, { recursive: true })
+  execFileSync('git', ['clone', '--quiet', ROOT, cwd])
+
+  const build = `node-${process.platform}-${process.arch}`
+  execFileSync('npm', ['install', '--silent', '--prefix', join(folder, 'node'), `${build}@20`])
+  await symlink(join(folder, 'node/node_modules', build, 'bin/node'), join(bin, 'node'))
+  const npm = execFileSync('sh', ['-c', 'command -v npm'], { encoding: 'utf8' }).trim()
+  await symlink(await realpath(npm), join(bin, 'npm'))
+  // The loader finds this one first, and gives up.
+  await writeFile(join(lib, 'libatomic.so.1'), '')
+
+  const inherited = Object.entries(process.env).filter(([name]) => !/^(MUSTER|VITEST|NODE_ENV)/.test(name))
+  const own = { PATH: `${bin}:/usr/bin:/bin`, LD_LIBRARY_PATH: lib, npm_config_prefix: prefix, TMPDIR: folder }
+  return { cwd, env: { ...Object.fromEntries(inherited), ...own, XDG_CACHE_HOME: folder } }
+}
