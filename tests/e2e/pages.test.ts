@@ -47,6 +47,8 @@ async function workplace() {
 /** Pages whose blocks another test runs, by its path. */
 const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'ambassador.md': 'tests/e2e/service-pages.test.ts',
+  'api-muster.md': 'tests/e2e/api-pages.test.ts',
+  'api-v2.md': 'tests/e2e/api-pages.test.ts',
   'backup.md': 'tests/e2e/backup-page.test.ts',
   'confd.md': 'tests/e2e/render-pages.test.ts',
   'configuration.md': 'tests/e2e/render-pages.test.ts',
