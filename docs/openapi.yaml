@@ -11,40 +11,50 @@ info:
     - While a member loads its data, it answers most routes with status 500 and error 301.
     - A write that a browser sends from an origin that `--cors` does not list gets status 403.
     - Consul's other routes, such as `/v1/kv`, answer with status 501.
-  license: {name: Apache-2.0, identifier: Apache-2.0}
+  license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://127.0.0.1:2379
-security: [{}, {basic: []}, {certificate: []}]
+security: [{}, { basic: [] }, { certificate: [] }]
 tags:
-  - {name: keys, description: "Read, write and watch keys."}
-  - {name: changes, description: "Transactions, streams of events and the history."}
-  - {name: members, description: The members of the cluster.}
-  - {name: auth, description: "Users and roles. With authentication enabled, most of these need root."}
-  - {name: monitoring, description: "Health, status and statistics. They need no login."}
-  - {name: backup, description: "Exports, snapshots and migration. With authentication enabled, they need root."}
-  - {name: consul, description: "Registered services, in the shapes of Consul's catalog."}
-  - {name: legacy, description: Routes of etcd 0.4. Served only with `--legacy-endpoints`.}
+  - { name: keys, description: "Read, write and watch keys." }
+  - { name: changes, description: "Transactions, streams of events and the history." }
+  - { name: members, description: The members of the cluster. }
+  - { name: auth, description: "Users and roles. With authentication enabled, most of these need root." }
+  - { name: monitoring, description: "Health, status and statistics. They need no login." }
+  - { name: backup, description: "Exports, snapshots and migration. With authentication enabled, they need root." }
+  - { name: consul, description: "Registered services, in the shapes of Consul's catalog." }
+  - { name: legacy, description: Routes of etcd 0.4. Served only with `--legacy-endpoints`. }
 
 paths:
   /v2/keys/{key}:
-    parameters: [{$ref: "#/components/parameters/key"}]
+    parameters: [{ $ref: "#/components/parameters/key" }]
     get:
       tags: [keys]
       operationId: getKey
       summary: Read a key, list a directory, or wait for a change
       parameters:
-        - {$ref: "#/components/parameters/recursive"}
-        - {name: sorted, in: query, description: Sort each directory by key., schema: {type: boolean}}
-        - {$ref: "#/components/parameters/quorum"}
-        - {name: wait, in: query, description: Wait for a change. Ignored beside `quorum=true`., schema: {type: boolean}}
-        - {$ref: "#/components/parameters/waitIndex"}
-        - {name: stream, in: query, description: "With `wait`, send every change as a line of JSON, not only the first.", schema: {type: boolean}}
+        - { $ref: "#/components/parameters/recursive" }
+        - { name: sorted, in: query, description: Sort each directory by key., schema: { type: boolean } }
+        - { $ref: "#/components/parameters/quorum" }
+        - {
+            name: wait,
+            in: query,
+            description: Wait for a change. Ignored beside `quorum=true`.,
+            schema: { type: boolean },
+          }
+        - { $ref: "#/components/parameters/waitIndex" }
+        - {
+            name: stream,
+            in: query,
+            description: "With `wait`, send every change as a line of JSON, not only the first.",
+            schema: { type: boolean },
+          }
       responses:
-        "200": {$ref: "#/components/responses/Event"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/KeyError"}
+        "200": { $ref: "#/components/responses/Event" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/KeyError" }
     head:
       tags: [keys]
       operationId: headKey
@@ -53,27 +63,32 @@ paths:
         "200":
           description: It exists.
           headers:
-            X-Etcd-Cluster-Id: {$ref: "#/components/headers/ClusterId"}
-            X-Etcd-Index: {$ref: "#/components/headers/Index"}
-            X-Raft-Index: {$ref: "#/components/headers/RaftIndex"}
-            X-Raft-Term: {$ref: "#/components/headers/RaftTerm"}
-        "400": {description: A part of the path is not a directory.}
-        "401": {description: The login is wrong or lacks the permission.}
-        "404": {description: It does not exist.}
+            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
+            X-Etcd-Index: { $ref: "#/components/headers/Index" }
+            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
+            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
+        "400": { description: A part of the path is not a directory. }
+        "401": { description: The login is wrong or lacks the permission. }
+        "404": { description: It does not exist. }
     put:
       tags: [keys]
       operationId: putKey
       summary: Write a key, refresh its TTL, or create a directory
       description: The body must be a form. A body of any other type is ignored, so the key gets an empty value.
       parameters:
-        - {$ref: "#/components/parameters/value"}
-        - {$ref: "#/components/parameters/ttl"}
-        - {$ref: "#/components/parameters/dir"}
-        - {name: refresh, in: query, description: "Change only the TTL, and wake no watcher.", schema: {type: boolean}}
-        - {name: prevExist, in: query, description: "The key must exist, or must not.", schema: {type: boolean}}
-        - {$ref: "#/components/parameters/prevValue"}
-        - {$ref: "#/components/parameters/prevIndex"}
-        - {$ref: "#/components/parameters/noValueOnSuccess"}
+        - { $ref: "#/components/parameters/value" }
+        - { $ref: "#/components/parameters/ttl" }
+        - { $ref: "#/components/parameters/dir" }
+        - {
+            name: refresh,
+            in: query,
+            description: "Change only the TTL, and wake no watcher.",
+            schema: { type: boolean },
+          }
+        - { name: prevExist, in: query, description: "The key must exist, or must not.", schema: { type: boolean } }
+        - { $ref: "#/components/parameters/prevValue" }
+        - { $ref: "#/components/parameters/prevIndex" }
+        - { $ref: "#/components/parameters/noValueOnSuccess" }
       requestBody:
         description: The same parameters as a form, which wins over the query.
         content:
@@ -81,32 +96,32 @@ paths:
             schema:
               type: object
               properties:
-                value: {type: string}
-                ttl: {type: integer, minimum: 0}
-                dir: {type: boolean}
-                refresh: {type: boolean}
-                prevExist: {type: boolean}
-                prevValue: {type: string, minLength: 1}
-                prevIndex: {$ref: "#/components/schemas/Index"}
-                noValueOnSuccess: {type: boolean}
+                value: { type: string }
+                ttl: { type: integer, minimum: 0 }
+                dir: { type: boolean }
+                refresh: { type: boolean }
+                prevExist: { type: boolean }
+                prevValue: { type: string, minLength: 1 }
+                prevIndex: { $ref: "#/components/schemas/Index" }
+                noValueOnSuccess: { type: boolean }
       responses:
-        "200": {$ref: "#/components/responses/Event"}
-        "201": {$ref: "#/components/responses/Event"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "403": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "412": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/KeyError"}
+        "200": { $ref: "#/components/responses/Event" }
+        "201": { $ref: "#/components/responses/Event" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "403": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "412": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/KeyError" }
     post:
       tags: [keys]
       operationId: appendKey
       summary: Create a key in this directory, named after the new index
       parameters:
-        - {$ref: "#/components/parameters/value"}
-        - {$ref: "#/components/parameters/ttl"}
-        - {$ref: "#/components/parameters/dir"}
-        - {$ref: "#/components/parameters/noValueOnSuccess"}
+        - { $ref: "#/components/parameters/value" }
+        - { $ref: "#/components/parameters/ttl" }
+        - { $ref: "#/components/parameters/dir" }
+        - { $ref: "#/components/parameters/noValueOnSuccess" }
       requestBody:
         description: The same parameters as a form, which wins over the query.
         content:
@@ -114,32 +129,32 @@ paths:
             schema:
               type: object
               properties:
-                value: {type: string}
-                ttl: {type: integer, minimum: 0}
-                dir: {type: boolean}
-                noValueOnSuccess: {type: boolean}
+                value: { type: string }
+                ttl: { type: integer, minimum: 0 }
+                dir: { type: boolean }
+                noValueOnSuccess: { type: boolean }
       responses:
-        "201": {$ref: "#/components/responses/Event"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/KeyError"}
+        "201": { $ref: "#/components/responses/Event" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/KeyError" }
     delete:
       tags: [keys]
       operationId: deleteKey
       summary: Delete a key or a directory
       parameters:
-        - {name: dir, in: query, description: Allow an empty directory to be deleted., schema: {type: boolean}}
-        - {$ref: "#/components/parameters/recursive"}
-        - {$ref: "#/components/parameters/prevValue"}
-        - {$ref: "#/components/parameters/prevIndex"}
+        - { name: dir, in: query, description: Allow an empty directory to be deleted., schema: { type: boolean } }
+        - { $ref: "#/components/parameters/recursive" }
+        - { $ref: "#/components/parameters/prevValue" }
+        - { $ref: "#/components/parameters/prevIndex" }
       responses:
-        "200": {$ref: "#/components/responses/Event"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "403": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "412": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/KeyError"}
+        "200": { $ref: "#/components/responses/Event" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "403": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "412": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/KeyError" }
 
   /v2/members:
     get:
@@ -149,25 +164,25 @@ paths:
       responses:
         "200":
           description: All members.
-          content: {application/json: {schema: {$ref: "#/components/schemas/MemberList"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/MemberList" } } }
     post:
       tags: [members]
       operationId: addMember
       summary: Add a member
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/PeerUrls"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/PeerUrls" } } }
       responses:
         "201":
           description: The new member. It has no name until it starts.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Member"}}}
-        "400": {$ref: "#/components/responses/Refusal"}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "409": {$ref: "#/components/responses/Refusal"}
-        "413": {$ref: "#/components/responses/Refusal"}
-        "415": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Member" } } }
+        "400": { $ref: "#/components/responses/Refusal" }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "409": { $ref: "#/components/responses/Refusal" }
+        "413": { $ref: "#/components/responses/Refusal" }
+        "415": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
   /v2/members/leader:
     get:
       tags: [members]
@@ -176,46 +191,46 @@ paths:
       responses:
         "200":
           description: The member that leads.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Member"}}}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Member" } } }
+        "503": { $ref: "#/components/responses/Refusal" }
   /v2/members/{id}:
     parameters:
-      - {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/Id"}}
+      - { name: id, in: path, required: true, schema: { $ref: "#/components/schemas/Id" } }
     put:
       tags: [members]
       operationId: updateMember
       summary: Change the peer URLs of a member
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/PeerUrls"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/PeerUrls" } } }
       responses:
-        "204": {description: Changed.}
-        "400": {$ref: "#/components/responses/Refusal"}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "404": {$ref: "#/components/responses/Refusal"}
-        "409": {$ref: "#/components/responses/Refusal"}
-        "413": {$ref: "#/components/responses/Refusal"}
-        "415": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+        "204": { description: Changed. }
+        "400": { $ref: "#/components/responses/Refusal" }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "404": { $ref: "#/components/responses/Refusal" }
+        "409": { $ref: "#/components/responses/Refusal" }
+        "413": { $ref: "#/components/responses/Refusal" }
+        "415": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
     delete:
       tags: [members]
       operationId: removeMember
       summary: Remove a member
       responses:
-        "204": {description: Removed.}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "404": {$ref: "#/components/responses/Refusal"}
-        "410": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+        "204": { description: Removed. }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "404": { $ref: "#/components/responses/Refusal" }
+        "410": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
   /v2/machines:
     get:
       tags: [members]
       operationId: listClientUrls
       summary: List the client URLs, separated by a comma and a space
       responses:
-        "200": {$ref: "#/components/responses/Text"}
+        "200": { $ref: "#/components/responses/Text" }
 
   /v2/auth/enable:
     get:
@@ -225,28 +240,28 @@ paths:
       responses:
         "200":
           description: Anybody may ask.
-          content: {application/json: {schema: {$ref: "#/components/schemas/AuthState"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/AuthState" } } }
     put:
       tags: [auth]
       operationId: enableAuth
       summary: Enable authentication
       description: The user `root` must exist. Guests may go on reading and writing every key until you change the role `guest`.
       responses:
-        "200": {description: Enabled.}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "409": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+        "200": { description: Enabled. }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "409": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
     delete:
       tags: [auth]
       operationId: disableAuth
       summary: Disable authentication
       responses:
-        "200": {description: Disabled.}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "409": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+        "200": { description: Disabled. }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "409": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
   /v2/auth/users:
     get:
       tags: [auth]
@@ -255,11 +270,11 @@ paths:
       responses:
         "200":
           description: All users.
-          content: {application/json: {schema: {$ref: "#/components/schemas/UserList"}}}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/UserList" } } }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
   /v2/auth/users/{name}:
-    parameters: [{$ref: "#/components/parameters/name"}]
+    parameters: [{ $ref: "#/components/parameters/name" }]
     get:
       tags: [auth]
       operationId: getUser
@@ -267,43 +282,43 @@ paths:
       responses:
         "200":
           description: The user with its roles.
-          content: {application/json: {schema: {$ref: "#/components/schemas/User"}}}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "404": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/User" } } }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "404": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
     put:
       tags: [auth]
       operationId: putUser
       summary: Create or change a user
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/UserChange"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/UserChange" } } }
       responses:
         "200":
           description: Changed, or created with `roles`.
-          content: {application/json: {schema: {$ref: "#/components/schemas/ChangedUser"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/ChangedUser" } } }
         "201":
           description: Created.
-          content: {application/json: {schema: {$ref: "#/components/schemas/ChangedUser"}}}
-        "400": {$ref: "#/components/responses/Refusal"}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "403": {$ref: "#/components/responses/Refusal"}
-        "404": {$ref: "#/components/responses/Refusal"}
-        "409": {$ref: "#/components/responses/Refusal"}
-        "413": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/ChangedUser" } } }
+        "400": { $ref: "#/components/responses/Refusal" }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "403": { $ref: "#/components/responses/Refusal" }
+        "404": { $ref: "#/components/responses/Refusal" }
+        "409": { $ref: "#/components/responses/Refusal" }
+        "413": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
     delete:
       tags: [auth]
       operationId: deleteUser
       summary: Delete a user
       responses:
-        "200": {description: Deleted.}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "403": {$ref: "#/components/responses/Refusal"}
-        "404": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+        "200": { description: Deleted. }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "403": { $ref: "#/components/responses/Refusal" }
+        "404": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
   /v2/auth/roles:
     get:
       tags: [auth]
@@ -312,11 +327,11 @@ paths:
       responses:
         "200":
           description: All roles.
-          content: {application/json: {schema: {$ref: "#/components/schemas/RoleList"}}}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/RoleList" } } }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
   /v2/auth/roles/{name}:
-    parameters: [{$ref: "#/components/parameters/name"}]
+    parameters: [{ $ref: "#/components/parameters/name" }]
     get:
       tags: [auth]
       operationId: getRole
@@ -324,43 +339,43 @@ paths:
       responses:
         "200":
           description: The role.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Role"}}}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "404": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "404": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
     put:
       tags: [auth]
       operationId: putRole
       summary: Create a role with `permissions`, or change it with `grant` and `revoke`
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/Role"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } }
       responses:
         "200":
           description: Changed.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Role"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } }
         "201":
           description: Created.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Role"}}}
-        "400": {$ref: "#/components/responses/Refusal"}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "403": {$ref: "#/components/responses/Refusal"}
-        "404": {$ref: "#/components/responses/Refusal"}
-        "409": {$ref: "#/components/responses/Refusal"}
-        "413": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Role" } } }
+        "400": { $ref: "#/components/responses/Refusal" }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "403": { $ref: "#/components/responses/Refusal" }
+        "404": { $ref: "#/components/responses/Refusal" }
+        "409": { $ref: "#/components/responses/Refusal" }
+        "413": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
     delete:
       tags: [auth]
       operationId: deleteRole
       summary: Delete a role
       responses:
-        "200": {description: Deleted.}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "403": {$ref: "#/components/responses/Refusal"}
-        "404": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+        "200": { description: Deleted. }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "403": { $ref: "#/components/responses/Refusal" }
+        "404": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
 
   /v2/stats/self:
     get:
@@ -370,7 +385,7 @@ paths:
       responses:
         "200":
           description: The statistics.
-          content: {application/json: {schema: {$ref: "#/components/schemas/SelfStats"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/SelfStats" } } }
   /v2/stats/leader:
     get:
       tags: [monitoring]
@@ -379,10 +394,10 @@ paths:
       responses:
         "200":
           description: The statistics.
-          content: {application/json: {schema: {$ref: "#/components/schemas/LeaderStats"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/LeaderStats" } } }
         "403":
           description: This member does not lead.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Message"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Message" } } }
   /v2/stats/store:
     get:
       tags: [monitoring]
@@ -391,7 +406,7 @@ paths:
       responses:
         "200":
           description: The statistics.
-          content: {application/json: {schema: {$ref: "#/components/schemas/StoreStats"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/StoreStats" } } }
   /health:
     get:
       tags: [monitoring]
@@ -400,12 +415,12 @@ paths:
       responses:
         "200":
           description: Healthy. The body is JSON, sent as text as etcd does.
-          content: {text/plain: {schema: {$ref: "#/components/schemas/Health"}}}
+          content: { text/plain: { schema: { $ref: "#/components/schemas/Health" } } }
         "503":
           description: No majority answers, the member has an alarm, or it is loading.
           content:
-            text/plain: {schema: {$ref: "#/components/schemas/Health"}}
-            application/json: {schema: {$ref: "#/components/schemas/Health"}}
+            text/plain: { schema: { $ref: "#/components/schemas/Health" } }
+            application/json: { schema: { $ref: "#/components/schemas/Health" } }
   /version:
     get:
       tags: [monitoring]
@@ -414,15 +429,15 @@ paths:
       responses:
         "200":
           description: Always the same.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Version"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Version" } } }
   /metrics:
     get:
       tags: [monitoring]
       operationId: getMetrics
       summary: Get the metrics in the text format of Prometheus
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "500": {$ref: "#/components/responses/Text"}
+        "200": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/Text" }
   /debug/vars:
     get:
       tags: [monitoring]
@@ -431,7 +446,7 @@ paths:
       responses:
         "200":
           description: The variables.
-          content: {application/json: {schema: {$ref: "#/components/schemas/DebugVars"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/DebugVars" } } }
   /config/local/log:
     put:
       tags: [monitoring]
@@ -439,10 +454,10 @@ paths:
       summary: Set the log level of this member until it restarts
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/LogLevel"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/LogLevel" } } }
       responses:
-        "204": {description: Set.}
-        "400": {$ref: "#/components/responses/Refusal"}
+        "204": { description: Set. }
+        "400": { $ref: "#/components/responses/Refusal" }
 
   /muster/v1/txn:
     post:
@@ -451,24 +466,24 @@ paths:
       summary: Make several changes, or none
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/Transaction"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/Transaction" } } }
       responses:
         "200":
           description: All changes were made.
           headers:
-            X-Etcd-Cluster-Id: {$ref: "#/components/headers/ClusterId"}
-            X-Etcd-Index: {$ref: "#/components/headers/Index"}
-            X-Raft-Index: {$ref: "#/components/headers/RaftIndex"}
-            X-Raft-Term: {$ref: "#/components/headers/RaftTerm"}
-          content: {application/json: {schema: {$ref: "#/components/schemas/Committed"}}}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "403": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "409": {$ref: "#/components/responses/KeyError"}
-        "412": {$ref: "#/components/responses/KeyError"}
-        "413": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/KeyError"}
+            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
+            X-Etcd-Index: { $ref: "#/components/headers/Index" }
+            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
+            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
+          content: { application/json: { schema: { $ref: "#/components/schemas/Committed" } } }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "403": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "409": { $ref: "#/components/responses/KeyError" }
+        "412": { $ref: "#/components/responses/KeyError" }
+        "413": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/KeyError" }
   /muster/v1/events:
     get:
       tags: [changes]
@@ -478,50 +493,55 @@ paths:
         - name: key
           in: query
           description: What to watch. Repeat it for several keys.
-          schema: {type: array, items: {type: string}, maxItems: 1000, default: [/]}
-        - {$ref: "#/components/parameters/recursive"}
-        - {$ref: "#/components/parameters/waitIndex"}
+          schema: { type: array, items: { type: string }, maxItems: 1000, default: [/] }
+        - { $ref: "#/components/parameters/recursive" }
+        - { $ref: "#/components/parameters/waitIndex" }
         - name: heartbeatMs
           in: query
           description: A quiet stream sends a line without events this often.
-          schema: {type: integer, minimum: 100, maximum: 60000, default: 5000}
+          schema: { type: integer, minimum: 100, maximum: 60000, default: 5000 }
       responses:
         "200":
           description: Lines of JSON, for as long as you read. The schema is that of one line.
           headers:
-            X-Etcd-Cluster-Id: {$ref: "#/components/headers/ClusterId"}
-            X-Etcd-Index: {$ref: "#/components/headers/Index"}
-            X-Raft-Index: {$ref: "#/components/headers/RaftIndex"}
-            X-Raft-Term: {$ref: "#/components/headers/RaftTerm"}
-          content: {application/x-ndjson: {schema: {$ref: "#/components/schemas/EventBatch"}}}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/KeyError"}
+            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
+            X-Etcd-Index: { $ref: "#/components/headers/Index" }
+            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
+            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
+          content: { application/x-ndjson: { schema: { $ref: "#/components/schemas/EventBatch" } } }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/KeyError" }
   /muster/v1/history:
     get:
       tags: [changes]
       operationId: getHistory
       summary: List the changes of a key and below it, newest first
       parameters:
-        - {name: key, in: query, description: The key or directory., schema: {type: string, default: /}}
-        - {name: before, in: query, description: Only events with a lower index., schema: {type: integer, minimum: 1}}
+        - { name: key, in: query, description: The key or directory., schema: { type: string, default: / } }
+        - {
+            name: before,
+            in: query,
+            description: Only events with a lower index.,
+            schema: { type: integer, minimum: 1 },
+          }
         - name: limit
           in: query
           description: Events on a page.
-          schema: {type: integer, minimum: 1, maximum: 10000, default: 100}
-        - {$ref: "#/components/parameters/quorum"}
+          schema: { type: integer, minimum: 1, maximum: 10000, default: 100 }
+        - { $ref: "#/components/parameters/quorum" }
       responses:
         "200":
           description: One page.
           headers:
-            X-Etcd-Cluster-Id: {$ref: "#/components/headers/ClusterId"}
-            X-Etcd-Index: {$ref: "#/components/headers/Index"}
-            X-Raft-Index: {$ref: "#/components/headers/RaftIndex"}
-            X-Raft-Term: {$ref: "#/components/headers/RaftTerm"}
-          content: {application/json: {schema: {$ref: "#/components/schemas/HistoryPage"}}}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/KeyError"}
+            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
+            X-Etcd-Index: { $ref: "#/components/headers/Index" }
+            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
+            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
+          content: { application/json: { schema: { $ref: "#/components/schemas/HistoryPage" } } }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/KeyError" }
   /muster/v1/revert:
     post:
       tags: [changes]
@@ -529,60 +549,65 @@ paths:
       summary: Take back a change or a transaction
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/Revert"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/Revert" } } }
       responses:
         "200":
           description: The new transaction. With `dryRun`, what it would change.
           headers:
-            X-Etcd-Cluster-Id: {$ref: "#/components/headers/ClusterId"}
-            X-Etcd-Index: {$ref: "#/components/headers/Index"}
-            X-Raft-Index: {$ref: "#/components/headers/RaftIndex"}
-            X-Raft-Term: {$ref: "#/components/headers/RaftTerm"}
+            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
+            X-Etcd-Index: { $ref: "#/components/headers/Index" }
+            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
+            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
           content:
             application/json:
               schema:
                 oneOf:
-                  - {$ref: "#/components/schemas/Committed"}
-                  - {$ref: "#/components/schemas/RevertPlan"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "403": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "409": {$ref: "#/components/responses/KeyError"}
-        "412": {$ref: "#/components/responses/KeyError"}
-        "413": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/KeyError"}
+                  - { $ref: "#/components/schemas/Committed" }
+                  - { $ref: "#/components/schemas/RevertPlan" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "403": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "409": { $ref: "#/components/responses/KeyError" }
+        "412": { $ref: "#/components/responses/KeyError" }
+        "413": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/KeyError" }
   /muster/v1/status:
     get:
       tags: [monitoring]
       operationId: getStatus
       summary: Describe this member
       parameters:
-        - {name: digest, in: query, description: Add a hash of all keys., schema: {type: boolean}}
+        - { name: digest, in: query, description: Add a hash of all keys., schema: { type: boolean } }
       responses:
         "200":
           description: Its status.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Status"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Status" } } }
         "503":
           description: The member is loading, or too many requests wait for a digest.
           content:
             application/json:
               schema:
                 oneOf:
-                  - {$ref: "#/components/schemas/LoadingStatus"}
-                  - {$ref: "#/components/schemas/Message"}
+                  - { $ref: "#/components/schemas/LoadingStatus" }
+                  - { $ref: "#/components/schemas/Message" }
   /muster/v1/cluster:
     get:
       tags: [monitoring]
       operationId: getCluster
       summary: Describe all members
       parameters:
-        - {name: since, in: query, description: "Add the metrics sampled after this time, in milliseconds since 1970.", schema: {type: number}}
+        - {
+            name: since,
+            in: query,
+            description: "Add the metrics sampled after this time, in milliseconds since 1970.",
+            schema: { type: number },
+          }
       responses:
         "200":
           description: The cluster as this member sees it.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Cluster"}}}
-        "400": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Cluster" } } }
+        "400": { $ref: "#/components/responses/Refusal" }
   /muster/v1/leader:
     post:
       tags: [members]
@@ -590,31 +615,31 @@ paths:
       summary: Make another member the leader
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/LeaderTransfer"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/LeaderTransfer" } } }
       responses:
         "200":
           description: Another member leads now.
-          content: {application/json: {schema: {$ref: "#/components/schemas/NewLeader"}}}
-        "400": {$ref: "#/components/responses/Refusal"}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "409": {$ref: "#/components/responses/Refusal"}
-        "413": {$ref: "#/components/responses/Refusal"}
-        "415": {$ref: "#/components/responses/Refusal"}
-        "501": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/NewLeader" } } }
+        "400": { $ref: "#/components/responses/Refusal" }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "409": { $ref: "#/components/responses/Refusal" }
+        "413": { $ref: "#/components/responses/Refusal" }
+        "415": { $ref: "#/components/responses/Refusal" }
+        "501": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
   /muster/v1/export:
     get:
       tags: [backup]
       operationId: exportKeys
       summary: List keys recursively, hidden ones too
       parameters:
-        - {name: path, in: query, description: The key or directory., schema: {type: string, default: /}}
+        - { name: path, in: query, description: The key or directory., schema: { type: string, default: / } }
       responses:
-        "200": {$ref: "#/components/responses/Event"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+        "200": { $ref: "#/components/responses/Event" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
   /muster/v1/snapshot:
     get:
       tags: [backup]
@@ -624,26 +649,26 @@ paths:
         - name: quorum
           in: query
           description: With `false`, save what this member has, also without a majority.
-          schema: {type: boolean, default: true}
+          schema: { type: boolean, default: true }
       responses:
         "200":
           description: The file that `muster snapshot restore` reads.
           headers:
-            X-Etcd-Cluster-Id: {$ref: "#/components/headers/ClusterId"}
-            X-Etcd-Index: {$ref: "#/components/headers/Index"}
-            X-Raft-Index: {$ref: "#/components/headers/RaftIndex"}
-            X-Raft-Term: {$ref: "#/components/headers/RaftTerm"}
-          content: {application/octet-stream: {schema: {type: string, format: binary}}}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
+            X-Etcd-Index: { $ref: "#/components/headers/Index" }
+            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
+            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
+          content: { application/octet-stream: { schema: { type: string, format: binary } } }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
         "500":
           description: No majority answers (error 300), or the data cannot be read.
           content:
             application/json:
               schema:
                 anyOf:
-                  - {$ref: "#/components/schemas/KeyError"}
-                  - {$ref: "#/components/schemas/Message"}
+                  - { $ref: "#/components/schemas/KeyError" }
+                  - { $ref: "#/components/schemas/Message" }
   /muster/v1/index:
     post:
       tags: [backup]
@@ -651,23 +676,23 @@ paths:
       summary: Raise the index of the keys
       requestBody:
         required: true
-        content: {application/json: {schema: {$ref: "#/components/schemas/IndexChange"}}}
+        content: { application/json: { schema: { $ref: "#/components/schemas/IndexChange" } } }
       responses:
         "200":
           description: Where the index stands now.
           headers:
-            X-Etcd-Cluster-Id: {$ref: "#/components/headers/ClusterId"}
-            X-Etcd-Index: {$ref: "#/components/headers/Index"}
-            X-Raft-Index: {$ref: "#/components/headers/RaftIndex"}
-            X-Raft-Term: {$ref: "#/components/headers/RaftTerm"}
-          content: {application/json: {schema: {$ref: "#/components/schemas/NewIndex"}}}
-        "400": {$ref: "#/components/responses/Refusal"}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "409": {$ref: "#/components/responses/Refusal"}
-        "413": {$ref: "#/components/responses/Refusal"}
-        "415": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/KeyError"}
+            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
+            X-Etcd-Index: { $ref: "#/components/headers/Index" }
+            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
+            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
+          content: { application/json: { schema: { $ref: "#/components/schemas/NewIndex" } } }
+        "400": { $ref: "#/components/responses/Refusal" }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "409": { $ref: "#/components/responses/Refusal" }
+        "413": { $ref: "#/components/responses/Refusal" }
+        "415": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/KeyError" }
   /muster/v1/user:
     get:
       tags: [auth]
@@ -676,246 +701,256 @@ paths:
       responses:
         "200":
           description: Your user and its roles.
-          content: {application/json: {schema: {$ref: "#/components/schemas/CurrentUser"}}}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/CurrentUser" } } }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
 
   /v1/catalog/services:
     get:
       tags: [consul]
       operationId: consulServices
       summary: List the services that have an instance, with their tags
-      security: [{}, {basic: []}, {certificate: []}, {consulToken: []}, {consulBearer: []}]
+      security: [{}, { basic: [] }, { certificate: [] }, { consulToken: [] }, { consulBearer: [] }]
       parameters:
-        - {$ref: "#/components/parameters/index"}
-        - {$ref: "#/components/parameters/wait"}
-        - {$ref: "#/components/parameters/stale"}
-        - {$ref: "#/components/parameters/consistent"}
-        - {$ref: "#/components/parameters/max_stale"}
-        - {$ref: "#/components/parameters/cached"}
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/index" }
+        - { $ref: "#/components/parameters/wait" }
+        - { $ref: "#/components/parameters/stale" }
+        - { $ref: "#/components/parameters/consistent" }
+        - { $ref: "#/components/parameters/max_stale" }
+        - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: What you may read of the catalog.
           headers:
-            X-Consul-Index: {$ref: "#/components/headers/ConsulIndex"}
-            X-Consul-Effective-Consistency: {$ref: "#/components/headers/ConsulConsistency"}
-          content: {application/json: {schema: {type: object, additionalProperties: {$ref: "#/components/schemas/Names"}}}}
-        "400": {$ref: "#/components/responses/Text"}
-        "403": {$ref: "#/components/responses/Text"}
-        "429": {$ref: "#/components/responses/Text"}
-        "500": {$ref: "#/components/responses/Text"}
-        "503": {$ref: "#/components/responses/Text"}
+            X-Consul-Index: { $ref: "#/components/headers/ConsulIndex" }
+            X-Consul-Effective-Consistency: { $ref: "#/components/headers/ConsulConsistency" }
+          content:
+            {
+              application/json:
+                { schema: { type: object, additionalProperties: { $ref: "#/components/schemas/Names" } } },
+            }
+        "400": { $ref: "#/components/responses/Text" }
+        "403": { $ref: "#/components/responses/Text" }
+        "429": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/Text" }
+        "503": { $ref: "#/components/responses/Text" }
   /v1/catalog/nodes:
     get:
       tags: [consul]
       operationId: consulNodes
       summary: List the machines that have an instance
-      security: [{}, {basic: []}, {certificate: []}, {consulToken: []}, {consulBearer: []}]
+      security: [{}, { basic: [] }, { certificate: [] }, { consulToken: [] }, { consulBearer: [] }]
       parameters:
-        - {$ref: "#/components/parameters/index"}
-        - {$ref: "#/components/parameters/wait"}
-        - {$ref: "#/components/parameters/stale"}
-        - {$ref: "#/components/parameters/consistent"}
-        - {$ref: "#/components/parameters/max_stale"}
-        - {$ref: "#/components/parameters/cached"}
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/index" }
+        - { $ref: "#/components/parameters/wait" }
+        - { $ref: "#/components/parameters/stale" }
+        - { $ref: "#/components/parameters/consistent" }
+        - { $ref: "#/components/parameters/max_stale" }
+        - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: What you may read of the catalog.
           headers:
-            X-Consul-Index: {$ref: "#/components/headers/ConsulIndex"}
-            X-Consul-Effective-Consistency: {$ref: "#/components/headers/ConsulConsistency"}
-          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/ConsulNode"}}}}
-        "400": {$ref: "#/components/responses/Text"}
-        "403": {$ref: "#/components/responses/Text"}
-        "429": {$ref: "#/components/responses/Text"}
-        "500": {$ref: "#/components/responses/Text"}
-        "503": {$ref: "#/components/responses/Text"}
+            X-Consul-Index: { $ref: "#/components/headers/ConsulIndex" }
+            X-Consul-Effective-Consistency: { $ref: "#/components/headers/ConsulConsistency" }
+          content: { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/ConsulNode" } } } }
+        "400": { $ref: "#/components/responses/Text" }
+        "403": { $ref: "#/components/responses/Text" }
+        "429": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/Text" }
+        "503": { $ref: "#/components/responses/Text" }
   /v1/catalog/service/{name}:
     get:
       tags: [consul]
       operationId: consulCatalogService
       summary: List the instances of a service, healthy or not
-      security: [{}, {basic: []}, {certificate: []}, {consulToken: []}, {consulBearer: []}]
+      security: [{}, { basic: [] }, { certificate: [] }, { consulToken: [] }, { consulBearer: [] }]
       parameters:
-        - {$ref: "#/components/parameters/name"}
-        - {$ref: "#/components/parameters/tag"}
-        - {$ref: "#/components/parameters/index"}
-        - {$ref: "#/components/parameters/wait"}
-        - {$ref: "#/components/parameters/stale"}
-        - {$ref: "#/components/parameters/consistent"}
-        - {$ref: "#/components/parameters/max_stale"}
-        - {$ref: "#/components/parameters/cached"}
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/name" }
+        - { $ref: "#/components/parameters/tag" }
+        - { $ref: "#/components/parameters/index" }
+        - { $ref: "#/components/parameters/wait" }
+        - { $ref: "#/components/parameters/stale" }
+        - { $ref: "#/components/parameters/consistent" }
+        - { $ref: "#/components/parameters/max_stale" }
+        - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: What you may read of the catalog.
           headers:
-            X-Consul-Index: {$ref: "#/components/headers/ConsulIndex"}
-            X-Consul-Effective-Consistency: {$ref: "#/components/headers/ConsulConsistency"}
-          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/ConsulCatalogEntry"}}}}
-        "400": {$ref: "#/components/responses/Text"}
-        "403": {$ref: "#/components/responses/Text"}
-        "429": {$ref: "#/components/responses/Text"}
-        "500": {$ref: "#/components/responses/Text"}
-        "503": {$ref: "#/components/responses/Text"}
+            X-Consul-Index: { $ref: "#/components/headers/ConsulIndex" }
+            X-Consul-Effective-Consistency: { $ref: "#/components/headers/ConsulConsistency" }
+          content:
+            {
+              application/json: { schema: { type: array, items: { $ref: "#/components/schemas/ConsulCatalogEntry" } } },
+            }
+        "400": { $ref: "#/components/responses/Text" }
+        "403": { $ref: "#/components/responses/Text" }
+        "429": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/Text" }
+        "503": { $ref: "#/components/responses/Text" }
   /v1/health/service/{name}:
     get:
       tags: [consul]
       operationId: consulHealthService
       summary: List the instances of a service, each with its check
-      security: [{}, {basic: []}, {certificate: []}, {consulToken: []}, {consulBearer: []}]
+      security: [{}, { basic: [] }, { certificate: [] }, { consulToken: [] }, { consulBearer: [] }]
       parameters:
-        - {$ref: "#/components/parameters/name"}
-        - {$ref: "#/components/parameters/tag"}
-        - {$ref: "#/components/parameters/passing"}
-        - {$ref: "#/components/parameters/index"}
-        - {$ref: "#/components/parameters/wait"}
-        - {$ref: "#/components/parameters/stale"}
-        - {$ref: "#/components/parameters/consistent"}
-        - {$ref: "#/components/parameters/max_stale"}
-        - {$ref: "#/components/parameters/cached"}
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/name" }
+        - { $ref: "#/components/parameters/tag" }
+        - { $ref: "#/components/parameters/passing" }
+        - { $ref: "#/components/parameters/index" }
+        - { $ref: "#/components/parameters/wait" }
+        - { $ref: "#/components/parameters/stale" }
+        - { $ref: "#/components/parameters/consistent" }
+        - { $ref: "#/components/parameters/max_stale" }
+        - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: What you may read of the catalog.
           headers:
-            X-Consul-Index: {$ref: "#/components/headers/ConsulIndex"}
-            X-Consul-Effective-Consistency: {$ref: "#/components/headers/ConsulConsistency"}
-          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/ConsulHealthEntry"}}}}
-        "400": {$ref: "#/components/responses/Text"}
-        "403": {$ref: "#/components/responses/Text"}
-        "429": {$ref: "#/components/responses/Text"}
-        "500": {$ref: "#/components/responses/Text"}
-        "503": {$ref: "#/components/responses/Text"}
+            X-Consul-Index: { $ref: "#/components/headers/ConsulIndex" }
+            X-Consul-Effective-Consistency: { $ref: "#/components/headers/ConsulConsistency" }
+          content:
+            { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/ConsulHealthEntry" } } } }
+        "400": { $ref: "#/components/responses/Text" }
+        "403": { $ref: "#/components/responses/Text" }
+        "429": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/Text" }
+        "503": { $ref: "#/components/responses/Text" }
   /v1/health/checks/{name}:
     get:
       tags: [consul]
       operationId: consulChecks
       summary: List the checks of a service
-      security: [{}, {basic: []}, {certificate: []}, {consulToken: []}, {consulBearer: []}]
+      security: [{}, { basic: [] }, { certificate: [] }, { consulToken: [] }, { consulBearer: [] }]
       parameters:
-        - {$ref: "#/components/parameters/name"}
-        - {$ref: "#/components/parameters/index"}
-        - {$ref: "#/components/parameters/wait"}
-        - {$ref: "#/components/parameters/stale"}
-        - {$ref: "#/components/parameters/consistent"}
-        - {$ref: "#/components/parameters/max_stale"}
-        - {$ref: "#/components/parameters/cached"}
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/name" }
+        - { $ref: "#/components/parameters/index" }
+        - { $ref: "#/components/parameters/wait" }
+        - { $ref: "#/components/parameters/stale" }
+        - { $ref: "#/components/parameters/consistent" }
+        - { $ref: "#/components/parameters/max_stale" }
+        - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: What you may read of the catalog.
           headers:
-            X-Consul-Index: {$ref: "#/components/headers/ConsulIndex"}
-            X-Consul-Effective-Consistency: {$ref: "#/components/headers/ConsulConsistency"}
-          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/ConsulCheck"}}}}
-        "400": {$ref: "#/components/responses/Text"}
-        "403": {$ref: "#/components/responses/Text"}
-        "429": {$ref: "#/components/responses/Text"}
-        "500": {$ref: "#/components/responses/Text"}
-        "503": {$ref: "#/components/responses/Text"}
+            X-Consul-Index: { $ref: "#/components/headers/ConsulIndex" }
+            X-Consul-Effective-Consistency: { $ref: "#/components/headers/ConsulConsistency" }
+          content:
+            { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/ConsulCheck" } } } }
+        "400": { $ref: "#/components/responses/Text" }
+        "403": { $ref: "#/components/responses/Text" }
+        "429": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/Text" }
+        "503": { $ref: "#/components/responses/Text" }
   /v1/health/state/{state}:
     get:
       tags: [consul]
       operationId: consulChecksInState
       summary: List the checks of all services that are in a state
-      security: [{}, {basic: []}, {certificate: []}, {consulToken: []}, {consulBearer: []}]
+      security: [{}, { basic: [] }, { certificate: [] }, { consulToken: [] }, { consulBearer: [] }]
       parameters:
-        - {$ref: "#/components/parameters/state"}
-        - {$ref: "#/components/parameters/index"}
-        - {$ref: "#/components/parameters/wait"}
-        - {$ref: "#/components/parameters/stale"}
-        - {$ref: "#/components/parameters/consistent"}
-        - {$ref: "#/components/parameters/max_stale"}
-        - {$ref: "#/components/parameters/cached"}
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/state" }
+        - { $ref: "#/components/parameters/index" }
+        - { $ref: "#/components/parameters/wait" }
+        - { $ref: "#/components/parameters/stale" }
+        - { $ref: "#/components/parameters/consistent" }
+        - { $ref: "#/components/parameters/max_stale" }
+        - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: What you may read of the catalog.
           headers:
-            X-Consul-Index: {$ref: "#/components/headers/ConsulIndex"}
-            X-Consul-Effective-Consistency: {$ref: "#/components/headers/ConsulConsistency"}
-          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/ConsulCheck"}}}}
-        "400": {$ref: "#/components/responses/Text"}
-        "403": {$ref: "#/components/responses/Text"}
-        "429": {$ref: "#/components/responses/Text"}
-        "500": {$ref: "#/components/responses/Text"}
-        "503": {$ref: "#/components/responses/Text"}
+            X-Consul-Index: { $ref: "#/components/headers/ConsulIndex" }
+            X-Consul-Effective-Consistency: { $ref: "#/components/headers/ConsulConsistency" }
+          content:
+            { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/ConsulCheck" } } } }
+        "400": { $ref: "#/components/responses/Text" }
+        "403": { $ref: "#/components/responses/Text" }
+        "429": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/Text" }
+        "503": { $ref: "#/components/responses/Text" }
   /v1/agent/self:
     get:
       tags: [consul]
       operationId: consulSelf
       summary: Describe this member
       parameters:
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: It needs no login.
-          content: {application/json: {schema: {$ref: "#/components/schemas/ConsulAgent"}}}
-        "400": {$ref: "#/components/responses/Text"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/ConsulAgent" } } }
+        "400": { $ref: "#/components/responses/Text" }
   /v1/catalog/datacenters:
     get:
       tags: [consul]
       operationId: consulDatacenters
       summary: List the one datacenter
       parameters:
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: It needs no login.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Names"}}}
-        "400": {$ref: "#/components/responses/Text"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Names" } } }
+        "400": { $ref: "#/components/responses/Text" }
   /v1/status/leader:
     get:
       tags: [consul]
       operationId: consulLeader
       summary: Show the peer address of the leader, or an empty string
       parameters:
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: It needs no login.
-          content: {application/json: {schema: {type: string}}}
-        "400": {$ref: "#/components/responses/Text"}
+          content: { application/json: { schema: { type: string } } }
+        "400": { $ref: "#/components/responses/Text" }
   /v1/status/peers:
     get:
       tags: [consul]
       operationId: consulPeers
       summary: List the peer addresses of all members
       parameters:
-        - {$ref: "#/components/parameters/dc"}
-        - {$ref: "#/components/parameters/pretty"}
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
       responses:
         "200":
           description: It needs no login.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Names"}}}
-        "400": {$ref: "#/components/responses/Text"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Names" } } }
+        "400": { $ref: "#/components/responses/Text" }
 
   /mod/v2/lock/{key}:
-    parameters: [{$ref: "#/components/parameters/key"}]
+    parameters: [{ $ref: "#/components/parameters/key" }]
     get:
       tags: [legacy]
       operationId: getLock
       summary: Show the holder of a lock
       parameters:
-        - {name: field, in: query, schema: {type: string, enum: [value, index], default: value}}
+        - { name: field, in: query, schema: { type: string, enum: [value, index], default: value } }
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/LockFailure"}
+        "200": { $ref: "#/components/responses/Text" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/LockFailure" }
     post:
       tags: [legacy]
       operationId: acquireLock
@@ -928,15 +963,15 @@ paths:
               type: object
               required: [ttl]
               properties:
-                ttl: {type: integer, description: Seconds.}
-                value: {type: string}
-                timeout: {type: integer, description: Seconds.}
+                ttl: { type: integer, description: Seconds. }
+                value: { type: string }
+                timeout: { type: integer, description: Seconds. }
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/LockFailure"}
+        "200": { $ref: "#/components/responses/Text" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/LockFailure" }
     put:
       tags: [legacy]
       operationId: renewLock
@@ -949,40 +984,40 @@ paths:
               type: object
               required: [ttl]
               properties:
-                ttl: {type: integer, description: Seconds.}
-                value: {type: string}
-                index: {type: integer}
+                ttl: { type: integer, description: Seconds. }
+                value: { type: string }
+                index: { type: integer }
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/LockFailure"}
+        "200": { $ref: "#/components/responses/Text" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/LockFailure" }
     delete:
       tags: [legacy]
       operationId: releaseLock
       summary: Release a lock, by its `index` or `value`
       parameters:
-        - {name: index, in: query, schema: {type: integer}}
-        - {name: value, in: query, schema: {type: string}}
+        - { name: index, in: query, schema: { type: integer } }
+        - { name: value, in: query, schema: { type: string } }
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/LockFailure"}
+        "200": { $ref: "#/components/responses/Text" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/LockFailure" }
   /mod/v2/leader/{key}:
-    parameters: [{$ref: "#/components/parameters/key"}]
+    parameters: [{ $ref: "#/components/parameters/key" }]
     get:
       tags: [legacy]
       operationId: getElected
       summary: Show the name of who leads
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/LockFailure"}
+        "200": { $ref: "#/components/responses/Text" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/LockFailure" }
     put:
       tags: [legacy]
       operationId: campaign
@@ -995,42 +1030,42 @@ paths:
               type: object
               required: [name, ttl]
               properties:
-                name: {type: string}
-                ttl: {type: integer, description: Seconds.}
-                timeout: {type: integer, description: Seconds.}
+                name: { type: string }
+                ttl: { type: integer, description: Seconds. }
+                timeout: { type: integer, description: Seconds. }
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/LockFailure"}
+        "200": { $ref: "#/components/responses/Text" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/LockFailure" }
     delete:
       tags: [legacy]
       operationId: resign
       summary: Give up the lead
       parameters:
-        - {name: name, in: query, required: true, schema: {type: string}}
+        - { name: name, in: query, required: true, schema: { type: string } }
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "400": {$ref: "#/components/responses/KeyError"}
-        "401": {$ref: "#/components/responses/KeyError"}
-        "404": {$ref: "#/components/responses/KeyError"}
-        "500": {$ref: "#/components/responses/LockFailure"}
+        "200": { $ref: "#/components/responses/Text" }
+        "400": { $ref: "#/components/responses/KeyError" }
+        "401": { $ref: "#/components/responses/KeyError" }
+        "404": { $ref: "#/components/responses/KeyError" }
+        "500": { $ref: "#/components/responses/LockFailure" }
   /v2/leader:
     get:
       tags: [legacy]
       operationId: getLeaderUrl
       summary: Show the peer URL of the Raft leader
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "500": {$ref: "#/components/responses/KeyError"}
+        "200": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/KeyError" }
   /v2/peers:
     get:
       tags: [legacy]
       operationId: listPeers
       summary: List the client URLs, the leader's first
       responses:
-        "200": {$ref: "#/components/responses/Text"}
+        "200": { $ref: "#/components/responses/Text" }
   /v2/admin/config:
     get:
       tags: [legacy]
@@ -1039,7 +1074,7 @@ paths:
       responses:
         "200":
           description: Always the same. They have no effect.
-          content: {application/json: {schema: {$ref: "#/components/schemas/AdminConfig"}}}
+          content: { application/json: { schema: { $ref: "#/components/schemas/AdminConfig" } } }
   /v2/admin/machines:
     get:
       tags: [legacy]
@@ -1048,9 +1083,9 @@ paths:
       responses:
         "200":
           description: All members.
-          content: {application/json: {schema: {type: array, items: {$ref: "#/components/schemas/Machine"}}}}
+          content: { application/json: { schema: { type: array, items: { $ref: "#/components/schemas/Machine" } } } }
   /v2/admin/machines/{name}:
-    parameters: [{$ref: "#/components/parameters/name"}]
+    parameters: [{ $ref: "#/components/parameters/name" }]
     get:
       tags: [legacy]
       operationId: getMachine
@@ -1058,25 +1093,31 @@ paths:
       responses:
         "200":
           description: The member.
-          content: {application/json: {schema: {$ref: "#/components/schemas/Machine"}}}
-        "404": {$ref: "#/components/responses/Text"}
+          content: { application/json: { schema: { $ref: "#/components/schemas/Machine" } } }
+        "404": { $ref: "#/components/responses/Text" }
     delete:
       tags: [legacy]
       operationId: removeMachine
       summary: Remove a member
       responses:
-        "200": {$ref: "#/components/responses/Text"}
-        "404": {$ref: "#/components/responses/Text"}
-        "401": {$ref: "#/components/responses/Refusal"}
-        "500": {$ref: "#/components/responses/Refusal"}
-        "503": {$ref: "#/components/responses/Refusal"}
+        "200": { $ref: "#/components/responses/Text" }
+        "404": { $ref: "#/components/responses/Text" }
+        "401": { $ref: "#/components/responses/Refusal" }
+        "500": { $ref: "#/components/responses/Refusal" }
+        "503": { $ref: "#/components/responses/Refusal" }
 
 components:
   securitySchemes:
-    basic: {type: http, scheme: basic, description: "With authentication enabled, a request without a login has the role `guest`."}
-    certificate: {type: mutualTLS, description: "With `--client-cert-auth`, the common name of the certificate is the user."}
-    consulToken: {type: apiKey, in: header, name: X-Consul-Token, description: "`USER:PASSWORD`."}
-    consulBearer: {type: http, scheme: bearer, description: "`USER:PASSWORD`."}
+    basic:
+      {
+        type: http,
+        scheme: basic,
+        description: "With authentication enabled, a request without a login has the role `guest`.",
+      }
+    certificate:
+      { type: mutualTLS, description: "With `--client-cert-auth`, the common name of the certificate is the user." }
+    consulToken: { type: apiKey, in: header, name: X-Consul-Token, description: "`USER:PASSWORD`." }
+    consulBearer: { type: http, scheme: bearer, description: "`USER:PASSWORD`." }
 
   parameters:
     key:
@@ -1084,619 +1125,688 @@ components:
       in: path
       required: true
       description: The path without its leading slash, such as `app/colour`.
-      schema: {type: string}
-    name: {name: name, in: path, required: true, schema: {type: string}}
-    value: {name: value, in: query, description: The value. Empty by default., schema: {type: string}}
+      schema: { type: string }
+    name: { name: name, in: path, required: true, schema: { type: string } }
+    value: { name: value, in: query, description: The value. Empty by default., schema: { type: string } }
     ttl:
       name: ttl
       in: query
       description: Seconds until the key expires. Without it, the key becomes permanent.
-      schema: {type: integer, minimum: 0}
-    dir: {name: dir, in: query, description: Create a directory., schema: {type: boolean}}
-    recursive: {name: recursive, in: query, description: Include everything below the key., schema: {type: boolean}}
-    quorum: {name: quorum, in: query, description: Include every write that was acknowledged before., schema: {type: boolean}}
-    waitIndex: {name: waitIndex, in: query, description: The first index of interest. From now on by default., schema: {type: integer}}
-    prevValue: {name: prevValue, in: query, description: "The key must have this value, which cannot be empty.", schema: {type: string}}
-    prevIndex: {name: prevIndex, in: query, description: The key must have this `modifiedIndex`., schema: {type: integer}}
-    noValueOnSuccess: {name: noValueOnSuccess, in: query, description: Answer with `action` only., schema: {type: boolean}}
-    state: {name: state, in: path, required: true, schema: {type: string, enum: [any, passing, warning, critical]}}
+      schema: { type: integer, minimum: 0 }
+    dir: { name: dir, in: query, description: Create a directory., schema: { type: boolean } }
+    recursive: { name: recursive, in: query, description: Include everything below the key., schema: { type: boolean } }
+    quorum:
+      {
+        name: quorum,
+        in: query,
+        description: Include every write that was acknowledged before.,
+        schema: { type: boolean },
+      }
+    waitIndex:
+      {
+        name: waitIndex,
+        in: query,
+        description: The first index of interest. From now on by default.,
+        schema: { type: integer },
+      }
+    prevValue:
+      {
+        name: prevValue,
+        in: query,
+        description: "The key must have this value, which cannot be empty.",
+        schema: { type: string },
+      }
+    prevIndex:
+      { name: prevIndex, in: query, description: The key must have this `modifiedIndex`., schema: { type: integer } }
+    noValueOnSuccess:
+      { name: noValueOnSuccess, in: query, description: Answer with `action` only., schema: { type: boolean } }
+    state: { name: state, in: path, required: true, schema: { type: string, enum: [any, passing, warning, critical] } }
     tag:
       name: tag
       in: query
       description: An instance needs all of these tags, in upper or lower case.
-      schema: {type: array, items: {type: string}}
-    passing: {name: passing, in: query, description: Only instances that pass their check., schema: {type: boolean}}
-    index: {name: index, in: query, description: Wait for a change after this `X-Consul-Index`., schema: {type: integer}}
-    wait: {name: wait, in: query, description: "How long to wait, such as `30s`. 5m by default, 10m at most.", schema: {type: string}}
-    stale: {name: stale, in: query, description: Answer without asking the leader., schema: {type: boolean}}
-    consistent: {name: consistent, in: query, description: Fail if no leader confirms the answer., schema: {type: boolean}}
-    max_stale: {name: max_stale, in: query, description: Any duration above 0 acts as `consistent`., schema: {type: string}}
-    cached: {name: cached, in: query, description: "Accepted, and without effect.", schema: {type: boolean}}
-    dc: {name: dc, in: query, description: Must be the name of this datacenter., schema: {type: string}}
-    pretty: {name: pretty, in: query, description: Indent the JSON if this parameter is present., schema: {type: boolean}}
+      schema: { type: array, items: { type: string } }
+    passing: { name: passing, in: query, description: Only instances that pass their check., schema: { type: boolean } }
+    index:
+      { name: index, in: query, description: Wait for a change after this `X-Consul-Index`., schema: { type: integer } }
+    wait:
+      {
+        name: wait,
+        in: query,
+        description: "How long to wait, such as `30s`. 5m by default, 10m at most.",
+        schema: { type: string },
+      }
+    stale: { name: stale, in: query, description: Answer without asking the leader., schema: { type: boolean } }
+    consistent:
+      { name: consistent, in: query, description: Fail if no leader confirms the answer., schema: { type: boolean } }
+    max_stale:
+      { name: max_stale, in: query, description: Any duration above 0 acts as `consistent`., schema: { type: string } }
+    cached: { name: cached, in: query, description: "Accepted, and without effect.", schema: { type: boolean } }
+    dc: { name: dc, in: query, description: Must be the name of this datacenter., schema: { type: string } }
+    pretty:
+      { name: pretty, in: query, description: Indent the JSON if this parameter is present., schema: { type: boolean } }
 
   headers:
-    ClusterId: {description: The id of the cluster., schema: {$ref: "#/components/schemas/Id"}}
+    ClusterId: { description: The id of the cluster., schema: { $ref: "#/components/schemas/Id" } }
     Index:
       description: The current index after a read, the new one after a write, the one at its beginning for a watch.
-      schema: {$ref: "#/components/schemas/Index"}
-    RaftIndex: {description: The position in the Raft log., schema: {type: integer}}
-    RaftTerm: {description: The election term., schema: {type: integer}}
-    ConsulIndex: {description: Send it as `index` to wait for a change., schema: {type: integer}}
-    ConsulConsistency: {description: "`stale` if no leader has confirmed the answer.", schema: {type: string}}
+      schema: { $ref: "#/components/schemas/Index" }
+    RaftIndex: { description: The position in the Raft log., schema: { type: integer } }
+    RaftTerm: { description: The election term., schema: { type: integer } }
+    ConsulIndex: { description: Send it as `index` to wait for a change., schema: { type: integer } }
+    ConsulConsistency: { description: "`stale` if no leader has confirmed the answer.", schema: { type: string } }
 
   responses:
     Event:
       description: What was read, written or changed. The status is 201 for a new key.
       headers:
-        X-Etcd-Cluster-Id: {$ref: "#/components/headers/ClusterId"}
-        X-Etcd-Index: {$ref: "#/components/headers/Index"}
-        X-Raft-Index: {$ref: "#/components/headers/RaftIndex"}
-        X-Raft-Term: {$ref: "#/components/headers/RaftTerm"}
-      content: {application/json: {schema: {$ref: "#/components/schemas/Event"}}}
+        X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
+        X-Etcd-Index: { $ref: "#/components/headers/Index" }
+        X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
+        X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
+      content: { application/json: { schema: { $ref: "#/components/schemas/Event" } } }
     KeyError:
       description: An error of the keys. api-v2.md explains each `errorCode`.
-      content: {application/json: {schema: {$ref: "#/components/schemas/KeyError"}}}
+      content: { application/json: { schema: { $ref: "#/components/schemas/KeyError" } } }
     Refusal:
       description: The request was refused, or has failed. The message says why.
-      content: {application/json: {schema: {$ref: "#/components/schemas/Message"}}}
+      content: { application/json: { schema: { $ref: "#/components/schemas/Message" } } }
     Text:
       description: Plain text.
-      content: {text/plain: {schema: {type: string}}}
+      content: { text/plain: { schema: { type: string } } }
     LockFailure:
       description: The lock was not obtained or not held (text), or the cluster could not serve the request (error 300).
       content:
-        text/plain: {schema: {type: string}}
-        application/json: {schema: {$ref: "#/components/schemas/KeyError"}}
+        text/plain: { schema: { type: string } }
+        application/json: { schema: { $ref: "#/components/schemas/KeyError" } }
 
   schemas:
-    Index: {type: integer, format: int64, minimum: 0, description: A value of the counter that every change raises.}
-    Id: {type: string, pattern: "^[0-9a-f]{1,16}$"}
-    Time: {type: string, format: date-time}
-    Names: {type: array, items: {type: string}}
-    Labels: {type: object, additionalProperties: {type: string}}
-    Action: {type: string, enum: [get, set, create, update, compareAndSwap, delete, compareAndDelete, expire]}
+    Index: { type: integer, format: int64, minimum: 0, description: A value of the counter that every change raises. }
+    Id: { type: string, pattern: "^[0-9a-f]{1,16}$" }
+    Time: { type: string, format: date-time }
+    Names: { type: array, items: { type: string } }
+    Labels: { type: object, additionalProperties: { type: string } }
+    Action: { type: string, enum: [get, set, create, update, compareAndSwap, delete, compareAndDelete, expire] }
     Message:
       type: object
       required: [message]
       properties:
-        message: {type: string}
+        message: { type: string }
     Node:
       type: object
       description: A key or directory. The root has no key and no indexes.
       properties:
-        key: {type: string}
-        value: {type: string, description: "Missing for a directory, and after a delete or expiry."}
-        dir: {type: boolean}
-        expiration: {$ref: "#/components/schemas/Time"}
-        ttl: {type: integer, description: The seconds that are left.}
-        nodes: {type: array, items: {$ref: "#/components/schemas/Node"}}
-        modifiedIndex: {$ref: "#/components/schemas/Index"}
-        createdIndex: {$ref: "#/components/schemas/Index"}
+        key: { type: string }
+        value: { type: string, description: "Missing for a directory, and after a delete or expiry." }
+        dir: { type: boolean }
+        expiration: { $ref: "#/components/schemas/Time" }
+        ttl: { type: integer, description: The seconds that are left. }
+        nodes: { type: array, items: { $ref: "#/components/schemas/Node" } }
+        modifiedIndex: { $ref: "#/components/schemas/Index" }
+        createdIndex: { $ref: "#/components/schemas/Index" }
     Event:
       type: object
       description: With `noValueOnSuccess` it has only `action`.
       required: [action]
       properties:
-        action: {$ref: "#/components/schemas/Action"}
-        node: {$ref: "#/components/schemas/Node"}
-        prevNode: {$ref: "#/components/schemas/Node"}
+        action: { $ref: "#/components/schemas/Action" }
+        node: { $ref: "#/components/schemas/Node" }
+        prevNode: { $ref: "#/components/schemas/Node" }
     KeyError:
       type: object
       required: [errorCode, message, index]
       properties:
-        errorCode: {type: integer, enum: [100, 101, 102, 104, 105, 107, 108, 110, 201, 202, 203, 205, 206, 207, 208, 209, 210, 211, 212, 300, 301, 401, 600]}
-        message: {type: string}
-        cause: {type: string}
-        index: {$ref: "#/components/schemas/Index"}
-        position: {type: integer, description: "The place of the condition or change that made a transaction fail, from 0."}
-        condition: {$ref: "#/components/schemas/Condition"}
-        change: {type: object, properties: {key: {type: string}}}
-        changed: {$ref: "#/components/schemas/LaterChange"}
+        errorCode:
+          {
+            type: integer,
+            enum:
+              [
+                100,
+                101,
+                102,
+                104,
+                105,
+                107,
+                108,
+                110,
+                201,
+                202,
+                203,
+                205,
+                206,
+                207,
+                208,
+                209,
+                210,
+                211,
+                212,
+                300,
+                301,
+                401,
+                600,
+              ],
+          }
+        message: { type: string }
+        cause: { type: string }
+        index: { $ref: "#/components/schemas/Index" }
+        position:
+          { type: integer, description: "The place of the condition or change that made a transaction fail, from 0." }
+        condition: { $ref: "#/components/schemas/Condition" }
+        change: { type: object, properties: { key: { type: string } } }
+        changed: { $ref: "#/components/schemas/LaterChange" }
     LaterChange:
       type: object
       description: What keeps a change from being reverted.
       required: [key]
       properties:
-        key: {type: string}
-        index: {$ref: "#/components/schemas/Index"}
-        author: {type: string}
-        time: {$ref: "#/components/schemas/Time"}
+        key: { type: string }
+        index: { $ref: "#/components/schemas/Index" }
+        author: { type: string }
+        time: { $ref: "#/components/schemas/Time" }
     Transaction:
       type: object
       required: [changes]
       properties:
-        conditions: {type: array, maxItems: 10000, items: {$ref: "#/components/schemas/Condition"}}
-        changes: {type: array, minItems: 1, maxItems: 10000, items: {$ref: "#/components/schemas/TransactionChange"}}
-        note: {type: string, maxLength: 1024}
+        conditions: { type: array, maxItems: 10000, items: { $ref: "#/components/schemas/Condition" } }
+        changes:
+          { type: array, minItems: 1, maxItems: 10000, items: { $ref: "#/components/schemas/TransactionChange" } }
+        note: { type: string, maxLength: 1024 }
     Condition:
       type: object
       description: It needs at least one field beside `key`.
       required: [key]
       properties:
-        key: {type: string}
-        prevExist: {type: boolean}
-        prevIndex: {type: integer, minimum: 1}
-        prevValue: {type: string}
-        unchangedSince: {type: integer, description: "The key exists, and nothing at it or below it has changed after this index."}
+        key: { type: string }
+        prevExist: { type: boolean }
+        prevIndex: { type: integer, minimum: 1 }
+        prevValue: { type: string }
+        unchangedSince:
+          { type: integer, description: "The key exists, and nothing at it or below it has changed after this index." }
     TransactionChange:
       oneOf:
-        - {$ref: "#/components/schemas/SetChange"}
-        - {$ref: "#/components/schemas/DeleteChange"}
+        - { $ref: "#/components/schemas/SetChange" }
+        - { $ref: "#/components/schemas/DeleteChange" }
     SetChange:
       type: object
       description: As a PUT. It needs `value`, except with `dir` or `refresh`.
       required: [action, key]
       properties:
-        action: {type: string, const: set}
-        key: {type: string}
-        value: {type: string}
-        dir: {type: boolean}
-        ttl: {type: integer, minimum: 0, maximum: 4000000000}
-        refresh: {type: boolean}
-        prevExist: {type: boolean}
-        prevIndex: {type: integer, minimum: 1}
-        prevValue: {type: string, minLength: 1}
+        action: { type: string, const: set }
+        key: { type: string }
+        value: { type: string }
+        dir: { type: boolean }
+        ttl: { type: integer, minimum: 0, maximum: 4000000000 }
+        refresh: { type: boolean }
+        prevExist: { type: boolean }
+        prevIndex: { type: integer, minimum: 1 }
+        prevValue: { type: string, minLength: 1 }
     DeleteChange:
       type: object
       description: As a DELETE.
       required: [action, key]
       properties:
-        action: {type: string, const: delete}
-        key: {type: string}
-        dir: {type: boolean}
-        recursive: {type: boolean}
-        prevIndex: {type: integer, minimum: 1}
-        prevValue: {type: string, minLength: 1}
+        action: { type: string, const: delete }
+        key: { type: string }
+        dir: { type: boolean }
+        recursive: { type: boolean }
+        prevIndex: { type: integer, minimum: 1 }
+        prevValue: { type: string, minLength: 1 }
     Committed:
       type: object
       required: [index, events]
       properties:
-        index: {$ref: "#/components/schemas/Index"}
-        events: {type: array, items: {$ref: "#/components/schemas/Event"}}
+        index: { $ref: "#/components/schemas/Index" }
+        events: { type: array, items: { $ref: "#/components/schemas/Event" } }
     Change:
       type: object
       description: An event with its time and author.
       required: [action, node]
       properties:
-        action: {$ref: "#/components/schemas/Action"}
-        node: {$ref: "#/components/schemas/Node"}
-        prevNode: {$ref: "#/components/schemas/Node"}
-        time: {$ref: "#/components/schemas/Time"}
-        author: {type: string, description: "A user, the name in a certificate, or an address."}
-        transaction: {$ref: "#/components/schemas/TransactionSpan"}
-        removed: {type: array, items: {$ref: "#/components/schemas/Node"}}
+        action: { $ref: "#/components/schemas/Action" }
+        node: { $ref: "#/components/schemas/Node" }
+        prevNode: { $ref: "#/components/schemas/Node" }
+        time: { $ref: "#/components/schemas/Time" }
+        author: { type: string, description: "A user, the name in a certificate, or an address." }
+        transaction: { $ref: "#/components/schemas/TransactionSpan" }
+        removed: { type: array, items: { $ref: "#/components/schemas/Node" } }
     TransactionSpan:
       type: object
       required: [firstIndex, lastIndex]
       properties:
-        firstIndex: {$ref: "#/components/schemas/Index"}
-        lastIndex: {$ref: "#/components/schemas/Index"}
-        note: {type: string, description: Only in the history.}
+        firstIndex: { $ref: "#/components/schemas/Index" }
+        lastIndex: { $ref: "#/components/schemas/Index" }
+        note: { type: string, description: Only in the history. }
     EventBatch:
       type: object
       required: [index, events]
       properties:
-        index: {type: integer, description: Every event up to here has been sent.}
-        events: {type: array, items: {$ref: "#/components/schemas/Change"}}
+        index: { type: integer, description: Every event up to here has been sent. }
+        events: { type: array, items: { $ref: "#/components/schemas/Change" } }
     HistoryPage:
       type: object
       required: [index, more, events]
       properties:
-        index: {$ref: "#/components/schemas/Index"}
-        more: {type: boolean, description: There are older events.}
-        events: {type: array, items: {$ref: "#/components/schemas/Change"}}
+        index: { $ref: "#/components/schemas/Index" }
+        more: { type: boolean, description: There are older events. }
+        events: { type: array, items: { $ref: "#/components/schemas/Change" } }
     Revert:
       type: object
       required: [index]
       properties:
-        index: {type: integer, minimum: 1, description: "The change, or any change of the transaction."}
-        note: {type: string, maxLength: 1024}
-        dryRun: {type: boolean}
+        index: { type: integer, minimum: 1, description: "The change, or any change of the transaction." }
+        note: { type: string, maxLength: 1024 }
+        dryRun: { type: boolean }
     RevertPlan:
       type: object
       required: [index, changes]
       properties:
-        index: {$ref: "#/components/schemas/Index"}
-        changes: {type: array, items: {$ref: "#/components/schemas/PlannedChange"}}
+        index: { $ref: "#/components/schemas/Index" }
+        changes: { type: array, items: { $ref: "#/components/schemas/PlannedChange" } }
     PlannedChange:
       type: object
       required: [action, key]
       properties:
-        action: {type: string, enum: [set, delete]}
-        key: {type: string}
-        value: {type: string}
-        dir: {type: boolean}
-        prevValue: {type: string, description: What the key holds now.}
+        action: { type: string, enum: [set, delete] }
+        key: { type: string }
+        value: { type: string }
+        dir: { type: boolean }
+        prevValue: { type: string, description: What the key holds now. }
     IndexChange:
       type: object
       description: Give one of the two.
       properties:
-        to: {type: integer, minimum: 0, maximum: 4503599627370496, description: Clears the history.}
-        skipTo: {type: integer, minimum: 0, maximum: 4503599627370496, description: Keeps the history.}
+        to: { type: integer, minimum: 0, maximum: 4503599627370496, description: Clears the history. }
+        skipTo: { type: integer, minimum: 0, maximum: 4503599627370496, description: Keeps the history. }
     NewIndex:
       type: object
       required: [index]
       properties:
-        index: {$ref: "#/components/schemas/Index"}
+        index: { $ref: "#/components/schemas/Index" }
     Member:
       type: object
       required: [id, name, peerURLs, clientURLs]
       properties:
-        id: {$ref: "#/components/schemas/Id"}
-        name: {type: string}
-        peerURLs: {$ref: "#/components/schemas/Names"}
-        clientURLs: {$ref: "#/components/schemas/Names"}
+        id: { $ref: "#/components/schemas/Id" }
+        name: { type: string }
+        peerURLs: { $ref: "#/components/schemas/Names" }
+        clientURLs: { $ref: "#/components/schemas/Names" }
     MemberList:
       type: object
       required: [members]
       properties:
-        members: {type: array, items: {$ref: "#/components/schemas/Member"}}
+        members: { type: array, items: { $ref: "#/components/schemas/Member" } }
     PeerUrls:
       type: object
       required: [peerURLs]
       properties:
-        peerURLs: {type: array, minItems: 1, maxItems: 64, items: {type: string, maxLength: 2048}}
+        peerURLs: { type: array, minItems: 1, maxItems: 64, items: { type: string, maxLength: 2048 } }
     LeaderTransfer:
       type: object
       properties:
-        from: {type: string, description: Only if the member with this id leads now.}
+        from: { type: string, description: Only if the member with this id leads now. }
     NewLeader:
       type: object
       required: [leader]
       properties:
-        leader: {$ref: "#/components/schemas/Id"}
+        leader: { $ref: "#/components/schemas/Id" }
     AuthState:
       type: object
       required: [enabled]
       properties:
-        enabled: {type: boolean}
+        enabled: { type: boolean }
     Permissions:
       type: object
       properties:
-        kv: {$ref: "#/components/schemas/KeyPermissions"}
+        kv: { $ref: "#/components/schemas/KeyPermissions" }
     KeyPermissions:
       type: object
       description: Keys. A `*` at the end makes a prefix.
       properties:
-        read: {type: [array, "null"], items: {type: string}}
-        write: {type: [array, "null"], items: {type: string}}
+        read: { type: [array, "null"], items: { type: string } }
+        write: { type: [array, "null"], items: { type: string } }
     Role:
       type: object
       required: [role]
       properties:
-        role: {type: string}
-        permissions: {$ref: "#/components/schemas/Permissions"}
-        grant: {$ref: "#/components/schemas/Permissions"}
-        revoke: {$ref: "#/components/schemas/Permissions"}
+        role: { type: string }
+        permissions: { $ref: "#/components/schemas/Permissions" }
+        grant: { $ref: "#/components/schemas/Permissions" }
+        revoke: { $ref: "#/components/schemas/Permissions" }
     RoleList:
       type: object
       required: [roles]
       properties:
-        roles: {type: [array, "null"], items: {$ref: "#/components/schemas/Role"}}
+        roles: { type: [array, "null"], items: { $ref: "#/components/schemas/Role" } }
     User:
       type: object
       required: [user]
       properties:
-        user: {type: string}
-        roles: {type: [array, "null"], items: {$ref: "#/components/schemas/Role"}}
+        user: { type: string }
+        roles: { type: [array, "null"], items: { $ref: "#/components/schemas/Role" } }
     UserList:
       type: object
       required: [users]
       properties:
-        users: {type: [array, "null"], items: {$ref: "#/components/schemas/User"}}
+        users: { type: [array, "null"], items: { $ref: "#/components/schemas/User" } }
     UserChange:
       type: object
       description: A new user needs `password`, and may have `roles`. Change a user with `password`, `grant` or `revoke`.
       required: [user]
       properties:
-        user: {type: string}
-        password: {type: string, format: password}
-        roles: {$ref: "#/components/schemas/Names"}
-        grant: {$ref: "#/components/schemas/Names"}
-        revoke: {$ref: "#/components/schemas/Names"}
+        user: { type: string }
+        password: { type: string, format: password }
+        roles: { $ref: "#/components/schemas/Names" }
+        grant: { $ref: "#/components/schemas/Names" }
+        revoke: { $ref: "#/components/schemas/Names" }
     ChangedUser:
       type: object
       required: [user, roles]
       properties:
-        user: {type: string}
-        roles: {type: [array, "null"], items: {type: string}}
+        user: { type: string }
+        roles: { type: [array, "null"], items: { type: string } }
     CurrentUser:
       type: object
       required: [enabled]
       properties:
-        enabled: {type: boolean, description: "Whether authentication is enabled. If not, the other fields are missing."}
-        user: {type: string}
-        roles: {type: array, items: {$ref: "#/components/schemas/Role"}}
+        enabled:
+          { type: boolean, description: "Whether authentication is enabled. If not, the other fields are missing." }
+        user: { type: string }
+        roles: { type: array, items: { $ref: "#/components/schemas/Role" } }
     Health:
       type: object
       required: [health]
       properties:
-        health: {type: string, enum: ["true", "false"]}
-        reason: {type: string, description: "`LOADING`, or `WARNING` or `ALARM` with a code."}
+        health: { type: string, enum: ["true", "false"] }
+        reason: { type: string, description: "`LOADING`, or `WARNING` or `ALARM` with a code." }
     Version:
       type: object
       required: [etcdserver, etcdcluster]
       properties:
-        etcdserver: {type: string}
-        etcdcluster: {type: string}
+        etcdserver: { type: string }
+        etcdcluster: { type: string }
     LogLevel:
       type: object
       required: [Level]
       properties:
-        Level: {type: string, enum: [CRITICAL, ERROR, WARNING, NOTICE, INFO, DEBUG, TRACE]}
+        Level: { type: string, enum: [CRITICAL, ERROR, WARNING, NOTICE, INFO, DEBUG, TRACE] }
     DebugVars:
       type: object
       required: [cmdline, memstats, raft.status]
       properties:
-        cmdline: {$ref: "#/components/schemas/Names"}
-        file_descriptor_limit: {type: integer}
-        memstats: {type: object, additionalProperties: {type: number}}
-        raft.status: {type: object}
+        cmdline: { $ref: "#/components/schemas/Names" }
+        file_descriptor_limit: { type: integer }
+        memstats: { type: object, additionalProperties: { type: number } }
+        raft.status: { type: object }
     SelfStats:
       type: object
       required: [name, id, state, startTime, leaderInfo, recvAppendRequestCnt, sendAppendRequestCnt]
       properties:
-        name: {type: string}
-        id: {$ref: "#/components/schemas/Id"}
-        state: {type: string, enum: [StateLeader, StateFollower, StateCandidate, StatePreCandidate]}
-        startTime: {$ref: "#/components/schemas/Time"}
-        leaderInfo: {$ref: "#/components/schemas/LeaderInfo"}
-        recvAppendRequestCnt: {type: integer}
-        recvPkgRate: {type: number}
-        recvBandwidthRate: {type: number}
-        sendAppendRequestCnt: {type: integer}
-        sendPkgRate: {type: number}
-        sendBandwidthRate: {type: number}
+        name: { type: string }
+        id: { $ref: "#/components/schemas/Id" }
+        state: { type: string, enum: [StateLeader, StateFollower, StateCandidate, StatePreCandidate] }
+        startTime: { $ref: "#/components/schemas/Time" }
+        leaderInfo: { $ref: "#/components/schemas/LeaderInfo" }
+        recvAppendRequestCnt: { type: integer }
+        recvPkgRate: { type: number }
+        recvBandwidthRate: { type: number }
+        sendAppendRequestCnt: { type: integer }
+        sendPkgRate: { type: number }
+        sendBandwidthRate: { type: number }
     LeaderInfo:
       type: object
       required: [leader, uptime, startTime]
       properties:
-        leader: {type: string, description: Its id. Empty without a leader.}
-        uptime: {type: string}
-        startTime: {$ref: "#/components/schemas/Time"}
+        leader: { type: string, description: Its id. Empty without a leader. }
+        uptime: { type: string }
+        startTime: { $ref: "#/components/schemas/Time" }
     LeaderStats:
       type: object
       required: [leader, followers]
       properties:
-        leader: {$ref: "#/components/schemas/Id"}
-        followers: {type: object, additionalProperties: {$ref: "#/components/schemas/FollowerStats"}}
+        leader: { $ref: "#/components/schemas/Id" }
+        followers: { type: object, additionalProperties: { $ref: "#/components/schemas/FollowerStats" } }
     FollowerStats:
       type: object
       required: [latency, counts]
       properties:
-        latency: {$ref: "#/components/schemas/Latency"}
-        counts: {type: object, properties: {fail: {type: integer}, success: {type: integer}}}
+        latency: { $ref: "#/components/schemas/Latency" }
+        counts: { type: object, properties: { fail: { type: integer }, success: { type: integer } } }
     Latency:
       type: object
       description: In milliseconds.
       properties:
-        current: {type: number}
-        average: {type: number}
-        standardDeviation: {type: number}
-        minimum: {type: number}
-        maximum: {type: number}
+        current: { type: number }
+        average: { type: number }
+        standardDeviation: { type: number }
+        minimum: { type: number }
+        maximum: { type: number }
     StoreStats:
       type: object
       properties:
-        getsSuccess: {type: integer}
-        getsFail: {type: integer}
-        setsSuccess: {type: integer}
-        setsFail: {type: integer}
-        deleteSuccess: {type: integer}
-        deleteFail: {type: integer}
-        updateSuccess: {type: integer}
-        updateFail: {type: integer}
-        createSuccess: {type: integer}
-        createFail: {type: integer}
-        compareAndSwapSuccess: {type: integer}
-        compareAndSwapFail: {type: integer}
-        compareAndDeleteSuccess: {type: integer}
-        compareAndDeleteFail: {type: integer}
-        expireCount: {type: integer}
-        watchers: {type: integer}
-    RaftRole: {type: string, enum: [leader, follower, candidate, preCandidate]}
+        getsSuccess: { type: integer }
+        getsFail: { type: integer }
+        setsSuccess: { type: integer }
+        setsFail: { type: integer }
+        deleteSuccess: { type: integer }
+        deleteFail: { type: integer }
+        updateSuccess: { type: integer }
+        updateFail: { type: integer }
+        createSuccess: { type: integer }
+        createFail: { type: integer }
+        compareAndSwapSuccess: { type: integer }
+        compareAndSwapFail: { type: integer }
+        compareAndDeleteSuccess: { type: integer }
+        compareAndDeleteFail: { type: integer }
+        expireCount: { type: integer }
+        watchers: { type: integer }
+    RaftRole: { type: string, enum: [leader, follower, candidate, preCandidate] }
     Alarm:
       type: object
       required: [code, text]
       properties:
-        code: {type: string}
-        text: {type: string}
-        isWarning: {type: boolean, description: The member still serves.}
+        code: { type: string }
+        text: { type: string }
+        isWarning: { type: boolean, description: The member still serves. }
     Status:
       type: object
       required: [version, member, clusterId, role, leader, learners, term, raftIndex, storeIndex, dataBytes, alarms]
       properties:
-        version: {type: string}
-        member: {type: object, properties: {id: {$ref: "#/components/schemas/Id"}, name: {type: string}}}
-        clusterId: {$ref: "#/components/schemas/Id"}
-        role: {$ref: "#/components/schemas/RaftRole"}
-        leader: {type: [string, "null"]}
-        learners: {type: array, items: {$ref: "#/components/schemas/Id"}}
-        term: {type: integer}
-        raftIndex: {type: integer}
-        storeIndex: {$ref: "#/components/schemas/Index"}
-        dataBytes: {type: [integer, "null"]}
-        alarms: {type: array, items: {$ref: "#/components/schemas/Alarm"}}
-        digest: {type: string}
+        version: { type: string }
+        member: { type: object, properties: { id: { $ref: "#/components/schemas/Id" }, name: { type: string } } }
+        clusterId: { $ref: "#/components/schemas/Id" }
+        role: { $ref: "#/components/schemas/RaftRole" }
+        leader: { type: [string, "null"] }
+        learners: { type: array, items: { $ref: "#/components/schemas/Id" } }
+        term: { type: integer }
+        raftIndex: { type: integer }
+        storeIndex: { $ref: "#/components/schemas/Index" }
+        dataBytes: { type: [integer, "null"] }
+        alarms: { type: array, items: { $ref: "#/components/schemas/Alarm" } }
+        digest: { type: string }
     LoadingStatus:
       type: object
       required: [version, member, role, loading]
       properties:
-        version: {type: string}
-        member: {type: object}
-        role: {type: string, const: loading}
-        loading: {type: object, properties: {phase: {type: string}, rows: {type: integer}, share: {type: number}}}
+        version: { type: string }
+        member: { type: object }
+        role: { type: string, const: loading }
+        loading:
+          { type: object, properties: { phase: { type: string }, rows: { type: integer }, share: { type: number } } }
     Cluster:
       type: object
       description: Points in time are milliseconds since 1970.
       required: [clusterId, asked, wallMs, leader, leaderSinceMs, heartbeatMs, electionMs, members]
       properties:
-        clusterId: {$ref: "#/components/schemas/Id"}
-        asked: {$ref: "#/components/schemas/Id"}
-        wallMs: {type: number}
-        leader: {type: [string, "null"]}
-        leaderSinceMs: {type: [number, "null"]}
-        heartbeatMs: {type: integer}
-        electionMs: {type: integer}
-        members: {type: array, items: {$ref: "#/components/schemas/ClusterMember"}}
+        clusterId: { $ref: "#/components/schemas/Id" }
+        asked: { $ref: "#/components/schemas/Id" }
+        wallMs: { type: number }
+        leader: { type: [string, "null"] }
+        leaderSinceMs: { type: [number, "null"] }
+        heartbeatMs: { type: integer }
+        electionMs: { type: integer }
+        members: { type: array, items: { $ref: "#/components/schemas/ClusterMember" } }
     ClusterMember:
       type: object
       description: The fields from `role` on are as of `heardMs`, and missing if it has never answered.
       required: [id, name, peerURLs, clientURLs, isLearner, answers, heardMs, behind]
       properties:
-        id: {$ref: "#/components/schemas/Id"}
-        name: {type: string}
-        peerURLs: {$ref: "#/components/schemas/Names"}
-        clientURLs: {$ref: "#/components/schemas/Names"}
-        isLearner: {type: boolean}
-        answers: {type: string, enum: [now, silent, older]}
-        heardMs: {type: [number, "null"]}
-        problem: {type: [string, "null"], description: Why it does not answer.}
-        behind: {type: [integer, "null"], description: Entries of the leader's log that it lacks.}
-        role: {$ref: "#/components/schemas/RaftRole"}
-        leader: {type: [string, "null"]}
-        leaderSinceMs: {type: number}
-        term: {type: integer}
-        raftIndex: {type: integer}
-        storeIndex: {type: integer}
-        lastIndex: {type: integer}
-        version: {type: string}
-        startMs: {type: number}
-        dataBytes: {type: [integer, "null"]}
-        diskBytes: {type: [integer, "null"]}
-        diskFreeBytes: {type: [integer, "null"]}
-        alarms: {type: array, items: {$ref: "#/components/schemas/Alarm"}}
-        now: {type: object, description: The latest sample of each metric., additionalProperties: {type: [number, "null"]}}
-        figures: {$ref: "#/components/schemas/Samples"}
+        id: { $ref: "#/components/schemas/Id" }
+        name: { type: string }
+        peerURLs: { $ref: "#/components/schemas/Names" }
+        clientURLs: { $ref: "#/components/schemas/Names" }
+        isLearner: { type: boolean }
+        answers: { type: string, enum: [now, silent, older] }
+        heardMs: { type: [number, "null"] }
+        problem: { type: [string, "null"], description: Why it does not answer. }
+        behind: { type: [integer, "null"], description: Entries of the leader's log that it lacks. }
+        role: { $ref: "#/components/schemas/RaftRole" }
+        leader: { type: [string, "null"] }
+        leaderSinceMs: { type: number }
+        term: { type: integer }
+        raftIndex: { type: integer }
+        storeIndex: { type: integer }
+        lastIndex: { type: integer }
+        version: { type: string }
+        startMs: { type: number }
+        dataBytes: { type: [integer, "null"] }
+        diskBytes: { type: [integer, "null"] }
+        diskFreeBytes: { type: [integer, "null"] }
+        alarms: { type: array, items: { $ref: "#/components/schemas/Alarm" } }
+        now:
+          {
+            type: object,
+            description: The latest sample of each metric.,
+            additionalProperties: { type: [number, "null"] },
+          }
+        figures: { $ref: "#/components/schemas/Samples" }
     Samples:
       type: object
       required: [fromMs, everyMs, values]
       properties:
-        fromMs: {type: number}
-        everyMs: {type: number}
-        values: {type: object, additionalProperties: {type: array, items: {type: [number, "null"]}}}
+        fromMs: { type: number }
+        everyMs: { type: number }
+        values: { type: object, additionalProperties: { type: array, items: { type: [number, "null"] } } }
     ConsulNode:
       type: object
       required: [Node, Address, Datacenter]
       properties:
-        ID: {type: string}
-        Node: {type: string}
-        Address: {type: string}
-        Datacenter: {type: string}
-        TaggedAddresses: {$ref: "#/components/schemas/Labels"}
-        Meta: {$ref: "#/components/schemas/Labels"}
-        CreateIndex: {$ref: "#/components/schemas/Index"}
-        ModifyIndex: {$ref: "#/components/schemas/Index"}
+        ID: { type: string }
+        Node: { type: string }
+        Address: { type: string }
+        Datacenter: { type: string }
+        TaggedAddresses: { $ref: "#/components/schemas/Labels" }
+        Meta: { $ref: "#/components/schemas/Labels" }
+        CreateIndex: { $ref: "#/components/schemas/Index" }
+        ModifyIndex: { $ref: "#/components/schemas/Index" }
     ConsulWeights:
       type: object
       required: [Passing, Warning]
       properties:
-        Passing: {type: integer}
-        Warning: {type: integer}
+        Passing: { type: integer }
+        Warning: { type: integer }
     ConsulService:
       type: object
       required: [ID, Service, Tags, Address, Meta, Port, Weights]
       properties:
-        ID: {type: string}
-        Service: {type: string}
-        Tags: {$ref: "#/components/schemas/Names"}
-        Address: {type: string}
-        TaggedAddresses: {type: object}
-        Meta: {$ref: "#/components/schemas/Labels"}
-        Port: {type: integer}
-        Weights: {$ref: "#/components/schemas/ConsulWeights"}
-        EnableTagOverride: {type: boolean}
-        Proxy: {type: object}
-        Connect: {type: object}
-        CreateIndex: {$ref: "#/components/schemas/Index"}
-        ModifyIndex: {$ref: "#/components/schemas/Index"}
+        ID: { type: string }
+        Service: { type: string }
+        Tags: { $ref: "#/components/schemas/Names" }
+        Address: { type: string }
+        TaggedAddresses: { type: object }
+        Meta: { $ref: "#/components/schemas/Labels" }
+        Port: { type: integer }
+        Weights: { $ref: "#/components/schemas/ConsulWeights" }
+        EnableTagOverride: { type: boolean }
+        Proxy: { type: object }
+        Connect: { type: object }
+        CreateIndex: { $ref: "#/components/schemas/Index" }
+        ModifyIndex: { $ref: "#/components/schemas/Index" }
     ConsulCheck:
       type: object
       required: [Node, CheckID, Name, Status, ServiceID, ServiceName]
       properties:
-        Node: {type: string}
-        CheckID: {type: string}
-        Name: {type: string}
-        Status: {type: string, enum: [passing, warning, critical]}
-        Notes: {type: string}
-        Output: {type: string}
-        ServiceID: {type: string}
-        ServiceName: {type: string}
-        ServiceTags: {$ref: "#/components/schemas/Names"}
-        Type: {type: string, enum: [ttl, maintenance]}
-        Definition: {type: object}
-        CreateIndex: {$ref: "#/components/schemas/Index"}
-        ModifyIndex: {$ref: "#/components/schemas/Index"}
+        Node: { type: string }
+        CheckID: { type: string }
+        Name: { type: string }
+        Status: { type: string, enum: [passing, warning, critical] }
+        Notes: { type: string }
+        Output: { type: string }
+        ServiceID: { type: string }
+        ServiceName: { type: string }
+        ServiceTags: { $ref: "#/components/schemas/Names" }
+        Type: { type: string, enum: [ttl, maintenance] }
+        Definition: { type: object }
+        CreateIndex: { $ref: "#/components/schemas/Index" }
+        ModifyIndex: { $ref: "#/components/schemas/Index" }
     ConsulHealthEntry:
       type: object
       required: [Node, Service, Checks]
       properties:
-        Node: {$ref: "#/components/schemas/ConsulNode"}
-        Service: {$ref: "#/components/schemas/ConsulService"}
-        Checks: {type: array, items: {$ref: "#/components/schemas/ConsulCheck"}}
+        Node: { $ref: "#/components/schemas/ConsulNode" }
+        Service: { $ref: "#/components/schemas/ConsulService" }
+        Checks: { type: array, items: { $ref: "#/components/schemas/ConsulCheck" } }
     ConsulCatalogEntry:
       type: object
       required: [Node, Address, Datacenter, ServiceID, ServiceName, ServiceTags, ServiceAddress, ServicePort]
       properties:
-        ID: {type: string}
-        Node: {type: string}
-        Address: {type: string}
-        Datacenter: {type: string}
-        TaggedAddresses: {$ref: "#/components/schemas/Labels"}
-        NodeMeta: {$ref: "#/components/schemas/Labels"}
-        ServiceKind: {type: string}
-        ServiceID: {type: string}
-        ServiceName: {type: string}
-        ServiceTags: {$ref: "#/components/schemas/Names"}
-        ServiceAddress: {type: string}
-        ServiceTaggedAddresses: {type: object}
-        ServiceWeights: {$ref: "#/components/schemas/ConsulWeights"}
-        ServiceMeta: {$ref: "#/components/schemas/Labels"}
-        ServicePort: {type: integer}
-        ServiceEnableTagOverride: {type: boolean}
-        ServiceProxy: {type: object}
-        ServiceConnect: {type: object}
-        CreateIndex: {$ref: "#/components/schemas/Index"}
-        ModifyIndex: {$ref: "#/components/schemas/Index"}
+        ID: { type: string }
+        Node: { type: string }
+        Address: { type: string }
+        Datacenter: { type: string }
+        TaggedAddresses: { $ref: "#/components/schemas/Labels" }
+        NodeMeta: { $ref: "#/components/schemas/Labels" }
+        ServiceKind: { type: string }
+        ServiceID: { type: string }
+        ServiceName: { type: string }
+        ServiceTags: { $ref: "#/components/schemas/Names" }
+        ServiceAddress: { type: string }
+        ServiceTaggedAddresses: { type: object }
+        ServiceWeights: { $ref: "#/components/schemas/ConsulWeights" }
+        ServiceMeta: { $ref: "#/components/schemas/Labels" }
+        ServicePort: { type: integer }
+        ServiceEnableTagOverride: { type: boolean }
+        ServiceProxy: { type: object }
+        ServiceConnect: { type: object }
+        CreateIndex: { $ref: "#/components/schemas/Index" }
+        ModifyIndex: { $ref: "#/components/schemas/Index" }
     ConsulAgent:
       type: object
       required: [Config, Member, Meta]
       properties:
-        Config: {$ref: "#/components/schemas/ConsulAgentConfig"}
-        Member: {$ref: "#/components/schemas/ConsulAgentMember"}
-        Meta: {$ref: "#/components/schemas/Labels"}
+        Config: { $ref: "#/components/schemas/ConsulAgentConfig" }
+        Member: { $ref: "#/components/schemas/ConsulAgentMember" }
+        Meta: { $ref: "#/components/schemas/Labels" }
     ConsulAgentConfig:
       type: object
       required: [Datacenter, NodeName, NodeID, Version]
       properties:
-        Datacenter: {type: string}
-        NodeName: {type: string}
-        NodeID: {type: string}
-        Revision: {type: string}
-        Version: {type: string}
-        Server: {type: boolean}
+        Datacenter: { type: string }
+        NodeName: { type: string }
+        NodeID: { type: string }
+        Revision: { type: string }
+        Version: { type: string }
+        Server: { type: boolean }
     ConsulAgentMember:
       type: object
       required: [Name, Addr, Port]
       properties:
-        Name: {type: string}
-        Addr: {type: string}
-        Port: {type: integer}
-        Status: {type: integer}
-        Tags: {$ref: "#/components/schemas/Labels"}
+        Name: { type: string }
+        Addr: { type: string }
+        Port: { type: integer }
+        Status: { type: integer }
+        Tags: { $ref: "#/components/schemas/Labels" }
     AdminConfig:
       type: object
       required: [activeSize, removeDelay, syncInterval]
       properties:
-        activeSize: {type: integer}
-        removeDelay: {type: integer}
-        syncInterval: {type: integer}
+        activeSize: { type: integer }
+        removeDelay: { type: integer }
+        syncInterval: { type: integer }
     Machine:
       type: object
       required: [name, state, clientURL, peerURL]
       properties:
-        name: {type: string}
-        state: {type: string, enum: [leader, follower]}
-        clientURL: {type: string}
-        peerURL: {type: string}
+        name: { type: string }
+        state: { type: string, enum: [leader, follower] }
+        clientURL: { type: string }
+        peerURL: { type: string }
