@@ -16,34 +16,34 @@ const PEER_CLIENT = '\0peer-client'
 const UNUSED_BY_ROUTES = ['@fastify/ajv-compiler', '@fastify/fast-json-stringify-compiler', 'light-my-request']
 const LEFT_OUT = '\0left-out:'
 const BUILTIN = '\0builtin:'
-const FOR_OLD_NODE = join(root, 'bin', 'runtime')
 
 /**
  * Modules of Node.js, but not by `import`: that looks at all that a module has, and so loads what few programs need.
  *
- * @type {import('rolldown').Plugin}
+ * @param {boolean} forOldNode Whether the bundle must load on a Node.js that has only `import` for them.
+ * @returns {import('rolldown').Plugin}
  */
-const builtins = {
+const builtins = (forOldNode) => ({
   name: 'builtins',
-  resolveId(id, importer, { kind }) {
+  resolveId(id, _, { kind }) {
     const name = id.replace(/^node:/, '')
     if (kind !== 'import-statement' || !builtinModules.includes(name)) return null
-    if (importer?.startsWith(FOR_OLD_NODE)) return null
     return { id: `${BUILTIN}node:${name}`, moduleSideEffects: false }
   },
   async load(id) {
     if (!id.startsWith(BUILTIN)) return null
     const name = id.slice(BUILTIN.length)
     const names = Object.keys(await import(name)).filter((key) => key !== 'default' && key !== 'module.exports')
-    // An old Node.js lacks that function, and has to get as far as bin/runtime/.
-    const found = `globalThis.process.getBuiltinModule?.('${name}') ?? {}`
+    const found = forOldNode
+      ? `globalThis.process.getBuiltinModule?.('${name}') ?? (await import('${name}'))`
+      : `globalThis.process.getBuiltinModule('${name}')`
     return [
       `const all = ${name === 'node:process' ? 'globalThis.process' : found}`,
       'export default all',
       ...names.map((key, n) => `const part${n} = all.${key}; export { part${n} as ${key} }`),
     ].join('\n')
   },
-}
+})
 
 /**
  * Gives the peer transport undici's `Client` alone. The package's index also loads fetch, WebSocket, caches and mocks.
@@ -127,7 +127,8 @@ async function bundle(input, output) {
     input,
     platform: 'node',
     external: NATIVE,
-    plugins: [builtins, peerClient, levelBinding, leanFastify, fromBundle],
+    // The modules are the two commands, which have to get as far as bin/runtime/.
+    plugins: [builtins(output.format !== 'cjs'), peerClient, levelBinding, leanFastify, fromBundle],
     // Else every part of a module of Node.js would be looked at after all.
     treeshake: { propertyReadSideEffects: false },
   })

@@ -20,8 +20,7 @@ export function toolCacheFolder(): string | undefined {
 export function userCacheFolder(): string | undefined {
   const { XDG_CACHE_HOME, HOME } = process.env
   const caches = XDG_CACHE_HOME || (HOME && join(HOME, '.cache'))
-  // Not with `join`, which the bundle does not give to a Node.js before 20.16.
-  return caches ? `${caches}/muster` : undefined
+  return caches ? join(caches, 'muster') : undefined
 }
 
 /** A server's user often has no home, or has its data directory for one. So this is a private folder among the temporary files. */
