@@ -1,8 +1,8 @@
 # Two stages: the first compiles, the second holds what runs and nothing else. `npm run image` makes the same image without Docker.
 #
-# Behind a registry or an authority of your own, hand them to the build as secrets, which stay out of the image:
+# With a private registry or CA, pass their files to the build as secrets, which stay out of the image:
 #   docker build --secret id=npmrc,src=$HOME/.npmrc --secret id=ca,src=/etc/ssl/certs/ca-certificates.crt .
-# The npmrc finds the authorities at /run/secrets/ca.
+# The npmrc finds the CA certificates at /run/secrets/ca.
 
 FROM node:26-bookworm-slim AS build
 WORKDIR /build

@@ -1,4 +1,4 @@
-# Three members, two instances of a service that announce themselves, and an ambassador in front of them.
+# Three members, two instances of a service that register themselves, and an ambassador in front of them.
 # The image is that of this repository: docker build --tag muster ../..
 
 # What keeps every container in bounds, as Docker's CIS benchmark has it: docs/containers.md.
@@ -30,7 +30,7 @@ x-client: &client
   image: muster
   environment:
     MUSTER_ENDPOINTS: http://m1:2379,http://m2:2379,http://m3:2379
-  # Where `muster agent drain` reaches what announces a service.
+  # Where `muster agent drain` reaches what registers a service.
   tmpfs: [/tmp]
   depends_on: { m1: { condition: service_healthy } }
 
@@ -57,7 +57,7 @@ services:
       MUSTER_ADVERTISE_CLIENT_URLS: http://m3:2379
       MUSTER_INITIAL_ADVERTISE_PEER_URLS: http://m3:2380
 
-  # The program knows nothing of muster: `muster register` starts it, checks it, and announces it for as long as it answers.
+  # The program knows nothing of muster: `muster register` starts it, checks it, and registers it for as long as it answers.
   web:
     <<: *client
     entrypoint: [muster, register, web, --port, "8080", --check, /, --check-interval, 1s, --, node, /web.mjs, "8080"]

@@ -30,7 +30,7 @@ x-client: &client
   image: muster
   environment:
     MUSTER_ENDPOINTS: http://m1:2379,http://m2:2379,http://m3:2379
-  # Where `muster agent drain` reaches what announces a service.
+  # Where `muster agent drain` reaches what registers a service.
   tmpfs: [/tmp]
   depends_on: { m1: { condition: service_healthy } }
 

@@ -1,5 +1,5 @@
 /**
- * A service that announces itself while it runs.
+ * A service that registers itself while it runs.
  *
  * It uses any free port, because callers learn the port from the store. On SIGTERM it first removes itself from the store. For a moment
  * it still answers callers that have not noticed yet, and then it stops.
@@ -20,7 +20,7 @@ const registered = await client.register({
   tags: ['example'],
   check: '/',
 })
-console.log(`process ${process.pid} is announced`)
+console.log(`process ${process.pid} is registered`)
 
 process.once('SIGTERM', async () => {
   await registered.close()

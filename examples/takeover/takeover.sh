@@ -30,7 +30,7 @@ watcher() {
   done
 }
 
-# Keeps a service announced. Without it the key is gone after five seconds.
+# Keeps a service registered. Without it the key is gone after five seconds.
 announcer() {
   curl -sf -o /dev/null -X PUT "$keys/services/web" -d value=10.0.0.7:80 -d ttl=5
   while sleep 1; do

@@ -76,7 +76,7 @@ test('save, every hour, a directory that was deleted, and a cluster that is lost
     const mine = words
       .replaceAll('m1', `m${at}`)
       .replaceAll('10.0.0.1', `10.0.0.${at}`)
-      .replaceAll('/var/lib/muster', join(folder, `data${at}`))
+      .replaceAll('/var/lib/musterd', join(folder, `data${at}`))
     return list === undefined ? mine : `${mine}--initial-cluster ${list}`
   }
   for (const at of [1, 2, 3]) await run(await places.map(own(restore, at)))

@@ -117,7 +117,7 @@ function explain(objection: Objection, other: string): string {
       return (
         `member ${other} holds the data of another cluster, which was founded with the same flags. That happens when most members start ` +
         'on empty disks. Each side keeps its data and refuses the other. Save both with muster snapshot save --local, then see ' +
-        '"When a cluster was founded twice" in docs/members.md'
+        '"When a cluster was bootstrapped twice" in docs/members.md'
       )
     case 'theirDisk':
       return (
