@@ -1,5 +1,5 @@
 /**
- * What processes cost, as the kernel counts it: processor time from /proc/PID/stat, resident memory from /proc/PID/statm,
+ * What processes cost, as the kernel counts it: CPU time from /proc/PID/stat, resident memory from /proc/PID/statm,
  * writes from /proc/PID/io. Linux only, like the numbers that the benchmark is compared with.
  */
 import { readFileSync } from 'node:fs'
@@ -8,7 +8,7 @@ import { readFileSync } from 'node:fs'
 const TICKS_PER_SECOND = 100
 const PAGE_BYTES = 4096
 
-/** Processor time of all given processes with all their threads, user and system, in microseconds. */
+/** CPU time of all given processes with all their threads, user and system, in microseconds. */
 export function cpuMicros(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + ticksOf(pid), 0) * (1e6 / TICKS_PER_SECOND)
 }

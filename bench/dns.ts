@@ -1,8 +1,8 @@
 /**
- * `node bench/dns.ts [seconds]`: how many questions `muster dns` answers, and what one costs. The bound: 50 us of processor time, which is 20,000 a
+ * `node bench/dns.ts [seconds]`: how many questions `muster dns` answers, and what one costs. The bound: 50 us of CPU time, which is 20,000 a
  * second on one core.
  *
- * Prints for each kind of question answers a second, and processor time of the server for each, all threads; and the same for a program that
+ * Prints for each kind of question answers a second, and CPU time of the server for each, all threads; and the same for a program that
  * sends every packet back as it came, which is what Node.js and the kernel take of it. The questions come from this process, over loopback, 100
  * under way at a time.
  */

@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto'
 import { Agent, type Dispatcher, request } from 'undici'
 
-/** Longer than etcd's own 7 s, so that its answer is seen and not our impatience. Milliseconds. */
+/** Longer than etcd's own 7 s, so that its answer is seen and not our timeout. Milliseconds. */
 export const REQUEST_MS_MAX = 10_000
 
 const agent = new Agent({ headersTimeout: REQUEST_MS_MAX, bodyTimeout: REQUEST_MS_MAX, connectTimeout: REQUEST_MS_MAX })

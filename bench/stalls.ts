@@ -3,7 +3,7 @@
  *
  * 64 connections write small values: to an empty store, to one with a million keys, beside somebody who lists everything, and while a
  * follower that was away gets a snapshot. One more phase is the benchmark's row of watchers. The loop is looked at every millisecond from
- * within. A stall is measured by the clock, and by the processor time of its thread, which leaves out the time in which other processes had
+ * within. A stall is measured by the clock, and by the CPU time of its thread, which leaves out the time in which other processes had
  * the cores.
  */
 import process from 'node:process'
@@ -113,7 +113,7 @@ async function report(name: string, load: string): Promise<void> {
     const sorted = stalls.map((stall) => stall[column] ?? 0).sort((a, b) => a - b)
     return `${sorted.at(-1)?.toFixed(1)} ms (99 % under ${sorted[Math.floor(sorted.length * 0.99)]?.toFixed(1)})`
   })
-  process.stdout.write(`${name}: longest stall ${byClock}, of processor time ${byWork}; ${load}\n`)
+  process.stdout.write(`${name}: longest stall ${byClock}, of CPU time ${byWork}; ${load}\n`)
 }
 
 async function evaluate(expression: string): Promise<unknown> {

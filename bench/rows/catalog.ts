@@ -1,7 +1,7 @@
 /**
  * How soon a blocking query of Consul's API is answered, with 100,000 instances in 1,000 services and 1,000 queries waiting at a follower.
  *
- * The time runs from sending a write to the leader until the answer has arrived whole. First each query waits for a service of its own, and
+ * The time runs from sending a write to the leader until the answer has arrived completely. First each query waits for a service of its own, and
  * one is woken. Then all wait for the same service of 100 instances, and the time runs until the last one has its answer.
  */
 import { setTimeout as sleep } from 'node:timers/promises'

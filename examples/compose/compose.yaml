@@ -1,7 +1,7 @@
 # Three members, two instances of a service that register themselves, and an ambassador in front of them.
 # The image is that of this repository: docker build --tag muster ../..
 
-# What keeps every container in bounds, as Docker's CIS benchmark has it: docs/containers.md.
+# Hardening of every container, after Docker's CIS benchmark: docs/containers.md.
 x-bounds: &bounds
   restart: on-failure:5
   read_only: true
@@ -71,7 +71,7 @@ services:
   ambassador:
     <<: *client
     entrypoint: [muster, ambassador, "web=0.0.0.0:8080", --status-addr, "0.0.0.0:9130"]
-    # Well when it has somebody to send connections to.
+    # Healthy while it has an instance to connect to.
     healthcheck:
       test: [CMD, node, -e, "fetch('http://127.0.0.1:9130/health').then(({ ok }) => process.exit(ok ? 0 : 1))"]
       interval: 10s

@@ -105,7 +105,7 @@ spec:
             failureThreshold: 2
           resources:
             requests: { cpu: 250m, memory: 256Mi }
-            # None for CPU: a member that is held back misses its heartbeats.
+            # None for CPU: a throttled member misses its heartbeats.
             limits: { memory: 1Gi }
           securityContext:
             allowPrivilegeEscalation: false

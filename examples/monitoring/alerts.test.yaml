@@ -85,7 +85,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: muster, severity: critical }
             exp_annotations:
-              summary: Only 2 members are at work; if one more is lost, nothing can be written
+              summary: Only 2 members are healthy; if one more is lost, nothing can be written
               runbook: docs/monitoring.md#musternomargin
 
   - name: four of five members are at work
@@ -227,7 +227,7 @@ tests:
         exp_alerts:
           - exp_labels: { instance: m1, job: muster, severity: warning }
             exp_annotations:
-              summary: The disk of m1 takes 486.4ms for one write in a hundred
+              summary: The disk of m1 takes 486.4ms to fsync (p99)
               runbook: docs/monitoring.md#musterdiskslow
 
   - name: one write in a thousand takes half a second
@@ -259,7 +259,7 @@ tests:
         exp_alerts:
           - exp_labels: { instance: m1, job: muster, severity: critical }
             exp_annotations:
-              summary: The disk of m1 has 1GiB left; without room the member stops
+              summary: The disk of m1 has 1GiB left; the member stops when it is full
               runbook: docs/monitoring.md#musterdiskfull
 
   - name: little is left of a huge disk, which is much
@@ -287,7 +287,7 @@ tests:
         exp_alerts:
           - exp_labels: { instance: m1, job: muster, severity: warning }
             exp_annotations:
-              summary: The disk of m1 is full within a day if it goes on like this
+              summary: The disk of m1 will be full within a day at this rate
               runbook: docs/monitoring.md#musterdiskfilling
 
   - name: a disk gets full within weeks
@@ -361,7 +361,7 @@ tests:
         exp_alerts:
           - exp_labels: { instance: m1, side: peer, job: muster, severity: warning }
             exp_annotations:
-              summary: The peer certificate of m1 is good until 1970-01-08 00:00:00 +0000 UTC
+              summary: The peer certificate of m1 expires at 1970-01-08 00:00:00 +0000 UTC
               runbook: docs/monitoring.md#mustercertificateexpires
 
   - name: a certificate is good for a month
@@ -502,7 +502,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: muster, instance: m1, code: MUSTER_NO_SPACE, severity: critical }
             exp_annotations:
-              summary: Too few members have room, so writes that need some are refused
+              summary: Too few members have free space, so writes that need more are refused
               runbook: docs/monitoring.md#musternospace
       - eval_time: 5m
         alertname: MusterClockDiffers
@@ -512,7 +512,7 @@ tests:
         exp_alerts:
           - exp_labels: { job: muster, instance: m2, code: MUSTER_CLOCK_DIFFERS, severity: warning }
             exp_annotations:
-              summary: The clock of m2 is not that of most members
+              summary: The clock of m2 differs from that of most members
               runbook: docs/monitoring.md#musterclockdiffers
 
   - name: services are down that are not listed

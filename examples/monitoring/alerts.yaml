@@ -25,7 +25,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: Only {{ $value }} members are at work; if one more is lost, nothing can be written
+          summary: Only {{ $value }} members are healthy; if one more is lost, nothing can be written
           runbook: docs/monitoring.md#musternomargin
 
       - alert: MusterMemberDown
@@ -64,7 +64,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} for one write in a hundred
+          summary: The disk of {{ $labels.instance }} takes {{ $value | humanizeDuration }} to fsync (p99)
           runbook: docs/monitoring.md#musterdiskslow
 
       - alert: MusterDiskFull
@@ -75,7 +75,7 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left; without room the member stops
+          summary: The disk of {{ $labels.instance }} has {{ $value | humanize1024 }}B left; the member stops when it is full
           runbook: docs/monitoring.md#musterdiskfull
 
       - alert: MusterDiskFilling
@@ -86,7 +86,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: The disk of {{ $labels.instance }} is full within a day if it goes on like this
+          summary: The disk of {{ $labels.instance }} will be full within a day at this rate
           runbook: docs/monitoring.md#musterdiskfilling
 
       - alert: MusterMemoryLow
@@ -100,7 +100,7 @@ groups:
         expr: muster_alarm{job="muster", code="MUSTER_NO_SPACE"} > 0
         labels: { severity: critical }
         annotations:
-          summary: Too few members have room, so writes that need some are refused
+          summary: Too few members have free space, so writes that need more are refused
           runbook: docs/monitoring.md#musternospace
 
       - alert: MusterClockDiffers
@@ -108,7 +108,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The clock of {{ $labels.instance }} is not that of most members
+          summary: The clock of {{ $labels.instance }} differs from that of most members
           runbook: docs/monitoring.md#musterclockdiffers
 
       - alert: MusterDataDamaged
@@ -130,7 +130,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: The {{ $labels.side }} certificate of {{ $labels.instance }} is good until {{ $value | humanizeTimestamp }}
+          summary: The {{ $labels.side }} certificate of {{ $labels.instance }} expires at {{ $value | humanizeTimestamp }}
           runbook: docs/monitoring.md#mustercertificateexpires
 
       # What was not watched for 26 hours is too new to tell.
@@ -145,7 +145,7 @@ groups:
           summary: No snapshot of the cluster has been saved for more than a day
           runbook: docs/monitoring.md#musternobackup
 
-      # One that had no instance all day is taken for one that was given up.
+      # One that had no instance all day counts as retired.
       - alert: MusterServiceDown
         expr: |
           max by (job, service) (

@@ -1,4 +1,4 @@
-# The containers' own figures, for the dashboard "Containers": docker compose --file compose.yaml --file cadvisor.yaml up --detach
+# Container metrics, for the dashboard "Containers": docker compose --file compose.yaml --file cadvisor.yaml up --detach
 #
 # cAdvisor reads what all containers of this machine use, and has to be root there for that. So it breaks most points of Docker's CIS
 # benchmark, which everything in compose.yaml keeps. Leave it out if you may not run it.

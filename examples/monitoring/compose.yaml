@@ -1,6 +1,6 @@
 # Three members, a service, daily backups, and Prometheus with Grafana to watch them: docker compose up --build --detach
 
-# What keeps every container in bounds, as Docker's CIS benchmark has it: docs/containers.md.
+# Hardening of every container, after Docker's CIS benchmark: docs/containers.md.
 x-bounds: &bounds
   restart: on-failure:5
   read_only: true
@@ -71,11 +71,11 @@ services:
       timeout: 5s
     volumes: ["../web.mjs:/web.mjs:ro"]
 
-  # Everything, once a day. In earnest keep it on another machine.
+  # Everything, once a day. In production, keep it on another machine.
   backup:
     <<: *client
     entrypoint: [muster, snapshot, save, /data, --every, 24h, --keep, "30"]
-    # Well when there is one. The alert MusterNoBackup tells when it is too old.
+    # Healthy once there is a snapshot. The alert MusterNoBackup tells when it is too old.
     healthcheck:
       test: [CMD-SHELL, "ls /data/*.snap"]
       interval: 60s

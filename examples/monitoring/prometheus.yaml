@@ -1,4 +1,4 @@
-# What Prometheus asks, and how often.
+# What Prometheus scrapes, and how often.
 
 global:
   scrape_interval: 15s

@@ -51,5 +51,5 @@ export function change(status: 200 | 201, puts: readonly AuthPut[], shown: Chang
 
 /** The refusal of one record too many. */
 export function refuseAnother(what: 'users' | 'roles'): Refused {
-  return refuse(403, `auth: There are as many ${what} as there may be`)
+  return refuse(403, `auth: The maximum number of ${what} is reached`)
 }

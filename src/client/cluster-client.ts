@@ -84,7 +84,7 @@ export class ClusterClient extends Keys {
   }
 
   /**
-   * Writes all keys into a stream, as the JSON of a recursive listing: of muster with all that is hidden (with users on: for root
+   * Writes all keys into a stream, as the JSON of a recursive listing: of muster with all that is hidden (with authentication enabled: for root
    * only), of etcd what it lists. The stream is ended. @throws ClientError; what the stream throws.
    */
   snapshot(into: Writable, options: CallOptions = {}): Promise<Exported> {
@@ -93,7 +93,7 @@ export class ClusterClient extends Keys {
 
   /**
    * Opens everything that a muster holds at one index, as the file that `muster snapshot restore` takes: keys, hidden ones too, users,
-   * roles. With users on: for root only. @throws ApiError 404 on etcd; ClientError.
+   * roles. With authentication enabled: for root only. @throws ApiError 404 on etcd; ClientError.
    */
   openBackup(options: BackupOptions = {}): Promise<OpenBackup> {
     return openBackup(this.#http, options)
@@ -109,7 +109,7 @@ export class ClusterClient extends Keys {
     target: string,
     options: RequestOptions = {},
   ): Promise<RawAnswer> {
-    if (!target.startsWith('/')) throw new RangeError(`"${target}" is no path: expected a slash at its beginning`)
+    if (!target.startsWith('/')) throw new RangeError(`"${target}" is not a path: expected a leading slash`)
     const { body, ...call } = options
     const anyStatus = call.endpoint !== undefined
     const ask = { ...call, ...encodeJson(body), method, target, anyStatus }
@@ -119,7 +119,7 @@ export class ClusterClient extends Keys {
 
   /**
    * Takes the store index on, as the end of a move needs it: what is created in order then sorts behind what was copied. Watches
-   * from before are told that the past is gone, unless `keepsHistory`. Needs root where users are on; may be sent twice.
+   * from before are told that the past is gone, unless `keepsHistory`. Needs root where authentication is enabled; may be sent twice.
    * @param to the least that it shall be. @returns where it stands. @throws ApiError 404 on etcd; ClientError.
    */
   async advanceIndex(to: number, options: CallOptions & { readonly keepsHistory?: boolean } = {}): Promise<number> {

@@ -23,7 +23,7 @@ export function jsonCodec<T = unknown>(schema?: (value: unknown) => T): Codec<T>
   return {
     encode: (value) => {
       const text = JSON.stringify(value) as string | undefined
-      if (text === undefined) throw new TypeError('a value that JSON has no form for')
+      if (text === undefined) throw new TypeError('a value that JSON cannot represent')
       return text
     },
     decode: (text) => {

@@ -39,7 +39,7 @@ export class EndpointSync {
     try {
       await this.now({})
     } catch (error) {
-      this.#http.settings.logger?.debug({ err: error }, 'the members could not be asked for')
+      this.#http.settings.logger?.debug({ err: error }, 'the list of members could not be fetched')
     } finally {
       this.#isAsking = false
     }

@@ -64,7 +64,7 @@ export class Endpoints {
   }
 
   /**
-   * The one to ask. Of those that this call has not tried: the one in use, else one that is well, else the one whose failure
+   * The one to ask. Of those that this call has not tried: the one in use, else one that is healthy, else the one whose failure
    * is longest ago. When it has tried them all, likewise.
    * @param tried what this call has asked in vain.
    */
@@ -87,7 +87,7 @@ export class Endpoints {
     return best.url
   }
 
-  /** That one answered: it is well, and asked from now on, unless a caller wanted this one and no other. */
+  /** That one answered: it is healthy, and asked from now on, unless a caller wanted this one and no other. */
   worked(url: string, isNamed = false): void {
     const current = this.#current
     if (current.url === url && current.failures === 0) return
@@ -169,13 +169,13 @@ function parseEndpoint(text: string): string {
   const given = text.trim()
   const shown = withoutLogin(given)
   const full = given.includes('://') ? given : `http://${given}`
-  if (!URL.canParse(full)) throw new RangeError(`"${shown}" is no endpoint: expected http://HOST:PORT`)
+  if (!URL.canParse(full)) throw new RangeError(`"${shown}" is not an endpoint: expected http://HOST:PORT`)
   const url = new URL(full)
   if (url.protocol !== 'http:' && url.protocol !== 'https:') {
-    throw new RangeError(`"${shown}" is no endpoint: expected http or https, found ${url.protocol.slice(0, -1)}`)
+    throw new RangeError(`"${shown}" is not an endpoint: expected http or https, found ${url.protocol.slice(0, -1)}`)
   }
   if (url.pathname !== '/' || url.search !== '' || url.username !== '') {
-    throw new RangeError(`"${shown}" is no endpoint: expected http://HOST:PORT and nothing else`)
+    throw new RangeError(`"${shown}" is not an endpoint: expected http://HOST:PORT and nothing else`)
   }
   return url.origin
 }

@@ -4,7 +4,7 @@
  * Owns: reading it, bringing several to one index, reading again when events were lost. Leaves to others: events (watch, inbox),
  * what they do to the tree (view).
  *
- * The tree changes only while the reader waits for the next view, so a view is whole and stays as it is in between; what
+ * The tree changes only while the reader waits for the next view, so a view is complete and stays as it is in between; what
  * happens meanwhile is queued, and makes one view. A queue that is full is thrown away and the tree read again.
  */
 import { ApiError, ClientError } from './errors.ts'

@@ -99,7 +99,7 @@ export interface Found<T = string> extends EventJson {
 }
 
 export interface ListOptions extends CallOptions {
-  /** Also what is hidden. muster only, and root only where users are on. */
+  /** Also what is hidden. muster only, and root only where authentication is enabled. */
   readonly hidden?: boolean
 }
 

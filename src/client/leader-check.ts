@@ -119,7 +119,7 @@ export class LeaderCheck {
 }
 
 function leaderless(endpoint: string): ClientError {
-  return new ClientError('MUSTER_CLIENT_NO_LEADER', `${endpoint} knows of no leader: what it says may be old`, {
+  return new ClientError('MUSTER_CLIENT_NO_LEADER', `${endpoint} knows of no leader: its data may be stale`, {
     definite: true,
     retriable: true,
   })

@@ -218,7 +218,7 @@ export class ListingParser {
     return at
   }
 
-  /** End of a number, `true`, `false` or `null`; -1 when it may not be whole yet. */
+  /** End of a number, `true`, `false` or `null`; -1 when it may not be complete yet. */
   #endOfWord(from: number): number {
     for (let at = from; at < this.#text.length; at += 1) {
       const char = this.#text[at] as string

@@ -19,7 +19,7 @@ const RETRY_DEFAULT: Retry = { attemptsMax: 6, delayMsMin: 50, delayMsMax: 2_000
 
 /** PEM texts. */
 export interface ClientTls {
-  /** Authorities that may have signed the servers' certificates, instead of those that Node.js and this machine know. */
+  /** CAs that may have signed the servers' certificates, instead of those that Node.js and this machine know. */
   readonly ca?: string
   readonly cert?: string
   readonly key?: string
@@ -155,7 +155,8 @@ export interface Settings {
 export function settingsOf(options: ClientOptions): Settings {
   const { auth, tls = {}, retry, logger, hooks = {} } = options
   // A name ends at the first colon, so this one would log in as somebody else.
-  if (typeof auth === 'object' && auth.username.includes(':')) throw new RangeError('a user name has no colon')
+  if (typeof auth === 'object' && auth.username.includes(':'))
+    throw new RangeError('a user name must not contain a colon')
   const words = typeof auth === 'object' ? `${auth.username}:${auth.password}` : auth
   return {
     authorization: words === undefined ? undefined : `Basic ${Buffer.from(words).toString('base64')}`,

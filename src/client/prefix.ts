@@ -68,5 +68,5 @@ export class Prefix {
 }
 
 function refuseDots(path: string): void {
-  if (DOTS.test(path)) throw new RangeError(`"${path}" has a name of dots, which leads elsewhere`)
+  if (DOTS.test(path)) throw new RangeError(`"${path}" must not contain . or .. as a segment`)
 }

@@ -103,7 +103,7 @@ export class ShortWire implements Carrier {
   }
 }
 
-/** The machine's authorities take time to read, and plain http does without them. */
+/** The machine's CAs take time to read, and plain http does without them. */
 async function secureAgent(tls: ClientTls): Promise<Agent> {
   const { Agent } = modules.https()
   if (tls.ca !== undefined) return new Agent({ ...KEPT, ...tls })

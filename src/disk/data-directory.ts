@@ -65,7 +65,7 @@ async function openCurrent(place: Place): Promise<LevelDb | undefined> {
     throw new StoreError(
       'MUSTER_DATA_DIR_UNUSABLE',
       `cannot open the data in "${place.directory}": ${FOLDER} holds data of format ${version}, and ${STORE_FOLDER} holds others. An old copy ` +
-        'was put over newer data, or an older muster has run here. Put one whole copy into an empty directory',
+        'was put over newer data, or an older muster has run here. Put one complete copy into an empty directory',
     )
   })
 }

@@ -30,7 +30,7 @@ import { type LogParts, WriteAheadLog } from './wal/log.ts'
 import { segmentPath, segmentsIn, WAL_FOLDER } from './wal/record.ts'
 import type { RecoveredLog } from './wal/recover.ts'
 
-const HARMLESS = 'a file is damaged, but nothing is lost: what it held is written anew'
+const HARMLESS = 'a file is damaged, but nothing is lost: its content is being rewritten'
 
 export interface StorageParts extends LogParts, GenerationParts {
   readonly log: Pick<Log, 'warn'>
@@ -128,7 +128,7 @@ export class Storage implements Disk, HistoryReader {
         if (!generation.isBroken) await this.#save(generation, checkpoint)
       } catch (error) {
         if (!isDamage(error)) throw error
-        this.#parts.log.warn({ err: error }, 'the checkpoint is damaged: it is written anew from memory')
+        this.#parts.log.warn({ err: error }, 'the checkpoint is damaged: it is being rewritten from memory')
         generation.isBroken = true
       }
       this.#clean()
@@ -252,7 +252,7 @@ export class Storage implements Disk, HistoryReader {
     if (generation !== undefined) generation.lostTo = Math.max(generation.lostTo, lostTo)
     this.#parts.log.warn(
       { index: lostTo },
-      'past events up to this index are damaged, and are given up: keys are not harmed',
+      'past events up to this index are damaged, and are discarded: keys are not affected',
     )
     return { lostTo }
   }

@@ -116,7 +116,7 @@ function overrideWords(options: ServerOptions): readonly string[] {
   return Object.entries(options).flatMap(([key, value]) => {
     if (OWN_OPTIONS.has(key) || value === undefined) return []
     const option = NO_OPTIONS.has(key) ? undefined : OPTIONS[key as OptionKey]
-    if (option === undefined) throw new RangeError(`"${key}" is no option of an embedded server`)
+    if (option === undefined) throw new RangeError(`"${key}" is not an option of an embedded server`)
     return [`--${option.flag}=${Array.isArray(value) ? value.join(',') : String(value)}`]
   })
 }

@@ -95,7 +95,7 @@ export interface RaftView {
 /** What went between this member and another one since it started. */
 export interface PeerTraffic {
   readonly id: string
-  /** Whether a stream to it stands. */
+  /** Whether this member is connected to it. */
   readonly active: boolean
   readonly sentBytes: number
   readonly receivedBytes: number
@@ -128,7 +128,7 @@ export interface MemberChangesPort {
 /** Something that is wrong with the member; see `replica/alarms.ts`. */
 export interface AlarmView {
   readonly code: string
-  /** The member serves well all the same. */
+  /** The member is healthy all the same. */
   readonly isWarning?: true
   /** One sentence for the operator. */
   readonly text: string
@@ -163,7 +163,7 @@ export interface MemberPort {
   readonly appliedIndex: number
   /** Writes and quorum reads that wait for their answer. */
   readonly waiting: number
-  /** How often a leader became known. */
+  /** Leader changes that this member has seen. */
   readonly leaderChanges: number
   /** The replicated clock as this member knows it now, for the remaining `ttl` of a node. Milliseconds. */
   clockNowMs(): number

@@ -62,7 +62,7 @@ export function dial(options: DialOptions, done: (answer: DialAnswer) => void): 
       const refusal = checkConsent(headers, identity, to)
       if (isOver || refusal !== undefined) socket.destroy()
       if (refusal === undefined) finish({ socket, agreedLevel: agreedLevelIn(headers) })
-      else finish({ error: new PeerError(refusal.code, `${url} is not whom we meant: ${refusal.message}`) })
+      else finish({ error: new PeerError(refusal.code, `${url} is not the expected member: ${refusal.message}`) })
     },
     onResponseStart(_controller, statusCode) {
       status = statusCode

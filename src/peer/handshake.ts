@@ -149,7 +149,7 @@ export function checkGreeting(
     return {
       status: 403,
       code: 'MUSTER_PEER_UNKNOWN',
-      message: `${from} is no member of this cluster, as far as is known here`,
+      message: `${from} is not a known member of this cluster`,
     }
   }
   if (text(HEADER.heartbeat) !== String(identity.heartbeatMs)) {
@@ -220,7 +220,7 @@ export function parseRefusal(status: number, body: string): Refusal {
   return {
     status,
     code: 'MUSTER_PEER_UNREACHABLE',
-    message: `answered with status ${status}, which is no handshake of muster`,
+    message: `answered with status ${status}, which is not a muster handshake`,
   }
 }
 

@@ -12,7 +12,7 @@ import { greetingHeaders } from './handshake.ts'
 import { HAND_OVER_PATH, type MemberReport, parseReport, REPORT_HEADER, REPORT_KIND, REPORT_PATH } from './report.ts'
 import { parseVitals, type Vitals, vitalsPath } from './vitals.ts'
 
-/** An hour of figures is about 70 KB. */
+/** An hour of metrics is about 70 KB. */
 const ANSWER_BYTES_MAX = 512 * 1024
 
 /** Why there is no report. `older`: its release does not know the question. */

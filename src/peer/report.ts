@@ -1,10 +1,10 @@
 /**
  * What members tell each other of themselves over the peer port, for whoever looks at the cluster.
  *
- * Owns: the shapes on the wire, the check of everything received, and the routes that answer. Leaves to others: where the figures come from
+ * Owns: the shapes on the wire, the check of everything received, and the routes that answer. Leaves to others: where the metrics come from
  * (`server/metrics/recent-stats.ts`); asking (`report-client.ts`).
  *
- * `GET …/report?since=MS` tells how a member is, with its figures after that time. `POST …/hand-over` asks a leader to let another member lead.
+ * `GET …/report?since=MS` tells how a member is, with its metrics after that time. `POST …/hand-over` asks a leader to let another member lead.
  * Every answer of a port that knows these routes has a header that says so: one that does not would log each request as a stranger's.
  */
 import type { FastifyInstance } from 'fastify'
@@ -18,7 +18,7 @@ export const REPORT_HEADER = 'muster-report'
 /** Another one when an old member would misread the answer. */
 export const REPORT_KIND = '1'
 
-/** Samples of each figure in one answer: an hour, and some room. */
+/** Samples of each metric in one answer: an hour, and some room. */
 const SAMPLES_MAX = 1024
 /** Alarms and followers that are read of one answer. */
 const ITEMS_MAX = 64
@@ -28,7 +28,7 @@ const TEXT_CHARS_MAX = 2000
 export const FIGURE_NAMES = [
   'reads',
   'writes',
-  /** Mean time of a request. */
+  /** Mean latency of a request. */
   'requestMs',
   /** The longest that the loop kept others waiting. */
   'loopMs',
@@ -76,14 +76,14 @@ export interface MemberReport {
   readonly alarms: readonly { readonly code: string; readonly text: string }[]
   /** On a leader: how much of the log each other member has. */
   readonly followers: readonly { readonly id: MemberId; readonly matchIndex: number }[]
-  /** The latest sample of each figure. */
+  /** The latest sample of each metric. */
   readonly now: Readonly<Record<FigureName, number | null>>
   readonly figures: Figures
 }
 
 /** The member behind the port. */
 export interface ReportPort {
-  /** @param sinceMs Wall time after which figures are wanted. */
+  /** @param sinceMs Wall time after which metrics are wanted. */
   report(sinceMs: number): Promise<MemberReport>
   /** Lets another member lead. Resolves with its id; undefined: there is none that could, or this one does not lead. */
   handOver(): Promise<MemberId | undefined>
@@ -162,7 +162,7 @@ function parseFigures({ fromMs, everyMs, values }: Record<string, unknown>): Fig
   }
 }
 
-/** A record with something for each figure. */
+/** A record with something for each metric. */
 export function eachFigure<T>(make: (name: FigureName) => T): Record<FigureName, T> {
   return Object.fromEntries(FIGURE_NAMES.map((name) => [name, make(name)])) as Record<FigureName, T>
 }

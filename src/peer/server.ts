@@ -237,7 +237,7 @@ export class PeerServer {
 
   #notFound(request: IncomingMessage, reply: FastifyReply): FastifyReply {
     const fields = { address: addressOf(request.socket), method: request.method, url: request.url?.slice(0, 200) }
-    this.#log.warn(fields.address, 'not found', fields, 'refused a request that has no place at the peer port')
+    this.#log.warn(fields.address, 'not found', fields, 'refused a request that does not belong at the peer port')
     return reply
       .header('content-type', 'text/plain; charset=utf-8')
       .header('connection', 'close')
@@ -342,7 +342,7 @@ export class PeerServer {
     for (const [id, stream] of this.#streams) {
       const { isMember, isRemoved, transport } = this.#options
       const isWelcome = isMember(id) || (transport.isGuest(id) && !isRemoved(id))
-      if (!isWelcome) stream.close(new PeerError('MUSTER_PEER_UNKNOWN', `${id} is a member no more`))
+      if (!isWelcome) stream.close(new PeerError('MUSTER_PEER_UNKNOWN', `${id} is no longer a member`))
     }
   }
 

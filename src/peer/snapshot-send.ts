@@ -27,7 +27,7 @@ export function sendSnapshot(
     () => done(undefined),
     (error: unknown) => done(asPeerError(url, sending.signal.aborted ? sending.signal.reason : error, options.tls)),
   )
-  return () => sending.abort(new PeerError('MUSTER_PEER_CLOSED', 'the snapshot was given up'))
+  return () => sending.abort(new PeerError('MUSTER_PEER_CLOSED', 'the snapshot was abandoned'))
 }
 
 async function run(

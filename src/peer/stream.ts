@@ -141,7 +141,7 @@ export class Stream {
   #onTick(): void {
     this.#silentTicks++
     if (this.#silentTicks > this.#silentTicksMax) {
-      this.close(new PeerError('MUSTER_PEER_SILENT', 'nothing was heard for too long'))
+      this.close(new PeerError('MUSTER_PEER_SILENT', 'timed out waiting for a keep-alive'))
     } else if (!this.#answersKeepAlive) {
       this.#ask()
     } else if (!this.#hasAnswered) {

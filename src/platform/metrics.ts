@@ -132,13 +132,13 @@ export class RequestMeter {
       received.set(method, (received.get(method) ?? 0) + count)
     }
     const lines = [
-      '# HELP etcd_http_received_total Requests to the key space that were answered, watches aside.',
+      '# HELP etcd_http_received_total Requests to the key space that were answered, except watches.',
       '# TYPE etcd_http_received_total counter',
       ...[...received].map(([method, count]) => `etcd_http_received_total{method="${method}"} ${count}`),
-      '# HELP etcd_http_failed_total Those that were answered with an error.',
+      '# HELP etcd_http_failed_total Requests to the key space that failed.',
       '# TYPE etcd_http_failed_total counter',
       ...[...this.#failed].map(([labels, count]) => `etcd_http_failed_total{${labels}} ${count}`),
-      '# HELP etcd_http_successful_duration_seconds Time from reading a request to answering it.',
+      '# HELP etcd_http_successful_duration_seconds Latency of successful requests.',
       '# TYPE etcd_http_successful_duration_seconds histogram',
       ...[...this.#succeeded].flatMap(([method, durations]) => {
         return durations.lines('etcd_http_successful_duration_seconds', `method="${method}"`)
@@ -146,7 +146,7 @@ export class RequestMeter {
       '# HELP etcd_debugging_store_watch_requests_total Watches that were asked for.',
       '# TYPE etcd_debugging_store_watch_requests_total counter',
       `etcd_debugging_store_watch_requests_total ${this.#watches}`,
-      '# HELP etcd_server_proposals_failed_total Writes whose fate this member could not tell its client, or refused.',
+      '# HELP etcd_server_proposals_failed_total Writes that were refused, or whose outcome is unknown.',
       '# TYPE etcd_server_proposals_failed_total counter',
       `etcd_server_proposals_failed_total ${this.#proposalsFailed}`,
     ]
@@ -168,13 +168,15 @@ class SyncMeter {
     return (
       histogramText(
         'etcd_disk_wal_fsync_duration_seconds',
-        'Time until entries and votes of one turn were on the disk.',
+        'Latency of appending to the write-ahead log, including fsync.',
         [['', this.#durations]],
       ) +
       // Alerts written for etcd ask for both names. Here a write waits only for the log, so both show that wait.
-      histogramText('etcd_disk_backend_commit_duration_seconds', 'The same: a write waits for nothing but the log.', [
-        ['', this.#durations],
-      ])
+      histogramText(
+        'etcd_disk_backend_commit_duration_seconds',
+        'The same as etcd_disk_wal_fsync_duration_seconds: a write waits only for the log.',
+        [['', this.#durations]],
+      )
     )
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Who vouches for servers where nobody was named: the authorities that Node.js knows and, as for Go's programs, those of the machine.
+ * Who vouches for servers where nobody was named: the CAs that Node.js knows and, as for Go's programs, those of the machine.
  *
- * Owns: the list, and what is made of it once for all connections. Administrators add an authority of their own to the machine, and
+ * Owns: the list, and what is made of it once for all connections. Administrators add a CA of their own to the machine, and
  * every program there trusts it; Node.js alone does not.
  */
 import tls, { type SecureContext } from 'node:tls'

@@ -28,7 +28,7 @@ export function readYaml(text: string, options: ParseOptions & DocumentOptions &
   const lineOf = (at: number | undefined): string => `line ${lineCounter.linePos(at ?? 0).line}`
   const [error] = document.errors
   if (error !== undefined) {
-    const reason = /call stack/.test(error.message) ? 'lists or maps lie too deep in each other' : error.message
+    const reason = /call stack/.test(error.message) ? 'lists or maps are nested too deeply' : error.message
     throw new Error(`${lineOf(error.pos[0])}: ${reason}`)
   }
   visit(document, {

@@ -117,7 +117,7 @@ export function onAppendReply(state: RaftState, reply: AppendReply): void {
   follower.answered()
   if (reply.rejected) {
     if (follower.hasLost(reply.matchIndex)) {
-      // A voter's word was counted: what is gone cannot be taken back, and the probe is repeated after a heartbeat.
+      // A voter's word was counted: what is gone cannot be reverted, and the probe is repeated after a heartbeat.
       if (isVoter(state.membership, follower.id)) {
         state.lostVoter = follower.id
         return

@@ -15,7 +15,7 @@ export type AlarmCode =
   /** This member and another one contradict each other about what is committed. */
   | 'MUSTER_LOGS_DIFFER'
 
-/** The member serves well, and will go on to if somebody looks after it. */
+/** The member is healthy, and will stay so if somebody acts on the warning. */
 export type WarningCode =
   /** There is little room left for this member's data. */
   | 'MUSTER_LOW_SPACE'

@@ -158,7 +158,8 @@ export class Replica implements PeerEvents {
   }
 
   gone(id: MemberId): void {
-    if (this.#leader.role.leader === id) this.#log.warn({ member: id }, 'the leader is gone: its port refuses')
+    if (this.#leader.role.leader === id)
+      this.#log.warn({ member: id }, 'the leader is gone: its port refuses connections')
     this.#raft.reportGone(id)
     this.#wakeUp()
   }

@@ -40,7 +40,7 @@ export class ReplicaStats {
   appendsReceived = 0
   /** Messages of peers that found the inbox full. */
   messagesDropped = 0
-  /** How often a leader became known. */
+  /** Leader changes that this member has seen. */
   leaderChanges = 0
   readonly followers = new Map<MemberId, FollowerCounts>()
 

@@ -45,7 +45,7 @@ export class TurnTime {
 
   /**
    * How many ticks a call of the timer stands for. A timer does not make up for calls that it missed, and a process that gets little
-   * processor time would take ten times as long to notice that its leader is gone. At most half an election timeout at once, so that one
+   * CPU time would take ten times as long to notice that its leader is gone. At most half an election timeout at once, so that one
    * which was stopped reads what came meanwhile before it stands.
    */
   ticksUntil(nowMs: number): number {

@@ -27,7 +27,7 @@ export async function start(config: Config, log: Logger, tell?: (sentence: strin
     if (await isMemberDirectory(config.dataDir)) {
       throw new StoreError(
         'MUSTER_DATA_DIR_UNUSABLE',
-        `cannot use "${config.dataDir}" as data directory: it holds data of a member and of a proxy. Take its folder proxy away to start the member`,
+        `cannot use "${config.dataDir}" as data directory: it holds data of a member and of a proxy. Move its folder proxy away to start the member`,
       )
     }
     if (config.proxy === 'off') log.warn('the data directory is that of a proxy: starting as a proxy')

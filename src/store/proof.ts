@@ -1,5 +1,5 @@
 /**
- * The count of a state's nodes and a sum over them, by which a copy shows that it is whole.
+ * The count of a state's nodes and a sum over them, by which a copy shows that it is intact.
  *
  * Owns: the sum. It says which version of each node is there, so it finds a row that is missing, is old, or has come back. It leaves the
  * bytes of keys and values to the checksum of each row, and so costs a write the same however long its value is.

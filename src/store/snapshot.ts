@@ -95,7 +95,7 @@ async function* rowsOf(image: Image, history: HistoryReader): AsyncGenerator<Ite
     const events = await history.read(from)
     if ('lostTo' in events) {
       image.lost(events.lostTo)
-      const what = `past events up to index ${events.lostTo} are damaged on the disk, and were given up`
+      const what = `past events up to index ${events.lostTo} are damaged on the disk, and were discarded`
       throw new StoreError('MUSTER_DATA_DAMAGED', `cannot finish the snapshot: ${what}; try again`)
     }
     yield eventRows(
@@ -167,7 +167,7 @@ export async function receiveState(
     if (error instanceof StoreError && (error.code === 'MUSTER_DISK_FAILED' || error.code === 'MUSTER_SNAPSHOT_BROKEN'))
       throw error
     const why = error instanceof Error ? error.message : String(error)
-    throw new StoreError('MUSTER_SNAPSHOT_BROKEN', `cannot take in a snapshot: ${why}`, { cause: error })
+    throw new StoreError('MUSTER_SNAPSHOT_BROKEN', `cannot receive a snapshot: ${why}`, { cause: error })
   }
 }
 
@@ -279,5 +279,5 @@ class Receiver {
 }
 
 function broken(how: string): StoreError {
-  return new StoreError('MUSTER_SNAPSHOT_BROKEN', `cannot take in a snapshot: ${how}`)
+  return new StoreError('MUSTER_SNAPSHOT_BROKEN', `cannot receive a snapshot: ${how}`)
 }

@@ -148,7 +148,7 @@ test('one user too many is refused, and one that is there is still changed', () 
     count: () => RECORDS_MAX,
   }))
   expect(rig.do(decideUserPut(records, 'b', userInput('b', { password: 'p' }), 'h'))).toMatch(
-    /^403 auth: There are as many/,
+    /^403 auth: The maximum number of/,
   )
   expect(rig.do(decideUserPut(records, 'a', userInput('a', { grant: ['r'] }), 'h'))).toBe('200')
 })

@@ -134,7 +134,7 @@ describe('what the cluster tells', () => {
   test.each(['http://ann:secret@h:1', 'ann:secret@h:1', 'ftp://ann:secret@h', 'http://ann:se/cr@et@h:1'])(
     '%s is refused without showing the password',
     (endpoint) => {
-      expect(() => new Endpoints([endpoint], 'given')).toThrow(/"(\w+:\/\/)?\*\*\*@h(:1)?" is no endpoint/)
+      expect(() => new Endpoints([endpoint], 'given')).toThrow(/"(\w+:\/\/)?\*\*\*@h(:1)?" is not an endpoint/)
     },
   )
 

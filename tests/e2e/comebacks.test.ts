@@ -28,7 +28,7 @@ test('an emptied member that starts first does not elect one that lags', async (
   a.spawn()
   await a.child.untilOutput(/waits until it can reach a majority/)
   c.spawn()
-  await a.child.untilOutput(/waits for a new place .*no majority/)
+  await a.child.untilOutput(/waits to rejoin .*not a majority/)
   b.spawn()
   await Promise.all(members.map((member) => member.untilReady()))
   for (const member of members) expect(await has(member, '/precious'), member.name).toBe(true)

@@ -32,7 +32,7 @@ async function keysOf(cluster: Cluster, member: MemberProcess): Promise<Readonly
 /** Cases come one after the other on each of so many clusters, which mostly wait: for elections, and for votes that are given. */
 const CLUSTERS = 2
 
-/** Damages one member after the other of a cluster, with the numbers of `seeds`. @returns how many took a new place. */
+/** Damages one member after the other of a cluster, with the numbers of `seeds`. @returns how many rejoined. */
 async function damageEach(seeds: readonly number[]): Promise<number> {
   const cluster = await startCluster({ args: ['--damaged-data=rejoin', ...HASTY] })
   const acknowledged = new Map<string, string>()
@@ -61,7 +61,7 @@ async function damageEach(seeds: readonly number[]): Promise<number> {
     } catch (error) {
       throw new Error(`DAMAGE_SEED=${seed} E2E_DAMAGES=1 does this again, on younger data. ${what}`, { cause: error })
     }
-    if (/has a new place in the cluster/.test(damaged.child.stderr)) rejoined++
+    if (/has rejoined the cluster/.test(damaged.child.stderr)) rejoined++
   }
   const { members } = (await cluster.client.json(cluster.urls[0] ?? '', '/v2/members')) as { members: unknown[] }
   expect(members).toHaveLength(3)
@@ -76,9 +76,7 @@ test(
       damageEach(seeds.filter((_seed, at) => at % CLUSTERS === lane)),
     )
     const rejoined = (await Promise.all(lanes)).reduce((sum, each) => sum + each, 0)
-    console.info(
-      `${CASES} cases from DAMAGE_SEED=${FIRST_SEED}: ${rejoined} took a new place, the others started as they were`,
-    )
+    console.info(`${CASES} cases from DAMAGE_SEED=${FIRST_SEED}: ${rejoined} rejoined, the others started as they were`)
     expect(rejoined).toBeGreaterThan(CASES / 10 - 1)
   },
   CASES * CASE_MS_MAX,

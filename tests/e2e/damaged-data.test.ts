@@ -117,7 +117,7 @@ describe('a member of three whose data were damaged while it was down', () => {
     for (let write = 0; write < 50; write++) await cluster.client.put(m1.url, `/k/${write}`, { value: write })
     await m3.kill()
     await emptyTables(m3.spec.dataDir)
-    for (const step of [/asks the others for a new place/, /has a new place in the cluster/]) {
+    for (const step of [/this member asks to rejoin/, /has rejoined the cluster/]) {
       m3.spawn()
       await m3.child.untilOutput(step)
       await m3.kill()
@@ -138,7 +138,7 @@ describe('a member of three whose data were damaged while it was down', () => {
     await Promise.all([m2.kill(), m3.kill()])
     await emptyTables(m3.spec.dataDir)
     m3.spawn()
-    await m3.child.untilOutput(/waits for a new place .*the members that run are no majority/)
+    await m3.child.untilOutput(/waits to rejoin .*the running members are not a majority/)
     expect(await cluster.listed(m1)).toEqual(before)
     expect(await readdir(m3.spec.dataDir)).not.toContain('damaged')
     await m2.start()
@@ -219,13 +219,13 @@ describe('damage that costs nothing', () => {
       await writeFile(file, (await client.openBackup()).bytes)
       expect(valuesOf((await readContents(file)).store)).toEqual(values)
       await member.child.untilOutput(
-        /the data on the disk are whole again|the checkpoint is damaged: it is written anew/,
+        /the data on the disk are intact again|the checkpoint is damaged: it is being rewritten/,
       )
     }
     await Promise.all(members.map((member) => member.terminate()))
     await cluster.start()
     for (const member of members) await expectKeys(member)
-    for (const { output } of [m1, m2]) expect(output).not.toMatch(/asks the others for a new place/)
+    for (const { output } of [m1, m2]) expect(output).not.toMatch(/this member asks to rejoin/)
   })
 
   test('in bytes that were never used stops nobody, though all three have it', async () => {

@@ -65,7 +65,7 @@ describe('a member with --listen-dns', () => {
     const folder = await scratchDir()
     const child = startChild(NODE, [MUSTERD, '--data-dir', folder, '--listen-dns', 'here'])
     expect((await child.exited).code).toBe(1)
-    expect(child.stderr).toContain('"here" is no address for DNS')
+    expect(child.stderr).toContain('"here" is not a DNS address')
   })
 })
 

@@ -299,7 +299,10 @@ describe('between members of muster', () => {
     await writeFile(cut, whole)
     await truncate(cut, whole.length - 200)
     const refused = await ended(muster('import', cut, '--to', target.url))
-    expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/damaged or cut: .*MUSTER_EXPORT_DAMAGED/) })
+    expect(refused).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/damaged or truncated: .*MUSTER_EXPORT_DAMAGED/),
+    })
     expect((await readTree(target.url)).size).toBe(0)
 
     const child = muster('import', file, '--to', target.url, '--json')

@@ -87,7 +87,7 @@ test('a proxy without files for more clients says so, and serves again when ther
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy()
   })
-  await child.untilOutput(/this process has all the files open that it may have: .*openFilesMax=64/)
+  await child.untilOutput(/this process has reached its limit of open files: .*openFilesMax=64/)
   for (const socket of sockets) socket.destroy()
   await eventually('an answer', async () => {
     const answer = await fetch(`http://127.0.0.1:${port}/v2/config/local/proxy`).catch(() => undefined)

@@ -150,7 +150,7 @@ describe('strangers', () => {
     await target.child.untilOutput(/refused a connection at the peer port: it does not speak HTTP/)
 
     expect(await send(peerPort, 'GET /v2/keys HTTP/1.1\r\nHost: x\r\n\r\n')).toMatch(/^HTTP\/1\.1 404 /)
-    await target.child.untilOutput(/refused a request that has no place at the peer port/)
+    await target.child.untilOutput(/refused a request that does not belong at the peer port/)
 
     // The worst: somebody who knows the handshake of a true member, and then sends garbage.
     const identity = {

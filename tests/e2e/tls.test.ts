@@ -86,7 +86,9 @@ describe('three members with certificates on every connection', () => {
     for (const member of listed.members) expect(member.clientURLs[0]).toMatch(/^https:/)
 
     await expect(curl('--cacert', trustedCaFile, `${one.url}/version`)).rejects.toThrow()
-    await one.child.untilOutput(/closed a connection: its TLS handshake failed .*it showed no certificate, and has to/)
+    await one.child.untilOutput(
+      /closed a connection: its TLS handshake failed .*it presented no client certificate, and one is required/,
+    )
     await expect(curl(`${one.url.replace('https:', 'http:')}/version`)).rejects.toThrow(/Empty reply|reset/)
 
     const health = await run(NODE, [join(ROOT, 'bin', 'muster.ts'), 'healthcheck', '--url', one.url, ...words])

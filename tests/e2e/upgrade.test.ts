@@ -29,7 +29,7 @@ test('a cluster of 1.0.0 is upgraded one member at a time, and then survives los
   a.spawn()
   await a.child.untilOutput(/waits until it can reach a majority/)
   c.spawn()
-  await a.child.untilOutput(/waits for a new place .*no majority/)
+  await a.child.untilOutput(/waits to rejoin .*not a majority/)
   b.spawn()
   await Promise.all([a, b, c].map((member) => member.untilReady()))
   for (const member of [a, b, c]) expect(await has(member, '/precious'), member.name).toBe(true)

@@ -113,8 +113,8 @@ describe('one server', () => {
     expect((await put(11_000_000)).status).toBe(201)
     expect((await put(17_000_000)).status).toBe(400)
     await expect(startServer({ electionTimeoutMs: 1 })).rejects.toThrow(RangeError)
-    await expect(startServer({ proxy: 'on' } as ServerOptions)).rejects.toThrow('"proxy" is no option')
-    await expect(startServer({ colour: 'red' } as ServerOptions)).rejects.toThrow('"colour" is no option')
+    await expect(startServer({ proxy: 'on' } as ServerOptions)).rejects.toThrow('"proxy" is not an option')
+    await expect(startServer({ colour: 'red' } as ServerOptions)).rejects.toThrow('"colour" is not an option')
   })
 
   test('a port that is taken is an error with a code, and leaves nothing of the attempt', async () => {

@@ -134,7 +134,7 @@ describe('refusal', () => {
       expect(parseRefusal(502, body)).toEqual({
         status: 502,
         code: 'MUSTER_PEER_UNREACHABLE',
-        message: 'answered with status 502, which is no handshake of muster',
+        message: 'answered with status 502, which is not a muster handshake',
       })
     },
   )

@@ -162,7 +162,7 @@ describe('a stranger', () => {
     const response = await fetch(`${a.url}${path}`, { method, headers, ...(body === undefined ? {} : { body }) })
     expect(response.status).toBe(404)
     expect(await response.text()).toBe('404 page not found\n')
-    expect(a.log.matching('warn', 'no place at the peer port')).toHaveLength(1)
+    expect(a.log.matching('warn', 'does not belong at the peer port')).toHaveLength(1)
   })
 
   test.each([

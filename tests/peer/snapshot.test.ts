@@ -430,7 +430,7 @@ describe('closing', () => {
     expect(a.snapshots).toEqual([])
   })
 
-  test('a view that opens after the snapshot was given up is let go of', async () => {
+  test('a view that opens after the snapshot was abandoned is let go of', async () => {
     const watched = watchedSource(Buffer.alloc(10), 5)
     let open = (): void => {}
     const gate = new Promise<void>((resolve) => {

@@ -171,7 +171,7 @@ describe('dialling', () => {
       await eventually('it fails', () => statusOf(a, 'b').lastFailure?.code === 'MUSTER_PEER_UNREACHABLE')
     })
 
-    test('upgrades as another member: that is not whom we meant', async () => {
+    test('upgrades as another member: that is not the expected member', async () => {
       const a = await member({ id: 'a' })
       const server = createServer()
       server.on('upgrade', (_request, socket) => {

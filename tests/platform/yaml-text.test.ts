@@ -13,7 +13,7 @@ const many = (count: number, line: (at: number) => string): string =>
 test.each([
   ['a: 1\nb: 2\na: 3\n', 'line 3: "a" is there twice'],
   ['a: 1\nb: [\n', /^line \d: /],
-  [`a: ${'['.repeat(20_000)}`, 'line 1: lists or maps lie too deep in each other'],
+  [`a: ${'['.repeat(20_000)}`, 'line 1: lists or maps are nested too deeply'],
   [`a:\n${many(1_001, (at) => `  k${at}: v\n`)}`, 'line 1002: a map has more than 1000 keys; is it the right file?'],
   [`{${many(1_001, (at) => `k${at}: v, `)}}`, 'line 1: a map has more than 1000 keys; is it the right file?'],
   [many(10_001, (at) => `- ${at}\n`), 'line 10001: a list has more than 10000 items; is it the right file?'],

@@ -13,7 +13,7 @@ import type { Command } from '../../src/store/command.ts'
 import { realClock, TestMember } from './peer-members.ts'
 import { StoreRig, WALL_MS } from './store-rig.ts'
 
-const PACE = { lookMs: 10, restMs: 20, newcomerRestMs: 10, patienceMs: 1000 }
+const PACE = { lookMs: 10, restMs: 20, newcomerRestMs: 10, timeoutMs: 1000 }
 
 export interface ComparedOptions {
   /** Answers in place of the member. Null: it is of a release that knows nothing of comparisons. */

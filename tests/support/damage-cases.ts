@@ -166,9 +166,9 @@ export async function damageRunning({ seed, of, directory, aim }: Case, tell: Te
   await member.work(below(random, 2) * 12, of.valueBytes, random)
   if (random() < 0.25) await member.disk.compact()
   const sent = await member.snapshot().catch((error: unknown) => {
-    expect(error).toMatchObject({ message: expect.stringMatching(/past events .* were given up/) })
+    expect(error).toMatchObject({ message: expect.stringMatching(/past events .* were discarded/) })
   })
   if (sent !== undefined) expect(contentOf(sent)).toEqual(contentOf(member.store))
   await expectRepair(member, of, directory, random)
-  return member.log.matching('error', 'written anew').length > 0 ? 'mended by the scrub' : 'whole'
+  return member.log.matching('error', 'rewritten').length > 0 ? 'mended by the scrub' : 'whole'
 }

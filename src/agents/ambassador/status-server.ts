@@ -64,9 +64,9 @@ function answerTo(url: string, { listeners }: Ambassador): Answer {
     case '/metrics':
       return { status: 200, type: 'text/plain; version=0.0.4', text: metricsOf(listeners) }
     case '/health': {
-      // Old lists serve as well as new ones; a service without anybody does not.
-      const well = listeners.every((listener) => listedOf(listener).length > 0)
-      return json(well ? 200 : 503, { health: String(well) })
+      // Old lists serve as isHealthy as new ones; a service without anybody does not.
+      const isHealthy = listeners.every((listener) => listedOf(listener).length > 0)
+      return json(isHealthy ? 200 : 503, { health: String(isHealthy) })
     }
     default:
       return { status: 404, type: 'text/plain', text: 'try /status, /metrics or /health\n' }

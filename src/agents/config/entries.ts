@@ -58,7 +58,7 @@ function partsOf(names: readonly string[], line: number | undefined): readonly s
 }
 
 export function tooDeep(line: number | undefined): LineError {
-  return new LineError(line, `keys lie more than ${DEPTH_MAX} levels deep`)
+  return new LineError(line, `keys are nested more than ${DEPTH_MAX} levels deep`)
 }
 
 /** Refuses a name that one map has twice, also where both hold maps. */

@@ -46,7 +46,7 @@ export function readSource(path: string, prefix: string | undefined, format: For
     if (error instanceof LineError || error instanceof TextError)
       throw new ConfigError('MUSTER_CONFIG_FILE', `${name}: ${error.message}`)
     if (error instanceof RangeError)
-      throw new ConfigError('MUSTER_CONFIG_FILE', `${name}: its lists or maps lie too deep in each other`)
+      throw new ConfigError('MUSTER_CONFIG_FILE', `${name}: its lists or maps are nested too deeply`)
     if (error instanceof Error && 'syscall' in error)
       throw new ConfigError('MUSTER_CONFIG_FILE', `cannot read ${name}: ${error.message}`)
     throw error
@@ -62,7 +62,7 @@ export function readKeys(written: string, format: Format): Entries | Dump {
   if (format === 'env') return readEnvKeys(text)
   if (format === 'properties') return readPropertyKeys(text)
   if (text.startsWith('{"muster":"export"'))
-    throw new LineError(undefined, 'this is a whole export; muster import reads it')
+    throw new LineError(undefined, 'this is a full export; muster import reads it')
   const json = parseJson(text)
   const dump = readDump(json)
   if (dump !== undefined) return dump
@@ -81,7 +81,10 @@ function formatOf(path: string): Format {
     FORMATS.find((one) => one === (ending === 'yml' ? 'yaml' : ending)) ??
     (/^\.env(\.|$)/.test(name) ? 'env' : undefined)
   if (format !== undefined) return format
-  throw new LineError(undefined, `its name does not tell its format; give --format with one of ${FORMATS.join(', ')}`)
+  throw new LineError(
+    undefined,
+    `its extension does not name a format; give --format with one of ${FORMATS.join(', ')}`,
+  )
 }
 
 /** Each file is a key. Names that begin with a dot are left out: `.git`, and the `..data` of a volume of Kubernetes. */

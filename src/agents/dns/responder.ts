@@ -76,7 +76,7 @@ export class Responder {
 
   /** A fault of ours costs one answer. It is told once. */
   #failed(question: Question | Refusal | undefined, error: unknown): Buffer | undefined {
-    if (!this.#hasFailed) this.#options.log.warn({ err: error }, 'a question could not be answered')
+    if (!this.#hasFailed) this.#options.log.warn({ err: error }, 'a DNS query could not be answered')
     this.#hasFailed = true
     return question === undefined ? undefined : writeRefusal(question, RCODE.failed)
   }

@@ -54,7 +54,7 @@ export function settleDns(words: DnsFlags): DnsSettings {
   const forward = listOf(words.forward ?? '').map((text) => addressOf(text))
   const circle = forward.find(({ host, port }) => listen.some((own) => own.port === port && isOwn(own.host, host)))
   if (circle !== undefined)
-    throw bad(`questions for ${circle.host}:${circle.port} would come back here: name another server`)
+    throw bad(`queries for ${circle.host}:${circle.port} would come back here: name another server`)
   const domains = listOf(words.domain || 'muster').map(domainOf)
   const datacenter = domainOf(words.datacenter || 'dc1')
   const { ttlMs = TTL_MS_DEFAULT } = words
@@ -82,13 +82,13 @@ function addressOf(text: string): DnsAddress {
   if (address !== undefined && address.host === 'localhost')
     return { host: '127.0.0.1', port: isAny ? 0 : address.port }
   if (address === undefined || isIP(address.host) === 0)
-    throw bad(`"${text}" is no address for DNS: expected an IP address, with :PORT where it is not 53`)
+    throw bad(`"${text}" is not a DNS address: expected an IP address, with :PORT where it is not 53`)
   return { host: address.host, port: isAny ? 0 : address.port }
 }
 
 function domainOf(text: string): string {
   const domain = text.toLowerCase().replace(/^\.|\.$/g, '')
-  if (!isDnsName(domain)) throw bad(`"${text}" is no domain: expected labels with dots, as in skydns.local`)
+  if (!isDnsName(domain)) throw bad(`"${text}" is not a domain: expected labels with dots, as in skydns.local`)
   return domain
 }
 

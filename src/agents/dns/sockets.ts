@@ -119,10 +119,10 @@ function codeOf(error: unknown): unknown {
 
 function whyNot(address: DnsAddress, error: unknown): string {
   const code = codeOf(error)
-  const at = `cannot serve names at ${formatAddress(address)}`
+  const at = `cannot serve DNS at ${formatAddress(address)}`
   if (code === 'EACCES')
-    return `${at}: this user may not use ports below 1024. Take another port, or grant the capability: under systemd with AmbientCapabilities=CAP_NET_BIND_SERVICE in the unit, elsewhere with "setcap cap_net_bind_service=+ep ${process.execPath}"`
-  if (code === 'EADDRINUSE') return `${at}: another program listens there. End it, or take another address`
+    return `${at}: this user may not use ports below 1024. Use another port, or grant the capability: under systemd with AmbientCapabilities=CAP_NET_BIND_SERVICE in the unit, elsewhere with "setcap cap_net_bind_service=+ep ${process.execPath}"`
+  if (code === 'EADDRINUSE') return `${at}: another program listens there. Stop it, or use another address`
   if (code === 'EADDRNOTAVAIL') return `${at}: this machine does not have that address`
   return `${at}: ${error instanceof Error ? error.message : String(error)}`
 }

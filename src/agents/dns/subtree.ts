@@ -89,7 +89,7 @@ export class Subtree {
     const { log } = this.#options
     const directory = this.#directory
     if (isAway)
-      log.warn({ directory, reason: failure.message }, 'no server answers: names are answered from what is known')
+      log.warn({ directory, reason: failure.message }, 'no server answers: serving the last known DNS records')
     else log.info({ directory }, 'a server answers again')
   }
 }

@@ -14,7 +14,7 @@ export class Frames {
     this.#bytesMax = bytesMax
   }
 
-  /** The packets that are whole by now. @throws RangeError when one is larger than the bound. */
+  /** The packets that are complete by now. @throws RangeError when one is larger than the bound. */
   take(chunk: Buffer): readonly Buffer[] {
     let rest = this.#rest.length === 0 ? chunk : Buffer.concat([this.#rest, chunk])
     const packets: Buffer[] = []

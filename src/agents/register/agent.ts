@@ -78,12 +78,12 @@ export class Agent {
   add(service: Service, told?: CheckResult): void {
     const key = keyOfInstance(service.instance)
     if (this.#wanted.size >= INSTANCES_MAX && !this.#wanted.has(key)) {
-      this.#around.log.warn({ key }, `not announced: this agent has ${INSTANCES_MAX} instances already`)
+      this.#around.log.warn({ key }, `not registered: this agent has ${INSTANCES_MAX} instances already`)
       return
     }
     this.#wanted.set(key, service)
     const live = this.#live.get(key)
-    // Known before the first word to the store: one that is unwell must not be shown as well for a moment.
+    // Known before the first word to the store: one that is unhealthy must not be shown as healthy for a moment.
     if (told !== undefined && live === undefined) this.#told.set(key, told)
     this.#follow(key)
     if (told !== undefined) live?.tell(told)

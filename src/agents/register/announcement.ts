@@ -1,5 +1,5 @@
 /**
- * One service of this machine, announced as it is: well, unwell, or being emptied.
+ * One service of this machine, announced as it is: healthy, unhealthy, or draining.
  *
  * Owns: the status that follows from checks and drains, why and since when, and taking out what was critical for too long. Leaves to
  * others: the store (registration), looking (checks).

@@ -23,7 +23,7 @@ export class LegacyKeys {
   readonly #names: Service['legacyNames']
   /** See `keyOfInstance`. */
   readonly #own: string
-  /** Those that it has there when it is well. */
+  /** Those that it has there when it is healthy. */
   readonly keys: readonly PlacedKey[]
   readonly #alarm = new Alarm()
   readonly #over = new AbortController()

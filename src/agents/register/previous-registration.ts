@@ -7,7 +7,7 @@ import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import { parseRecord, type ServiceInstance } from '../../catalog/record.ts'
 import type { KeyStore } from './ports.ts'
 
-/** Whether its address stands at one of these keys, the ones that it has when it is well. @throws ClientError; the signal's reason. */
+/** Whether its address stands at one of these keys, the ones that it has when it is healthy. @throws ClientError; the signal's reason. */
 export async function wasHealthyBefore(
   store: KeyStore,
   { name, id, host, port }: ServiceInstance,

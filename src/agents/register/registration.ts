@@ -148,7 +148,7 @@ export class Registration {
     const { refreshMs, resyncMs } = this.#settings
     // Spread over the interval: hundreds that begin together do not beat together.
     this.#beatAtMs = performance.now() + refreshMs * (0.3 + 0.7 * Math.random())
-    // An earlier registrator may have left the address of one that is not well.
+    // An earlier registrator may have left the address of one that is not healthy.
     const mayBeLeft = this.#instance !== undefined && this.#instance.agent !== '' && !isRoutable(this.#instance)
     this.#resyncAtMs = performance.now() + (mayBeLeft ? 0 : resyncMs * (0.5 + Math.random() / 2))
     while (!this.#stopped) {

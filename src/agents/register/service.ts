@@ -33,7 +33,7 @@ export interface ServiceOptions {
   readonly agent?: string
   /** The port within the container. */
   readonly exposedPort?: number
-  /** How to tell whether it is well; none: it counts as passing. Text as `http://…`, `/path`, `tcp`, `tcp://host:port`, `cmd:…`. */
+  /** How to tell whether it is healthy; none: it counts as passing. Text as `http://…`, `/path`, `tcp`, `tcp://host:port`, `cmd:…`. */
   readonly check?: CheckOptions | string
   /** Its status is told by somebody else. Not beside `check`. */
   readonly checkedElsewhere?: boolean

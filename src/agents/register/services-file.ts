@@ -237,7 +237,7 @@ function secondsIn(fields: Fields, name: string, where: string): number | undefi
   const seconds = typeof value === 'string' ? secondsOf(value) : value
   if (seconds === undefined && value === undefined) return undefined
   if (typeof seconds !== 'number')
-    throw new Error(`${where}.${name} is not a time: expected seconds, or a text like 500ms, 15s or 2m`)
+    throw new Error(`${where}.${name} is not a duration: expected seconds, or a value like 500ms, 15s or 2m`)
   return seconds
 }
 

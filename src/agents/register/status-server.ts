@@ -58,7 +58,7 @@ function metrics(agent: Agent): string {
   const { status } = agent
   const count = (matches: (each: (typeof status)[number]) => boolean): number => status.filter(matches).length
   const lines = [
-    '# HELP muster_agent_instances Instances that this agent announces, by their status.',
+    '# HELP muster_agent_instances Instances that this agent registers, by status.',
     '# TYPE muster_agent_instances gauge',
     ...(['passing', 'warning', 'critical', 'draining'] as const).map(
       (name) => `muster_agent_instances{status="${name}"} ${count((each) => each.status === name)}`,
@@ -66,10 +66,10 @@ function metrics(agent: Agent): string {
     '# HELP muster_agent_away_instances Instances whose last request to the store failed.',
     '# TYPE muster_agent_away_instances gauge',
     `muster_agent_away_instances ${count((each) => each.store === 'away' || each.store === 'refused')}`,
-    '# HELP muster_agent_yielded_instances Instances that gave way to a later registration under their id.',
+    '# HELP muster_agent_yielded_instances Instances that were replaced by a later registration with the same id.',
     '# TYPE muster_agent_yielded_instances gauge',
     `muster_agent_yielded_instances ${count((each) => each.store === 'yielded')}`,
-    '# HELP muster_agent_agreed_seconds Longest time since the store agreed with an instance.',
+    '# HELP muster_agent_agreed_seconds Longest time since an instance was last confirmed in the store.',
     '# TYPE muster_agent_agreed_seconds gauge',
     `muster_agent_agreed_seconds ${Math.max(0, ...status.map((each) => each.agreedSecondsAgo ?? 0))}`,
   ]

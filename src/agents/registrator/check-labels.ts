@@ -148,7 +148,7 @@ function bounded(
 ): number | undefined {
   if ((metadata[key] ?? '') === '') return undefined
   const given = secondsOf(metadata[key] ?? '')
-  if (given === undefined) notes.push(unread(key, metadata, 'a time such as 15s'))
+  if (given === undefined) notes.push(unread(key, metadata, 'a duration such as 15s'))
   if (given === undefined || (given >= min && given <= max)) return given
   const taken = Math.min(max, Math.max(min, given))
   notes.push(`SERVICE_${key.toUpperCase()} is ${given} s: using ${taken} s`)

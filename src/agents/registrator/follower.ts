@@ -115,7 +115,7 @@ export class Follower {
       }
       failures++
       const untilMs = performance.now() + backoffMs(failures, BACK_OFF_MS_MAX)
-      // Nothing else sleeps by this alarm now. Closing cuts it short: what is announced has to be taken out within a second.
+      // Nothing else sleeps by this alarm now. Closing cuts it short: what is announced has to be deregistered within a second.
       while (!signal.aborted && performance.now() < untilMs) await this.#alarm.sleepUntil(untilMs)
     }
   }
@@ -171,7 +171,7 @@ export class Follower {
     if (nonsense !== undefined && !this.#listsNonsense)
       log.warn(
         { err: nonsense },
-        'the list of containers is incomplete: those missing from it stay announced while they exist',
+        'the list of containers is incomplete: those missing from it stay registered while they exist',
       )
     this.#listsNonsense = nonsense !== undefined
     for (const id of new Set([...this.#holders.ids, ...this.#unseen])) {

@@ -2,7 +2,7 @@
  * Which container's services are announced. Pure.
  *
  * Owns: what each container has described, and choosing when several describe the same name and id, as in a roll-out that starts the
- * new one before it ends the old one: one that is well before one that is not, then the one that started last.
+ * new one before it ends the old one: one that is healthy before one that is not, then the one that started last.
  */
 import type { CheckResult } from '../register/checks/check.ts'
 import { keyOfInstance, type Service } from '../register/service.ts'
@@ -12,7 +12,7 @@ export interface Described {
   readonly services: readonly Service[]
   /** What the engine knows of its health, for services that are checked there; undefined: nothing. */
   readonly health: CheckResult | undefined
-  /** It has just been started, and nobody knows yet: it gives way to one that is well, and counts as its services say. */
+  /** It has just been started, and nobody knows yet: it gives way to one that is healthy, and counts as its services say. */
   readonly isStarting: boolean
   /** Milliseconds since 1970; NaN: not said. */
   readonly startedAtMs: number

@@ -39,7 +39,7 @@ export function servicesOf(
   const notes: string[] = []
   const ports = portsOf(container).filter(({ hostPort, exposed, isOwn }) => {
     if (rules.internal || isOwn || hostPort !== 0) return true
-    notes.push(`not announced: port ${exposed} is not published`)
+    notes.push(`not registered: port ${exposed} is not published`)
     return false
   })
   const services: ServiceOptions[] = []
@@ -47,7 +47,7 @@ export function servicesOf(
     const service = serviceAt(container, port, rules, { isGroup: ports.length > 1, linked, notes })
     if (service === undefined) continue
     if (services.some(({ name, id }) => name === service.name && id === service.id)) {
-      notes.push(`not announced: port ${port.exposed} would be a second "${service.id}" of "${service.name}"`)
+      notes.push(`not registered: port ${port.exposed} would be a second "${service.id}" of "${service.name}"`)
     } else services.push(service)
   }
   return { services, notes }
@@ -71,12 +71,12 @@ function serviceAt(
   const { name: given = '', id = '', tags = '', ignore = '', ...rest } = metadata
   if (ignore !== '') return undefined
   if (given === '' && rules.explicit) {
-    notes.push(`not announced: port ${exposed} has no SERVICE_NAME`)
+    notes.push(`not registered: port ${exposed} has no SERVICE_NAME`)
     return undefined
   }
   const own = addressAt(container, port, rules, linked)
   if (own === undefined) {
-    notes.push(`not announced: port ${exposed} has no address`)
+    notes.push(`not registered: port ${exposed} has no address`)
     return undefined
   }
   const image = container.Config?.Image ?? ''

@@ -76,8 +76,8 @@ function answerTo(url: string, agent: Agent, store: StoreHealth): Reply | undefi
       return { status: 200, type: 'text/plain; version=0.0.4', text: metricsOf(agent, store) }
     case '/health': {
       const isGood = agent.broken.length === 0 && agent.jobs.every(({ state }) => state.error === undefined)
-      const well = isGood && store.state.reachable !== false
-      return { status: well ? 200 : 503, type: 'application/json', text: `{"health":"${well}"}\n` }
+      const isHealthy = isGood && store.state.reachable !== false
+      return { status: isHealthy ? 200 : 503, type: 'application/json', text: `{"health":"${isHealthy}"}\n` }
     }
     default:
       return undefined

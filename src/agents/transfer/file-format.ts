@@ -117,5 +117,5 @@ function parseLine(line: string, lineNumber: number): Readonly<Record<string, un
 
 /** The file is not what was written. */
 export function damaged(detail: string): TransferError {
-  return new TransferError('MUSTER_EXPORT_DAMAGED', `the export is damaged or cut: ${detail}`)
+  return new TransferError('MUSTER_EXPORT_DAMAGED', `the export is damaged or truncated: ${detail}`)
 }

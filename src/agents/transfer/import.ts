@@ -71,7 +71,7 @@ export class LiveImport {
   readonly #ttls = new TtlKeeper()
   readonly #hidden: HiddenPlaces
   readonly #target: Target
-  readonly #sourcePatience: Retry
+  readonly #sourceRetry: Retry
   readonly #sourceTree: LiveTree
   readonly #targetTree: LiveTree
   /** Ends what runs beside: the feed, the keeper of TTLs. */
@@ -90,7 +90,7 @@ export class LiveImport {
     const signal = AbortSignal.any([options.signal, this.#over.signal])
     const retry = (side: 'source' | 'target'): Retry =>
       new Retry(side, patienceMs, signal, (error) => report.note('waiting', `the ${side}: ${error.message}`))
-    this.#sourcePatience = retry('source')
+    this.#sourceRetry = retry('source')
     this.#target = new Target(target, retry('target'))
     this.#hidden = new HiddenPlaces([...WELL_KNOWN, ...options.hiddenPaths], paths.from)
     const listsHidden = options.sourceListsHidden
@@ -100,7 +100,7 @@ export class LiveImport {
       client: source,
       side: 'source',
       listsHidden,
-      retry: this.#sourcePatience,
+      retry: this.#sourceRetry,
     })
     this.#targetTree = new LiveTree({
       ...tree,
@@ -119,7 +119,7 @@ export class LiveImport {
   async run(): Promise<ImportResult> {
     const { source, target, paths, signal, report } = this.#options
     report.phase('looking')
-    // Without patience: a wrong address should be told at once.
+    // No retries: a wrong address should be told at once.
     const [from, to] = await Promise.all([source.position({ signal }), target.position({ signal })])
     await this.#refuseCircle(from.clusterId, to.clusterId)
     await requireThere(source, paths.from, { signal })
@@ -167,7 +167,7 @@ export class LiveImport {
       const copied = await this.#copy()
       if (this.#hidden.missed > 0 && !(sourceListsHidden && targetListsHidden)) {
         const what = sourceListsHidden ? 'copied, and cannot be compared' : 'not looked for'
-        report.note('hidden-bound', `more than ${this.#hidden.all.length} hidden places: others are ${what}`)
+        report.note('hidden-bound', `more than ${this.#hidden.all.length} hidden paths: others are ${what}`)
       }
       if (this.#ttls.missed > 0) {
         report.note('ttl-bound', `${this.#ttls.missed} keys with a TTL are too many to be kept fresh between passes`)
@@ -192,7 +192,7 @@ export class LiveImport {
       path: paths.from,
       fromIndex,
       queue,
-      retry: this.#sourcePatience,
+      retry: this.#sourceRetry,
       onEvent: (event) => this.#onEvent(event),
     })
     return { feed, queue, feeding: this.#beside(feed.run(signal)) }
@@ -200,7 +200,7 @@ export class LiveImport {
 
   #searchHidden(): Promise<number> {
     const { source, paths, report, signal } = this.#options
-    const [retry, hidden] = [this.#sourcePatience, this.#hidden]
+    const [retry, hidden] = [this.#sourceRetry, this.#hidden]
     return searchHidden({ source, path: paths.from, retry, hidden, report, signal })
   }
 
@@ -250,7 +250,7 @@ export class LiveImport {
     for (;;) {
       this.#check()
       if (queue.lost !== undefined) {
-        report.note('resync', `${queue.lost}; comparing everything anew`)
+        report.note('resync', `${queue.lost}; comparing everything again`)
         await verifying
         return undefined
       }
@@ -294,7 +294,7 @@ export class LiveImport {
 
   async #position(): Promise<number> {
     const { source } = this.#options
-    return (await this.#sourcePatience.ask((signal) => source.position({ signal }))).index
+    return (await this.#sourceRetry.ask((signal) => source.position({ signal }))).index
   }
 
   #verify(): Promise<Verdict> {
@@ -318,7 +318,7 @@ export class LiveImport {
     const { source, paths } = this.#options
     const from = paths.toSource(path)
     if (from === undefined) return undefined
-    const node = await this.#sourcePatience.ask((signal) => source.peek(from, { signal }))
+    const node = await this.#sourceRetry.ask((signal) => source.peek(from, { signal }))
     return node === undefined ? undefined : { ...node, path }
   }
 
@@ -332,7 +332,7 @@ export class LiveImport {
         const nowMs = performance.now()
         if (nowMs - this.#lateMs < LATE_NOTE_MS) return
         this.#lateMs = nowMs
-        const text = `${count} looks at keys with a TTL came late: copies may fall due while the originals live on`
+        const text = `${count} checks of keys with a TTL were late: copies may expire before the originals`
         this.#options.report.note('ttl-late', text)
       },
     }

@@ -16,7 +16,7 @@ import type { Retry } from './retry.ts'
 import type { PathMap, Tree, TreeListing, TreeNode } from './tree.ts'
 
 /**
- * Whether a server lists hidden keys to us: muster does, to root where users are on.
+ * Whether a server lists hidden keys to us: muster does, to root where authentication is enabled.
  * @throws ClientError when nobody answers.
  */
 export async function listsHidden(client: MusterClient, options: CallOptions = {}): Promise<boolean> {

@@ -1,7 +1,7 @@
 /**
  * Asking again for as long as it makes sense.
  *
- * Owns: the pauses, and when patience ends. Everything that a transfer asks may be asked twice: it reads, or writes what it
+ * Owns: the backoff, and the timeout. Everything that a transfer asks may be asked twice: it reads, or writes what it
  * wrote before.
  */
 import { setTimeout as wait } from 'node:timers/promises'
@@ -32,7 +32,7 @@ export class Retry {
 
   /**
    * What `call` gives.
-   * @throws TransferError when patience is over; the signal's reason; what the call throws when asking again will not help.
+   * @throws TransferError after the timeout; the signal's reason; what the call throws when asking again will not help.
    */
   async ask<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
     const endMs = performance.now() + this.#msMax

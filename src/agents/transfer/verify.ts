@@ -192,7 +192,7 @@ async function nameMissing(
   }
 }
 
-/** Looks at each path again until both sides agree on it, or patience is over. Returns those that still differ. */
+/** Looks at each path again until both sides agree on it, or the timeout has passed. Returns those that still differ. */
 async function settle(
   { signal, isRefused, counts }: VerifyOptions,
   peek: NonNullable<VerifyOptions['peek']>,

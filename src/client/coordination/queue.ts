@@ -59,7 +59,7 @@ export function queueDirectory(kind: 'lock' | 'election', path: string): string 
   const [, parent, name] = /^(\/|(?:\/[^/]+)+\/)([^/]+)$/.exec(path) ?? []
   const isDotted = path.split('/').some((each) => each === '.' || each === '..')
   if (parent !== undefined && name !== undefined && !isDotted) return `${parent}_${kind}-${name}`
-  throw new RangeError(`"${path}" is no name for a ${kind}: expected a path like "/name" or "/team/name"`)
+  throw new RangeError(`"${path}" is not a valid name for a ${kind}: expected a path like "/name" or "/team/name"`)
 }
 
 /** The queue now, read linearizably. Empty when nobody stands there. @throws ClientError; the signal's reason. */
@@ -173,7 +173,7 @@ export class Place {
   }
 
   #late(): CoordinationError {
-    const sentence = `"${this.path}" could not be kept: this process stood still for too long`
+    const sentence = `"${this.path}" could not be kept: this process was paused for too long`
     return new CoordinationError('MUSTER_SESSION_LOST', sentence)
   }
 

@@ -1,7 +1,7 @@
 /**
  * Taking away a key that is nobody's but ours.
  *
- * Owns: patience with a cluster that is between two leaders, and its end; the empty directory that would stay behind. A key that is
+ * Owns: retries while a cluster is between two leaders, and their timeout; the empty directory that would stay behind. A key that is
  * left goes when its TTL ends.
  */
 import { backoffMs, pause } from '../../platform/backoff.ts'

@@ -21,7 +21,7 @@ import { readSnapshot, type SnapshotHead } from './format.ts'
 import { NOTE_KEY } from './last-snapshot.ts'
 import { STANDARD_STREAM } from './streams.ts'
 
-/** A snapshot that is whole. */
+/** A snapshot that is intact. */
 export interface Contents {
   readonly head: SnapshotHead
   readonly store: StateMachine

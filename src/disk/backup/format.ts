@@ -195,7 +195,7 @@ class Source {
   async end(): Promise<string> {
     const found = this.#hash.digest('hex')
     const written = (await this.#cut(DIGEST_BYTES)).toString('hex')
-    if (written !== found) throw damaged(this.#name, 'its digest is not that of its content, so some of it has changed')
+    if (written !== found) throw damaged(this.#name, 'its digest does not match its content')
     if (this.#rest.length > 0 || (await this.#more())) throw damaged(this.#name, `bytes follow its end at ${this.#at}`)
     return found
   }

@@ -1,5 +1,5 @@
 /**
- * What a cluster knows of its last snapshot: a hidden key, written once the file is whole and in its place.
+ * What a cluster knows of its last snapshot: a hidden key, written once the file is complete and in its place.
  *
  * Owns: where it stands and what it says. So every member can tell, also after a restart, and whichever member was asked. It names the
  * cluster: in one that was restored or copied nobody has saved anything yet.

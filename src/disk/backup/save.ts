@@ -1,7 +1,7 @@
 /**
  * A snapshot on its way into a file.
  *
- * Owns: that the file has its name only once it is whole, on the disk, and was read back as a restore reads it. Leaves to others: where the
+ * Owns: that the file has its name only once it is complete, on the disk, and was read back as a restore reads it. Leaves to others: where the
  * bytes come from, names in a folder (`folder.ts`).
  */
 

@@ -1,5 +1,5 @@
 /**
- * Reads a checkpoint, and checks that it is whole.
+ * Reads a checkpoint, and checks that it is intact.
  *
  * Owns: the checksum of each row, and the proof over all of them. A start and the scrub both come through here, so the scrub finds what a
  * start would. Leaves to others: what is built of the nodes (`store/rebuild.ts`), whether the log fits (`../saved-state.ts`).
@@ -18,7 +18,7 @@ import { SEAL_BYTES, unseal, unsealShort } from './row-checksum.ts'
 export interface ReadCheckpoint {
   readonly head: Head
   readonly blocks: readonly StoredBlock[]
-  /** What is wrong with its files, though its rows are whole. LevelDB might read them in another way, and must not open them. */
+  /** What is wrong with its files, though its rows are intact. LevelDB might read them in another way, and must not open them. */
   readonly flaw: Damage | undefined
 }
 

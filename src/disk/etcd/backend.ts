@@ -103,7 +103,7 @@ class Bolt {
   }
 
   async *#below(page: Buffer, depth: number): AsyncGenerator<Pair, void, void> {
-    if (depth > DEPTH_MAX) throw new Error('its pages lead in a circle')
+    if (depth > DEPTH_MAX) throw new Error('its pages form a cycle')
     for (let at = page.readUInt16LE(COUNT_AT) - 1; at >= 0; at -= 1) {
       const element = HEAD_BYTES + at * ELEMENT_BYTES
       if (page.readUInt16LE(FLAGS_AT) === BRANCH) {

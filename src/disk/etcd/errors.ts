@@ -16,7 +16,7 @@ export class TakeoverError extends CodedError<TakeoverErrorCode> {
 export function damaged(file: string, how: string, cause?: unknown): TakeoverError {
   return new TakeoverError(
     'MUSTER_ETCD_DATA_DAMAGED',
-    `cannot take over etcd's data: ${file} ${how}; restore it from a backup (a copy of a running etcd's directory is no backup), or take over the data of another member`,
+    `cannot take over etcd's data: ${file} ${how}; restore it from a backup (a copy of a running etcd's directory is not a backup), or take over the data of another member`,
     cause,
   )
 }

@@ -25,7 +25,7 @@ export interface EtcdData {
   /** The folder that the log was read from, as an absolute path. */
   readonly walDir: string
   readonly store: EtcdStore
-  /** Whether there are keys of etcd's API 3 too, which are not in the store. */
+  /** Whether there are keys of etcd's v3 API too, which are not in the store. */
   readonly usesApi3: boolean
   /** Of the last entry of the log. */
   readonly index: number

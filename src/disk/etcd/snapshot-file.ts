@@ -44,7 +44,7 @@ export async function readSnapshot(file: string): Promise<EtcdSnapshot> {
   try {
     const { data, sum } = unwrap(bytes)
     if (data.length === 0) throw new Error('it is empty')
-    if (crc32c(data) !== sum) throw new Error('its sum does not match')
+    if (crc32c(data) !== sum) throw new Error('its checksum does not match')
     const snapshot = new Message(data)
     const metadata = new Message(snapshot.bytes(2))
     const ids = (field: number): readonly string[] =>

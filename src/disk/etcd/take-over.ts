@@ -19,7 +19,7 @@ import { writeNote } from './takeover-file.ts'
 /**
  * Reads what etcd left in `dataDir`.
  *
- * @param leaveApi3Keys Leave keys of etcd's API 3 behind instead of refusing.
+ * @param leaveApi3Keys Leave keys of etcd's v3 API behind instead of refusing.
  * @param walDir etcd's `--wal-dir`; empty where it had none.
  * @throws TakeoverError
  */
@@ -27,7 +27,7 @@ export async function readToTakeOver(dataDir: string, leaveApi3Keys: boolean, wa
   const data = await readEtcd(dataDir, walDir)
   if (data.usesApi3 && !leaveApi3Keys) {
     throw unsuitable(
-      `${dataDir} also holds keys of etcd's API 3, which muster does not serve; to leave them behind, start with --leave-api3-keys`,
+      `${dataDir} also holds keys of etcd's v3 API, which muster does not serve; to leave them behind, start with --leave-api3-keys`,
     )
   }
   if (data.voters.includes(data.memberId)) return data

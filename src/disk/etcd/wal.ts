@@ -120,7 +120,7 @@ class Reading {
       if (from + length > bytes.length || !this.#record(file, bytes.subarray(from, from + length))) {
         const fail = (why: string): Error => damaged(file, `is damaged at byte ${at}: ${why}`)
         if (this.#record(file, recordAt(bytes, from))) throw fail('the length of a record is wrong')
-        if (field !== 0n && !(isLast && isTorn(bytes, from, length))) throw fail('a record does not match its sum')
+        if (field !== 0n && !(isLast && isTorn(bytes, from, length))) throw fail('a record does not match its checksum')
         if (at === 0) throw fail('its first record is missing')
         // A record that is torn may look whole from outside.
         const isFramed = recordAt(bytes, from)?.length === length

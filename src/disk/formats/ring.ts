@@ -33,7 +33,7 @@ export interface Batch {
 
 /** What a file of sectors holds. */
 export interface Sectors {
-  /** Those that are whole, in the order of their counts. Their rows are not views of the file. */
+  /** Those that are intact, in the order of their counts. Their rows are not views of the file. */
   readonly batches: readonly Batch[]
   /** The highest count in any sound sector; 0 if there is none. */
   readonly countMax: number

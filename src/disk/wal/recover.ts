@@ -117,7 +117,7 @@ function entriesOf(read: readonly Read[], firstSegment: number | undefined): Pic
   let next: number | undefined
   for (const segment of read) {
     const path = segmentPath(segment)
-    if (segment.records.length === 0 && segment !== read.at(-1)) lose(path, 'it holds no sound record')
+    if (segment.records.length === 0 && segment !== read.at(-1)) lose(path, 'it holds no intact record')
     for (const { sequence, from, entries: more } of segment.records) {
       if (next === undefined ? from > 0 : sequence !== next) lose(path, `records in front of byte ${from} are lost`)
       appendEntries(entries, more)

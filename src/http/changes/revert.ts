@@ -79,7 +79,7 @@ function demandReading(rights: Rights, key: string): void {
 }
 
 function cannot(index: number, why: string): Refused {
-  return new Refused(ErrorCode.compareFailed, `the change at index ${index} cannot be taken back: ${why}`)
+  return new Refused(ErrorCode.compareFailed, `the change at index ${index} cannot be reverted: ${why}`)
 }
 
 interface Context {

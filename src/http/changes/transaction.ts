@@ -49,14 +49,14 @@ async function demandLevel(call: Call): Promise<void> {
 
 function whatToUpgrade(members: readonly HoldingBack[]): string {
   if (members.length === 0)
-    return 'the members know transactions, but have no leader that could turn them on; try again'
+    return 'the members support transactions, but have no leader that could enable them; try again'
   const steps = members.map(({ id, name, isConnected }) => {
     const member = name === '' ? `member ${id}` : `member "${name}"`
     return isConnected
       ? `upgrade ${member} to a release after 1.0.0, and run it without --allow-downgrade`
       : `start ${member} with a release after 1.0.0, or remove it`
   })
-  return `transactions begin once every member knows them: ${steps.join('; ')}`
+  return `transactions are enabled once every member supports them: ${steps.join('; ')}`
 }
 
 function refusalOf({ conditions, changes }: TransactionCommand, { code, cause, storeIndex, part }: Failure): Refused {

@@ -26,12 +26,12 @@ export class ConnectionLimit {
     this.#connectionsMax = connectionsMax
     this.#openFilesMax = openFilesMax
     this.#refused = new RareWarning((refused) => {
-      log.warn({ connectionsMax, refused }, 'connections were refused: there are as many as there may be')
+      log.warn({ connectionsMax, refused }, 'connections were refused: the connection limit is reached')
     })
     this.#filesOut = new RareWarning(() => {
       log.warn(
         { openFilesMax, connections: this.#open },
-        'this process has all the files open that it may have: new connections are reset; raise "ulimit -n" (LimitNOFILE)',
+        'this process has reached its limit of open files: new connections are reset; raise "ulimit -n" (LimitNOFILE)',
       )
     })
     this.#failed = new RareWarning((failed, error) => {

@@ -81,11 +81,11 @@ export async function answerListing(
  */
 async function catchUp({ member, inFlight }: QueryParts, { consistency, index }: ConsulQuery): Promise<boolean> {
   if (consistency === 'stale' && index <= member.store.storeIndex) return false
-  if (!inFlight.take()) throw new ConsulRefusal(429, 'too many requests are in flight at this member: ask again')
+  if (!inFlight.take()) throw new ConsulRefusal(429, 'too many requests are in flight at this member: retry later')
   try {
     if (consistency !== 'consistent') return await new Promise((done) => member.healthy(done))
     if ((await new Promise((done) => member.quorumRead(done))) === undefined) return true
-    throw new ConsulRefusal(500, 'No cluster leader: ask again, or without consistent and max_stale')
+    throw new ConsulRefusal(500, 'No cluster leader: retry, or leave out consistent and max_stale')
   } finally {
     inFlight.leave()
   }

@@ -22,7 +22,7 @@ export function readerOf(request: IncomingMessage, guard: Guard, directory: stri
   const login = loginOf(request)
   return new Promise((done, fail) => {
     const found: Parameters<Guard['identify']>[1] = (asker) => {
-      if (asker === 'busy') return fail(new ConsulRefusal(429, 'too many passwords wait to be checked: ask again'))
+      if (asker === 'busy') return fail(new ConsulRefusal(429, 'too many logins are queued: retry later'))
       if (asker === 'refused') {
         return fail(new ConsulRefusal(403, 'Permission denied: wrong user or password. A token is USER:PASSWORD'))
       }

@@ -23,7 +23,7 @@ export interface Receiver {
 }
 
 interface Body {
-  /** Undefined: it is whole. */
+  /** Undefined: it is complete. */
   pieces: Iterator<string> | undefined
   text: string
   readonly chunks: Buffer[]
@@ -91,7 +91,7 @@ export class SharedBodies {
     body.bytes += chunk.length
     this.#bytes += chunk.length
     if (this.#bytes > this.#limits.catalogBytesMax) {
-      throw new ConsulRefusal(503, 'this member has no room for the answer now: ask again, or for fewer instances')
+      throw new ConsulRefusal(503, 'this member has no memory for the answer now: retry, or ask for fewer instances')
     }
   }
 

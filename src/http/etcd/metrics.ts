@@ -32,7 +32,7 @@ export function registerMemberMetrics(metrics: Metrics, member: MemberPort, watc
   )
   metrics.counter(
     'etcd_server_leader_changes_seen_total',
-    'How often a leader became known.',
+    'Leader changes that this member has seen.',
     () => member.leaderChanges,
   )
   metrics.labelledGauge('etcd_server_id', 'This member.', ['server_id'], () => [[{ server_id: member.memberId }, 1]])
@@ -53,7 +53,7 @@ export function registerMemberMetrics(metrics: Metrics, member: MemberPort, watc
   })
   metrics.gauge(
     'muster_last_export_timestamp_seconds',
-    'When all keys were last read out from this member, as muster export does. 0: not since it started.',
+    'When this member last served a full export. 0: not since it started.',
     () => member.exportedWallMs / 1000,
   )
   metrics.gauge('etcd_debugging_store_watchers', 'Watches that wait or stream.', watches)
@@ -106,11 +106,15 @@ function registerPeerMetrics(metrics: Metrics, member: MemberPort): void {
   )
   metrics.labelledHistogram(
     'etcd_network_peer_round_trip_time_seconds',
-    'Time from a keep-alive to another member until its answer.',
+    'Round-trip time to another member.',
     'To',
     () => member.peerTraffic().map(({ id, roundTrips }) => [id, roundTrips] as const),
   )
-  metrics.labelledGauge('etcd_network_active_peers', 'Whether a stream to it stands.', ['Local', 'Remote'], () =>
-    member.peerTraffic().map(({ id, active }) => [{ Local: member.memberId, Remote: id }, active ? 1 : 0] as const),
+  metrics.labelledGauge(
+    'etcd_network_active_peers',
+    'Whether this member is connected to it.',
+    ['Local', 'Remote'],
+    () =>
+      member.peerTraffic().map(({ id, active }) => [{ Local: member.memberId, Remote: id }, active ? 1 : 0] as const),
   )
 }

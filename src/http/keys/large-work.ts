@@ -62,7 +62,7 @@ export class LargeWork {
     this.#schedule()
   }
 
-  /** Its answer is known: others need not wait until the client has read it. Called by itself when the answer is whole. */
+  /** Its answer is known: others need not wait until the client has read it. Called by itself when the answer is complete. */
   decided(response: ServerResponse): void {
     const bytes = this.#underWay.get(response)
     if (bytes === undefined) return

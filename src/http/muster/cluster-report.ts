@@ -1,7 +1,7 @@
 /**
  * `/muster/v1/cluster` and `/muster/v1/leader`: how all members are, asked of one, and handing leadership over. Ours; etcd v2 has nothing like it.
  *
- * `GET /muster/v1/cluster` is for everybody, as `/v2/members` is; with `?since=MS` it has each member's figures after that wall time.
+ * `GET /muster/v1/cluster` is for everybody, as `/v2/members` is; with `?since=MS` it has each member's metrics after that wall time.
  * `POST /muster/v1/leader` with `{}`, or `{"from":"ID"}` for "only if that one leads", is for root, as changes of the members are.
  *
  * Owns: what a body may say, statuses. Leaves to others: who may (`root-command.ts`), asking the members (`ClusterPort`).
@@ -24,12 +24,15 @@ const REFUSALS = {
   noLeader: [503, 'there is no leader now, so none can hand over'],
   moved: [409, 'another member leads now'],
   nobody: [409, 'no other member could take over: at least one that votes has to be connected and up to date'],
-  silent: [503, 'the leader did not answer: look who leads before asking again'],
-  older: [501, 'the leader is of a release that cannot be asked for this: stop it in order, and another member leads'],
+  silent: [503, 'the leader did not answer: check which member is the leader before you retry'],
+  older: [
+    501,
+    'the leader runs a release that cannot transfer leadership on request: stop it gracefully, and another member takes over',
+  ],
 } as const
 
 export interface ClusterPort {
-  /** Asks all members, or tells what was found a moment ago. @param sinceMs Wall time after which figures are wanted. */
+  /** Asks all members, or tells what was found a moment ago. @param sinceMs Wall time after which metrics are wanted. */
   look(sinceMs: number): Promise<object>
   /** @param from Only if this member leads. */
   handOver(from: string | undefined): Promise<HandOverAnswer>

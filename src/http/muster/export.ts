@@ -1,7 +1,7 @@
 /**
  * `/muster/v1/export?path=/`: a recursive listing with all that is hidden. Ours; etcd never lists hidden keys.
  *
- * Owns: who may (root, where users are on), how many at a time. The body is that of a recursive GET, so that one reader serves
+ * Owns: who may (root, where authentication is enabled), how many at a time. The body is that of a recursive GET, so that one reader serves
  * for both. Leaves to others: rendering (keys/listing).
  */
 import type { ServerResponse } from 'node:http'

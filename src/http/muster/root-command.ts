@@ -1,7 +1,7 @@
 /**
  * Commands for root with a small JSON body: `POST`, and everything that comes before the command itself.
  *
- * Owns: who may (root, where users are on), also when time has passed over the body; what is no such body. Leaves to others: what a body may
+ * Owns: who may (root, where authentication is enabled), also when time has passed over the body; what is no such body. Leaves to others: what a body may
  * say, and doing it. The type has to be JSON because a page of another site can send forms and plain text to a member, but not JSON unasked.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'

@@ -1,7 +1,7 @@
 /**
  * `/muster/v1/snapshot`: everything that this member holds, as the file that `muster snapshot` reads. Ours.
  *
- * Owns: who may (root, where users are on), how many at a time, that it lacks nothing that was acknowledged before it was asked for, and
+ * Owns: who may (root, where authentication is enabled), how many at a time, that it lacks nothing that was acknowledged before it was asked for, and
  * the pace: no faster than the client reads. Leaves to others: the file (`server/clients/backup-stream.ts`).
  */
 import { once } from 'node:events'

@@ -39,7 +39,7 @@ export async function statusRoutes(app: FastifyInstance, options: StatusRoutesOp
     if (searchParams.get('digest') !== 'true') {
       send(response, 200, pairs, type, `${JSON.stringify(statusOf(member, version))}\n`)
     } else if (!withDigest.ask(response, (text) => send(response, 200, pairs, type, text))) {
-      sendMessage(response, 503, pairs, [], 'too many wait for a digest')
+      sendMessage(response, 503, pairs, [], 'too many requests are waiting for a digest')
     }
   })
 }

@@ -28,7 +28,7 @@ const NO_HOST = breach(400, 'Bad Request: missing required Host header')
 const BAD_HOST = breach(400, 'Bad Request: malformed Host header')
 const BAD_CODING = breach(501, 'Not Implemented', 'Unsupported transfer encoding')
 
-/** The last host that was found to be well written: nearly all requests name the same. */
+/** The last host that was found to be valid: nearly all requests name the same. */
 let knownHost = ''
 
 /** What the request fails in; undefined, as a rule: nothing. */

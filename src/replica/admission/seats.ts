@@ -24,7 +24,7 @@ export interface SeatParts {
 /** A change that was not made, and why. */
 export class NotNow extends Error {}
 
-/** Changes nothing where the members that run are no majority. */
+/** Changes nothing where the running members are not a majority. */
 export async function giveSeat(parts: SeatParts, wish: SeatWish): Promise<SeatAnswer> {
   try {
     await caughtUp(parts)
@@ -59,7 +59,7 @@ async function grant(parts: SeatParts, wish: SeatWish): Promise<'done' | 'remove
   if (kind === 'retry' && members.get(id)?.clientURLs.length !== 0) return 'done'
   checkAbsent(parts, id, peerUrls)
   if (kind === 'confirm') return 'done'
-  parts.log.warn({ member: id, peerUrls }, 'a member lost its data and asks for a new place: its old id is removed')
+  parts.log.warn({ member: id, peerUrls }, 'a member lost its data and asks to rejoin: its old id is removed')
   await change(parts, { kind: 'remove', id, forDisk: disk })
   await change(parts, { kind: 'add', id: successorId(id, disk), peerUrls })
   return 'done'
@@ -75,7 +75,7 @@ export function caughtUp({ replica }: SeatParts): Promise<void> {
   return new Promise((done, failed) => {
     replica.quorumRead((refused) => {
       if (refused === undefined) done()
-      else failed(new NotNow(`the members that run are no majority, or have no leader yet (${refused.condition})`))
+      else failed(new NotNow(`the running members are not a majority, or have no leader yet (${refused.condition})`))
     })
   })
 }

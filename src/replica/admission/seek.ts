@@ -77,10 +77,7 @@ export async function seek(
       const { kind, memberId } = request.wish
       const isAgain = application.replaces === memberId
       if (kind === 'replace' && !isAgain && isListed(request, answers)) {
-        ports.log.warn(
-          { member: memberId },
-          'its data are gone: this member asks the others for a new place in the cluster',
-        )
+        ports.log.warn({ member: memberId }, 'its data are gone: this member asks to rejoin the cluster')
         await save({ ...application, replaces: memberId })
       }
       const answer = await ask(request, isAgain, ports)
@@ -122,7 +119,7 @@ class Waiting {
   }
 
   forSeat(reasons: readonly string[]): Promise<void> {
-    this.#tell('this member waits for a new place in its cluster, and asks again every second', reasons)
+    this.#tell('this member waits to rejoin its cluster, and retries every second', reasons)
     return this.#pause(RETRY_MS)
   }
 

@@ -31,7 +31,7 @@ export function buildHttpServer(
     log,
     setLogLevel: (level) => {
       log.level = level
-      log.info({ level }, 'the level of the log was changed')
+      log.info({ level }, 'the log level was changed')
     },
     console: { mode: config.console, folder: join(packageFolder(), 'dist', 'console') },
     legacyEndpoints: config.legacyEndpoints,

@@ -87,7 +87,7 @@ export class MemberChanges implements MemberChangesPort {
   }
 
   #refuse(change: MemberRequest['kind'], { sentence, code }: Objection): Failed {
-    this.#parts.log.warn({ change, reason: sentence, code }, 'a change of the members was not made')
+    this.#parts.log.warn({ change, reason: sentence, code }, 'a membership change failed')
     return { ok: false, reason: 'failed', why: `${sentence} (${code})` }
   }
 
@@ -160,7 +160,7 @@ function unsettled(sentence: string): Objection {
 }
 
 function objectionOf(code: ConditionCode): Objection {
-  if (code === 'MUSTER_OVERLOADED') return { sentence: 'too many changes of the members wait: ask again later', code }
+  if (code === 'MUSTER_OVERLOADED') return { sentence: 'too many membership changes are queued: retry later', code }
   return {
     sentence: 'whether the change was made is not known: look at the list of members before you ask again',
     code,

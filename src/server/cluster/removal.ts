@@ -81,7 +81,7 @@ export class Removal {
     this.#saidMs = 0
     log.warn(
       { member: replica.id },
-      'this member was removed, and does not end yet: it waits until the others can do without its vote. A signal ends it',
+      'this member was removed, and does not exit yet: it waits until the others can do without its vote. A signal stops it',
     )
     return false
   }

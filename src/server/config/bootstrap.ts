@@ -20,7 +20,7 @@ export function checkBootstrap(config: Config): void {
   if (initialCluster.length === 0) {
     throw new BootstrapError(
       'MUSTER_NAME_NOT_IN_CLUSTER',
-      '--initial-cluster is given and names nobody: a variable behind it may be empty. Name all members, or leave it out to begin a cluster of one',
+      '--initial-cluster is given and names no member: a variable behind it may be empty. Name all members, or leave it out to begin a cluster of one',
     )
   }
   const self = initialCluster.find((member) => member.name === name)

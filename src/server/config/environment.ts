@@ -41,7 +41,7 @@ export function readEnvironment(env: Environment): EnvironmentSettings {
     }
   }
   const warnings = quoted.map((variable) => {
-    return `${variable} begins and ends with a quote, which counts as part of it: docker's --env-file keeps quotes, so take them away`
+    return `${variable} begins and ends with a quote, which counts as part of it: docker's --env-file keeps quotes, so remove them`
   })
   return { settings, warnings: [...warnings, ...unknownVariables(env, known)] }
 }

@@ -75,7 +75,7 @@ export class ClusterTime {
       const by = `${about(Math.abs(aheadMs) / 1000)} ${aheadMs > 0 ? 'behind' : 'ahead of'}`
       this.#alarms.warn(
         'MUSTER_CLOCK_DIFFERS',
-        `the clock of this member is ${by} those of the others: set it right (NTP). Keys live as long as they should, and clients are shown the time of the others`,
+        `the clock of this member is ${by} those of the others: check NTP. Keys still expire on time, and clients are shown the time of the others`,
       )
     }
   }

@@ -28,14 +28,14 @@ export interface ComparisonPace {
   /** The same when a member has come, or come back, and has caught up. */
   readonly newcomerRestMs: number
   /** A follower may be so far behind the leader, and so much slower than it. */
-  readonly patienceMs: number
+  readonly timeoutMs: number
 }
 
 export const COMPARISON_PACE: ComparisonPace = {
   lookMs: 5_000,
   restMs: 180_000,
   newcomerRestMs: 10_000,
-  patienceMs: 30_000,
+  timeoutMs: 30_000,
 }
 
 /** A comparison that took a second of this thread is followed by a rest of 200 s: half a percent. After a newcomer 5 percent. */
@@ -100,7 +100,7 @@ export class ConsistencyCheck implements ComparisonPort {
   // Asked by the leader
 
   async digestAt(index: number, signal: AbortSignal): Promise<TreeDigest | Missed> {
-    const own = await this.#digests.at(index, this.#parts.pace.patienceMs, signal)
+    const own = await this.#digests.at(index, this.#parts.pace.timeoutMs, signal)
     if (typeof own === 'string') return own
     const { digest, landmarks } = own
     return { index, digest, spacing: landmarks.spacing, sums: landmarks.sums }
@@ -229,20 +229,20 @@ export class ConsistencyCheck implements ComparisonPort {
         if (!signal.aborted) log.debug({ err: error, member: member.id }, 'a member gave no digest of its data')
       }
     })
-    let patience: NodeJS.Timeout | undefined
+    let timeout: NodeJS.Timeout | undefined
     try {
       const startMs = clock.monotonicMs()
       const own = await this.#digests.at(index, 4 * leadMs, signal)
       if (typeof own === 'string') return undefined
       const tookMs = clock.monotonicMs() - startMs
-      patience = setTimeout(() => over.abort(), pace.patienceMs + tookMs).unref()
+      timeout = setTimeout(() => over.abort(), pace.timeoutMs + tookMs).unref()
       await Promise.all(asked)
       return isMissed ? undefined : { index, own, others }
     } catch (error) {
       if (isMissed) return undefined
       throw error
     } finally {
-      clearTimeout(patience)
+      clearTimeout(timeout)
       over.abort()
     }
   }
@@ -273,7 +273,7 @@ export class ConsistencyCheck implements ComparisonPort {
       const fields = { index, member: id, after, upTo }
       this.#parts.log.error(
         fields,
-        'the data of this member and of another one part behind the one key and not behind the other',
+        'the first difference between the data of this member and another one lies between these two keys',
       )
     }
   }

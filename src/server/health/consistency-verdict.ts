@@ -50,7 +50,7 @@ export function sentenceOf(verdict: Verdict, voters: readonly MemberId[], nameOf
   const names = (ids: readonly MemberId[]): string => ids.map(nameOf).sort().join(' and ')
   const where = `at index ${verdict.index} of the log`
   if (sound.length === 0) {
-    return `${names(all)} hold different data ${where}, and no majority tells who is right: compare some keys on each of them, then remove who is wrong from the cluster and add it again with an empty data directory`
+    return `${names(all)} hold different data ${where}, and no majority agrees: compare some keys on each of them, then remove the member that is wrong from the cluster and add it again with an empty data directory`
   }
   const [holds, it] = doubtful.length === 1 ? ['holds', 'it'] : ['hold', 'them one after the other']
   return `${names(doubtful)} ${holds} other data than ${names(sound)} ${where}: remove ${it} from the cluster and add ${it === 'it' ? 'it' : 'them'} again with an empty data directory`

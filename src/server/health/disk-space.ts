@@ -125,7 +125,7 @@ export class SpaceWatch {
       return { freeBytes, diskBytes: found.allBytes, storeBytes }
     } catch (error) {
       // It is closed at the end of a member.
-      this.#parts.log.debug({ err: error }, 'the room for the data cannot be told')
+      this.#parts.log.debug({ err: error }, 'cannot determine the free disk space')
       return undefined
     }
   }
@@ -156,7 +156,7 @@ export class SpaceWatch {
       this.#compactedAtBytes = disk.writtenBytes
       await disk.compact()
     } catch (error) {
-      log.warn({ err: error }, 'the database could not give room back')
+      log.warn({ err: error }, 'the database could not free disk space')
     }
     this.#endedMs = performance.now()
     this.#tookMs = this.#endedMs - startMs

@@ -57,10 +57,10 @@ export class Scrub {
   }
 
   measure(metrics: Metrics): void {
-    metrics.counter('muster_disk_checked_bytes_total', 'Bytes of data that were read again and checked.', () => {
+    metrics.counter('muster_disk_checked_bytes_total', 'Bytes of data on disk that were checked for damage.', () => {
       return this.#checkedBytes
     })
-    metrics.counter('muster_disk_damages_total', 'Passes over the data that found damage.', () => this.#damages)
+    metrics.counter('muster_disk_damages_total', 'Checks of the data on disk that found damage.', () => this.#damages)
   }
 
   /** Resolves when no file is open any more. */
@@ -90,19 +90,19 @@ export class Scrub {
     if (isFound) this.#damages += 1
     for (let repairs = 0; damage !== undefined && repairs < REPAIRS_MAX; repairs += 1) {
       const { file, what } = damage
-      log.error({ file, what }, 'data have changed on the disk: they are written anew from memory. Check this disk')
+      log.error({ file, what }, 'data have changed on the disk: they are being rewritten from memory. Check this disk')
       await driver.repair()
       damage = await this.#verify()
     }
     if (damage === undefined) {
-      if (isFound) log.info({}, 'the data on the disk are whole again')
+      if (isFound) log.info({}, 'the data on the disk are intact again')
       replica.alarms.clear('MUSTER_DATA_DAMAGED')
       return
     }
     const way = 'restart it with --damaged-data=rejoin, or, if it is alone, save a snapshot first'
     replica.alarms.raise(
       'MUSTER_DATA_DAMAGED',
-      `${damage.file} has changed on the disk (${damage.what}), and writing the data anew did not help; this member may not start on them again: ${way}`,
+      `${damage.file} has changed on the disk (${damage.what}), and rewriting the data did not help; this member may not start on them again: ${way}`,
     )
   }
 

@@ -45,7 +45,7 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
   )
   metrics.labelledGauge(
     'muster_certificate_expiry_timestamp_seconds',
-    'When the certificate that is shown to clients, or to members, expires. Those that are renewed by themselves are left out.',
+    'When the client or peer certificate expires. Self-signed certificates of auto TLS are left out.',
     ['side'],
     () => {
       return (['client', 'peer'] as const).flatMap((side) => {
@@ -56,14 +56,14 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
   )
   metrics.gauge(
     'muster_last_snapshot_timestamp_seconds',
-    'When the last snapshot of the cluster was taken that muster snapshot save has put in its place. 0: never.',
+    'When muster snapshot save last saved a snapshot of the cluster. 0: never.',
     () => lastSnapshotMs(store.tree.find(NOTE_KEY)?.value, clusterId) / 1000,
   )
   metrics.gauge('muster_history_events', 'Events that a watch can look back to.', () => store.history.length)
   metrics.gauge('muster_history_first_index', 'The oldest index that a watch can begin at.', () => {
     return store.history.clearedTo + 1
   })
-  metrics.gauge('muster_watchers_catching_up', 'Watches that still get events of the past.', () => {
+  metrics.gauge('muster_watchers_catching_up', 'Watches that are catching up on past events.', () => {
     return store.watchers.catchingUp
   })
   measureServices(metrics, new ServiceCounts(measured.catalog, store.auth))
@@ -77,7 +77,7 @@ function measureDisk(
 ): void {
   metrics.gauge(
     'etcd_mvcc_db_total_size_in_use_in_bytes',
-    'Bytes of the database that is in use: without what was put aside in the data directory.',
+    'Size of the database in use, without damaged files that were set aside.',
     () => database.bytes ?? Number.NaN,
   )
   metrics.gauge(
@@ -87,12 +87,12 @@ function measureDisk(
   )
   metrics.gauge(
     'muster_space_stage',
-    'How short this member is of room for its data: 0 not at all, 1 somebody should look, 2 it is full, 3 it takes no more changes.',
+    'Disk space of this member: 0 enough, 1 low, 2 full, 3 it accepts no more changes.',
     () => ROOM_STAGES.indexOf(space.stage),
   )
   metrics.gauge(
     'muster_disk_free_bytes',
-    'Room on the disk of the data directory.',
+    'Free space on the disk of the data directory.',
     () => data.room?.freeBytes ?? Number.NaN,
   )
   metrics.gauge('muster_disk_size_bytes', 'Size of that disk.', () => data.room?.allBytes ?? Number.NaN)
@@ -108,7 +108,7 @@ function measureMemory(metrics: Metrics, store: StateMachine, memory: MetricSour
   )
   metrics.gauge(
     'muster_memory_stage',
-    'How short this member is of memory: 0 not at all, 1 somebody should look, 2 it is full, 3 it takes no more changes.',
+    'Memory of this member: 0 enough, 1 low, 2 full, 3 it accepts no more changes.',
     () => ROOM_STAGES.indexOf(memory.stage),
   )
 }

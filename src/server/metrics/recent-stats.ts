@@ -1,5 +1,5 @@
 /**
- * The last hour of this member in figures, kept in its memory: charts have a past without anybody who collects it.
+ * The last hour of this member in metrics, kept in its memory: charts have a past without anybody who collects it.
  *
  * Owns: when samples are taken, their places in the ring, rates from counts. Leaves to others: counting (whoever fills `StatSources`).
  */
@@ -10,7 +10,7 @@ import type { RequestCounts } from '../../platform/metrics.ts'
 
 /** Samples stand at whole multiples of it in wall time, so those of all members stand side by side. */
 const EVERY_MS = 5_000
-/** An hour of them: 720 samples of 12 figures, 4 bytes each, are 35 KB. */
+/** An hour of them: 720 samples of 12 metrics, 4 bytes each, are 35 KB. */
 const SAMPLES = 720
 /** The folder of the data is looked at once in so many samples: it has hundreds of files. */
 const DATA_EVERY = 12
@@ -20,7 +20,7 @@ const DATA_EVERY = 12
  */
 const LOOP_LOOK_MS = 100
 
-/** Where figures come from; each is asked once a sample. */
+/** Where metrics come from; each is asked once a sample. */
 export interface StatSources {
   requests(): RequestCounts
   dataBytes(): number | undefined
@@ -40,7 +40,7 @@ export class RecentStats {
   #last = 0
   #beganMs = performance.now()
   #requests: RequestCounts = { reads: 0, writes: 0, timed: 0, ms: 0 }
-  #processor = cpuUsage()
+  #cpu = cpuUsage()
   #dataBytes = Number.NaN
   #syncs = 0
   #syncMs = 0
@@ -106,7 +106,7 @@ export class RecentStats {
     const seconds = (nowMs - this.#beganMs) / 1000
     const requests = this.#sources.requests()
     const before = this.#requests
-    const processor = cpuUsage(this.#processor)
+    const processor = cpuUsage(this.#cpu)
     if (Number.isNaN(this.#dataBytes) || number % DATA_EVERY === 0) {
       this.#dataBytes = this.#sources.dataBytes() ?? Number.NaN
     }
@@ -126,7 +126,7 @@ export class RecentStats {
     }
     this.#beganMs = nowMs
     this.#requests = requests
-    this.#processor = cpuUsage()
+    this.#cpu = cpuUsage()
     this.#loop.reset()
     this.#syncs = 0
     this.#syncMs = 0

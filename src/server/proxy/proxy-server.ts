@@ -121,7 +121,7 @@ export class ProxyServer {
       failed: (url, error) => {
         // It is we who break off then.
         if (this.#isClosing || !this.#endpoints.failed(url)) return
-        log.warn({ url, reason: error.message }, 'a member could not be reached, and is passed over for a while')
+        log.warn({ url, reason: error.message }, 'a member could not be reached, and is skipped for a while')
         this.#membership.hurry()
       },
       cors: (request) => this.#cors.pairs(request),
@@ -238,7 +238,7 @@ export class ProxyServer {
   #register(): void {
     const metrics = this.#metrics
     metrics.labelledCounter('etcd_proxy_requests_total', 'Requests that clients sent.', 'method', () => this.#requests)
-    const dropped = 'Requests that got no whole answer of a member, by reason.'
+    const dropped = 'Requests that got no complete answer from a member, by reason.'
     metrics.labelledCounter('etcd_proxy_dropped_total', dropped, 'proxying_error', () => this.#dropped)
     metrics.gauge('muster_proxy_requests_in_flight', 'Requests that wait or stream.', () => this.#inFlight)
     metrics.gauge('muster_proxy_endpoints', 'Client URLs of members.', () => this.#endpoints.all.length)

@@ -15,7 +15,7 @@ export interface ReplacementParts extends SeatParts {
   readonly clock: Clock
 }
 
-/** Answers a member that asks for a new place. Changes nothing where the members that run are no majority. */
+/** Answers a member that asks for a new place. Changes nothing where the running members are not a majority. */
 export async function replace(parts: ReplacementParts, wish: RejoinWish): Promise<RejoinAnswer> {
   const { members } = parts.replica.store
   try {
@@ -45,7 +45,7 @@ async function placeAt(parts: ReplacementParts, peerUrls: readonly string[]): Pr
     const id = memberId(holder.id)
     if (isUntouched(parts, id)) return id
     checkAbsent(parts, id, holder.peerURLs)
-    parts.log.warn({ member: id, peerUrls }, 'a member lost its data and asks for a new place: its old id is removed')
+    parts.log.warn({ member: id, peerUrls }, 'a member lost its data and asks to rejoin: its old id is removed')
     await change(parts, { kind: 'remove', id })
   }
   const id = addedMemberId(peerUrls, parts.clock.wallMs())

@@ -21,7 +21,7 @@ import { systemClock } from '../clock.ts'
 import type { Config } from '../config/config.ts'
 import { quarantine } from './quarantine.ts'
 
-/** The new database is made in the one folder, which gets the other name when it is whole. */
+/** The new database is made in the one folder, which gets the other name when it is complete. */
 const UNFINISHED = 'salvaged.new'
 const WHOLE = 'salvaged'
 
@@ -62,7 +62,7 @@ export async function salvage(
   return true
 }
 
-/** Puts a database that was made of damaged data in its place, if there is one that is whole. @returns where the damaged files are. */
+/** Puts a database that was made of damaged data in its place, if there is one that is complete. @returns where the damaged files are. */
 export async function finishSalvage(directory: string): Promise<string | undefined> {
   const database = join(directory, WHOLE, 'db')
   if (!existsSync(database)) return undefined

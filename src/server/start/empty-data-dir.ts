@@ -32,7 +32,7 @@ export async function checkSimilarFolders(directory: string): Promise<void> {
   throw new StoreError(
     'MUSTER_DATA_DIR_UNUSABLE',
     `cannot use "${directory}" as data directory: it holds nothing, and "${twin}" beside it holds data. A quote or the line end of a ` +
-      `file from Windows was taken for a part of the name. Rename that folder to "${name}", or remove it to begin anew`,
+      `file from Windows was taken for a part of the name. Rename that folder to "${name}", or remove it to start without data`,
   )
 }
 

@@ -25,10 +25,7 @@ export async function listenAll(
       await listen(group.map(({ href }) => new URL(href)))
     } catch (error) {
       if (!url.optional) throw listenError(url, error)
-      log.debug(
-        { url: url.href, err: error },
-        'not listening there: it is taken or cannot be had, and was not asked for',
-      )
+      log.debug({ url: url.href, err: error }, 'not listening at this default address: it is in use or unavailable')
     }
   }
 }

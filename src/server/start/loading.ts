@@ -150,7 +150,7 @@ export class Loading {
   #tell(): void {
     const { config, log, tell } = this.#options
     if (this.#phase === 'catchingUp') {
-      // Whoever lost patience would have everything read again, and members of one cluster could miss each other for ever.
+      // A timeout here would have everything read again, and members of one cluster could miss each other for ever.
       tell?.(this.#sentence())
       return
     }

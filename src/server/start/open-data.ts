@@ -86,12 +86,12 @@ export async function openData(
     const isOfSeveral = seekerOf(startFlags(config), lost).otherUrls.length > 0
     const reason = whatIsWrong(loss, directory)
     if (config.damagedData === 'use' && (!isOfSeveral || config.forceNewCluster)) {
-      log.warn({ reason }, 'the data are damaged or lost: going on with what can be read')
+      log.warn({ reason }, 'the data are damaged or lost: continuing with what can be read')
       if (!(await salvage(directory, past, config, log))) throw stopped(loss, directory, true)
       return open()
     }
     if (config.damagedData !== 'rejoin' || !isOfSeveral) throw stopped(loss, directory, isOfSeveral)
-    log.warn({ reason }, 'the data are damaged: this member asks the others for a new place in the cluster')
+    log.warn({ reason }, 'the data are damaged: this member asks to rejoin the cluster')
     await untilReplaceable(directory, past, await parts())
     const aside = await quarantine(directory, systemClock.wallMs())
     log.warn({ aside }, 'the damaged files were set aside. They may be deleted once this member serves again')
@@ -148,8 +148,8 @@ function lossOf(error: unknown): StoreError | MemberError | undefined {
 function stopped(loss: StoreError | MemberError, directory: string, isOfSeveral: boolean): Error {
   const way = isOfSeveral
     ? 'If most of the other members have their data, start it with --damaged-data=rejoin, and they send it everything again'
-    : 'Restore a backup into an empty directory with muster snapshot restore (a copy of the directory of a running member is no backup), ' +
-      'or start it with --damaged-data=use to go on with what can be read'
+    : 'Restore a backup into an empty directory with muster snapshot restore (a copy of the directory of a running member is not a backup), ' +
+      'or start it with --damaged-data=use to continue with what can be read'
   const sentence = `${whatIsWrong(loss, directory)}. Nothing was changed. ${way}`
   return loss instanceof StoreError
     ? new StoreError(loss.code, sentence, { cause: loss, damage: loss.damage })

@@ -70,7 +70,7 @@ export function tellShare(share: Share, { maxConnections }: Pick<Config, 'maxCon
   if (connectionsMax >= maxConnections * FEW_CONNECTIONS_PART) return
   log.warn(
     { openFilesMax, maxConnections, connectionsMax },
-    'fewer connections of clients are accepted than --max-connections says, for this process may not have so many files open: raise "ulimit -n" (LimitNOFILE), or lower --max-connections',
+    'fewer connections of clients are accepted than --max-connections says, because the limit of open files is too low: raise "ulimit -n" (LimitNOFILE), or lower --max-connections',
   )
 }
 

@@ -92,7 +92,7 @@ export class SeatSearch implements SeekPorts {
       const commands = `muster member remove ${memberId}, then: muster member add ${config.name} ${peerUrls.join(',')}`
       return {
         kind: 'notNow',
-        reason: `the others run an older muster, which gives no places by itself; run: ${commands}`,
+        reason: `the others run an older muster, which cannot rejoin a member automatically; run: ${commands}`,
       }
     } catch (error) {
       if (error instanceof PeerError && error.code === 'MUSTER_PEER_REMOVED') return { kind: 'removed' }

@@ -98,7 +98,7 @@ async function seated(
     if (directory.holds === 'lost') {
       parts.log.warn(
         { member: raft.identity.memberId },
-        'this member has a new place in the cluster, and is sent all data anew',
+        'this member has rejoined the cluster with a new id, and is sent all data again',
       )
     }
     return { raft, store, roster }
@@ -174,7 +174,7 @@ async function refounded(disk: Disk, state: MemberState, { config, log }: Search
   const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.href)
   // Whoever leaves the option on gets one new cluster, and not one with each start.
   if (disk.facts.isRefounded && isWhole(state) && isAt(state, peerUrls)) {
-    log.warn({}, '--force-new-cluster changes nothing: an earlier start has done what it says. Take the option away')
+    log.warn({}, '--force-new-cluster changes nothing: an earlier start has done what it says. Remove the option')
     return withRoster(disk, state)
   }
   const alone = refound(raft, store, peerUrls, systemClock.wallMs())
@@ -182,7 +182,7 @@ async function refounded(disk: Disk, state: MemberState, { config, log }: Search
   await saveState(disk, { raft: alone, store }, { ...seatFacts(roster), isRefounded: true })
   log.warn(
     { clusterId: alone.identity.clusterId, peerUrls },
-    'made a new cluster of this member alone, with all its keys. Take --force-new-cluster away, or the next start may do it again',
+    'made a new cluster of this member alone, with all its keys. Remove --force-new-cluster, or the next start may do it again',
   )
   return { raft: alone, store, roster }
 }

@@ -90,7 +90,7 @@ export class CertificateFiles {
     try {
       await renew?.(this.#material)
     } catch (error) {
-      log.error({ tls: role, err: error }, 'cannot renew the certificate of our own')
+      log.error({ tls: role, err: error }, 'cannot renew the self-signed certificate')
     }
     this.#tellValidity()
     const stamp = await stampOf(this.#files)

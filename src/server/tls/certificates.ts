@@ -156,7 +156,7 @@ interface Certificates {
   readonly doubts: readonly string[]
 }
 
-const CUT_OFF = 'holds a certificate that is cut off'
+const CUT_OFF = 'holds a truncated certificate'
 const NO_CERTIFICATES: Certificates = { certificates: [], doubts: [] }
 
 /** As in Go, one that was cut off is passed over, and the others count; unlike there, somebody hears of it. */
@@ -179,7 +179,7 @@ function certificatesIn(file: TlsFile, bytes: Buffer): Certificates {
   throw fileError(file, doubts.length > 0 ? CUT_OFF : noPem(bytes, 'certificate', 'x509'))
 }
 
-/** Somebody may have put the authority first: the certificate whose key this is leads, then those who vouch for it, each for the one before. */
+/** Somebody may have put the CA first: the certificate whose key this is leads, then those who vouch for it, each for the one before. */
 function inOrder(certificates: readonly X509Certificate[], key: KeyObject | undefined): readonly X509Certificate[] {
   const left = [...certificates]
   const own = key === undefined ? 0 : left.findIndex((certificate) => certificate.checkPrivateKey(key))
@@ -197,7 +197,7 @@ function inOrder(certificates: readonly X509Certificate[], key: KeyObject | unde
 function privateKeyIn(file: TlsFile, bytes: Buffer): KeyObject {
   const text = textOf(file, bytes)
   if (text.includes('-----BEGIN OPENSSH PRIVATE KEY-----')) {
-    throw fileError(file, "is in OpenSSH's own form: make PEM of it with ssh-keygen -p -m PEM")
+    throw fileError(file, "is in OpenSSH's format: convert it to PEM with ssh-keygen -p -m PEM")
   }
   const [pem] = /-----BEGIN (?:[A-Z0-9]+ )*PRIVATE KEY-----[\s\S]*/.exec(text) ?? []
   if (pem === undefined) throw fileError(file, noPem(bytes, 'private key', 'pkey'))
@@ -228,7 +228,7 @@ function noPem(bytes: Buffer, what: string, command: 'x509' | 'pkey'): string {
   return `holds no ${what} in PEM${isDer ? `, but looks like DER: convert it with openssl ${command} -inform DER` : ''}`
 }
 
-/** Lists in PEM; a list in DER, as authorities publish them, is put into that form. */
+/** Lists in PEM; a list in DER, as CAs publish them, is put into that form. */
 function revocationsIn(file: TlsFile, bytes: Buffer): readonly string[] {
   const blocks = bytes.toString('latin1').match(PEM_CRL)
   if (blocks !== null) return blocks

@@ -1,7 +1,7 @@
 /**
- * Revocation lists where some authority of a chain has none.
+ * Revocation lists where some CA of a chain has none.
  *
- * Owns: reading lists (RFC 5280, 5.1), whose they are, and the verdict on a chain. OpenSSL wants a list of every authority up to the root,
+ * Owns: reading lists (RFC 5280, 5.1), whose they are, and the verdict on a chain. OpenSSL wants a list of every CA up to the root,
  * or lets in nobody; etcd makes do with those there are. So OpenSSL checks where all roots have one, and this file where not.
  */
 import { constants, type KeyObject, verify, X509Certificate } from 'node:crypto'
@@ -10,10 +10,10 @@ import type { DetailedPeerCertificate, PeerCertificate } from 'node:tls'
 const SEQUENCE = 0x30
 const INTEGER = 0x02
 const TIMES: readonly number[] = [0x17, 0x18]
-/** What authorities sign with. Which of them it was does not matter here: a signature holds by one of them or by none. */
+/** What CAs sign with. Which of them it was does not matter here: a signature holds by one of them or by none. */
 const HASHES = ['sha256', 'sha384', 'sha512', 'sha1', 'sha224']
-/** Authorities whose lists are remembered. Those that a root vouches for are few, unless somebody plays with us. */
-const AUTHORITIES_MAX = 64
+/** CAs whose lists are remembered. Those that a root vouches for are few, unless somebody plays with us. */
+const CAS_MAX = 64
 
 interface Element {
   readonly tag: number
@@ -35,27 +35,27 @@ interface List {
 /** The lists of one side. */
 export class Revocations {
   readonly #lists: readonly List[]
-  readonly #ofAuthorities = new Map<string, readonly List[]>()
+  readonly #byCa = new Map<string, readonly List[]>()
 
   /** @param lists in DER. @throws Error where one is none. */
   constructor(lists: readonly Buffer[]) {
     this.#lists = lists.map(parse)
   }
 
-  /** Whether there is a list that this authority signed. */
-  knows(authority: X509Certificate): boolean {
-    return this.#lists.some((list) => isSignedBy(list, authority.publicKey))
+  /** Whether there is a list that this CA signed. */
+  knows(ca: X509Certificate): boolean {
+    return this.#lists.some((list) => isSignedBy(list, ca.publicKey))
   }
 
   /**
-   * Why a certificate does not hold, in OpenSSL's words; undefined when it does. The authority that signed it must have a list; those
+   * Why a certificate does not hold, in OpenSSL's words; undefined when it does. The CA that signed it must have a list; those
    * above it may.
    * @param certificate with its issuers, as a connection has them that was let in otherwise.
    */
   verdict(certificate: PeerCertificate, nowMs: number): string | undefined {
     const chain = chainOf(certificate as DetailedPeerCertificate)
-    const [, authority] = chain
-    if (authority === undefined || this.#of(authority).length === 0) return 'UNABLE_TO_GET_CRL'
+    const [, ca] = chain
+    if (ca === undefined || this.#of(ca).length === 0) return 'UNABLE_TO_GET_CRL'
     for (const [at, issuer] of chain.slice(1).entries()) {
       const reason = reasonBy(this.#of(issuer), chain[at] as PeerCertificate, nowMs)
       if (reason !== undefined) return reason
@@ -64,12 +64,12 @@ export class Revocations {
   }
 
   #of({ fingerprint256, raw }: PeerCertificate): readonly List[] {
-    const known = this.#ofAuthorities.get(fingerprint256)
+    const known = this.#byCa.get(fingerprint256)
     if (known !== undefined) return known
     const { publicKey } = new X509Certificate(raw)
     const lists = this.#lists.filter((list) => isSignedBy(list, publicKey))
-    if (this.#ofAuthorities.size >= AUTHORITIES_MAX) this.#ofAuthorities.clear()
-    this.#ofAuthorities.set(fingerprint256, lists)
+    if (this.#byCa.size >= CAS_MAX) this.#byCa.clear()
+    this.#byCa.set(fingerprint256, lists)
     return lists
   }
 }
@@ -117,7 +117,7 @@ function parse(der: Buffer): List {
   const [signed, , signature] = elementsOf(list.content, SEQUENCE)
   const parts = elementsOf((signed as Element).content)
   const [from, until] = parts.filter(({ tag }) => TIMES.includes(tag))
-  if (signature === undefined || from === undefined) throw new Error('it is no revocation list')
+  if (signature === undefined || from === undefined) throw new Error('it is not a revocation list')
   // Version, algorithm and issuer stand before the times, the revoked behind them; then come extensions, with another tag.
   const revoked = parts.slice(parts.indexOf(until ?? from) + 1).find(({ tag }) => tag === SEQUENCE)
   let serials: ReadonlySet<string> | undefined
@@ -162,6 +162,6 @@ function elementsOf(bytes: Buffer, first?: number): readonly [Element, ...Elemen
     at = end
   }
   if (found.length === 0 || (first !== undefined && found[0]?.tag !== first))
-    throw new Error('it is no revocation list')
+    throw new Error('it is not a revocation list')
   return found as [Element, ...Element[]]
 }

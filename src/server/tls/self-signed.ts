@@ -25,7 +25,7 @@ export interface PairFiles {
 }
 
 /**
- * The pair in `folder`, which is made with mode 0700 when it is missing. A pair that is whole and has not expired is left as
+ * The pair in `folder`, which is made with mode 0700 when it is missing. A pair that is intact and has not expired is left as
  * it is; otherwise a new one takes its place.
  *
  * @param hosts addresses and names for which it shall be good

@@ -102,7 +102,7 @@ export function checkSettings(role: TlsRole, settings: TlsConfig): void {
   if (role === 'peer' && usesOwnCertificate(settings) && demandsCertificate(settings)) {
     throw new TlsError(
       'MUSTER_TLS_SETTINGS',
-      '--peer-auto-tls and the checking of peer certificates exclude each other: nobody vouches for certificates that members make themselves',
+      '--peer-auto-tls and the checking of peer certificates exclude each other: no CA signs self-signed certificates',
     )
   }
 }
@@ -113,7 +113,7 @@ export function doubtfulSettings(role: TlsRole, settings: TlsConfig, urls: reado
   const auth = role === 'client' ? '--client-cert-auth' : '--peer-client-cert-auth'
   const isOpen =
     urls.some((url) => url.startsWith('https:')) && settings.clientCertAuth && settings.trustedCaFile === ''
-  const openness = `${auth} without ${flagOf(role, 'trusted-ca-file')} lets in whoever has a certificate of any authority that this machine trusts`
+  const openness = `${auth} without ${flagOf(role, 'trusted-ca-file')} accepts a certificate from any CA that this machine trusts`
   const unused = urls
     .filter((url) => url.startsWith('http:'))
     .flatMap((url) => [

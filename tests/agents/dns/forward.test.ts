@@ -102,11 +102,11 @@ test('words that make no sense are refused before anything is opened', () => {
       return error instanceof Error ? error.message : ''
     }
   }
-  expect(reasonFor({ listen: 'localhost' })).toContain('is no address')
+  expect(reasonFor({ listen: 'localhost' })).toContain('is not a DNS address')
   for (const { address } of Object.values(networkInterfaces()).flatMap((each) => each ?? [])) {
     expect(reasonFor({ listen: '0.0.0.0,::', forward: address })).toContain('would come back here')
   }
-  expect(reasonFor({ domain: 'a..b' })).toContain('is no domain')
+  expect(reasonFor({ domain: 'a..b' })).toContain('is not a domain')
   expect(reasonFor({ ttlMs: -1 })).toContain('at most a day')
   expect(settleDns({ listen: ':5353,[::1]:53,10.0.0.1' }).listen).toEqual([
     { host: '127.0.0.1', port: 5353 },

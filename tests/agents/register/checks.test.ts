@@ -99,7 +99,7 @@ describe('by a command', () => {
   test('that does not end is killed with all that it started', async () => {
     const file = join(await scratchDir(), 'pid')
     const result = await checkCommand(`sleep 600 & echo $! > ${file}; wait`, AbortSignal.timeout(500))
-    expect(result).toEqual({ status: 'critical', output: 'did not end in time' })
+    expect(result).toEqual({ status: 'critical', output: 'timed out' })
     const pid = Number(await readFile(file, 'utf8'))
     await eventually('its child is gone', () => {
       try {

@@ -136,7 +136,7 @@ services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, versio
     ['- {name: a, port: "x"}', /port is not a number/],
     ['- {name: a, port: 1, prot: udp}', /unknown field "prot"/],
     ['- {name: a, port: 1, check: {htp: /}}', /unknown field "htp"/],
-    ['- {name: a, port: 1, check: {http: /, interval: soon}}', /not a time/],
+    ['- {name: a, port: 1, check: {http: /, interval: soon}}', /not a duration/],
     ['- {name: a, port: 1, tags: a}', /not a list of strings/],
     ['- {name: _a, port: 1}', /hide/],
     ['- {name: a, port: 1}\n- {name: a, port: 1}', /listed twice/],

@@ -64,7 +64,7 @@ describe('names and ids', () => {
     const env = ['SERVICE_80_NAME=a', 'SERVICE_81_NAME=a', 'SERVICE_ID=b']
     const { services: kept, notes } = servicesOf(container({ ports, env }), RULES, undefined)
     expect(kept).toHaveLength(1)
-    expect(notes).toEqual(['not announced: port 81 would be a second "b" of "a"'])
+    expect(notes).toEqual(['not registered: port 81 would be a second "b" of "a"'])
   })
 
   test('labels win over the environment, the port over the whole', () => {
@@ -190,9 +190,9 @@ describe('checks', () => {
   })
 
   test.each([
-    ['INTERVAL=soon', 'SERVICE_CHECK_INTERVAL is "soon": expected a time such as 15s'],
-    ['TIMEOUT=1 s', 'SERVICE_CHECK_TIMEOUT is "1 s": expected a time such as 15s'],
-    ['DEREGISTER_AFTER=never', 'SERVICE_CHECK_DEREGISTER_AFTER is "never": expected a time such as 15s'],
+    ['INTERVAL=soon', 'SERVICE_CHECK_INTERVAL is "soon": expected a duration such as 15s'],
+    ['TIMEOUT=1 s', 'SERVICE_CHECK_TIMEOUT is "1 s": expected a duration such as 15s'],
+    ['DEREGISTER_AFTER=never', 'SERVICE_CHECK_DEREGISTER_AFTER is "never": expected a duration such as 15s'],
     ['RISE=0', 'SERVICE_CHECK_RISE is "0": expected 1 to 1000'],
     ['FALL=many', 'SERVICE_CHECK_FALL is "many": expected 1 to 1000'],
     ['INITIAL_STATUS=ok', 'SERVICE_CHECK_INITIAL_STATUS is "ok": expected passing or critical'],

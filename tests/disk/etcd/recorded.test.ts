@@ -113,7 +113,7 @@ test.each<readonly [string, (dataDir: string) => Promise<void>, RegExp]>([
       bytes[15_000] = (bytes[15_000] ?? 0) ^ 1
       await writeFile(join(dataDir, WAL), bytes)
     },
-    /0000\.wal is damaged at byte \d+: a record does not match its sum; restore it/,
+    /0000\.wal is damaged at byte \d+: a record does not match its checksum; restore it/,
   ],
   [
     'a damaged snapshot that the log does not make up for',
@@ -121,7 +121,7 @@ test.each<readonly [string, (dataDir: string) => Promise<void>, RegExp]>([
       await changeByte(join(dataDir, NEWEST_SNAPSHOT))
       await rename(join(dataDir, WAL), join(dataDir, 'member/wal/0000000000000001-000000000000007a.wal'))
     },
-    /007a\.snap is damaged \(its sum does not match\); restore it/,
+    /007a\.snap is damaged \(its checksum does not match\); restore it/,
   ],
   ['a missing log', (dataDir) => rm(join(dataDir, WAL)), /wal holds no log that goes on behind the snapshot/],
 ])('%s is named, and nothing is taken over', async (_, spoil, message) => {

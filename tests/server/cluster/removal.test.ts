@@ -67,7 +67,7 @@ test('as long as its vote may be needed it stays, and says so every few seconds'
   await vi.advanceTimersByTimeAsync(60_000)
   expect(ends).toEqual([])
   const told = warned.filter((line) =>
-    line.includes('waits until the others can do without its vote. A signal ends it'),
+    line.includes('waits until the others can do without its vote. A signal stops it'),
   )
   expect(told).toHaveLength(12)
 })

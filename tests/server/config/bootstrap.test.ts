@@ -61,5 +61,8 @@ test('a URL that stands for two members is refused', () => {
 })
 
 test('an --initial-cluster with nothing in it founds no cluster of one', () => {
-  expect(problem('--initial-cluster=')).toEqual(['MUSTER_NAME_NOT_IN_CLUSTER', expect.stringContaining('names nobody')])
+  expect(problem('--initial-cluster=')).toEqual([
+    'MUSTER_NAME_NOT_IN_CLUSTER',
+    expect.stringContaining('names no member'),
+  ])
 })

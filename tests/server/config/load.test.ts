@@ -311,8 +311,8 @@ describe('flags of etcd that are not ours', () => {
       'flag --enable-v2 is ignored: v2 is always served',
       'flag --logger is ignored: use --log-format',
       'flag --max-txn-ops is ignored: it concerns the v3 API, which muster does not have',
-      'flag --max-wals is ignored: muster keeps no log files of its own',
-      'flag --pre-vote is ignored: members always ask before they stand for election',
+      'flag --max-wals is ignored: muster trims its write-ahead log by itself',
+      'flag --pre-vote is ignored: pre-vote is always enabled',
     ])
   })
 
@@ -419,5 +419,5 @@ test('what no path or name ends with does not count: a file of variables from Wi
 test('quotes that a container engine left around a value are named', () => {
   const { config: read, warnings } = load([], { ETCD_NAME: '"a"', ETCD_DATA_DIR: "/it's" })
   expect(read.name).toBe('"a"')
-  expect(warnings).toEqual([expect.stringMatching(/^ETCD_NAME begins and ends with a quote, .* take them away$/)])
+  expect(warnings).toEqual([expect.stringMatching(/^ETCD_NAME begins and ends with a quote, .* remove them$/)])
 })

@@ -13,7 +13,7 @@ import { freePort } from '../../support/free-port.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const NAMES = ['m1', 'm2', 'm3'] as const
-const PACE = { lookMs: 20, restMs: 200, newcomerRestMs: 50, patienceMs: 5_000 }
+const PACE = { lookMs: 20, restMs: 200, newcomerRestMs: 50, timeoutMs: 5_000 }
 
 interface Status {
   readonly role: string

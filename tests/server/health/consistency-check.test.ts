@@ -55,7 +55,7 @@ test('a member that holds other data is told of on the leader and on itself, unt
   await eventually('the alarm on both', () => leader.alarm !== undefined && odd.alarm !== undefined)
   const says = `mc holds other data than ma and mb at index ${index} of the log: remove it from the cluster and add it again with an empty data directory`
   expect(alarms(trees)).toEqual([says, undefined, says])
-  const [parting] = leader.peer.log.matching('error', 'part behind')
+  const [parting] = leader.peer.log.matching('error', 'the first difference')
   expect(parting?.fields).toEqual({ index, member: 'c', after: '/k1', upTo: '/k2' })
 
   // Told once, however often it is found.
@@ -72,7 +72,7 @@ test('without a majority all that differ are named', async () => {
   const trees = await comparedTrees({ a: {}, b: {} })
   for (const tree of trees) tree.rig.apply(command.set('/k', tree.id))
   await eventually('the alarm on both', () => !alarms(trees).includes(undefined))
-  expect(trees[1]?.alarm).toMatch(/^ma and mb hold different data at index 3 of the log, and no majority tells/)
+  expect(trees[1]?.alarm).toMatch(/^ma and mb hold different data at index 3 of the log, and no majority agrees/)
 })
 
 test('that the others agree does not end the alarm of a member that cannot be asked', async () => {

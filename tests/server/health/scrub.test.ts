@@ -50,7 +50,7 @@ test.each([
   expect(await counts()).toEqual([expect.toSatisfy((bytes: number) => bytes > 200_000), 0])
   await flipIn(directory, kind, value)
   await member.pass()
-  expect(member.log.matching('error', 'written anew from memory')).toMatchObject([
+  expect(member.log.matching('error', 'rewritten from memory')).toMatchObject([
     { fields: { file: expect.stringMatching(file), what: expect.stringMatching(/is not what was written/) } },
   ])
   expect(member.replica.alarms.list()).toEqual([])
@@ -69,7 +69,7 @@ test('a row that is gone stays damage when a merge has given the loss good check
   await member.disk.compact()
   expect(contentOf(await member.snapshot())).toEqual(contentOf(member.store))
   await member.pass()
-  expect(member.log.matching('error', 'written anew from memory')).toMatchObject([
+  expect(member.log.matching('error', 'rewritten from memory')).toMatchObject([
     { fields: { what: expect.stringMatching(/^it has \d+ keys and directories, and had \d+$/) } },
   ])
   await expectWholeRestart()
@@ -81,7 +81,7 @@ test('a journal that has lost its last checkpoint is damage, though the one befo
   await member.checkpoint()
   await truncate(join(directory, (await filesOf(directory, 'journal')).at(-1) ?? ''))
   await member.pass()
-  expect(member.log.matching('error', 'written anew from memory')).toMatchObject([
+  expect(member.log.matching('error', 'rewritten from memory')).toMatchObject([
     { fields: { what: expect.stringMatching(/^it stands at entry \d+, and was saved at entry \d+$/) } },
   ])
   await expectWholeRestart()

@@ -59,7 +59,7 @@ test('one changed bit: it names the file and the way on, and then loses one writ
   const path = await damageLastWrites(dataDir)
   const before = await fingerprint(dataDir)
   const sentence = new RegExp(
-    `may be missing: ${path}: .*Restore a backup.*is no backup.* or start it with --damaged-data=use`,
+    `may be missing: ${path}: .*Restore a backup.*is not a backup.* or start it with --damaged-data=use`,
   )
   await expect(startOn(dataDir, 'stop')).rejects.toMatchObject({
     code: 'MUSTER_DATA_DAMAGED',

@@ -103,7 +103,7 @@ describe('what cannot be used', () => {
     [
       'is half written',
       (folder: string, next: TestPair) => writeFile(join(folder, 'cert.pem'), next.cert.slice(0, 200)),
-      /holds a certificate that is cut off/,
+      /holds a truncated certificate/,
     ],
     [
       'has another key',

@@ -79,7 +79,7 @@ describe('files as people have them', () => {
       const { options, doubts } = await readMaterial('client', settings)
       expect(options.ca).toEqual([authority.cert])
       expect(doubts).toEqual([
-        `${settings.trustedCaFile} (--trusted-ca-file) holds a certificate that is cut off (number ${number}): it does not count`,
+        `${settings.trustedCaFile} (--trusted-ca-file) holds a truncated certificate (number ${number}): it does not count`,
       ])
     }
   })
@@ -119,13 +119,13 @@ describe('one sentence names the file, the flag and the reason when', () => {
       'half of the certificate is there',
       'cert.pem',
       pair.cert.slice(0, 300),
-      '(--cert-file) holds a certificate that is cut off',
+      '(--cert-file) holds a truncated certificate',
     ],
     [
       'half of the certificate is there, and a whole one behind it',
       'cert.pem',
       `${pair.cert.slice(0, 300)}\n${authority.cert}`,
-      '(--cert-file) holds a certificate that is cut off',
+      '(--cert-file) holds a truncated certificate',
     ],
     [
       'the certificate is DER',
@@ -143,7 +143,7 @@ describe('one sentence names the file, the flag and the reason when', () => {
       'the key is in the form of OpenSSH',
       'key.pem',
       '-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAAAA\n-----END OPENSSH PRIVATE KEY-----\n',
-      "(--key-file) is in OpenSSH's own form: make PEM of it with ssh-keygen -p -m PEM",
+      "(--key-file) is in OpenSSH's format: convert it to PEM with ssh-keygen -p -m PEM",
     ],
     [
       'the certificate is damaged',

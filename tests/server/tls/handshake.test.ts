@@ -134,16 +134,12 @@ describe('with --client-cert-auth', () => {
   })
 
   test.for([
-    ['none', {}, 'it showed no certificate, and has to'],
-    [
-      'one of another authority',
-      pairOf({}, stranger),
-      'its certificate comes from an authority that is not trusted here',
-    ],
+    ['none', {}, 'it presented no client certificate, and one is required'],
+    ['one of another authority', pairOf({}, stranger), 'its certificate is signed by a CA that is not trusted here'],
     [
       'one of an authority made anew under the old name',
       pairOf({}, namesake),
-      'its certificate comes from an authority that has the name of a trusted one, and another key',
+      'its certificate is signed by a CA that has the name of a trusted one, but a different key',
     ],
     ['one that has expired', pairOf({ validToMs: -60_000 }), 'its certificate has expired'],
     ['one that is not valid yet', pairOf({ validFromMs: 60_000 }), 'its certificate is not valid yet'],
@@ -202,7 +198,7 @@ describe('with --client-cert-auth', () => {
     // Nobody knows of these whether they were revoked.
     expect(await come(authority.issue(), authority)).toMatchObject({ body: '' })
     expect(await come(new TestAuthority('middle', authority).issue())).toMatchObject({ body: '' })
-    expect(rig.log.reasons('warn')).toContain('there is no revocation list here from the authority of its certificate')
+    expect(rig.log.reasons('warn')).toContain('there is no revocation list here from the CA of its certificate')
 
     await writeFile(crlFile, middle.revocations([], -60_000))
     await rig.side.look()
@@ -307,11 +303,7 @@ describe('with --client-cert-auth', () => {
 
 describe('whoever dials', () => {
   test.for([
-    [
-      'another authority',
-      { issuer: stranger, leaf: {} },
-      'its certificate comes from an authority that is not trusted here',
-    ],
+    ['another authority', { issuer: stranger, leaf: {} }, 'its certificate is signed by a CA that is not trusted here'],
     [
       'a certificate that has expired',
       { issuer: authority, leaf: { validToMs: -60_000 } },
@@ -360,7 +352,7 @@ describe('whoever dials', () => {
 
 describe('what is no TLS', () => {
   test.for([
-    ['plain HTTP', 'GET / HTTP/1.1\r\nHost: a\r\n\r\n', 'it speaks plain HTTP where TLS is spoken'],
+    ['plain HTTP', 'GET / HTTP/1.1\r\nHost: a\r\n\r\n', 'it sent plain HTTP to a TLS port'],
     ['garbage', 'x'.repeat(100), 'it does not speak TLS'],
   ] as const)('%s is closed without a word', async ([, bytes, reason]) => {
     const rig = await served()
@@ -389,7 +381,7 @@ describe('bounds', () => {
     const rig = await served({}, { limits: { handshakeMsMax: 50 } })
     const socket = plainSocket(rig.port)
     await once(socket, 'close')
-    expect(await lastReason(rig)).toBe('the handshake took too long')
+    expect(await lastReason(rig)).toBe('the handshake timed out')
   })
 
   test('a first message that is not whole in time is closed', async () => {
@@ -397,7 +389,7 @@ describe('bounds', () => {
     const socket = plainSocket(rig.port)
     socket.write((await clientHello()).subarray(0, 50))
     await once(socket, 'close')
-    expect(await lastReason(rig)).toBe('the handshake took too long')
+    expect(await lastReason(rig)).toBe('the handshake timed out')
   })
 
   test('a handshake that stops after the first message is closed', async () => {
@@ -406,7 +398,7 @@ describe('bounds', () => {
     socket.write(await clientHello())
     socket.resume()
     await once(socket, 'close')
-    expect(await lastReason(rig)).toBe('the handshake took too long')
+    expect(await lastReason(rig)).toBe('the handshake timed out')
   })
 
   test('of too many handshakes the oldest is closed, and those who mean it are served', async () => {

@@ -71,7 +71,7 @@ test('messages and snapshots travel over TLS with certificates on both sides', a
 
 describe('a member is refused, and both logs say why, when it', () => {
   test.for([
-    ['comes from another authority', { issuer: stranger }, /authority that is not trusted here/],
+    ['comes from another authority', { issuer: stranger }, /CA that is not trusted here/],
     ['has a certificate that has expired', { leaf: { validToMs: -60_000 } }, /its certificate has expired/],
     [
       'has a name that is not allowed',
@@ -135,7 +135,7 @@ test('a stranger at the peer port that speaks no TLS hears nothing, and costs on
   await once(socket, 'close')
   await eventually('a line', () => a.log.lines.length > 0)
   expect(heard).toBe('')
-  expect(a.log.reasons('warn')).toEqual(['it speaks plain HTTP where TLS is spoken'])
+  expect(a.log.reasons('warn')).toEqual(['it sent plain HTTP to a TLS port'])
   expect(a.member.log.lines).toEqual([])
 })
 

@@ -22,7 +22,7 @@ test('files and client certificates that an http URL has no use for are named, e
 
 test('client certificates without an authority of their own are named: anybody can get one', () => {
   expect(doubtfulSettings('client', { ...PAIR, clientCertAuth: true }, [HTTPS])).toEqual([
-    '--client-cert-auth without --trusted-ca-file lets in whoever has a certificate of any authority that this machine trusts',
+    '--client-cert-auth without --trusted-ca-file accepts a certificate from any CA that this machine trusts',
   ])
 })
 

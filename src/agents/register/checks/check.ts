@@ -31,7 +31,7 @@ export interface Check {
   readonly fall: number
   /** Until the first look. */
   readonly initialStatus: 'passing' | 'critical'
-  /** An instance that was critical for so long is taken out whole, its record too; undefined: never. */
+  /** An instance that was critical for so long is deregistered, and its record removed; undefined: never. */
   readonly deregisterAfterMs: number | undefined
 }
 
@@ -101,7 +101,7 @@ function targetOf(options: CheckOptions, own: HostPort): CheckTarget {
   if (given.filter(Boolean).length !== 1) throw wrong('a check needs exactly one of http, tcp and cmd')
   if (http !== undefined) return settleHttp(http, options, own)
   const stray = HTTP_OPTIONS.find((name) => options[name] !== undefined)
-  if (stray !== undefined) throw wrong(`"${stray}" is for HTTP checks, and this check is none`)
+  if (stray !== undefined) throw wrong(`"${stray}" is for HTTP checks, and this check is not one`)
   if (cmd !== undefined) {
     if (cmd.trim() === '') throw wrong('the command of a check is empty')
     return { kind: 'cmd', command: cmd }

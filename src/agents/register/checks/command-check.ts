@@ -32,8 +32,7 @@ export function checkCommand(command: string, signal: AbortSignal): Promise<Chec
     child.once('error', (error) => finish('critical', error.message))
     child.once('exit', (code, by) => {
       if (code === 0) finish('passing', output.trim())
-      else
-        finish('critical', signal.aborted ? 'did not end in time' : `${by ?? `exit status ${code}`} ${output.trim()}`)
+      else finish('critical', signal.aborted ? 'timed out' : `${by ?? `exit status ${code}`} ${output.trim()}`)
     })
     if (signal.aborted) kill()
 

@@ -21,7 +21,7 @@ export class TemplateSyntaxError extends Error {
   }
 }
 
-/** The template is well, but not with these keys. Its code is API. */
+/** The template is valid, but fails with these keys. Its code is API. */
 export class TemplateFailedError extends Error {
   readonly code = 'MUSTER_TEMPLATE_FAILED'
   readonly file: string

@@ -50,7 +50,7 @@ export const CLUSTER_ROWS = {
     placeholder: 'TOKEN',
     fallback: 'etcd-cluster',
     scope: 'cluster',
-    help: "Part of what the ids of the cluster and its members are computed from. Use different tokens for clusters with equal URLs, and they never take each other's members for their own.",
+    help: "A seed for the ids of the cluster and its members. Give clusters with the same URLs different tokens, so that they never accept each other's members.",
   },
   strictReconfigCheck: {
     flag: 'strict-reconfig-check',
@@ -59,7 +59,7 @@ export const CLUSTER_ROWS = {
     placeholder: 'BOOL',
     fallback: 'true',
     scope: 'member',
-    help: 'Refuse changes of the members that would cost the cluster its majority.',
+    help: 'Refuse membership changes that would cost the cluster its majority (quorum).',
   },
   allowDowngrade: {
     flag: 'allow-downgrade',

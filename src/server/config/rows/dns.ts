@@ -13,8 +13,8 @@ export const DNS_ROWS = {
     fallbackNote: 'nowhere',
     scope: 'member',
     help:
-      'Where registered services are answered as names, over UDP and TCP: a comma-separated list of ADDRESS:PORT, port 53 where none is ' +
-      'given. Anybody who reaches it is told what may be read without logging in.',
+      'Where to serve DNS for registered services, over UDP and TCP: a comma-separated list of ADDRESS:PORT, port 53 where none is ' +
+      'given. It needs no login, and shows what guests may read.',
   },
   dnsDomain: {
     flag: 'dns-domain',
@@ -23,7 +23,7 @@ export const DNS_ROWS = {
     placeholder: 'DOMAINS',
     fallback: 'muster',
     scope: 'member',
-    help: 'The domains of these names, with commas, as in muster,consul or skydns.local.',
+    help: 'The DNS domains to answer for: a comma-separated list, such as muster,consul or skydns.local.',
   },
   dnsDatacenter: {
     flag: 'dns-datacenter',
@@ -40,8 +40,8 @@ export const DNS_ROWS = {
     group: 'DNS',
     placeholder: 'SERVERS',
     fallback: '',
-    fallbackNote: 'nobody: other names are refused',
+    fallbackNote: 'none: other names are refused',
     scope: 'member',
-    help: 'Who is asked about other names, with commas, for clients with private addresses.',
+    help: 'The upstream DNS servers for all other names: a comma-separated list. Only clients with private addresses may use them.',
   },
 } as const satisfies Readonly<Record<string, Option>>

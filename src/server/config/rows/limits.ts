@@ -26,7 +26,7 @@ export const LIMIT_ROWS = {
     min: 0,
     max: 16_777_216,
     scope: 'member',
-    help: 'The longest value of a key, in UTF-8; a longer one is refused with error 209. 0: as long as --max-request-bytes lets a request be. Set the same on all members: each judges the requests that it gets.',
+    help: 'The longest value of a key, in UTF-8; a longer one is refused with error 209. 0: as long as --max-request-bytes lets a request be. Set the same on all members: each checks the requests that it receives.',
   },
   quotaBackendBytes: {
     flag: 'quota-backend-bytes',
@@ -38,7 +38,7 @@ export const LIMIT_ROWS = {
     min: -1,
     max: 1_125_899_906_842_624,
     scope: 'member',
-    help: 'How large the database of a member may become. Then writes that need more room are refused, and everything else goes on. 0 or -1: no quota, and only the size of the disk counts; etcd takes 0 for 2 GiB, but does not apply its quota to the v2 API. Less than 64 MiB counts as 64 MiB. Set the same on all members. See limits.md.',
+    help: 'How large the database of a member may become. Beyond that, writes that need more space are refused, and everything else keeps working. 0 or -1: no quota, and only the size of the disk counts; etcd takes 0 for 2 GiB, but does not apply its quota to the v2 API. Less than 64 MiB counts as 64 MiB. Set the same on all members. See limits.md.',
   },
   maxConnections: {
     flag: 'max-connections',
@@ -50,7 +50,7 @@ export const LIMIT_ROWS = {
     min: 1,
     max: 1_000_000,
     scope: 'member',
-    help: 'How many connections of clients may be open at once, over all listeners; one more is closed at once. Where the limit of open files (`ulimit -n`) leaves less, so many as it leaves; less than half is a warning at start.',
+    help: 'How many client connections may be open at once, over all listeners; further ones are closed. A low limit of open files (`ulimit -n`) reduces this number, with a warning at startup if less than half is left.',
   },
   maxWatchers: {
     flag: 'max-watchers',
@@ -62,7 +62,7 @@ export const LIMIT_ROWS = {
     min: 1,
     max: 10_000_000,
     scope: 'member',
-    help: 'How many watches may wait at once on this member; one more is answered with an error. Each costs about 1 KB.',
+    help: 'How many watches may wait at once on this member; further ones get an error. Each costs about 1 KB.',
   },
   maxRequestsInFlight: {
     flag: 'max-requests-in-flight',
@@ -74,6 +74,6 @@ export const LIMIT_ROWS = {
     min: 1,
     max: 1_000_000,
     scope: 'member',
-    help: 'How many writes and quorum reads may wait for their answer at once; one more is answered with an error at once.',
+    help: 'How many writes and quorum reads may wait for their answer at once; further ones get an error at once.',
   },
 } as const satisfies Readonly<Record<string, Option>>

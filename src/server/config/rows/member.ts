@@ -31,7 +31,7 @@ export const MEMBER_ROWS = {
     fallback: 'stop',
     choices: ['stop', 'rejoin', 'use'],
     scope: 'member',
-    help: 'What to do when a start finds data damaged or lost. stop: end, and say what is wrong. rejoin: get everything again from the other members; you may leave this on. use: go on with what can still be read, for a member that is alone. Sound data are never touched.',
+    help: 'What to do when data are damaged or lost at startup. stop: exit, and say what is wrong. rejoin: get everything again from the other members; you may leave this on. use: continue with what can still be read, in a cluster of one. Intact data are never touched.',
   },
   walDir: {
     flag: 'wal-dir',
@@ -50,7 +50,7 @@ export const MEMBER_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: "Start on an etcd's data directory even if it also holds keys of etcd's API 3, and leave those keys behind. Without this, musterd refuses such a directory.",
+    help: "Start on an etcd's data directory even if it also holds keys of etcd's v3 API, and leave those keys behind. Without this, musterd refuses such a directory.",
   },
   listenClientUrls: {
     flag: 'listen-client-urls',

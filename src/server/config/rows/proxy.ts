@@ -48,7 +48,7 @@ export const PROXY_ROWS = {
     min: 0,
     max: 600_000,
     scope: 'member',
-    help: 'How long a member may take to accept a connection. 0: as long as the system allows.',
+    help: 'The timeout for connecting to a member. 0: as long as the system allows.',
   },
   proxyWriteTimeoutMs: {
     flag: 'proxy-write-timeout',
@@ -60,7 +60,7 @@ export const PROXY_ROWS = {
     min: 0,
     max: 600_000,
     scope: 'member',
-    help: 'How long a member may take to accept the bytes of a request. 0: no limit.',
+    help: 'The timeout for sending a request to a member. 0: no limit.',
   },
   proxyReadTimeoutMs: {
     flag: 'proxy-read-timeout',
@@ -72,6 +72,6 @@ export const PROXY_ROWS = {
     min: 0,
     max: 86_400_000,
     scope: 'member',
-    help: 'How long a member may be silent while it owes an answer. 0: no limit, which watches need.',
+    help: 'The timeout for the next bytes of an answer from a member. 0: no limit, which watches need.',
   },
 } as const satisfies Readonly<Record<string, Option>>

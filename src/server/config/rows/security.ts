@@ -12,7 +12,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'certFile',
     scope: 'member',
-    help: 'The certificate shown to clients, with its chain, in PEM.',
+    help: 'The TLS certificate presented to clients, with its chain, in PEM.',
   },
   keyFile: {
     flag: 'key-file',
@@ -32,7 +32,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'trustedCaFile',
     scope: 'member',
-    help: 'The certificates in PEM of those who may vouch for clients.',
+    help: 'The CA certificates, in PEM, that client certificates are verified against.',
   },
   clientCertAuth: {
     flag: 'client-cert-auth',
@@ -42,7 +42,7 @@ export const SECURITY_ROWS = {
     fallback: 'false',
     field: 'clientCertAuth',
     scope: 'member',
-    help: 'Whether clients must show a certificate that --trusted-ca-file vouches for.',
+    help: 'Require a client certificate signed by a CA in --trusted-ca-file (mutual TLS).',
   },
   clientCrlFile: {
     flag: 'client-crl-file',
@@ -52,7 +52,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'crlFile',
     scope: 'member',
-    help: 'Certificates of clients that were revoked: a list in PEM.',
+    help: 'The certificate revocation list (CRL) for clients, in PEM or DER.',
   },
   clientCertAllowedHostname: {
     flag: 'client-cert-allowed-hostname',
@@ -62,7 +62,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'allowedHostname',
     scope: 'member',
-    help: 'The host name that the certificate of a client must be for.',
+    help: 'The host name that a client certificate must be valid for.',
   },
   autoTls: {
     flag: 'auto-tls',
@@ -72,7 +72,7 @@ export const SECURITY_ROWS = {
     fallback: 'false',
     field: 'auto',
     scope: 'member',
-    help: 'Whether clients are served with a certificate that this member makes itself, when --cert-file is not given.',
+    help: 'Serve clients with a generated, self-signed certificate if --cert-file is not given.',
   },
   peerCertFile: {
     flag: 'peer-cert-file',
@@ -82,7 +82,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'certFile',
     scope: 'member',
-    help: 'The certificate shown to other members, with its chain, in PEM.',
+    help: 'The TLS certificate presented to other members, with its chain, in PEM.',
   },
   peerKeyFile: {
     flag: 'peer-key-file',
@@ -102,7 +102,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'trustedCaFile',
     scope: 'member',
-    help: 'The certificates in PEM of those who may vouch for other members.',
+    help: 'The CA certificates, in PEM, that the certificates of other members are verified against.',
   },
   peerClientCertAuth: {
     flag: 'peer-client-cert-auth',
@@ -112,7 +112,7 @@ export const SECURITY_ROWS = {
     fallback: 'false',
     field: 'clientCertAuth',
     scope: 'member',
-    help: 'Whether other members must show a certificate that --peer-trusted-ca-file vouches for.',
+    help: 'Require from other members a certificate signed by a CA in --peer-trusted-ca-file (mutual TLS).',
   },
   peerCrlFile: {
     flag: 'peer-crl-file',
@@ -122,7 +122,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'crlFile',
     scope: 'member',
-    help: 'Certificates of members that were revoked: a list in PEM.',
+    help: 'The certificate revocation list (CRL) for members, in PEM or DER.',
   },
   peerCertAllowedCn: {
     flag: 'peer-cert-allowed-cn',
@@ -132,7 +132,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'allowedCn',
     scope: 'member',
-    help: 'The common name that the certificate of a member must carry.',
+    help: 'The common name (CN) that the certificate of a member must have.',
   },
   peerCertAllowedHostname: {
     flag: 'peer-cert-allowed-hostname',
@@ -142,7 +142,7 @@ export const SECURITY_ROWS = {
     fallback: '',
     field: 'allowedHostname',
     scope: 'member',
-    help: 'The host name that the certificate of a member must be for.',
+    help: 'The host name that the certificate of a member must be valid for.',
   },
   peerAutoTls: {
     flag: 'peer-auto-tls',
@@ -152,7 +152,7 @@ export const SECURITY_ROWS = {
     fallback: 'false',
     field: 'auto',
     scope: 'member',
-    help: 'Whether members talk with certificates that each makes itself, when --peer-cert-file is not given. Encrypts, and proves nothing.',
+    help: 'Use a generated, self-signed certificate between members if --peer-cert-file is not given. This encrypts, but does not authenticate.',
   },
   cipherSuites: {
     flag: 'cipher-suites',
