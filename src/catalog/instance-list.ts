@@ -28,7 +28,7 @@ export interface LookOptions {
   readonly domain?: string
 }
 
-/** Where one service is announced. */
+/** Where one service is registered. */
 export interface ServicePlace {
   readonly name: string
   /** Clean path of the directory that holds a key for each instance. */

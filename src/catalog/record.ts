@@ -10,7 +10,7 @@ import { isPort } from './names.ts'
 /** `critical` and `draining` instances get no new connections. */
 export type InstanceStatus = 'passing' | 'warning' | 'critical' | 'draining'
 
-/** An instance as it is announced and found. */
+/** An instance as it is registered and found. */
 export interface ServiceInstance {
   /** Of the service. */
   readonly name: string
@@ -34,7 +34,7 @@ export interface ServiceInstance {
   readonly text: string
   /** Whole seconds for which the announcement holds without a heartbeat. */
   readonly ttl: number
-  /** The registrator that announces it, by its host name; empty: a sidecar or a program of its own. */
+  /** The registrator that registers it, by its host name; empty: a sidecar or a program of its own. */
   readonly agent: string
   /** Why it is not `passing`: what its check found, or why it was drained. Missing: nobody says. */
   readonly reason?: string

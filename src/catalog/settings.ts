@@ -1,5 +1,5 @@
 /**
- * How instances are announced: where, in which layouts, for how long.
+ * How instances are registered: where, in which layouts, for how long.
  *
  * Owns: defaults, bounds, and the rule that a TTL spans three heartbeats.
  */
@@ -33,7 +33,7 @@ export interface RegistrationSettings {
   readonly refreshMs: number
   /** Time between comparisons with the store. Milliseconds. */
   readonly resyncMs: number
-  /** Where an earlier release announced the same, if it was elsewhere. */
+  /** Where an earlier release registered the same, if it was elsewhere. */
   readonly legacyLayout?: Partial<Pick<RegistrationSettings, 'layouts' | 'prefix'>>
 }
 

@@ -69,7 +69,7 @@ export interface OpenAnswer {
   /** Which server answered. */
   readonly endpoint: string
   readonly body: AnswerBody
-  /** Its length as announced; infinite when it was not. */
+  /** Its length as registered; infinite when it was not. */
   readonly bytes: number
 }
 

@@ -1,7 +1,7 @@
 /**
  * The client library: what `import { MusterClient } from 'musterd/client'` gives.
  *
- * Owns: the public names, and what a client can do beyond keys: sessions, locks, elections, announcing services and finding them.
+ * Owns: the public names, and what a client can do beyond keys: sessions, locks, elections, registering services and finding them.
  * Leaves to others: doing it (`../client/`, `../catalog/`, `../agents/register/`). Loads nothing of the server.
  */
 import './check-node.ts'
@@ -106,7 +106,7 @@ export class MusterClient extends KeysClient {
   }
 
   /**
-   * Announces a service of this process and keeps it announced, through failures of the store, until it is closed.
+   * Registers a service of this process and keeps it registered, through failures of the store, until it is closed.
    * @throws RegisterError on names, addresses and times that make no sense; the signal's reason.
    */
   register(options: RegisterOptions): Promise<Registered> {

@@ -31,8 +31,8 @@ test('node-service: greeters are called as they come and go, and the store may s
   await calling.untilOutput(/^0 greeters$/m)
   const one = start(greeter)
   const two = start(greeter)
-  const [, first] = await one.untilOutput(/^process (\d+) is announced$/m)
-  const [, second] = await two.untilOutput(/^process (\d+) is announced$/m)
+  const [, first] = await one.untilOutput(/^process (\d+) is registered$/m)
+  const [, second] = await two.untilOutput(/^process (\d+) is registered$/m)
   for (const pid of [first, second]) await calling.untilOutput(new RegExp(`^greetings from ${pid}$`, 'm'))
   expect((await run(discover)).trim().split('\n')).toHaveLength(3)
 

@@ -1,5 +1,5 @@
 /**
- * All the services that one process announces.
+ * All the services that one process registers.
  *
  * Owns: which there should be and which there are, one at a time under each id, the bounds on what goes on at once. Leaves to
  * others: each announcement; where the services come from (files, containers, the command line).
@@ -36,7 +36,7 @@ export interface AgentOptions {
   readonly follow?: FollowDirectories | undefined
   /** How long removing may take, of one instance or of all at the end. Milliseconds. */
   readonly shutdownMs: number
-  /** Nothing is announced before its check has looked once. */
+  /** Nothing is registered before its check has looked once. */
   readonly looksFirst?: boolean
   /** What an earlier agent left as well stays so until a check says otherwise. */
   readonly takesOver?: boolean
@@ -65,7 +65,7 @@ export class Agent {
   }
 
   /**
-   * Announces these in the place of others: new ones begin, changed ones change in place, those of `before` that are left out are removed.
+   * Registers these in the place of others: new ones begin, changed ones change in place, those of `before` that are left out are removed.
    * @param before see `keyOfInstance`; everything, unless told otherwise.
    */
   replace(services: readonly Service[], before: readonly string[] = [...this.#wanted.keys()]): void {
@@ -74,7 +74,7 @@ export class Agent {
     for (const service of services) this.add(service)
   }
 
-  /** Announces a service, or changes the one with the same name and id. @param told its health, as somebody else found it */
+  /** Registers a service, or changes the one with the same name and id. @param told its health, as somebody else found it */
   add(service: Service, told?: CheckResult): void {
     const key = keyOfInstance(service.instance)
     if (this.#wanted.size >= INSTANCES_MAX && !this.#wanted.has(key)) {
@@ -96,7 +96,7 @@ export class Agent {
     this.#follow(key)
   }
 
-  /** Whether an instance is announced. @param key see `keyOfInstance` */
+  /** Whether an instance is registered. @param key see `keyOfInstance` */
   has(key: string): boolean {
     return this.#wanted.has(key)
   }
@@ -126,7 +126,7 @@ export class Agent {
     for (const announcement of this.#live.values()) announcement.resync()
   }
 
-  /** Resolves when the store holds all that is announced now. */
+  /** Resolves when the store holds all that is registered now. */
   async settled(): Promise<void> {
     await Promise.all([...this.#live.values()].map((announcement) => announcement.settled()))
   }

@@ -1,5 +1,5 @@
 /**
- * One service of this machine, announced as it is: healthy, unhealthy, or draining.
+ * One service of this machine, registered as it is: healthy, unhealthy, or draining.
  *
  * Owns: the status that follows from checks and drains, why and since when, and taking out what was critical for too long. Leaves to
  * others: the store (registration), looking (checks).
@@ -75,7 +75,7 @@ export class Announcement {
     const { store, settings, storeGate, outages, log } = around
     this.#registration = new Registration(store, settings, storeGate, outages, log)
     this.#storedDrain = new StoredDrain(service.instance, around, () => this.#update())
-    // Who announces once leaves nothing that could be taken back.
+    // Who registers once leaves nothing that could be taken back.
     this.#legacyKeys = around.looksFirst === true ? undefined : LegacyKeys.of(service, around)
     if (around.takesOver === true && around.looksFirst !== true && service.check?.initialStatus === 'critical') {
       this.#looking = this.#takeOver()

@@ -18,10 +18,10 @@ export interface AgentContext {
   readonly log: AgentLog
   /** Missing: a drain in the store is read at the start, and not followed. */
   readonly drains?: DrainWatch | undefined
-  /** Nothing is announced before its check has looked once. */
+  /** Nothing is registered before its check has looked once. */
   readonly looksFirst?: boolean
   /** What an earlier agent left as well stays so until a check says otherwise. */
   readonly takesOver?: boolean
-  /** Whether the same agent announces an instance. @param key see `keyOfInstance` */
+  /** Whether the same agent registers an instance. @param key see `keyOfInstance` */
   readonly isAnnounced?: (key: string) => boolean
 }

@@ -43,7 +43,7 @@ export class Control {
 
   /**
    * Listens in a folder that is this user's alone, which is made when missing; undefined, with a line in the log, when it cannot
-   * be had: an agent without control still announces.
+   * be had: an agent without control still registers.
    */
   static async open(
     folder: string,

@@ -1,5 +1,5 @@
 /**
- * The address of this machine that is announced where none is given.
+ * The address of this machine that is registered where none is given.
  *
  * Owns: the choice: the first one, or the one of an interface or in a subnet.
  */

@@ -22,7 +22,7 @@ export interface RegisterOptions extends ServiceOptions, AnnounceOptions {
   readonly logger?: AgentLog
 }
 
-/** A service that is announced until it is closed. */
+/** A service that is registered until it is closed. */
 export interface Registered {
   /** What is known now, whether or not the store can be asked. */
   readonly status: AnnouncementStatus
@@ -43,7 +43,7 @@ export interface WaitOptions {
 }
 
 export interface CloseOptions {
-  /** False leaves what is announced to its TTL, for a successor that takes over. */
+  /** False leaves what is registered to its TTL, for a successor that takes over. */
   readonly deregister?: boolean
   /** How long removing may take. Milliseconds; 5 s. */
   readonly timeoutMs?: number
@@ -57,7 +57,7 @@ const CLOSE_MS_MAX = 5_000
 const REFUSED_CLOSE_MS_MAX = 1_000
 
 /**
- * Announces a service and keeps it announced, through failures of the store, until it is closed. Resolves when the store has it for
+ * Registers a service and keeps it registered, through failures of the store, until it is closed. Resolves when the store has it for
  * the first time, with a check also as critical, and waits for ever while the store is away: give a `signal` to bound that. When the
  * client is closed the announcement ends: nothing is removed, the TTL does that.
  *
@@ -142,7 +142,7 @@ class WatchedOutages extends OutageLog {
 
   constructor(log: AgentLog) {
     super(log)
-    // Once announced it is waited through like any failure, and nobody listens.
+    // Once registered it is waited through like any failure, and nobody listens.
     this.#refused.promise.catch(() => undefined)
   }
 

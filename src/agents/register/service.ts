@@ -11,7 +11,7 @@ import { makeInstance, type ServiceInstance } from '../../catalog/record.ts'
 import { type Check, type CheckOptions, checkOptionsOf, settleCheck } from './checks/check.ts'
 import { isChosen, ownAddress } from './own-address.ts'
 
-/** What is announced. */
+/** What is registered. */
 export interface ServiceOptions {
   readonly name: string
   readonly port: number
@@ -29,7 +29,7 @@ export interface ServiceOptions {
   readonly weight?: number
   readonly priority?: number
   readonly text?: string
-  /** The registrator that announces it. */
+  /** The registrator that registers it. */
   readonly agent?: string
   /** The port within the container. */
   readonly exposedPort?: number
@@ -54,7 +54,7 @@ export interface Service {
   readonly checkedElsewhere: boolean
   /** Until something is known of its health. */
   readonly initialStatus: 'passing' | 'critical'
-  /** Name and id under which releases up to 0.1.0 announced it. */
+  /** Name and id under which releases up to 0.1.0 registered it. */
   readonly legacyNames: Pick<ServiceInstance, 'name' | 'id'>
 }
 

@@ -1,7 +1,7 @@
 /**
  * Whether the store asks for one instance to be drained.
  *
- * Owns: reading its key, before anything is announced and whenever the watch says that it differs. Leaves to others: the watch
+ * Owns: reading its key, before anything is registered and whenever the watch says that it differs. Leaves to others: the watch
  * (`drain-watch.ts`), what follows from a drain (announcement).
  *
  * Only linearizable reads count, one after the other. The watch may lag behind them, and would put a drained instance back for a moment.
@@ -97,7 +97,7 @@ export class StoredDrain {
       const found = await this.#around.store.read(this.#path, signal)
       this.reason = found?.directory === false ? found.value : undefined
     } catch (error) {
-      // Who may write and not read cannot be drained from elsewhere, and is announced all the same.
+      // Who may write and not read cannot be drained from elsewhere, and is registered all the same.
       if (!isRefusal(error)) throw error
       this.#isUnwanted = false
     }

@@ -2,7 +2,7 @@
  * Where a container's ports can be reached. Pure.
  *
  * Owns: which ports there are, published or not, and the address and port that others use for each. Leaves to others: what is
- * announced there (metadata).
+ * registered there (metadata).
  */
 import { type HostPort, isPort, parseAddress } from '../../catalog/names.ts'
 import type { Container, NetworkEnd, PortBinding } from './container.ts'
@@ -13,7 +13,7 @@ export interface AddressRules {
   readonly ownAddress: string
   /** This machine's IPv6 address, for ports that are bound to no other; empty: it has none. */
   readonly ownAddress6?: string
-  /** Announce the container's own address and ports instead of the published ones. */
+  /** Register the container's own address and ports instead of the published ones. */
   readonly internal: boolean
   /** A label that holds the address; empty: none. */
   readonly ipLabel: string

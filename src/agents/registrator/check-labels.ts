@@ -1,7 +1,7 @@
 /**
  * `SERVICE_CHECK_…`: how a container asks to be checked. Pure.
  *
- * Owns: reading these values. What cannot be read is named and left out: the service itself is announced all the same.
+ * Owns: reading these values. What cannot be read is named and left out: the service itself is registered all the same.
  */
 import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, type HostPort, parseAddress } from '../../catalog/names.ts'

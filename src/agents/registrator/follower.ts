@@ -3,9 +3,9 @@
  *
  * Owns: listening before listing, so that nothing is missed in between; listening again when the engine breaks off; what becomes
  * of a container that died, and of one about which the engine says nothing, or nonsense. Leaves to others: asking (engine), rules
- * (`metadata.ts`), which of two containers counts (holders), announcing (agent).
+ * (`metadata.ts`), which of two containers counts (holders), registering (agent).
  *
- * While the engine is away everything stays announced: containers live on without it, and an empty list would be a lie.
+ * While the engine is away everything stays registered: containers live on without it, and an empty list would be a lie.
  */
 import { RegisterError } from '../../catalog/errors.ts'
 import { Alarm } from '../../platform/alarm.ts'
@@ -76,7 +76,7 @@ export class Follower {
     this.#alarm.poke()
   }
 
-  /** Follows no more; what is announced stays so. */
+  /** Follows no more; what is registered stays so. */
   async close(): Promise<void> {
     this.#over.abort()
     this.#alarm.poke()
@@ -108,14 +108,14 @@ export class Follower {
       } catch (error) {
         if (signal.aborted) return
         if (!(error instanceof RegisterError)) throw error
-        if (failures === 0) this.#options.log.warn({ err: error }, 'everything stays announced: trying again')
+        if (failures === 0) this.#options.log.warn({ err: error }, 'everything stays registered: trying again')
       } finally {
         link.abort()
         signal.removeEventListener('abort', end)
       }
       failures++
       const untilMs = performance.now() + backoffMs(failures, BACK_OFF_MS_MAX)
-      // Nothing else sleeps by this alarm now. Closing cuts it short: what is announced has to be deregistered within a second.
+      // Nothing else sleeps by this alarm now. Closing cuts it short: what is registered has to be deregistered within a second.
       while (!signal.aborted && performance.now() < untilMs) await this.#alarm.sleepUntil(untilMs)
     }
   }

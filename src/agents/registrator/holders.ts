@@ -1,5 +1,5 @@
 /**
- * Which container's services are announced. Pure.
+ * Which container's services are registered. Pure.
  *
  * Owns: what each container has described, and choosing when several describe the same name and id, as in a roll-out that starts the
  * new one before it ends the old one: one that is healthy before one that is not, then the one that started last.
@@ -52,7 +52,7 @@ export class Holders {
     return new Set([...before, ...after])
   }
 
-  /** The service that is announced under a key, undefined where nobody describes one. */
+  /** The service that is registered under a key, undefined where nobody describes one. */
   chosenFor(key: string): Chosen | undefined {
     let best: Described | undefined
     for (const id of this.#byKey.get(key) ?? []) {

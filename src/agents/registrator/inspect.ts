@@ -1,5 +1,5 @@
 /**
- * What one container is announced as, now.
+ * What one container is registered as, now.
  *
  * Owns: asking the engine for all that belongs to it, and settling it. What a container wants and cannot have is left out, with
  * a line in the log: it must not end the agent of all the others. Leaves to others: answers that are nonsense as such (`engine-json.ts`).
@@ -44,7 +44,7 @@ export async function inspectContainer(
       return [settleService(options, ttl, rules.hostName)]
     } catch (error) {
       if (!(error instanceof RegisterError)) throw error
-      log.warn({ err: error, container: container.Name }, 'not announced')
+      log.warn({ err: error, container: container.Name }, 'not registered')
       return []
     }
   })

@@ -3,7 +3,7 @@
  *
  * Owns: telling them from those of others, and removing them. Layouts `registrator` and `json`; elsewhere the TTL does it.
  *
- * An entry is ours to remove when its id begins with our host name, nothing here announces it, and it is a registrator's: its
+ * An entry is ours to remove when its id begins with our host name, nothing here registers it, and it is a registrator's: its
  * record names our host as its agent, or it has none, as those of the old registrator, which may never end by themselves. A name with
  * a slash is told from a service in another registrator's directory below ours by the record alone.
  */

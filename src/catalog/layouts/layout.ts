@@ -1,5 +1,5 @@
 /**
- * What a layout is: the keys by which an instance is announced, in the order in which they are written.
+ * What a layout is: the keys by which an instance is registered, in the order in which they are written.
  *
  * Owns: the shapes. Pure, as all of this folder. Leaves to others: each layout's keys, and writing them (the registration).
  */

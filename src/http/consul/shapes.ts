@@ -1,7 +1,7 @@
 /**
  * An instance in Consul's words. Pure.
  *
- * Owns: where each field goes. Consul has nodes with services on them, and checks for both. Here the node is the registrator that announces
+ * Owns: where each field goes. Consul has nodes with services on them, and checks for both. Here the node is the registrator that registers
  * an instance, or else its host, and each instance has exactly one check, which carries its status.
  */
 import type { ServiceInstance } from '../../catalog/record.ts'

@@ -92,7 +92,7 @@ const NOBODY_LEADS: Condition = { ok: false, condition: 'MUSTER_NO_LEADER' }
 
 test.each<[string, (id: MemberId) => Partial<State>, RegExp]>([
   ['a member that is connected', (id) => ({ connected: new Set([id]) }), /runs at .* and is healthy/],
-  ['no majority', () => ({ readAnswer: NOBODY_LEADS }), /no majority/],
+  ['no majority', () => ({ readAnswer: NOBODY_LEADS }), /not a majority/],
   ['a change that is not made', () => ({ changeAnswer: { ok: false, refusal: 'lastVoter' } }), /lastVoter/],
 ])('nothing is changed for %s, and the reason is told', async (_, stateOf, said) => {
   const { state, made, idOf, ask } = cluster()
