@@ -152,7 +152,11 @@ test('a survivor that was restarted says how far it is, and can be saved, but se
   await a.terminate()
   await Promise.all(cluster.running.map((member) => member.kill()))
   a.spawn()
-  const status = await eventually('its status', () => fetch(`${a.url}/muster/v1/status`))
+  // A slow start opens the port earlier, while it still loads and knows no index.
+  const status = await eventually('a status with its index', async () => {
+    const answer = await fetch(`${a.url}/muster/v1/status`)
+    return (await answer.clone().text()).includes('"raftIndex"') && answer
+  })
   expect(status.status).toBe(503)
   const { raftIndex, member } = (await status.json()) as typeof before
   expect(raftIndex).toBeGreaterThanOrEqual(before.raftIndex)
