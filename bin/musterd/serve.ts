@@ -116,7 +116,7 @@ function stop(signal: NodeJS.Signals): void {
     return
   }
   setTimeout(() => {
-    const told = say(`gave up stopping in order after ${STOP_MS_MAX} ms`, { code: 'MUSTER_STOP_TOO_SLOW' })
+    const told = say(`gave up on a graceful shutdown after ${STOP_MS_MAX} ms`, { code: 'MUSTER_STOP_TOO_SLOW' })
     void told.finally(() => process.exit(1))
   }, STOP_MS_MAX)
   started.stop().then(() => end(0), fail)

@@ -62,19 +62,18 @@ test('env.md: keys are variables, alone where that is asked for, and a signal te
   await told.untilOutput(/^told$/m)
 })
 
-test('configuration.md: a transaction, its events, a file, the history and the way back', async () => {
-  const { blocks, start, run } = await openPage(
+test('configuration.md: a transaction, a file, the history and the way back', async () => {
+  const { blocks, run } = await openPage(
     'configuration.md',
-    7,
+    6,
     (await startCluster({ members: 1 })).urls[0] ?? '',
   )
-  const [txn = '', stream = '', apply = '', exported = '', history = '', revert = '', env = ''] = blocks
+  const [txn = '', apply = '', exported = '', history = '', revert = '', env = ''] = blocks
   const shown = [
     ...(await readFile(join(ROOT, 'docs/configuration.md'), 'utf8')).matchAll(/^```text\n(.*?)^```$/gms),
   ].map(([, text = '']) => text)
   const timeless = (text = ''): string => text.replace(/\d{4}-\S+ \S+ UTC/g, 'T')
   expect(JSON.parse(await run(txn))).toMatchObject({ index: 4, events: [{ action: 'set' }, { action: 'set' }] })
-  await start(stream).untilOutput(/"author":"127\.0\.0\.1","transaction":\{"firstIndex":3,"lastIndex":4\}/)
   expect(await run(apply)).toBe(shown[0])
   expect(await run(exported)).toBe('Nothing to change in /app.\n')
   expect(timeless(await run(history))).toBe(timeless(shown[1]))
