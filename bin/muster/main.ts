@@ -1,13 +1,14 @@
 /**
- * The tool as a process: which words it has, and which file knows what to do for each.
+ * The tool as a process: which commands it has, and which file knows what to do for each.
  *
- * Owns: the table of commands, in the order in which help lists them. A file is read when its command is asked for, because starting is most
- * of what a short command costs. Leaves to others: how words are read (`cli/dispatch.ts`), the commands themselves.
+ * Owns: the table of commands. A file is read when its command is asked for, because starting is most
+ * of what a short command costs. Leaves to others: parsing (`cli/dispatch.ts`), the order in help (`cli/overview.ts`), the commands themselves.
  */
 import process from 'node:process'
 import { Command } from 'commander'
 import { addGlobalOptions } from './cli/connection.ts'
 import { type CommandFile, dispatch, withAllCommands } from './cli/dispatch.ts'
+import { noteConnection } from './cli/hints.ts'
 
 const FILES: readonly CommandFile[] = [
   {
@@ -68,22 +69,27 @@ const FILES: readonly CommandFile[] = [
   { commands: ['elect'], add: async (program) => (await import('./locks/elect.ts')).addElect(program) },
   {
     commands: ['completion'],
-    add: async (program) =>
-      (await import('./completion/completion.ts')).addCompletion(program, () => withAllCommands(makeProgram(), FILES)),
+    add: async (program) => (await import('./completion/completion.ts')).addCompletion(program, fullProgram),
   },
 ]
 
 export async function main(): Promise<void> {
   if (process.pid === 1) await (await import('../../src/platform/supervisor/init-process.ts')).actAsInit()
+  noteConnection({})
   await dispatch(makeProgram, FILES, process.argv.slice(2))
+}
+
+/** A program with every command. */
+export function fullProgram(): Promise<Command> {
+  return withAllCommands(makeProgram(), FILES)
 }
 
 function makeProgram(): Command {
   const program = new Command('muster')
-    .description('Keys, members and users of a muster or etcd v2 cluster, and the tools around them.')
+    .description('The command-line client of muster. It also works with the v2 API of etcd.')
     .usage('[options] COMMAND')
     .enablePositionalOptions()
-    .showHelpAfterError('(muster COMMAND --help says more)')
+    .helpOption('-h, --help', 'show help')
     .version('', '-v, --version', 'print the version')
     .exitOverride((reason) => process.exit(reason.exitCode === 0 ? 0 : 2))
   return addGlobalOptions(program)

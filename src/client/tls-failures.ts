@@ -1,8 +1,26 @@
 /**
- * What OpenSSL says of a connection that failed, in words that people know.
+ * Turns OpenSSL's errors into sentences that say what to do.
  *
- * Owns: which alerts refuse this side's certificate, and the answer of a server that speaks no TLS.
+ * Owns: recognizing a refused client certificate, a server certificate that cannot be verified, and a server without TLS.
  */
+
+/** What the user of this program calls the settings that cure a TLS failure. */
+interface TlsOptionNames {
+  readonly ca: string
+  /** The client certificate and its key. */
+  readonly cert: string
+}
+
+let names: TlsOptionNames = { ca: 'the option tls.ca', cert: 'the options tls.cert and tls.key' }
+
+/** For a program whose users set flags, not the client's options. It holds for the whole process, so that logs get it too. */
+export function nameTlsOptions(given: TlsOptionNames): void {
+  names = given
+}
+
+/** OpenSSL's codes for a chain that does not end at a trusted CA. */
+const UNKNOWN_CA =
+  /^(UNABLE_TO_VERIFY_LEAF_SIGNATURE|UNABLE_TO_GET_ISSUER_CERT(_LOCALLY)?|DEPTH_ZERO_SELF_SIGNED_CERT|SELF_SIGNED_CERT_IN_CHAIN|CERT_SIGNATURE_FAILURE)$/
 
 /** Go's names of the alerts by which a server refuses a client for its certificate, or for having none. */
 const REFUSALS: Readonly<Record<string, string>> = {
@@ -30,11 +48,24 @@ export function isPlain(thrown: unknown): boolean {
   return codeOf(thrown) === 'ERR_SSL_WRONG_VERSION_NUMBER'
 }
 
-/** A sentence for either, which goes on after the name of the server; undefined: it is neither. */
+/** Whether the server's certificate is signed by no CA that this side trusts. */
+export function isUnknownCa(thrown: unknown): boolean {
+  return UNKNOWN_CA.test(codeOf(thrown))
+}
+
+/** What went wrong and what to do, to follow the name of the server. Undefined: it is no known failure of TLS. */
 export function tlsSentence(thrown: unknown): string | undefined {
   const refusal = refusalOf(thrown)
-  if (refusal !== undefined) return `it does not let in whoever shows no certificate that it trusts (${refusal})`
-  return isPlain(thrown) ? 'it speaks no TLS there: http:// rather than https://' : undefined
+  if (refusal !== undefined)
+    return `it requires a client certificate that it trusts (${refusal}): give one with ${names.cert}`
+  if (isPlain(thrown)) return 'it does not use TLS: write http:// instead of https://'
+  // Node.js's own message advises one of its flags, which is rarely the cure.
+  if (isUnknownCa(thrown))
+    return `its certificate is signed by an unknown CA: give the CA's certificate with ${names.ca}`
+  const code = codeOf(thrown)
+  if (code === 'CERT_HAS_EXPIRED') return 'its certificate has expired: renew it, or check the clock of this machine'
+  if (code !== 'ERR_TLS_CERT_ALTNAME_INVALID') return undefined
+  return `${(thrown as Error).message}; connect by a name or address that the certificate lists`
 }
 
 function codeOf(thrown: unknown): string {

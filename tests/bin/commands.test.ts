@@ -274,7 +274,7 @@ describe('status', () => {
     const endpoints = await crowdWithGaps()
     const { code, stdout } = await muster(['status', '--endpoints', endpoints])
     expect(code).toBe(5)
-    expect(stdout).toContain('NOT WELL')
+    expect(stdout).toContain('UNHEALTHY')
     expect(stdout).toMatch(/^! member a-member-with-.* cannot be\s+asked: /m)
     expect(stdout).toContain('! member b1 was added and has not started')
     expect(stdout).toContain('! only 1 of 3 members can be asked')

@@ -2,9 +2,11 @@
 import dns from 'node:dns/promises'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { beforeEach, expect, test, vi } from 'vitest'
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { connectionOf, otherConnectionOf } from '../../bin/muster/cli/connection.ts'
 import { durationMs } from '../../bin/muster/cli/go-values.ts'
+import { adviceOn } from '../../bin/muster/cli/hints.ts'
+import { Endpoints } from '../../src/client/endpoints.ts'
 import { startDns } from '../support/dns-server.ts'
 import { scratchDir } from '../support/scratch.ts'
 
@@ -80,6 +82,35 @@ test('a limit of time is whole milliseconds, and no more than a timer can run fo
   expect(await Promise.all(['0', '2s', '1.001s', '1us', '1000h'].map(timeoutMs))).toEqual([
     ...[undefined, 2_000, 1_001, 1, 2 ** 31 - 1],
   ])
+})
+
+test.each([
+  ['h:1, https://g:2,', 'http://h:1,https://g:2'],
+  ['HTTP://h:1//', 'http://h:1'],
+  ['http://h:1/?x=1#y', 'http://h:1'],
+  ['//h:1', 'http://h:1'],
+  [':1,https://:2', 'http://127.0.0.1:1,https://127.0.0.1:2'],
+  ['"h:1","[::1]:2"', 'http://h:1,http://[::1]:2'],
+  ['http://ann:secret@h:1', 'http://h:1', 'muster: hint: a login in an endpoint is ignored: use --username\n'],
+  ['ftp://g:2,h:1', 'http://h:1', 'muster: skipping the endpoint ftp://g:2: expected http://HOST:PORT\n'],
+  [
+    'http://ann:1?2/3@g:2,h:1',
+    'http://h:1',
+    'muster: skipping the endpoint http://***@g:2: expected http://HOST:PORT\n',
+  ],
+])('the endpoints %s are %s', async (given, used, message?: string) => {
+  const stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => stderr.mockRestore())
+  expect(new Endpoints((await connectionOf({ endpoints: given })).endpoints, 'given').urls.join()).toBe(used)
+  expect(stderr.mock.calls.flat()).toEqual(message === undefined ? [] : [message])
+  expect(new Endpoints((await otherConnectionOf({}, given)).endpoints, 'given').urls.join()).toBe(used)
+})
+
+test('a refused connection advises --endpoints only if no endpoint was given', async () => {
+  await connectionOf({})
+  expect(adviceOn('connect: connection refused')).toContain('--endpoints')
+  await connectionOf({ endpoints: 'h:1' })
+  expect(adviceOn('connect: connection refused')).toBeUndefined()
 })
 
 test('variables say nothing of a second cluster', async () => {

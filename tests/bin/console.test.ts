@@ -101,7 +101,7 @@ test('it answers under its own names only', async () => {
   expect((await child.exited).code).toBe(0)
 })
 
-test('wrong words are told, and nothing is begun', async () => {
+test('usage errors are reported, and nothing is started', async () => {
   for (const words of [
     ['--cluster', 'prod'],
     ['--cluster', 'a=ftp://b'],

@@ -143,7 +143,7 @@ describe('muster lock', () => {
     expect(negative.stderr).toContain('a duration is not negative')
   })
 
-  test('names the right that is missing where users are on', async () => {
+  test('names the right that is missing where authentication is enabled', async () => {
     const { url } = await startWithUsersOn(['/jobs/*'])
     const env = { MUSTER_ENDPOINTS: url, MUSTER_USERNAME: 'al:a' }
     const allowed = startChild(NODE, [MUSTER, 'lock', '/jobs/nightly', '--', 'true'], { env })

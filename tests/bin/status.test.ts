@@ -80,7 +80,7 @@ describe('three members of which one', () => {
   ])('%s: an alarm that says so, and status 5', async (_, other, alarm) => {
     const { code, stdout } = await status(await crowd(other))
     expect(code).toBe(5)
-    expect(stdout).toContain('NOT WELL')
+    expect(stdout).toContain('UNHEALTHY')
     expect(stdout.match(/^!/gm)).toHaveLength(1)
     expect(stdout).toMatch(alarm)
   })

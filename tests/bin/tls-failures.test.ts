@@ -42,7 +42,7 @@ describe('a server that wants a client certificate', () => {
     const { url, asked, words } = await startStrict()
     const failure =
       'client: etcd cluster is unavailable or misconfigured; error #0: remote error: tls: certificate required\n'
-    const hint = `muster: ${url} wants a client certificate: --cert-file and --key-file\n`
+    const hint = `muster: hint: ${url}: it requires a client certificate that it trusts (certificate required): give one with --cert-file and --key-file\n`
     expect(await muster([...words, 'get', '/a'])).toEqual({
       code: 4,
       stdout: '',
@@ -65,7 +65,7 @@ describe('a server that wants a client certificate', () => {
     const own = ['--cert-file', join(folder, 'cert'), '--key-file', join(folder, 'key')]
     const { code, stderr } = await muster([...words, ...own, '--no-sync', 'set', '/a', '1'])
     expect([code, asked]).toEqual([4, []])
-    const hint = `muster: ${url} may not trust the client certificate that was shown\n`
+    const hint = `muster: hint: ${url} may not trust the client certificate: check which CA signed it\n`
     expect(stderr.endsWith(`\n${hint}muster: the change may have been made all the same\n`)).toBe(true)
   })
 
@@ -74,9 +74,17 @@ describe('a server that wants a client certificate', () => {
     const client = clientOf([url], { tls: { ca: authority.cert }, retry: { attemptsMax: 1 } })
     const failed = await errorOf(client.set('/a', '1'))
     expect(failed).toMatchObject({ code: 'MUSTER_CLIENT_UNREACHABLE', definite: true })
-    const reason = 'it does not let in whoever shows no certificate that it trusts (certificate required)'
+    const reason =
+      'it requires a client certificate that it trusts (certificate required): give one with the options tls.cert and tls.key'
     expect(failed.message).toBe(`cannot reach ${url}: ${reason}`)
   })
+})
+
+test('the client names its own option for an unknown CA, not a flag of Node.js', async () => {
+  const { url } = await startStrict()
+  const failed = await errorOf(clientOf([url], { retry: { attemptsMax: 1 } }).get('/a'))
+  const reason = "its certificate is signed by an unknown CA: give the CA's certificate with the option tls.ca"
+  expect(failed.message).toBe(`cannot reach ${url}: ${reason}`)
 })
 
 test.each([
@@ -96,12 +104,12 @@ test('a server that speaks no TLS is told as one, once', async () => {
   expect(code).toBe(4)
   expect(stderr).not.toMatch(/openssl|SSL routines/i)
   expect(stderr.split('\n').filter((line) => line.startsWith('muster:'))).toEqual([
-    `muster: ${secure} speaks no TLS: name it with http:// rather than https://`,
+    `muster: hint: ${secure}: it does not use TLS: write http:// instead of https://`,
     'muster: the change was not made',
   ])
   expect(await muster(['--endpoints', secure, 'status'])).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining(`cannot reach ${secure}: it speaks no TLS there: http:// rather than https://`),
+    stderr: expect.stringContaining(`cannot reach ${secure}: it does not use TLS: write http:// instead of https://`),
   })
 })
 

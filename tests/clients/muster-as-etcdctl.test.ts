@@ -1,5 +1,5 @@
 /**
- * `muster` with etcdctl's words, for whoever has `alias etcdctl=muster`: each command line is given to etcdctl and to muster, each
+ * `muster` with etcdctl's arguments, for whoever has `alias etcdctl=muster`: each command line is given to etcdctl and to muster, each
  * with a server of its own, of the same kind: etcd 3.4, and a member of muster. What they print and how they end is compared.
  */
 import { describe, expect, test } from 'vitest'
@@ -57,7 +57,7 @@ describe.skipIf(etcdctlVersion() === undefined)('muster prints and ends as etcdc
     LIST_MS_MAX,
   )
 
-  test('over TLS, the authority being named by a variable', async () => {
+  test('over TLS, the CA being named by a variable', async () => {
     await compare(await startSetup('tls'), await startSetup('tls'), CLUSTER_COMMANDS)
   })
 })
@@ -85,7 +85,7 @@ async function startOne(kind: string): Promise<Server> {
 }
 
 /**
- * Help is each program's own, and muster has more to say of a command that there is not. It does not send a change to a second server
+ * Help is each program's own, and muster adds hints on lines of their own. It does not send a change to a second server
  * when the first may have made it, and says so. In messages it shows control characters escaped.
  */
 function comparable(said: string): string {
@@ -93,7 +93,7 @@ function comparable(said: string): string {
   const wrong = /^Incorrect Usage.*$/m.exec(stdout)?.[0]
   const shown = wrong ?? (/^(Usage: muster|NAME:)/m.test(stdout) ? 'help' : stdout)
   const stderr = rest.replace(
-    /\n(did you mean |muster .*--help lists|stty: |; error #|muster: the change may have)[^\n]*(?=\n|--- ended)/g,
+    /\n(muster: hint: |stty: |; error #|muster: the change may have)[^\n]*(?=\n|--- ended)/g,
     '',
   )
   return `${shown}--- stderr\n${stderr.split('\n').map(printable).join('\n')}`

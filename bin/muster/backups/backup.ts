@@ -24,12 +24,12 @@ interface BackupFlags {
 
 /** Adds the command. */
 export function addBackup(program: Command): void {
-  command(program, 'backup', 'make a data directory for a new cluster of one; muster snapshot does more')
-    .option('--data-dir <DIR>', 'taken and not used: the cluster is asked')
-    .option('--wal-dir <DIR>', '')
-    .option('--backup-dir <DIR>', 'the directory to make')
-    .option('--backup-wal-dir <DIR>', '')
-    .option('--with-v3', '')
+  command(program, 'backup', 'back up to a data directory, as etcdctl does; prefer snapshot')
+    .option('--data-dir <DIR>', 'ignored: the data comes from the running cluster')
+    .option('--wal-dir <DIR>', 'ignored')
+    .option('--backup-dir <DIR>', 'the data directory to create, for a new cluster of one member')
+    .option('--backup-wal-dir <DIR>', 'ignored')
+    .option('--with-v3', 'ignored')
     .addHelpText('after', examples('backup --backup-dir /backups/today', 'snapshot save backup.snap'))
     .action(acting(backUp))
 }

@@ -1,7 +1,7 @@
 /**
  * `muster snapshot save`: once, or on a schedule for as long as it runs.
  *
- * Owns: its words, when the next one is due, how many are kept, telling the cluster that there is one, what is printed meanwhile. Leaves to
+ * Owns: its flags, when the next one is due, how many are kept, telling the cluster that there is one, what is printed meanwhile. Leaves to
  * others: the file (`src/disk/backup/save.ts`), pipes (`src/disk/backup/pipe.ts`).
  */
 import { existsSync, statSync } from 'node:fs'
@@ -44,17 +44,17 @@ interface SaveFlags extends ConnectionFlags {
 }
 
 const HELP = `
-Any member gives it, and serves on meanwhile. Where users are on, it takes root. The file appears under its name once it is whole and
-was read back. In a folder it is named after the time: muster-2026-11-21T17-25-00Z.snap.
+Any member can send a snapshot, and keeps serving meanwhile. If authentication is enabled, log in as root. The file gets its
+name only when it is complete and verified. In a directory it is named after the time: muster-2026-11-21T17-25-00Z.snap.
 
-With - it goes to standard output, and the outcome to standard error. Named pipes and devices are written as they are. Their reader
+With - the snapshot goes to standard output, and the result to standard error. Named pipes and devices are written directly. Their reader
 gets the last bytes only after the snapshot was checked.
 
---keep never removes the last snapshot of a former cluster: when the cluster was founded again or its index went back, that file is
+--keep never removes the last snapshot of a former cluster: if the cluster was recreated or its index went back, that file is
 renamed to *.former.snap.
 
-With --every it runs until it is stopped, tries again a minute after a failure, and begins where an earlier run left off. The
-metric muster_last_snapshot_timestamp_seconds of every member tells when the last one was taken.
+With --every it runs until it is stopped, and retries a minute after a failure. After a restart it keeps to the earlier schedule.
+Every member reports the time of the last snapshot in the metric muster_last_snapshot_timestamp_seconds.
 
 Examples:
   muster snapshot save backup.snap
@@ -66,12 +66,16 @@ Examples:
 export function addSave(snapshot: Command): void {
   const command = snapshot
     .command('save')
-    .description('write everything that a cluster holds to a file')
-    .argument('<FILE>', 'a file, a folder or a pipe; - for standard output')
-    .option('--every <DURATION>', 'save to a folder again and again, e.g. 1h', everyMs)
-    .option('--keep <N>', 'how many the folder keeps; older ones are removed', wholeNumber(1, 100_000))
-    .option('--local', 'take what the member has, though no leader answers: when a majority is lost')
-    .option('--json', 'the outcome as JSON')
+    .description('save the complete state of a cluster to a file')
+    .argument('<FILE>', 'a file, a directory or a pipe; - for standard output')
+    .option('--every <DURATION>', 'keep running, and save to the directory at this interval, such as 1h', everyMs)
+    .option(
+      '--keep <N>',
+      'how many snapshots to keep in the directory; older ones are removed',
+      wholeNumber(1, 100_000),
+    )
+    .option('--local', 'save what the member has, without asking the leader; for when the majority is lost')
+    .option('--json', 'print the result as JSON')
     .addHelpText('after', HELP)
     .action(async (file: string) => {
       const flags: SaveFlags = command.optsWithGlobals()
@@ -94,7 +98,7 @@ async function run(place: string, flags: SaveFlags): Promise<number> {
       const wrong = wrongForStream(place, flags)
       if (wrong !== undefined) {
         say(wrong)
-        return EXIT.wrongWords
+        return EXIT.usageError
       }
       // Signals end it at once: there is nothing to clean up, and a write to a pipe that nobody reads cannot be called back.
       client = new MusterClient(await connectionOf(flags))
@@ -216,7 +220,7 @@ async function saveOnce(
   const note: SnapshotNote = { clusterId, takenAt: head.takenAt, index: head.index }
   await client.set(NOTE_KEY, JSON.stringify(note), { signal, timeoutMs: TELL_MS_MAX }).catch((error: unknown) => {
     if (!(error instanceof Error)) throw error
-    say(`the snapshot is whole, but the cluster could not be told, and its metrics know of none: ${failureText(error)}`)
+    say(`the snapshot is complete, but it could not be recorded in the cluster's metrics: ${failureText(error)}`)
   })
 }
 

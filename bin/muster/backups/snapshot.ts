@@ -1,7 +1,7 @@
 /**
  * `muster snapshot`: everything that a cluster holds as a file, and a new cluster from it.
  *
- * Owns: the words of its commands, and what they print. Leaves to others: saving, also on a schedule (`snapshot-save.ts`), the file and
+ * Owns: the flags of its commands, and what they print. Leaves to others: saving, also on a schedule (`snapshot-save.ts`), the file and
  * the data directory (`src/disk/backup/`).
  */
 import process from 'node:process'
@@ -21,8 +21,8 @@ import { addSave } from './snapshot-save.ts'
 import { ago, bytesText } from './snapshot-text.ts'
 
 const HELP = `
-A snapshot is one file with everything at one index: keys, hidden ones too, their indexes and times to live, users, roles, and
-whether users are on. Its passwords are hashes, but keep it as you keep passwords. See docs/backup.md.
+A snapshot is one file with the complete state at one index: all keys (hidden ones too) with their indexes and TTLs, users,
+roles, and whether authentication is enabled. It contains password hashes, so keep it secret. See docs/backup.md.
 
 Examples:
   muster snapshot save backup.snap
@@ -36,45 +36,45 @@ const FILE_HELP = 'a file or a pipe; - reads standard input'
 
 /** The options of a member that say what it is called and who the others are: those of etcdctl's command, too. */
 const MEMBER_OPTIONS = [
-  ['data-dir', 'DIR', 'the data directory to make; it must hold nothing'],
-  ['name', 'NAME', 'which member it is for'],
+  ['data-dir', 'DIR', 'the data directory to create; must be empty or missing'],
+  ['name', 'NAME', 'name of this member'],
   ['initial-cluster', 'NAME=URL,…', 'all members of the new cluster with their peer URLs (default: this one alone)'],
-  ['initial-cluster-token', 'TOKEN', 'another one for each cluster that is restored from the same file'],
-  ['initial-advertise-peer-urls', 'URLS', 'where the others reach this member'],
+  ['initial-cluster-token', 'TOKEN', 'must differ between clusters that are restored from the same file'],
+  ['initial-advertise-peer-urls', 'URLS', 'peer URLs at which the other members reach this one'],
 ] as const
 
 /** Adds the commands. */
 export function addSnapshot(program: Command): void {
   const snapshot = program
     .command('snapshot')
-    .description('save everything of a cluster to a file, look into it, found a new cluster from it')
+    .description('save, inspect and restore backups of the whole cluster')
     .addHelpText('after', HELP)
   addSave(snapshot)
   snapshot
     .command('status')
-    .description('read a snapshot to its end: whether it is whole, and what is in it')
+    .description('verify that a snapshot is intact, and summarize it')
     .argument('<FILE>', FILE_HELP)
-    .option('--json', 'as JSON')
+    .option('--json', 'print the result as JSON')
     .action((file: string, { json = false }: { readonly json?: boolean }) => ending(() => status(file, json)))
   snapshot
     .command('show')
-    .description('print a key of a snapshot, or what is in a directory')
+    .description('print a key or list a directory of a snapshot')
     .argument('<FILE>', FILE_HELP)
     .argument('[PATH]', 'a key or a directory', keyPath, '/')
-    .option('-r, --recursive', 'also what is in its directories')
-    .option('--json', 'each node as a line of JSON, with values, indexes and times to live')
+    .option('-r, --recursive', 'list subdirectories too')
+    .option('--json', 'print each node as a line of JSON, with its value, indexes and TTL')
     .action((file: string, path: string, flags: ShowFlags) => ending(() => show(file, path, flags)))
   const restoring = snapshot
     .command('restore')
-    .description('make the data directory of a member of a new cluster')
+    .description('create the data directory for a member of a new cluster')
     .argument('<FILE>', FILE_HELP)
     .option(
       '--index-ahead <N>',
-      'how far the index goes on, so that none that a client has seen comes again; 0: not at all',
+      'raise the index by this much, so that clients never see an index twice; 0 keeps it',
       wholeNumber(0, 2 ** 40),
       INDEX_AHEAD,
     )
-    .option('--json', 'the outcome as JSON')
+    .option('--json', 'print the result as JSON')
   for (const [name, value, help] of MEMBER_OPTIONS) restoring.option(`--${name} <${value}>`, help)
   restoring
     .addHelpText('after', RESTORE_HELP)
@@ -100,12 +100,12 @@ async function status(file: string, json: boolean): Promise<void> {
   }
   const { keys, directories, withTtl, users, roles, auth, digest } = summary
   const lines = [
-    ['whole', `yes, ${bytesText(bytes)}`],
+    ['intact', `yes, ${bytesText(bytes)}`],
     ['index', String(head.index)],
     ['taken', takenText(head)],
     ['from', `member ${head.member} of cluster ${head.clusterId}`],
     ['keys', `${group(keys)}; directories: ${group(directories)}; with a time to live: ${group(withTtl)}`],
-    ['users', `${group(users)}; roles: ${group(roles)}; users are ${auth ? 'on' : 'off'}`],
+    ['users', `${group(users)}; roles: ${group(roles)}; authentication is ${auth ? 'enabled' : 'disabled'}`],
     ['digest', digest],
   ]
   for (const [name = '', text] of lines) print(`${name.padEnd(8)}${text}`)
@@ -147,8 +147,8 @@ interface RestoreFlags {
 }
 
 const RESTORE_HELP = `
-Without these options it takes what musterd would: MUSTER_NAME, MUSTER_DATA_DIR, MUSTER_INITIAL_CLUSTER and so on, or their ETCD_
-twins. For several members run it once for each, with the same file and the same --initial-cluster; then start them all.
+Options that you leave out are read from musterd's variables: MUSTER_NAME, MUSTER_DATA_DIR, MUSTER_INITIAL_CLUSTER and so on,
+or the same with ETCD_. Run it once for each member, with the same file and the same --initial-cluster. Then start them all.
 Without --initial-advertise-peer-urls the member is listed at http://localhost:2380, which other machines cannot reach.
 
 Examples:
@@ -157,7 +157,7 @@ Examples:
     --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380`
 
 async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
-  const loaded = loadConfig(memberWords(flags), process.env)
+  const loaded = loadConfig(memberArguments(flags), process.env)
   if ('exit' in loaded) throw new RangeError(loaded.exit.stderr?.split('\n', 1)[0]?.replace(/^musterd: /, '') ?? '')
   const { config } = loaded
   checkBootstrap(config)
@@ -194,8 +194,8 @@ function sayIfListedAtDefault(peerUrls: Config['initialAdvertisePeerUrls'], memb
   )
 }
 
-/** The options that were given, as words for a member. */
-function memberWords(flags: object): readonly string[] {
+/** The options that were given, as arguments for musterd. */
+function memberArguments(flags: object): readonly string[] {
   const given = flags as Readonly<Record<string, string | undefined>>
   return MEMBER_OPTIONS.flatMap(([flag]) => {
     const value = given[flag.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase())]

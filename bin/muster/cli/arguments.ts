@@ -1,45 +1,52 @@
 /**
- * The words of a command line, as etcdctl takes them: `-name value`, `--name=value`, options of all commands in any place.
+ * Parses a command line as etcdctl does: `-name value`, `--name=value`, options of all commands in any place.
  *
- * Owns: which command is meant, which word belongs to which option, and the one form that commander then parses. Leaves to
- * others: the options (each command's file), what follows from a wrong word (dispatch).
+ * Owns: which command is meant, which argument belongs to which option, and the one form that commander then parses. Leaves to
+ * others: the options (each command's file), reporting a usage error (dispatch).
  *
- * As in Go one dash is as good as two, and short options are not joined. Unlike there an option may also stand behind the
- * words that are none.
+ * As in Go one dash is as good as two, and short options are not joined. Unlike there an option may also stand after the
+ * positional arguments.
  */
 import { type Command, InvalidArgumentError, type Option } from 'commander'
 import { parseSwitch } from '../../../src/server/config/switch.ts'
 
 /** What a command line asks for. */
 export type Reading =
-  /** Words for commander: options of the program, the command, its options, `--`, its arguments. */
+  /** Arguments for commander: options of the program, the command, its options, `--`, its arguments. */
   | { readonly kind: 'run'; readonly words: readonly string[] }
   | { readonly kind: 'help'; readonly command: Command }
   | { readonly kind: 'version' }
-  /** A command that there is not. */
+  /** No command has this name. */
   | { readonly kind: 'unknown'; readonly word: string; readonly group: Command }
-  /** A sentence about the word that broke the rules of a command. */
-  | { readonly kind: 'wrong'; readonly command: Command; readonly problem: string }
+  /** A usage error, in etcdctl's wording. */
+  | { readonly kind: 'wrong'; readonly command: Command; readonly problem: string; readonly flag: BadFlag | undefined }
+
+/** A flag that is unknown, or whose value was refused. */
+export interface BadFlag {
+  /** As typed, without dashes. */
+  readonly name: string
+  readonly refused?: { readonly option: Option; readonly value: string }
+}
 
 /** How a command takes what it does not know. */
-export interface Manners {
-  /** Words with a dash behind the first argument are arguments when no option has that name, as in `set /key -5`. */
+export interface ArgumentRules {
+  /** After the first argument, one with a dash is positional when no option has that name, as in `set /key -5`. */
   readonly takesDashes?: boolean
   /** A `--` behind the first argument is an argument. */
   readonly keepsSeparator?: boolean
 }
 
-const MANNERS = new WeakMap<Command, Manners>()
+const RULES = new WeakMap<Command, ArgumentRules>()
 
-/** Says how a command takes words. Returns the command. */
-export function withManners(command: Command, manners: Manners): Command {
-  MANNERS.set(command, manners)
+/** Says how a command parses its arguments. Returns the command. */
+export function withArgumentRules(command: Command, rules: ArgumentRules): Command {
+  RULES.set(command, rules)
   return command
 }
 
-/** Reads the words after the program's name. */
+/** Reads the arguments after the program's name. */
 export function readArguments(program: Command, argv: readonly string[]): Reading {
-  return new WordReader(program, argv).read()
+  return new ArgumentReader(program, argv).read()
 }
 
 interface Given {
@@ -49,7 +56,7 @@ interface Given {
   readonly value: string | undefined
 }
 
-class WordReader {
+class ArgumentReader {
   readonly #argv: readonly string[]
   #at = 0
   #command: Command
@@ -67,7 +74,7 @@ class WordReader {
       const word = this.#argv[this.#at] as string
       if (word === '--' && this.#isGroup) continue
       if (word === '--') {
-        const keep = this.#args.length > 0 && MANNERS.get(this.#command)?.keepsSeparator === true
+        const keep = this.#args.length > 0 && RULES.get(this.#command)?.keepsSeparator === true
         this.#args.push(...this.#argv.slice(this.#at + (keep ? 0 : 1)))
         break
       }
@@ -124,7 +131,10 @@ class WordReader {
       option.parseArg?.(value, undefined)
     } catch (error) {
       if (!(error instanceof InvalidArgumentError)) throw error
-      return this.#wrong(`invalid value ${JSON.stringify(value)} for flag -${name}: ${error.message}`)
+      return this.#wrong(`invalid value ${JSON.stringify(value)} for flag -${name}: ${error.message}`, {
+        name,
+        refused: { option, value },
+      })
     }
     this.#given.push({ option, owner, value })
     return undefined
@@ -147,8 +157,8 @@ class WordReader {
   }
 
   #takeUnknown(word: string, name: string): Reading | undefined {
-    if (this.#args.length === 0 || MANNERS.get(this.#command)?.takesDashes !== true) {
-      return this.#wrong(`flag provided but not defined: -${name}`)
+    if (this.#args.length === 0 || RULES.get(this.#command)?.takesDashes !== true) {
+      return this.#wrong(`flag provided but not defined: -${name}`, { name })
     }
     this.#args.push(word)
     return undefined
@@ -163,8 +173,8 @@ class WordReader {
     return undefined
   }
 
-  #wrong(problem: string): Reading {
-    return { kind: 'wrong', command: this.#command, problem }
+  #wrong(problem: string, flag?: BadFlag): Reading {
+    return { kind: 'wrong', command: this.#command, problem, flag }
   }
 }
 

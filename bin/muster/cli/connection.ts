@@ -3,7 +3,7 @@
  *
  * Owns: their names, variables and defaults, reading the files they name. The names are etcdctl's, with those of its later
  * versions beside them, so that scripts and environments carry over. Leaves to others: which servers (endpoints), the prompt
- * (password), how words become options (arguments).
+ * (password), parsing (arguments).
  *
  * `MUSTER_CA_FILE`, `MUSTER_CERT_FILE` and `MUSTER_KEY_FILE` are the server's and mean something else: they are not read here.
  */
@@ -11,8 +11,9 @@ import { existsSync, readFileSync } from 'node:fs'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type ClientOptions, TIMER_MS_MAX } from '../../../src/client/options.ts'
-import { type EndpointFlags, listOf, ourVariable, serversOf, variable } from './endpoints.ts'
+import { type EndpointFlags, endpointsIn, ourVariable, serversOf, variable } from './endpoints.ts'
 import { durationMs } from './go-values.ts'
+import { noteConnection } from './hints.ts'
 
 /** What commander makes of the options that stand before any command: `command.optsWithGlobals()`. */
 export interface ConnectionFlags extends EndpointFlags {
@@ -50,28 +51,30 @@ interface TlsTexts {
 /** Adds the options that all commands share. They are taken before the command's name and after it. */
 export function addGlobalOptions(program: Command): Command {
   const options = [
-    new Option('--debug', 'print the requests as curl commands'),
-    new Option('--no-sync', 'ask the endpoints given, not those that the members publish'),
-    new Option('-o, --output <FORMAT>', 'simple, extended or json (default: simple)'),
-    new Option('-D, --discovery-srv <DOMAIN>', 'find the endpoints by the SRV records of a domain'),
-    new Option('--insecure-discovery', 'take endpoints without TLS from there too'),
+    new Option('--endpoints <URLS>', 'client URLs, comma-separated (default: 127.0.0.1, ports 2379 and 4001)'),
     new Option('-C, --peers <URLS>', 'the same as --endpoints').hideHelp(),
     new Option('--endpoint <URLS>', 'the same as --endpoints').hideHelp(),
-    new Option('--endpoints <URLS>', 'client URLs, with commas (default: this machine, ports 2379 and 4001)'),
-    new Option('--cert, --cert-file <FILE>', 'PEM file of the client certificate'),
-    new Option('--key, --key-file <FILE>', 'PEM file of its key'),
-    new Option('--cacert, --ca-file <FILE>', "PEM file of those who sign the servers' certificates"),
-    new Option('-u, --username <USER[:PASSWORD]>', 'whom to log in as; asks for a password that is missing'),
+    new Option('-u, --username <USER[:PASSWORD]>', 'log in as this user; prompts if the password is missing'),
     new Option('--user <USER[:PASSWORD]>', 'the same as --username').hideHelp(),
-    new Option('--timeout <DURATION>', 'for one request, e.g. 500ms, 2s (default: 2s)').argParser(durationMs),
-    new Option('--total-timeout <DURATION>', 'for a whole command, but watches (default: 5s)').argParser(durationMs),
+    new Option('--cacert, --ca-file <FILE>', 'CA certificate that verifies the servers (PEM)'),
+    new Option('--cert, --cert-file <FILE>', 'client certificate (PEM)'),
+    new Option('--key, --key-file <FILE>', 'private key of the client certificate (PEM)'),
+    new Option('-o, --output <FORMAT>', 'simple, extended or json (default: simple)'),
+    new Option('--timeout <DURATION>', 'timeout of one request, such as 500ms (default: 2s)').argParser(durationMs),
+    new Option('--total-timeout <DURATION>', 'timeout of the command, except for watches (default: 5s)').argParser(
+      durationMs,
+    ),
+    new Option('--no-sync', 'use only the given endpoints, not those that members advertise'),
+    new Option('-D, --discovery-srv <DOMAIN>', 'find the endpoints in the SRV records of this domain'),
+    new Option('--insecure-discovery', 'also accept SRV records of endpoints without TLS'),
+    new Option('--debug', 'print each request as a curl command'),
   ]
   for (const option of options) program.addOption(option)
   return program
 }
 
 /**
- * Options for a client of the cluster that the words name; variables stand in for what is not given. May ask for a password.
+ * Options for a client of the cluster that the flags name; variables stand in for what is not given. May ask for a password.
  * @param prompted where that question is shown.
  * @throws RangeError when a file cannot be read or DNS knows no server.
  */
@@ -81,6 +84,7 @@ export async function connectionOf(
 ): Promise<ClientOptions> {
   const { endpoints, servername } = await serversOf(flags)
   const auth = await loginOf(flags, prompted)
+  noteConnection({ hasLogin: auth !== undefined })
   const tls = {
     ...readTls(tlsFilesOf(flags)),
     ...(servername === undefined ? {} : { servername }),
@@ -98,7 +102,7 @@ function timerMs(ms: number): number {
   return Math.min(TIMER_MS_MAX, Math.ceil(ms))
 }
 
-/** The files that words or variables name. */
+/** The files that flags or variables name. */
 export function tlsFilesOf(flags: ConnectionFlags): TlsFiles {
   return {
     caFile: flags.caFile || (ourVariable('CACERT') ?? variable('ETCDCTL_CA_FILE', 'ETCDCTL_CACERT')),
@@ -111,10 +115,10 @@ export function tlsFilesOf(flags: ConnectionFlags): TlsFiles {
 export async function otherConnectionOf(flags: OtherClusterFlags, endpoints: string): Promise<ClientOptions> {
   const auth = flags.fromUsername === undefined ? undefined : await withPassword(flags.fromUsername, process.stderr)
   const tls = readTls({ caFile: flags.fromCaFile, certFile: flags.fromCertFile, keyFile: flags.fromKeyFile })
-  return { endpoints: listOf(endpoints), tls, ...(auth === undefined ? {} : { auth }) }
+  return { endpoints: endpointsIn(endpoints), tls, ...(auth === undefined ? {} : { auth }) }
 }
 
-/** The words for a second cluster. */
+/** The flags for a second cluster. */
 export interface OtherClusterFlags {
   readonly fromUsername?: string
   readonly fromCaFile?: string
@@ -125,10 +129,10 @@ export interface OtherClusterFlags {
 /** Adds the options for users and TLS of a second cluster. */
 export function addOtherOptions(command: Command): Command {
   return command
-    .option('--from-username <USER[:PASSWORD]>', 'whom to log in as at the source; else nobody')
-    .option('--from-ca-file <FILE>', "PEM file of those who sign the source's certificates")
-    .option('--from-cert-file <FILE>', 'PEM file of the client certificate for the source')
-    .option('--from-key-file <FILE>', 'PEM file of its key')
+    .option('--from-username <USER[:PASSWORD]>', 'log in to the source as this user')
+    .option('--from-ca-file <FILE>', 'CA certificate that verifies the source (PEM)')
+    .option('--from-cert-file <FILE>', 'client certificate for the source (PEM)')
+    .option('--from-key-file <FILE>', 'private key of that certificate (PEM)')
 }
 
 /** A value of an option that is a whole number of at least `min`. For commander. */
@@ -176,7 +180,7 @@ function readTls({ caFile, certFile, keyFile }: TlsFiles): TlsTexts {
   return texts
 }
 
-/** Whatever else is wrong with them is told when a connection is made. @throws RangeError, in etcdctl's words. */
+/** Whatever else is wrong with them is told when a connection is made. @throws RangeError, in etcdctl's wording. */
 function checkPair({ cert, key }: TlsTexts): void {
   if (cert === undefined || key === undefined) return
   try {

@@ -1,23 +1,24 @@
 /**
- * From the words of a command line to the command that runs, or to what is said of words that make none.
+ * Runs the command that a command line asks for, or reports why there is none.
  *
- * Owns: help, version, and the exit statuses and sentences for wrong words: etcdctl's for what etcdctl has too. Leaves to
- * others: reading the words (arguments), the commands.
+ * Owns: help, version, and the exit statuses and messages of usage errors, which are etcdctl's for its commands. Leaves to
+ * others: parsing (arguments), hints (usage-hints), the commands.
  */
 import process from 'node:process'
 import type { Command } from 'commander'
 import { readArguments } from './arguments.ts'
+import { hint } from './hints.ts'
 
-/** Exit statuses for words that make no command. */
-const WRONG_WORDS = 2
-const WRONG_WORDS_ETCDCTL = 1
+/** Exit statuses of usage errors. */
+const USAGE_ERROR = 2
+const USAGE_ERROR_ETCDCTL = 1
 const NO_SUCH_COMMAND = 3
 /** As the shell shows a program that SIGPIPE ended. */
 const READER_GONE = 141
 
 const LIKE_ETCDCTL = new WeakSet<Command>()
 
-/** Marks a command whose wrong words are answered as etcdctl answers them. Returns it. */
+/** Marks a command whose usage errors are reported as etcdctl reports them. Returns it. */
 export function likeEtcdctl(command: Command): Command {
   LIKE_ETCDCTL.add(command)
   return command
@@ -36,7 +37,7 @@ export async function withAllCommands(program: Command, files: readonly CommandF
 }
 
 /**
- * Runs what the words ask for. Resolves when the command is over; the exit status is set.
+ * Runs what the arguments ask for. Resolves when the command is over; the exit status is set.
  * @param makeProgram A program without commands.
  */
 export async function dispatch(
@@ -58,10 +59,11 @@ export async function dispatch(
   }
   switch (reading.kind) {
     case 'run':
+      pointToHelp(program)
       await program.parseAsync([...reading.words], { from: 'user' })
       return
     case 'help':
-      reading.command.outputHelp()
+      await printHelp(reading.command)
       return
     case 'version': {
       const { packageVersion } = await import('../../../src/platform/package-version.ts')
@@ -69,33 +71,47 @@ export async function dispatch(
       return
     }
     case 'unknown':
-      process.stderr.write(`No help topic for '${reading.word}'\n${guess(reading.group, reading.word)}`)
+      process.stderr.write(`No help topic for '${reading.word}'\n`)
+      hint((await import('./usage-hints.ts')).adviceOnCommand(reading.group, reading.word))
       process.exitCode = NO_SUCH_COMMAND
       return
     case 'wrong':
-      sayWrong(program, reading.command, reading.problem)
+      await reportUsageError(program, reading.command, reading.problem)
+      if (reading.flag !== undefined)
+        hint((await import('./usage-hints.ts')).adviceOnFlag(reading.command, reading.flag))
   }
 }
 
-function sayWrong(program: Command, command: Command, problem: string): void {
+async function reportUsageError(program: Command, command: Command, problem: string): Promise<void> {
   if (command === program || LIKE_ETCDCTL.has(command)) {
     // On both outputs, as scripts that keep only one of them know it.
     process.stdout.write(`Incorrect Usage${command === program ? '.' : ':'} ${problem}\n\n`)
-    command.outputHelp()
+    await printHelp(command)
     process.stderr.write(`${problem}\n`)
-    process.exitCode = WRONG_WORDS_ETCDCTL
+    process.exitCode = USAGE_ERROR_ETCDCTL
     return
   }
-  process.stderr.write(`error: ${problem}\n(muster ${command.name()} --help says more)\n`)
-  process.exitCode = WRONG_WORDS
+  process.stderr.write(`error: ${problem}\n${helpPointer(command)}\n`)
+  process.exitCode = USAGE_ERROR
 }
 
-/** A line about commands that begin alike; empty when none does. */
-function guess(group: Command, word: string): string {
-  const names = group.commands.map((command) => command.name())
-  const near = names.filter((name) => name.startsWith(word.slice(0, 2)) || name.includes(word))
-  const path = group.parent === null ? '' : ` ${group.name()}`
-  return near.length === 0 || word === ''
-    ? `muster${path} --help lists the commands\n`
-    : `did you mean ${near.map((name) => `muster${path} ${name}`).join(', ')}?\n`
+async function printHelp(command: Command): Promise<void> {
+  if (command.parent === null) {
+    process.stdout.write((await import('./overview.ts')).overview(command))
+    return
+  }
+  command.outputHelp()
+  process.stdout.write('\nOptions of every command, such as --endpoints and --username: muster --help\n')
+}
+
+/** Makes the usage errors that commander finds itself end as ours do. */
+function pointToHelp(command: Command): void {
+  command.showHelpAfterError(helpPointer(command))
+  for (const below of command.commands) pointToHelp(below)
+}
+
+function helpPointer(command: Command): string {
+  const names: string[] = []
+  for (let at: Command | null = command; at !== null; at = at.parent) names.unshift(at.name())
+  return `Run "${names.join(' ')} --help" for usage.`
 }

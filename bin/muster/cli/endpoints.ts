@@ -1,12 +1,14 @@
 /**
- * Which servers a command talks to: from its words, from variables, from DNS.
+ * Which servers a command talks to: from its flags, from variables, from DNS.
  *
  * Owns: the order in which these are asked, which is etcdctl's with ours in front; which of the URLs that members publish may be
- * asked. Leaves to others: the options themselves (connection), what an address may look like (the client).
+ * asked; the forms in which etcdctl takes them. Leaves to others: the options themselves (connection), refusing what is no endpoint (the client).
  */
 import process from 'node:process'
+import { withoutLogin } from '../../../src/client/endpoints.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { say } from './exit.ts'
+import { hint, noteConnection } from './hints.ts'
 
 /** Where etcd listens, today and as it did at first. */
 const ENDPOINTS_DEFAULT = 'http://127.0.0.1:2379,http://127.0.0.1:4001'
@@ -17,7 +19,7 @@ const SERVICES = [
   { name: '_etcd-client._tcp', scheme: 'http' },
 ] as const
 
-/** The words that say which servers. */
+/** The flags that say which servers. */
 export interface EndpointFlags {
   readonly endpoints?: string
   readonly endpoint?: string
@@ -32,7 +34,7 @@ export interface Servers {
   readonly servername: string | undefined
 }
 
-/** Whether the words themselves say which servers. */
+/** Whether the flags say which servers. */
 export function areServersGiven({ endpoints, endpoint, peers, discoverySrv }: EndpointFlags): boolean {
   return Boolean(endpoints || endpoint || peers || discoverySrv)
 }
@@ -44,13 +46,36 @@ export function areServersInVariables(): boolean {
   )
 }
 
-/** Asks words, variables and DNS, in this order. @throws RangeError when DNS knows no server of a domain. */
+/** Asks flags, variables and DNS, in this order. @throws RangeError when DNS knows no server of a domain. */
 export async function serversOf(flags: EndpointFlags): Promise<Servers> {
   const domain = flags.discoverySrv || variable('ETCDCTL_DISCOVERY_SRV')
   const insecure = flags.insecureDiscovery === true || variable('ETCDCTL_INSECURE_DISCOVERY') !== undefined
   const found = domain === undefined ? [] : await discover(domain, insecure)
-  const endpoints = found.length > 0 ? found : listOf(namedEndpoints(flags))
+  const endpoints = found.length > 0 ? found : endpointsIn(namedEndpoints(flags))
+  noteConnection({ usesDefaults: !areServersGiven(flags) && !areServersInVariables() })
   return { endpoints, servername: insecure ? undefined : domain }
+}
+
+/**
+ * The endpoints of a list in any form that etcdctl takes, as the client takes them. etcdctl goes on to the next endpoint where one is
+ * unusable, so those are left out, with a message. If none is usable, all are returned, and the client says what is wrong.
+ */
+export function endpointsIn(list: string): readonly string[] {
+  const all = listOf(list).map(normalized)
+  const isUsable = (url: string): boolean => /^(https?:\/\/)?[^/]+$/i.test(url)
+  if (!all.some(isUsable)) return all
+  for (const url of all)
+    if (!isUsable(url)) say(`skipping the endpoint ${withoutLogin(url)}: expected http://HOST:PORT`)
+  return all.filter(isUsable)
+}
+
+/** Without what etcdctl ignores: quotes, a login, slashes at the end, a query. A missing host is this machine. */
+function normalized(endpoint: string): string {
+  const [, scheme = '', login, address = ''] = /^"?(?:(https?:\/\/)|\/\/)?([^/?#]*@)?(.*?)"?$/is.exec(endpoint) ?? []
+  // A password with a slash or a question mark in it: cutting there would make a host of the user's name.
+  if (/^[^/?#]*[/?#].*@/s.test(address)) return endpoint
+  if (login !== undefined) hint('a login in an endpoint is ignored: use --username')
+  return scheme + address.replace(/\/*([?#].*)?$/s, '').replace(/^(?=:\d+$)/, '127.0.0.1')
 }
 
 /** What stands between the commas; nothing between two of them, or behind the last, is nothing. */
@@ -94,8 +119,8 @@ export function variable(...names: readonly string[]): string | undefined {
 }
 
 function namedEndpoints(flags: EndpointFlags): string {
-  const word = flags.endpoints || flags.endpoint || flags.peers
-  const named = word || ourVariable('ENDPOINTS')
+  const flag = flags.endpoints || flags.endpoint || flags.peers
+  const named = flag || ourVariable('ENDPOINTS')
   return named ?? variable(...ENDPOINT_VARIABLES) ?? ENDPOINTS_DEFAULT
 }
 

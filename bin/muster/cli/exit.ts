@@ -4,14 +4,15 @@
 import process from 'node:process'
 import type { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { printable } from '../../../src/platform/printable.ts'
+import { adviceOn, hint } from './hints.ts'
 import type { ProgressDisplay } from './progress.ts'
 
 /** Exit status of `muster import` and `muster export`. */
-export const EXIT = { done: 0, failed: 1, wrongWords: 2, differs: 3, refused: 4, interrupted: 130 } as const
+export const EXIT = { done: 0, failed: 1, usageError: 2, differs: 3, refused: 4, interrupted: 130 } as const
 
 export const EXIT_HELP = `
-Exit status: 0 done and verified; 1 could not be done (a server is gone, a file is damaged); 2 wrong words;
-3 the trees differ; 4 the target refused some keys; 130 interrupted before the end.`
+Exit status: 0 done and verified; 1 failed (a server is unreachable, a file is damaged); 2 usage error;
+3 source and target differ; 4 the target refused some keys; 130 interrupted.`
 
 class Interrupted extends Error {}
 
@@ -45,9 +46,10 @@ export function interruptible(
   }
 }
 
-/** A sentence for people, on a line of standard error. */
+/** A sentence for people, on a line of standard error. If it describes a common failure, the hint follows. */
 export function say(sentence: string): void {
   process.stderr.write(`muster: ${printable(sentence)}\n`)
+  hint(adviceOn(sentence))
 }
 
 /** An error for users, with the code that stays the same over releases where it has one. */
@@ -73,6 +75,7 @@ export function fail(display: ProgressDisplay, error: unknown, signal: AbortSign
   if (!(error instanceof Error)) throw error
   const code = 'code' in error ? error.code : undefined
   display.say(`muster: ${failureText(error)}`)
+  hint(adviceOn(error.message))
   // Errors that nobody expected show where they come from.
   if (code === undefined && !(error instanceof RangeError))
     for (const line of (error.stack ?? '').split('\n')) display.say(line)

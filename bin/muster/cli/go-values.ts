@@ -1,7 +1,7 @@
 /**
  * Values of options as Go's flags take them, because old command lines have them so: `1m30s`, `0x10`.
  *
- * Owns: the two grammars, their bounds, and the words for what is neither. For commander.
+ * Owns: the two grammars, their bounds, and the messages for other text. For commander.
  */
 import { InvalidArgumentError } from 'commander'
 

@@ -13,7 +13,7 @@ const BAR_CHARS = 24
 /** The same note is not printed again before so many milliseconds. */
 const NOTE_AGAIN_MS = 5_000
 
-const WORDS: Readonly<Record<Phase, string>> = {
+const LABELS: Readonly<Record<Phase, string>> = {
   looking: 'looking at both sides',
   copying: 'copying',
   following: 'following',
@@ -57,7 +57,7 @@ export class ProgressDisplay implements Report {
     this.#phase = phase
     if (this.#json) this.#emit({ event: 'phase', phase })
     else if (this.#terminal) this.#show()
-    else this.#line(`${WORDS[phase]}${this.#total === undefined ? '' : ` ${group(this.#total)} nodes`}`)
+    else this.#line(`${LABELS[phase]}${this.#total === undefined ? '' : ` ${group(this.#total)} nodes`}`)
   }
 
   note(code: NoteCode, text: string): void {
@@ -76,7 +76,7 @@ export class ProgressDisplay implements Report {
     else this.#line(printableStack(text))
   }
 
-  /** The last word: JSON with `--json`, else lines on standard output. */
+  /** The result: JSON with `--json`, else lines on standard output. */
   result(fields: object, lines: readonly string[]): void {
     this.#clear()
     if (this.#json) this.#emit({ event: 'result', ...fields })
@@ -96,7 +96,7 @@ export class ProgressDisplay implements Report {
     }
     const done = this.#phase === 'verifying' ? compared : this.#phase === 'following' ? events : read
     this.#measure(done)
-    const parts = [WORDS[this.#phase]]
+    const parts = [LABELS[this.#phase]]
     if (this.#phase === 'following') parts.push(`${group(events)} changes`, `${group(behind)} behind`)
     else if (this.#phase === 'verifying') parts.push(`${group(compared)} compared`)
     else parts.push(this.#bar(read), `${group(read)} read`, `${group(written)} written`, `${group(equal)} equal`)

@@ -1,7 +1,7 @@
 /**
- * `muster cluster-health`: asks every member whether it is well, as etcdctl does. `muster status` says more.
+ * `muster cluster-health`: asks every member whether it is healthy, as etcdctl does. `muster status` says more.
  *
- * Owns: its words and sentences, what counts as healthy.
+ * Owns: its flags and sentences, what counts as healthy.
  */
 import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
@@ -20,8 +20,8 @@ interface HealthFlags extends ConnectionFlags {
 
 /** Adds the command. */
 export function addClusterHealth(program: Command): void {
-  command(program, 'cluster-health', 'ask every member whether it is well')
-    .option('-f, --forever', 'again every 10 seconds, until Ctrl-C')
+  command(program, 'cluster-health', 'check the health of every member, as etcdctl does')
+    .option('-f, --forever', 'repeat every 10 seconds, until Ctrl-C')
     .addHelpText('after', examples('cluster-health'))
     .action(acting(run))
 }

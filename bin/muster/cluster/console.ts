@@ -1,7 +1,7 @@
 /**
  * `muster console`: the web console in the browser, of a member or served from here.
  *
- * Owns: its words, which of the two is meant, signals, exit status. Leaves to others: serving (`src/server/console-proxy/`).
+ * Owns: its flags, which of the two is meant, signals, exit status. Leaves to others: serving (`src/server/console-proxy/`).
  */
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
@@ -16,7 +16,7 @@ import type { ClientTls } from '../../../src/client/options.ts'
 import { packageFolder } from '../../../src/platform/package-version.ts'
 import type { ConsoleCluster } from '../../../src/server/console-proxy/console-server.ts'
 import { type ConnectionFlags, otherConnectionOf, tlsFilesOf } from '../cli/connection.ts'
-import { listOf, serversOf } from '../cli/endpoints.ts'
+import { endpointsIn, listOf, serversOf } from '../cli/endpoints.ts'
 import { failureText, say } from '../cli/exit.ts'
 
 interface ConsoleFlags extends ConnectionFlags {
@@ -43,16 +43,16 @@ Examples:
   muster console --listen :8080 --endpoints http://old-etcd:2379
   muster console --cluster prod=https://db1:2379,https://db2:2379 --cluster test=http://test1:2379
 
-Exit status: 0 opened, or stopped by you; 1 no console there, or the address cannot be used; 2 wrong arguments.`
+Exit status: 0 opened, or stopped by you; 1 no console there, or the address cannot be used; 2 usage error.`
 
 /** Adds the command. */
 export function addConsole(program: Command): void {
   program
     .command('console')
-    .description('open the web console, or serve it for an etcd or several clusters')
+    .description('open the web console, or serve it for other clusters')
     .option('--listen <ADDRESS>', 'serve the console at this address', addressOf)
     .option('--cluster <NAME=URLS>', 'serve the console for this cluster; may be repeated', clustersOf)
-    .option('--host-whitelist <NAMES>', "more host names under which it may be opened, besides this machine's own")
+    .option('--host-whitelist <NAMES>', "host names under which it may be opened, besides this machine's own")
     .option('--no-open', 'print the address without opening a browser')
     .addHelpText('after', HELP)
     .action(async (_options: object, self: Command) => {
@@ -81,7 +81,7 @@ function clustersOf(text: string, before: readonly ConsoleCluster[] = []): reado
   const [, name, urls] = /^([^=/]+)=(.+)$/s.exec(text) ?? []
   if (name === undefined || urls === undefined) throw new InvalidArgumentError('expected NAME=URL,URL')
   if (before.some((each) => each.name === name)) throw new InvalidArgumentError(`the name ${name} is already used`)
-  return [...before, { name, endpoints: urlsOf(listOf(urls)) }]
+  return [...before, { name, endpoints: urlsOf(endpointsIn(urls)) }]
 }
 
 function urlsOf(texts: readonly string[]): readonly string[] {
@@ -146,7 +146,7 @@ async function clusterAtEndpoints(flags: ConsoleFlags): Promise<ConsoleCluster> 
   return { name: new URL(urls[0] as string).hostname, endpoints: urls }
 }
 
-/** The files that words and variables name; no login, which is the browser's. */
+/** The files that flags and variables name; no login, which is the browser's. */
 async function tlsOf(flags: ConsoleFlags): Promise<ClientTls> {
   const { caFile, certFile, keyFile } = tlsFilesOf(flags)
   const { tls } = await otherConnectionOf(

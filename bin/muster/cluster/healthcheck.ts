@@ -1,6 +1,6 @@
 /**
- * `muster healthcheck`: whether the member next to it is well, in one line and by its status: 0 for yes, 1 for no. Or others, where
- * words name them: a line for each, and all have to be well. The later etcdctl calls it `endpoint health`, as do health checks that were
+ * `muster healthcheck`: whether the member next to it is healthy, in one line and by its status: 0 for yes, 1 for no. Or others, where
+ * flags name them: a line for each, and all have to be healthy. etcdctl v3 calls it `endpoint health`, as do health checks that were
  * written for it.
  */
 import { readFileSync } from 'node:fs'
@@ -10,21 +10,23 @@ import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { Endpoints, withoutLogin } from '../../../src/client/endpoints.ts'
 import { TIMER_MS_MAX } from '../../../src/client/options.ts'
+import { tlsSentence } from '../../../src/client/tls-failures.ts'
 import { systemCas } from '../../../src/platform/system-cas.ts'
 import { ownClientUrl } from '../../../src/server/config/own-url.ts'
 import { type ConnectionFlags, tlsFilesOf } from '../cli/connection.ts'
 import { areServersGiven, areServersInVariables, ourVariable, serversOf, variable } from '../cli/endpoints.ts'
+import { adviceOn, hint } from '../cli/hints.ts'
 
 /** Longer than the second that a member gives its own check. */
 const HEALTH_TIMEOUT_MS = 3_000
 
-interface Words extends ConnectionFlags {
+interface HealthcheckFlags extends ConnectionFlags {
   readonly url?: string
 }
 
 const HELP = `
 It asks the first of these that is set: --url, --endpoints (all have to be healthy), the member of MUSTER_LISTEN_CLIENT_URLS,
-MUSTER_ENDPOINTS. Otherwise it asks this machine at port 2379. It needs no user.
+MUSTER_ENDPOINTS. Otherwise it asks this machine at port 2379. It needs no login.
 
 Without --cert-file and --key-file or their variables, it uses the member's own certificate (MUSTER_CERT_FILE, MUSTER_KEY_FILE).
 
@@ -34,15 +36,15 @@ Examples:
 
 /** Adds the command under both of its names. */
 export function addHealthcheck(program: Command): void {
-  const description = 'ask a member whether it is well; ends with status 0 when it is, else 1'
-  const endpoint = program.command('endpoint').description('endpoint health: the same as healthcheck')
+  const description = 'exit with 0 if a member is healthy, otherwise with 1'
+  const endpoint = program.command('endpoint').description('"endpoint health" is another name for healthcheck')
   for (const command of [program.command('healthcheck'), endpoint.command('health')]) {
     command
       .description(description)
       .option('--url <URL>', 'client URL of the member')
       .addHelpText('after', HELP)
-      .action(async (_words: object, made: Command) => {
-        const flags: Words = made.optsWithGlobals()
+      .action(async (_options: object, made: Command) => {
+        const flags: HealthcheckFlags = made.optsWithGlobals()
         process.exitCode = (await areHealthy(flags)) ? 0 : 1
       })
   }
@@ -61,8 +63,9 @@ interface Asked {
  * Variables that name a cluster stand behind the one that says where the member of this environment listens: a container that has both
  * is asked about its member.
  */
-async function askedFor(flags: Words): Promise<Asked> {
-  if (flags.url !== undefined) return { urls: [flags.url], isOwn: false }
+async function askedFor(flags: HealthcheckFlags): Promise<Asked> {
+  if (flags.url !== undefined)
+    return { urls: [flags.url.includes('://') ? flags.url : `http://${flags.url}`], isOwn: false }
   const isMember = ourVariable('LISTEN_CLIENT_URLS') ?? variable('ETCD_LISTEN_CLIENT_URLS')
   if (!areServersGiven(flags) && (isMember !== undefined || !areServersInVariables())) {
     return { urls: [ownClientUrl(process.env)], isOwn: true }
@@ -71,15 +74,15 @@ async function askedFor(flags: Words): Promise<Asked> {
   return { urls: new Endpoints(endpoints, 'given').urls, isOwn: false, servername }
 }
 
-/** Whether all that are asked are well; one that is not does not keep the others from being asked. */
-async function areHealthy(flags: Words): Promise<boolean> {
+/** Whether all that are asked are healthy; one that is not does not keep the others from being asked. */
+async function areHealthy(flags: HealthcheckFlags): Promise<boolean> {
   try {
     const asked = await askedFor(flags)
     const urls = asked.urls.map((url) => new URL('/health', url))
     const tls = urls.some(({ protocol }) => protocol === 'https:') ? tlsOptions(flags, asked) : {}
     const timeoutMs = Math.min(TIMER_MS_MAX, flags.timeout || HEALTH_TIMEOUT_MS)
     const answers = urls.map((url) => isHealthy(url, url.protocol === 'https:' ? tls : {}, timeoutMs))
-    return (await Promise.all(answers)).every((isWell) => isWell)
+    return (await Promise.all(answers)).every((passed) => passed)
   } catch (error) {
     return cannotAsk(error)
   }
@@ -94,7 +97,7 @@ function cannotAsk(error: unknown): false {
  * What to show and whom to trust. The address that the environment leads to is this machine's own, so there is nobody to be
  * taken in by: unless told whom to trust, the certificate there is not checked, which may well be for another name.
  */
-function tlsOptions(flags: Words, { isOwn, servername }: Asked): RequestOptions {
+function tlsOptions(flags: HealthcheckFlags, { isOwn, servername }: Asked): RequestOptions {
   const { caFile, certFile, keyFile } = tlsFilesOf(flags)
   // The member's own: one certificate commonly serves both ends.
   const cert = certFile ?? ourVariable('CERT_FILE') ?? variable('ETCD_CERT_FILE')
@@ -111,15 +114,18 @@ function trusted(): RequestOptions {
   return roots.length === 0 ? {} : { ca: [...roots] }
 }
 
-/** Prints one line about the member and says whether it is well. */
+/** Prints one line about the member and says whether it is healthy. */
 async function isHealthy(url: URL, options: RequestOptions, timeoutMs: number): Promise<boolean> {
   try {
     const { status, body } = await get(url, options, timeoutMs)
     const healthy = status === 200 && /"health":\s*"?true"?/.test(body)
     report(healthy, `${withoutLogin(url.href)} says ${status} ${body.slice(0, 200)}`)
+    hint(adviceOn(body))
     return healthy
   } catch (error) {
-    return cannotAsk(error)
+    cannotAsk(error)
+    hint(adviceOn(`${url.origin}: ${reasonOf(error)}`))
+    return false
   }
 }
 
@@ -148,5 +154,5 @@ function report(healthy: boolean, text: string): void {
 /** The reason for an error of several addresses stands in its parts. */
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ')
-  return error instanceof Error ? error.message : String(error)
+  return tlsSentence(error) ?? (error instanceof Error ? error.message : String(error))
 }

@@ -1,7 +1,7 @@
 /**
  * `muster member`: who is in the cluster, and changing it, as etcdctl does it.
  *
- * Owns: the commands, their words and sentences. `promote` and `--wait` are muster's own.
+ * Owns: the commands, their flags and sentences. `promote` and `--wait` are muster's own.
  */
 import type { Command } from 'commander'
 import type { ConnectionFlags } from '../cli/connection.ts'
@@ -14,21 +14,21 @@ import { NotYet, retrying, type WaitFlags, withWait } from './retry.ts'
 
 /** Adds the commands. */
 export function addMemberCommands(program: Command): void {
-  const member = group(program, 'member', 'members of the cluster: list, add, promote, remove, update')
+  const member = group(program, 'member', 'list, add, update and remove members')
   command(member, 'list', 'list the members').addHelpText('after', examples('member list')).action(acting(list))
-  withWait(command(member, 'add', 'add a member, which is started afterwards', '<name> <peerURL>'))
+  withWait(command(member, 'add', 'add a member; start it afterwards', '<name> <peerURL>'))
     .addHelpText(
       'after',
       examples('member add m4 http://10.0.0.4:2380', 'member add --wait 2m m5 http://10.0.0.5:2380'),
     )
     .action(acting(add))
-  withWait(command(member, 'promote', 'say whether a member votes, or wait until it does', '<memberID>'))
+  withWait(command(member, 'promote', 'check that a new member votes, or wait until it does', '<memberID>'))
     .addHelpText('after', examples('member promote --wait 5m a8266ecf031671f3'))
     .action(acting(promote))
-  withWait(command(member, 'remove', 'remove a member, for good', '<memberID>'))
+  withWait(command(member, 'remove', 'remove a member permanently', '<memberID>'))
     .addHelpText('after', examples('member remove a8266ecf031671f3'))
     .action(acting(remove))
-  command(member, 'update', 'give a member other peer URLs', '<memberID> <peerURLs>')
+  command(member, 'update', 'change the peer URLs of a member', '<memberID> <peerURLs>')
     .addHelpText('after', examples('member update a8266ecf031671f3 http://10.0.0.9:2380'))
     .action(acting(update))
 }

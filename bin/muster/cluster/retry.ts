@@ -25,7 +25,7 @@ export interface WaitFlags {
 export function withWait(command: Command): Command {
   return command.option(
     '--wait <DURATION>',
-    'ask again for so long while it has to wait, e.g. 2m (default: ask once)',
+    'if the cluster is not ready, retry for this long, such as 2m (default: no retry)',
     timeMs,
   )
 }

@@ -45,7 +45,7 @@ function headline({ clusterId, members, leader, term, storeIndex, healthy }: Clu
     `leader ${name ?? 'none'}`,
     ...(term === 0 ? [] : [`term ${term}`]),
     `index ${group(storeIndex)}`,
-    healthy ? 'healthy' : 'NOT WELL',
+    healthy ? 'healthy' : 'UNHEALTHY',
   ]
   return wrapped(printable(parts.join(', '))).join('\n')
 }

@@ -23,7 +23,7 @@ const LAG_MAX = 5_000
 const TIMEOUT_MS_DEFAULT = 2_000
 
 /** Exit statuses, as those of `muster cluster-health`. */
-const EXIT = { well: 0, wrong: 1, noConnection: 2, unwell: 5 } as const
+const EXIT = { healthy: 0, wrong: 1, noConnection: 2, unhealthy: 5 } as const
 
 /** Nobody could be asked. */
 const UNASKED: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUSTER_CLIENT_TIMEOUT'])
@@ -33,20 +33,17 @@ interface StatusFlags extends ConnectionFlags {
 }
 
 const HELP = `
-LAG is the number of raft entries by which a member is behind the most advanced one. MEMORY is that of its process, DISK the
-size of its data. A learner has not caught up yet and does not vote.
+LAG is how many Raft entries a member is behind the most advanced one. MEMORY is what its process uses, and DISK is the size
+of its data. A learner has not caught up yet and does not vote.
 
-Exit status: 0: all is well; 5: there is a problem, which the lines below the table name; 2: no member answers; 1: any other
-error.
+Exit status: 0 healthy; 5 unhealthy (the lines below the table say why); 2 no member answers; 1 any other error.
 ${examples('status', 'status --endpoints http://10.0.0.1:2379 --json', 'status >/dev/null || page-somebody')}`
 
 /** Adds the command. */
 export function addStatus(program: Command): void {
   const command = program
     .command('status')
-    .description(
-      'show members, leader, term, indexes, lag, memory and alarms; the exit status says whether all is well',
-    )
+    .description('show the members, the leader and any problems')
     .option('--json', 'print one line of JSON; the same as -o json')
     .addHelpText('after', HELP)
     .action(async () => {
@@ -61,7 +58,7 @@ async function run(flags: StatusFlags): Promise<number> {
     const report = await reportOn(client, flags.sync === false ? undefined : new PublishedUrls(client.endpoints))
     const asJson = flags.json === true || flags.output === 'json'
     process.stdout.write(asJson ? `${JSON.stringify(report)}\n` : renderStatus(report))
-    return report.healthy ? EXIT.well : EXIT.unwell
+    return report.healthy ? EXIT.healthy : EXIT.unhealthy
   } catch (error) {
     if (!(error instanceof Error) || error instanceof TypeError) throw error
     say(failureText(error))

@@ -10,7 +10,7 @@ import { type CompletedCommand, type CompletedOption, SCRIPTS } from './scripts.
 
 const HELP = `
 Bash:  source <(muster completion bash)                       in ~/.bashrc
-Zsh:   muster completion zsh >"\${fpath[1]}/_muster"            once, then start zsh anew
+Zsh:   muster completion zsh >"\${fpath[1]}/_muster"            once, then restart zsh
 Fish:  muster completion fish >~/.config/fish/completions/muster.fish
 ${examples('completion bash', 'completion bash etcdctl')}
 The second one is for alias etcdctl=muster.`
@@ -19,7 +19,7 @@ The second one is for alias etcdctl=muster.`
 export function addCompletion(program: Command, readAll: () => Promise<Command>): void {
   program
     .command('completion')
-    .description('print a script that completes commands and options in a shell')
+    .description('print a completion script for bash, zsh or fish')
     .addArgument(new Argument('<shell>', 'bash, zsh or fish').choices(Object.keys(SCRIPTS)))
     .argument('[name]', 'the name under which the tool is called', nameOf, 'muster')
     .addHelpText('after', HELP)

@@ -1,7 +1,7 @@
 /**
  * `muster apply`: brings a file into the store, in one transaction.
  *
- * Owns: its words, the question on a terminal, exit status. Leaves to others: the work (`src/agents/config/`).
+ * Owns: its flags, the question on a terminal, exit status. Leaves to others: the work (`src/agents/config/`).
  */
 import { basename } from 'node:path'
 import process from 'node:process'
@@ -29,11 +29,11 @@ interface ApplyFlags {
 
 const HELP = `
 FILE is YAML, JSON, TOML, .env or properties, or a directory whose files become keys. It may also be a recursive v2
-listing, or what etcd-dump, consul kv export or the console wrote. Values stay the text that was written.
+listing, or what etcd-dump, consul kv export or the console wrote. Values are stored exactly as written.
 
-It shows the difference, asks on a terminal, and then writes what differs: all of it or nothing.
+It shows the difference, asks for confirmation on a terminal, and then writes all changes or none.
 
-Exit status: 0 done, or nothing differs; 1 could not be done; 2 wrong words; 3 with --dry-run: they differ;
+Exit status: 0 done, or nothing differs; 1 failed; 2 usage error; 3 --dry-run found differences;
 4 somebody changed the prefix meanwhile, and nothing was written.
 
 Examples:
@@ -45,15 +45,15 @@ Examples:
 export function addApply(program: Command): void {
   const command = program
     .command('apply')
-    .description('make the keys below a prefix what a file says, in one transaction')
+    .description('write a configuration file to a prefix, in one transaction')
     .argument('<FILE>', 'a file or a directory; - reads standard input')
-    .option('--prefix <PATH>', 'the directory of the store that the file stands for', keyPath)
-    .addOption(new Option('--format <FORMAT>', 'where the name of the file does not tell').choices(FORMATS))
+    .option('--prefix <PATH>', 'the directory in the store that receives the keys', keyPath)
+    .addOption(new Option('--format <FORMAT>', 'format of FILE, if its name does not show it').choices(FORMATS))
     .option('--prune', 'also remove the keys that the file lacks, unless they have a TTL')
     .option('--dry-run', 'only show the difference')
-    .option('-y, --yes', 'do not ask')
-    .option('--note <TEXT>', 'shown in the history; the name of the file otherwise')
-    .option('--no-values', 'show only the names of keys, for a log that must hold no secrets')
+    .option('-y, --yes', 'do not ask for confirmation')
+    .option('--note <TEXT>', 'note for the history (default: the name of the file)')
+    .option('--no-values', 'show only the names of keys, to keep secrets out of logs')
     .addHelpText('after', HELP)
     .action((file: string, flags: ApplyFlags) => withClient(command, (client) => run(client, file, flags)))
 }

@@ -1,7 +1,7 @@
 /**
  * `muster history` and `muster revert`: who changed what and when, and the way back.
  *
- * Owns: their words and their output. Leaves to others: finding the changes and taking them back (the member).
+ * Owns: their flags and their output. Leaves to others: finding the changes and taking them back (the member).
  */
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Difference } from '../../../src/agents/config/plan.ts'
@@ -37,10 +37,10 @@ Examples:
   muster history /app/db/host --limit 3`
 
 const REVERT_HELP = `
-The old values are written as a new transaction, which can be taken back too. With a PATH it is the newest change at or
-below that path. A transaction is always taken back whole.
+The old values are written as a new transaction, which can be reverted too. With a PATH it reverts the newest change at or
+below that path. A transaction is always reverted completely.
 
-Exit status: 0 done; 1 could not be done; 2 wrong words; 4 the keys have changed since, and nothing was written.
+Exit status: 0 done; 1 failed; 2 usage error; 4 the keys have changed since, and nothing was written.
 
 Examples:
   muster revert 42
@@ -52,18 +52,18 @@ export function addHistoryCommands(program: Command): void {
     .command('history')
     .description('show who changed a key or a directory, when, and how')
     .argument('[KEY]', 'a key or a directory', keyPath, '/')
-    .option('--limit <N>', 'how many changes or transactions', wholeNumber(1, 1_000_000), 20)
-    .option('--before <INDEX>', 'only older ones', wholeNumber(1, Number.MAX_SAFE_INTEGER))
+    .option('--limit <N>', 'how many changes or transactions to show', wholeNumber(1, 1_000_000), 20)
+    .option('--before <INDEX>', 'show only changes before this index', wholeNumber(1, Number.MAX_SAFE_INTEGER))
     .option('--no-values', 'show only the names of keys')
-    .option('--json', 'one line of JSON for each event')
+    .option('--json', 'print one line of JSON for each event')
     .addHelpText('after', HISTORY_HELP)
     .action((key: string, flags: HistoryFlags) => withClient(history, (client) => show(client, key, flags)))
   const revert = program
     .command('revert')
-    .description('take back a change or a transaction')
+    .description('undo a change or a transaction')
     .argument('<INDEX|PATH>', 'an index that muster history shows, or a path', indexOrPath)
     .option('--dry-run', 'only show what it would change')
-    .option('--note <TEXT>', 'shown in the history')
+    .option('--note <TEXT>', 'note for the history')
     .option('--no-values', 'show only the names of keys')
     .addHelpText('after', REVERT_HELP)
     .action((what: number | string, flags: RevertFlags) =>

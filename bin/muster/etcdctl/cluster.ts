@@ -1,7 +1,7 @@
 /**
  * The cluster as etcdctl's commands see it: whom they ask, for how long, and what they call a failure.
  *
- * Owns: asking the members for their URLs first, fail-over, both limits of time, the words of errors, the curl commands of
+ * Owns: asking the members for their URLs first, fail-over, both timeouts, the wording of errors, the curl commands of
  * `--debug`. Leaves to others: connections and TLS (the client), what to ask (the commands).
  *
  * Unlike etcdctl it never sends a write to a second server when the first may have got it; and where the members publish URLs
@@ -12,9 +12,10 @@ import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { Http } from '../../../src/client/http.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { ShortWire } from '../../../src/client/short-wire.ts'
-import { isPlain, refusalOf } from '../../../src/client/tls-failures.ts'
+import { isPlain, isUnknownCa, refusalOf, tlsSentence } from '../../../src/client/tls-failures.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { PublishedUrls } from '../cli/endpoints.ts'
+import { hintLine, httpsAdvice } from '../cli/hints.ts'
 import { NotYet } from '../cluster/retry.ts'
 import { AskFailed, ClusterFailed, CommandFailed, INVALID_JSON, reported, STATUS } from './failures.ts'
 
@@ -31,7 +32,7 @@ export interface Question {
   /** A form, encoded, or JSON. */
   readonly body?: string
   readonly json?: boolean
-  /** Waits for an event: no limit of time counts. */
+  /** Waits for an event: no timeout applies. */
   readonly waits?: boolean
   /** What etcdctl asks one server only, and words a failure of in short. */
   readonly once?: boolean
@@ -70,12 +71,12 @@ export class Cluster {
   readonly #published: PublishedUrls
   #endpoints: readonly string[]
 
-  private constructor(words: ConnectionFlags, options: ClientOptions) {
+  private constructor(flags: ConnectionFlags, options: ClientOptions) {
     this.options = options
-    this.debug = words.debug === true
+    this.debug = flags.debug === true
     this.#http = new Http({ ...options, retry: { attemptsMax: 1 } }, (settings) => new ShortWire(settings))
-    this.#timeoutMs = timerMs(words.timeout ?? TIMEOUT_MS_DEFAULT) || NO_LIMIT_MS
-    this.#totalMs = timerMs(words.totalTimeout ?? TOTAL_TIMEOUT_MS_DEFAULT)
+    this.#timeoutMs = timerMs(flags.timeout ?? TIMEOUT_MS_DEFAULT) || NO_LIMIT_MS
+    this.#totalMs = timerMs(flags.totalTimeout ?? TOTAL_TIMEOUT_MS_DEFAULT)
     this.#given = shuffled(this.#http.endpoints.urls)
     this.#published = new PublishedUrls(this.#given)
     this.#endpoints = this.#given
@@ -83,17 +84,17 @@ export class Cluster {
 
   /**
    * Finds the servers. @param sync Ask them for all their URLs, unless `--no-sync` forbids it.
-   * @throws CommandFailed when the words name none, or none can be reached.
+   * @throws CommandFailed when the flags name none, or none can be reached.
    */
-  static async open(words: ConnectionFlags, sync = true): Promise<Cluster> {
+  static async open(flags: ConnectionFlags, sync = true): Promise<Cluster> {
     let cluster: Cluster
     try {
-      cluster = new Cluster(words, await connectionOf(words, process.stdout))
+      cluster = new Cluster(flags, await connectionOf(flags, process.stdout))
     } catch (error) {
       if (!(error instanceof Error) || error instanceof TypeError) throw error
       throw new CommandFailed(STATUS.wrong, error.message)
     }
-    if (sync && words.sync !== false) await cluster.#sync()
+    if (sync && flags.sync !== false) await cluster.#sync()
     cluster.note(`Cluster-Endpoints: ${cluster.#endpoints.join(', ')}`)
     return cluster
   }
@@ -125,7 +126,7 @@ export class Cluster {
     return this.#published.mayAsk(url)
   }
 
-  /** Whether the member at a URL says that it is well; or why it cannot be asked. */
+  /** Whether the member at a URL says that it is healthy; or why it cannot be asked. */
   async health(url: string): Promise<{ readonly isHealthy: boolean; readonly failure: string | undefined }> {
     try {
       const { text } = await this.#askOne(url, { method: 'GET', target: '/health' }, undefined)
@@ -135,7 +136,7 @@ export class Cluster {
       if (error instanceof ApiError) return { isHealthy: false, failure: undefined }
       if (error instanceof AskFailed) return { isHealthy: false, failure: error.message }
       if (!(error instanceof ClientError)) throw error
-      return { isHealthy: false, failure: `Get "${url}/health": ${wordsOf(error, url)}` }
+      return { isHealthy: false, failure: `Get "${url}/health": ${etcdctlMessage(error, url)}` }
     }
   }
 
@@ -158,8 +159,9 @@ export class Cluster {
         if (total?.aborted === true) throw new AskFailed('context deadline exceeded', true)
         if (!(error instanceof ClientError)) throw error
         if (question.method !== 'GET') refusal ??= refusalIn(error)
-        failures.push(wordsOf(error, endpoint))
-        for (const hint of this.#hintsOn(error, endpoint)) hints.add(hint)
+        failures.push(etcdctlMessage(error, endpoint))
+        const advice = this.#adviceOn(error, endpoint)
+        if (advice !== undefined) hints.add(hintLine(advice))
         isUnconnected &&= isConnecting(error)
         isUnsure ||= question.method !== 'GET' && !error.definite
         if (isUnsure) break
@@ -192,21 +194,17 @@ export class Cluster {
     })
   }
 
-  /** What etcdctl's words for a failure do not tell a user who never heard of alerts. */
-  #hintsOn(error: ClientError, endpoint: string): readonly string[] {
+  /** The cure for a failure of TLS, which etcdctl's message does not name. */
+  #adviceOn(error: ClientError, endpoint: string): string | undefined {
     const cause = causeOf(error)
-    const showsNone = this.options.tls?.cert === undefined
-    if (isPlain(cause)) return [`muster: ${endpoint} speaks no TLS: name it with http:// rather than https://`]
-    if (refusalOf(cause) !== undefined) {
-      return showsNone
-        ? [`muster: ${endpoint} wants a client certificate: --cert-file and --key-file`]
-        : [`muster: ${endpoint} does not trust the client certificate that was shown`]
-    }
-    if (cause?.code !== 'UND_ERR_SOCKET' || !endpoint.startsWith('https:')) return []
-    // Servers made of Node.js give no reason when they do not trust a certificate, and some none when they miss one.
-    return showsNone
-      ? [`muster: ${endpoint} may want a client certificate: --cert-file and --key-file`]
-      : [`muster: ${endpoint} may not trust the client certificate that was shown`]
+    const sentence = tlsSentence(cause)
+    if (sentence !== undefined) return `${endpoint}: ${sentence}`
+    if (cause?.code !== 'UND_ERR_SOCKET' && cause?.code !== 'ECONNRESET') return undefined
+    if (endpoint.startsWith('http:')) return httpsAdvice(endpoint)
+    // Node.js servers give no reason when they do not trust a certificate, and some give none when it is missing.
+    return this.options.tls?.cert === undefined
+      ? `${endpoint} may require a client certificate: give one with --cert-file and --key-file`
+      : `${endpoint} may not trust the client certificate: check which CA signed it`
   }
 
   /** Goes on with a server that answered. */
@@ -298,7 +296,7 @@ function causeOf(error: ClientError): SystemError | undefined {
 }
 
 /** As etcdctl says it, so that scripts find what they look for. */
-function wordsOf(error: ClientError, endpoint: string): string {
+function etcdctlMessage(error: ClientError, endpoint: string): string {
   if (error instanceof ApiError) {
     if (error.status === 500 || error.status === 503) return `client: etcd member ${endpoint} has no leader`
     return `client: etcd member ${endpoint} returns server error [${error.status}]`
@@ -308,6 +306,7 @@ function wordsOf(error: ClientError, endpoint: string): string {
   const refusal = refusalOf(cause)
   if (refusal !== undefined) return `remote error: tls: ${refusal}`
   if (isPlain(cause)) return 'http: server gave HTTP response to HTTPS client'
+  if (isUnknownCa(cause)) return 'x509: certificate signed by unknown authority'
   const { code = '', address, port, hostname } = cause ?? {}
   const reason = REASONS[code]
   if (reason !== undefined) return `dial tcp ${address}:${port}: ${reason}`

@@ -1,19 +1,25 @@
 /**
- * A command that etcdctl has too: how its words are read and how it fails.
+ * A command that etcdctl has too: how its arguments are parsed and how it fails.
  *
  * Owns: what all of them share. Leaves to others: what each does.
  */
 import type { Command } from 'commander'
-import { type Manners, withManners } from '../cli/arguments.ts'
+import { type ArgumentRules, withArgumentRules } from '../cli/arguments.ts'
 import { likeEtcdctl } from '../cli/dispatch.ts'
 import { concluding } from './failures.ts'
 
 /**
  * Adds a command to a group. `args` is for the help only: each command looks at its arguments itself, as etcdctl's do.
  */
-export function command(group: Command, name: string, description: string, args = '', manners: Manners = {}): Command {
+export function command(
+  group: Command,
+  name: string,
+  description: string,
+  args = '',
+  rules: ArgumentRules = {},
+): Command {
   const added = group.command(name).description(description).usage(`[options] ${args}`.trim())
-  return likeEtcdctl(withManners(added, { takesDashes: true, ...manners })).allowExcessArguments()
+  return likeEtcdctl(withArgumentRules(added, { takesDashes: true, ...rules })).allowExcessArguments()
 }
 
 /** Adds a group of commands, e.g. `member`. */
@@ -22,12 +28,12 @@ export function group(program: Command, name: string, description: string): Comm
 }
 
 /** What commander calls for a command; failures of the work are printed and become the exit status. */
-export function acting(work: (made: Command) => Promise<void>): (words: object, made: Command) => Promise<void> {
-  return (_words, made) => concluding(() => work(made))
+export function acting(work: (made: Command) => Promise<void>): (options: object, made: Command) => Promise<void> {
+  return (_options, made) => concluding(() => work(made))
 }
 
 /** The end of a help text: one command line each. */
 export function examples(...lines: readonly string[]): string {
-  const shown = lines.map((line) => `  ${line.includes('muster') ? line : `muster ${line}`}`)
+  const shown = lines.map((line) => `  ${line.includes('muster ') ? line : `muster ${line}`}`)
   return `\nExamples:\n${shown.join('\n')}`
 }

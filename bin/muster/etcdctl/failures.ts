@@ -5,6 +5,7 @@
  */
 import process from 'node:process'
 import { printableLines } from '../../../src/platform/printable.ts'
+import { adviceOn, hint } from '../cli/hints.ts'
 
 /** Exit statuses of etcdctl's v2 commands. */
 export const STATUS = { done: 0, wrong: 1, noConnection: 2, refused: 4, unhealthy: 5 } as const
@@ -72,7 +73,7 @@ export const INVALID_JSON = 'client: response is invalid json. The endpoint is p
 /** The form in which commands on keys report an error. */
 export function reported(status: number, error: unknown): CommandFailed {
   if (error instanceof CommandFailed) return error
-  const lines = [`Error:  ${wordsOf(error)}`]
+  const lines = [`Error:  ${messageOf(error)}`]
   if (error instanceof ClusterFailed) {
     const { failures, notes } = error
     if (failures.length > 0) lines.push(failures.map((failure, at) => `error #${at}: ${failure}\n`).join(''))
@@ -85,7 +86,7 @@ export function reported(status: number, error: unknown): CommandFailed {
 export function plain(error: unknown, before = ''): CommandFailed {
   if (error instanceof CommandFailed) return error
   const notes = error instanceof ClusterFailed ? error.notes : []
-  return new CommandFailed(STATUS.wrong, before + wordsOf(error), ...notes)
+  return new CommandFailed(STATUS.wrong, before + messageOf(error), ...notes)
 }
 
 /** Runs a command; a failure is printed and becomes the exit status. */
@@ -95,12 +96,13 @@ export async function concluding(work: () => Promise<void>): Promise<void> {
   } catch (error) {
     const failed = plain(error)
     process.stderr.write(printableLines(failed.message))
+    hint(adviceOn(failed.message))
     process.exitCode = failed.status
   }
 }
 
 /** @throws what it is given when that is a fault of this program. */
-function wordsOf(error: unknown): string {
+function messageOf(error: unknown): string {
   if (!(error instanceof Error) || error instanceof TypeError) throw error
   return error.message
 }

@@ -22,7 +22,7 @@ export class ExecPool {
   readonly #running = new Set<ChildProcess>()
   #freed: () => void = () => {}
 
-  /** @param argv the program and its words; not empty. */
+  /** @param argv the program and its arguments; not empty. */
   constructor(argv: readonly string[]) {
     this.#argv = argv
   }

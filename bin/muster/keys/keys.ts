@@ -1,7 +1,7 @@
 /**
  * `muster get`, `set`, `mk`, `update`, `rm` and those for directories: etcdctl's commands on keys.
  *
- * Owns: their words, what each asks, values from standard input. Leaves to others: the way to a server (cluster), how
+ * Owns: their flags, what each asks, values from standard input. Leaves to others: the way to a server (cluster), how
  * outcomes are shown (print).
  */
 import { Buffer } from 'node:buffer'
@@ -11,11 +11,13 @@ import type { EventJson, NodeJson } from '../../../src/client/node.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { integer } from '../cli/go-values.ts'
+import { hint, hintLine } from '../cli/hints.ts'
 import { Cluster, parseJson, type Question } from '../etcdctl/cluster.ts'
 import { acting, command, examples } from '../etcdctl/command.ts'
 import { AskFailed, CommandFailed, INVALID_JSON, reported, STATUS } from '../etcdctl/failures.ts'
 import { encodePairs, keyUrl, type Pairs } from '../etcdctl/go-url.ts'
 import { printEvent, printNames } from '../etcdctl/print.ts'
+import { adviceOnExtras, adviceOnKeyError } from './key-hints.ts'
 
 /** Bytes of a value that standard input may hold: more than any member takes. */
 const STDIN_BYTES_MAX = 64 * 1024 * 1024
@@ -34,56 +36,56 @@ interface KeyFlags extends ConnectionFlags {
   readonly p?: boolean
 }
 
-const TTL = ['--ttl <SECONDS>', 'time to live; 0: for ever', integer] as const
+const TTL = ['--ttl <SECONDS>', 'time to live; 0 never expires', integer] as const
 
 /** Adds the commands. */
 export function addKeyCommands(program: Command): void {
-  command(program, 'mk', 'make a key that is not there yet', '<key> [value]')
-    .option('--in-order', 'make a key below <key>, with a name that sorts behind all before it')
+  command(program, 'mk', 'create a key; fails if it exists', '<key> [value]')
+    .option('--in-order', 'create a key in the directory <key>, named so that it sorts last')
     .option(...TTL)
     .addHelpText('after', examples('mk /lock mine --ttl 30', 'mk --in-order /queue job', 'echo job | muster mk /a'))
     .action(onKey(make))
-  command(program, 'mkdir', 'make a directory that is not there yet', '<key>')
+  command(program, 'mkdir', 'create a directory; fails if it exists', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('mkdir /services', 'mkdir /sessions/1 --ttl 60'))
     .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, 'false')))
   command(program, 'rm', 'remove a key or a directory', '<key>')
-    .option('--dir', 'an empty directory too')
-    .option('-r, --recursive', 'with all that is below')
-    .option('--with-value <VALUE>', 'only while it has this value')
-    .option('--with-index <INDEX>', 'only while it was last changed at this index', integer)
+    .option('--dir', 'allow removing an empty directory')
+    .option('-r, --recursive', 'remove a directory with everything in it')
+    .option('--with-value <VALUE>', 'only if the key has this value')
+    .option('--with-index <INDEX>', 'only if the key was last modified at this index', integer)
     .addHelpText('after', examples('rm /a', 'rm /services -r', 'rm /lock --with-value mine'))
     .action(onKey(remove))
   command(program, 'rmdir', 'remove a key or an empty directory', '<key>')
     .addHelpText('after', examples('rmdir /services'))
     .action(onKey((cluster, key, flags) => remove(cluster, key, { ...flags, dir: true })))
   command(program, 'get', 'print the value of a key', '<key>')
-    .option('--sort', 'in the order of names')
-    .option('-q, --quorum', 'read what a majority agrees on')
+    .option('--sort', 'sort by name')
+    .option('-q, --quorum', 'confirm with a majority, so that the result is never stale')
     .addHelpText('after', examples('get /a', 'get /a --quorum', '-o json get /a'))
     .action(onKey(get))
   command(program, 'ls', 'list a directory', '[key]')
-    .option('--sort', 'in the order of names')
-    .option('-r, --recursive', 'with all that is below')
-    .option('-p', 'a slash behind directories')
-    .option('-q, --quorum', 'read what a majority agrees on')
+    .option('--sort', 'sort by name')
+    .option('-r, --recursive', 'list subdirectories too')
+    .option('-p', 'append a slash to directories')
+    .option('-q, --quorum', 'confirm with a majority, so that the result is never stale')
     .addHelpText('after', examples('ls', 'ls /services -r -p --sort'))
     .action(onKey(list, '/'))
-  command(program, 'set', 'write the value of a key', '<key> [value]')
+  command(program, 'set', 'set the value of a key', '<key> [value]')
     .option(...TTL)
-    .option('--swap-with-value <VALUE>', 'only while it has this value')
-    .option('--swap-with-index <INDEX>', 'only while it was last changed at this index', integer)
+    .option('--swap-with-value <VALUE>', 'only if the key has this value')
+    .option('--swap-with-index <INDEX>', 'only if the key was last modified at this index', integer)
     .addHelpText('after', examples('set /a 1', 'set /a --ttl 30 <file', 'set /a 2 --swap-with-value 1', 'set -- /a -5'))
     .action(onKey(set))
-  command(program, 'setdir', 'make a directory, also in place of a key', '<key>')
+  command(program, 'setdir', 'create a directory, replacing a key of that name', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('setdir /services'))
     .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, undefined)))
-  command(program, 'update', 'write the value of a key that is there', '<key> [value]')
+  command(program, 'update', 'change the value of a key; fails if it is missing', '<key> [value]')
     .option(...TTL)
     .addHelpText('after', examples('update /a 2'))
     .action(onKey(update))
-  command(program, 'updatedir', 'change the time to live of a directory', '<key>')
+  command(program, 'updatedir', 'change the TTL of a directory', '<key>')
     .option(...TTL)
     .addHelpText('after', examples('updatedir /sessions/1 --ttl 60'))
     .action(onKey((cluster, key, flags) => putDirectory(cluster, key, flags, 'true')))
@@ -91,17 +93,25 @@ export function addKeyCommands(program: Command): void {
 
 type Work = (cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]) => Promise<void>
 
-/** A command's action: finds the cluster, then the key among the words. */
+/** A command's action: finds the cluster, then the key among the arguments. */
 function onKey(work: Work, keyDefault?: string): ReturnType<typeof acting> {
   return acting(async (made) => {
     const flags: KeyFlags = made.optsWithGlobals()
     await using cluster = await Cluster.open(flags)
     const key = made.args[0] ?? keyDefault
-    if (key === undefined) throw new CommandFailed(STATUS.wrong, 'Error:  key required')
+    if (key === undefined)
+      throw new CommandFailed(
+        STATUS.wrong,
+        'Error:  key required',
+        hintLine(`usage: muster ${made.name()} ${made.usage()}`),
+      )
+    hint(await adviceOnExtras(made))
     try {
       await work(cluster, key, flags, made.args)
     } catch (error) {
-      throw reported(STATUS.refused, error)
+      const advice = error instanceof AskFailed ? adviceOnKeyError(made.name(), error.message) : undefined
+      if (advice === undefined) throw reported(STATUS.refused, error)
+      throw new CommandFailed(STATUS.refused, reported(STATUS.refused, error).message + hintLine(advice))
     }
   })
 }
@@ -153,7 +163,12 @@ async function remove(cluster: Cluster, key: string, flags: KeyFlags): Promise<v
 
 async function get(cluster: Cluster, key: string, flags: KeyFlags): Promise<void> {
   const { event, index } = await read(cluster, key, flags)
-  if (event.node.dir === true) throw new CommandFailed(STATUS.wrong, `${event.node.key ?? ''}: is a directory`)
+  if (event.node.dir === true)
+    throw new CommandFailed(
+      STATUS.wrong,
+      `${event.node.key ?? ''}: is a directory`,
+      hintLine('muster ls lists a directory'),
+    )
   printEvent(event, index, flags.output)
 }
 
@@ -188,7 +203,7 @@ function put(cluster: Cluster, key: string, query: Pairs, form: Pairs, once = fa
   return ask(cluster, { method: 'PUT', target: keyUrl(key, query), body: encodePairs(form), once })
 }
 
-/** @throws AskFailed with the server's words when it says no. */
+/** @throws AskFailed with the server's message when it refuses. */
 async function ask(cluster: Cluster, question: Question): Promise<FoundEvent> {
   const { status, index, text } = await cluster.ask(question)
   if (status === 200 || status === 201) return { event: eventOf(text), index }
@@ -203,7 +218,7 @@ export function eventOf(text: string): EventJson {
   return { ...event, node: event.node ?? {} }
 }
 
-/** The error of the keys API in etcdctl's words. @throws AskFailed when the text is none. */
+/** The error of the keys API as etcdctl prints it. @throws AskFailed when the text is none. */
 export function refusal(text: string): string {
   const said = parseJson(text) as { errorCode?: number; message?: string; cause?: string; index?: number } | null
   return printable(`${said?.errorCode ?? 0}: ${said?.message ?? ''} (${said?.cause ?? ''}) [${said?.index ?? 0}]`)
@@ -224,7 +239,7 @@ function ttlOf({ ttl = 0 }: KeyFlags): number | undefined {
   return ttl > 0 ? ttl : undefined
 }
 
-/** The second word, or all of standard input. @throws CommandFailed when there is neither. */
+/** The second argument, or all of standard input. @throws CommandFailed when there is neither. */
 async function readValue(args: readonly string[]): Promise<string | Buffer> {
   const [, value] = args
   if (value !== undefined) return value
@@ -235,6 +250,11 @@ async function readValue(args: readonly string[]): Promise<string | Buffer> {
     if (bytes > STDIN_BYTES_MAX) throw new CommandFailed(STATUS.wrong, 'Error:  value is longer than 64 MiB')
     pieces.push(piece)
   }
-  if (bytes === 0) throw new CommandFailed(STATUS.wrong, 'Error:  value required')
+  if (bytes === 0)
+    throw new CommandFailed(
+      STATUS.wrong,
+      'Error:  value required',
+      hintLine('give the value after the key, separated by a space, or on standard input'),
+    )
   return Buffer.concat(pieces)
 }

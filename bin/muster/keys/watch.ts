@@ -1,7 +1,7 @@
 /**
  * `muster watch` and `muster exec-watch`: changes of a key as they happen.
  *
- * Owns: their words, one change or all of them, what is printed or run for each, the mark where changes were lost. Leaves to
+ * Owns: their flags, one change or all of them, what is printed or run for each, the mark where changes were lost. Leaves to
  * others: resuming (the client), running commands (exec-pool).
  *
  * One change is waited for as etcdctl waits. With --forever, and in exec-watch, broken connections and failing members are
@@ -11,6 +11,7 @@ import { once } from 'node:events'
 import process from 'node:process'
 import type { Command } from 'commander'
 import { MusterClient } from '../../../src/client/client.ts'
+import { ApiError } from '../../../src/client/errors.ts'
 import type { EventJson } from '../../../src/client/node.ts'
 import type { ClientHooks } from '../../../src/client/options.ts'
 import { printable } from '../../../src/platform/printable.ts'
@@ -31,23 +32,23 @@ interface WatchFlags extends ConnectionFlags {
   readonly recursive?: boolean
 }
 
-const AFTER_INDEX = ['--after-index <INDEX>', 'changes after this index', integer] as const
+const NO_LOGIN = '110: The request requires user authentication (Insufficient credentials) [0]'
+const AFTER_INDEX = ['--after-index <INDEX>', 'start with the first change after this index', integer] as const
 
 const WATCH_HELP = `
-With --forever it goes on for ever, also when members fail. Where changes were lost, because the servers' history no longer
-reaches back to the last one seen, standard error says so, and with -o json there is a line
-{"action":"resync","index":INDEX} among the changes: read the keys again then.`
+With --forever the watch survives the failure of members. If it was disconnected for so long that changes were lost, it says
+so on standard error, and -o json prints {"action":"resync","index":INDEX}. Read the keys again when that happens.`
 
 const EXEC_HELP = `
-The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX. It is started
-for each change, beside those that still run; at most 64 run at a time.`
+The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX. It runs once
+for each change, in parallel, at most 64 at a time.`
 
 /** Adds the commands. */
 export function addWatchCommands(program: Command): void {
-  command(program, 'watch', 'print the next change of a key, or all that follow', '<key>')
-    .option('-f, --forever', 'all that follow, until Ctrl-C')
+  command(program, 'watch', 'print the next change of a key, or every change', '<key>')
+    .option('-f, --forever', 'print every change, until Ctrl-C')
     .option(...AFTER_INDEX)
-    .option('-r, --recursive', 'also what is below')
+    .option('-r, --recursive', 'include the keys below it')
     .addHelpText('after', WATCH_HELP)
     .addHelpText('after', examples('watch /a', 'watch / -r -f -o json', 'watch /a --after-index 1234'))
     .action(acting(watch))
@@ -55,7 +56,7 @@ export function addWatchCommands(program: Command): void {
     keepsSeparator: true,
   })
     .option(...AFTER_INDEX)
-    .option('-r, --recursive', 'also for what is below')
+    .option('-r, --recursive', 'include the keys below it')
     .addHelpText('after', EXEC_HELP)
     .addHelpText('after', examples("exec-watch -r /services -- sh -c 'echo $ETCD_WATCH_KEY'"))
     .action(acting(execWatch))
@@ -92,7 +93,7 @@ async function printNext(cluster: Cluster, key: string, flags: WatchFlags): Prom
       const { status, index, text } = await cluster.ask({ method: 'GET', target, waits: true })
       if (status !== 200) throw new AskFailed(refusal(text))
       if (text.trim() === '') {
-        // A member that stops ends the answer without a word. What came since then must not be missed.
+        // A member that stops ends the answer without an event. What came since then must not be missed.
         waitIndex = Math.max(waitIndex, index + 1)
         continue
       }
@@ -165,6 +166,8 @@ async function follow(cluster: Cluster, key: string, flags: WatchFlags, follower
       }
     }
   } catch (error) {
+    // The stream of events refuses without the body that etcdctl would print.
+    if (error instanceof ApiError && error.status === 401) throw reported(STATUS.refused, new AskFailed(NO_LOGIN))
     throw reported(STATUS.refused, error)
   }
 }

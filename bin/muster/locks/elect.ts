@@ -1,7 +1,7 @@
 /**
  * `muster elect NAME ID`: stands for election, and runs a command while it leads or says when it does.
  *
- * Owns: its words and its lines. Leaves to others: the election (`src/client/coordination/`), the command's life (held-command).
+ * Owns: its flags and its lines. Leaves to others: the election (`src/client/coordination/`), the command's life (held-command).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
@@ -20,12 +20,12 @@ interface ElectFlags extends ConnectionFlags {
 
 const HELP = `
 With a COMMAND: runs it while this candidate leads, so on one machine at a time. If the leadership is lost, the command
-gets TERM, and KILL after a tenth of the TTL, and the candidate stands again. If the command ends by itself, the candidate
+gets TERM, and KILL after a tenth of the TTL, and the candidate rejoins the election. If the command ends by itself, the candidate
 resigns. The command finds MUSTER_ELECT_NAME, MUSTER_ELECT_ID and MUSTER_ELECT_FENCE in its environment. The last one is a
 number that grows from leader to leader.
 
 Without a COMMAND: prints a line whenever this candidate's role changes, "follower" or "leader FENCE", until it is stopped.
-With --listen: prints a line whenever the leader changes, "ID FENCE", or "-" while nobody leads, and does not stand.
+With --listen: prints a line whenever the leader changes, "ID FENCE", or "-" while nobody leads, without being a candidate.
 ${HELD_HELP}
 
 Examples:
@@ -37,18 +37,20 @@ Examples:
 export function addElect(program: Command): void {
   program
     .command('elect')
-    .description('stand for election, and run a command while leading')
+    .description('join a leader election, and run a command while leading')
     .argument('<NAME>', 'name of the election, a path such as /jobs/scheduler')
     .argument('[ID]', 'name of this candidate, which others see while it leads')
     .argument('[COMMAND...]', 'the command to run while leading, after --')
     .option('--ttl <SECONDS>', 'how long the others wait if this process dies', wholeNumber(1, 86_400), 10)
     .option('-l, --listen', 'only print who leads')
     .addHelpText('after', HELP)
-    .action(async (name: string, id: string | undefined, command: readonly string[], _words: object, self: Command) => {
-      const flags: ElectFlags = self.optsWithGlobals()
-      if ((id === undefined) === (flags.listen !== true)) self.error('error: give an ID, or --listen')
-      process.exitCode = await run(pathOf(name), id, command, flags)
-    })
+    .action(
+      async (name: string, id: string | undefined, command: readonly string[], _options: object, self: Command) => {
+        const flags: ElectFlags = self.optsWithGlobals()
+        if ((id === undefined) === (flags.listen !== true)) self.error('error: give an ID, or --listen')
+        process.exitCode = await run(pathOf(name), id, command, flags)
+      },
+    )
 }
 
 async function run(

@@ -17,9 +17,9 @@ import { failureText, say } from '../cli/exit.ts'
 export const HELD_EXIT = { unreachable: 69, notInTime: 75, lost: 76, notAllowed: 77 } as const
 
 export const HELD_HELP = `
-Exit status: that of the command, or 128 and the signal's number if a signal ended it. 2: wrong command line; 69: the
+Exit status: that of the command, or 128 and the signal's number if a signal ended it. 2: usage error; 69: the
 cluster cannot be reached; 75: not obtained in time; 76: lost while the command ran, so it was stopped; 77: no login or
-no right.`
+no permission.`
 
 const ENDING = ['SIGTERM', 'SIGINT', 'SIGHUP'] as const
 const PASSED_ON = ['SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const

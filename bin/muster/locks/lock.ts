@@ -1,7 +1,7 @@
 /**
  * `muster lock NAME -- COMMAND…`: runs a command under a lock, on one machine of many at a time.
  *
- * Owns: its words, waiting. Leaves to others: the lock (`src/client/coordination/`), the command's life (held-command).
+ * Owns: its flags, waiting. Leaves to others: the lock (`src/client/coordination/`), the command's life (held-command).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
@@ -40,14 +40,14 @@ Examples:
 export function addLock(program: Command): void {
   program
     .command('lock')
-    .description('run a command while holding a lock, so on one machine at a time')
+    .description('run a command while holding a cluster-wide lock')
     .argument('<NAME>', 'name of the lock, a path such as /jobs/mail')
     .argument('<COMMAND...>', 'the command to run, after --')
     .option('--ttl <SECONDS>', 'how long the lock stays taken if this process dies', wholeNumber(1, 86_400), 10)
     .option('--wait <DURATION>', 'give up after this time; 0s: at once (default: never)', timeMs)
     .option('-q, --quiet', 'print nothing while waiting')
     .addHelpText('after', HELP)
-    .action(async (name: string, command: readonly string[], _words: object, self: Command) => {
+    .action(async (name: string, command: readonly string[], _options: object, self: Command) => {
       process.exitCode = await run(pathOf(name), command, self.optsWithGlobals())
     })
 }

@@ -1,7 +1,7 @@
 /**
  * `muster env`: runs a command with keys as its environment, and tells it of changes.
  *
- * Owns: its words, help, signals, exit status. Leaves to others: the work (`src/agents/render/`).
+ * Owns: its flags, help, signals, exit status. Leaves to others: the work (`src/agents/render/`).
  */
 import process from 'node:process'
 import { type Command, Option } from 'commander'
@@ -14,10 +14,10 @@ import { StoreHealth } from '../../../src/agents/render/store-health.ts'
 import { Supervised } from '../../../src/agents/render/supervised.ts'
 import type { RenderLog } from '../../../src/agents/render/template-job.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import { createLog } from '../../../src/platform/log.ts'
-import { withManners } from '../cli/arguments.ts'
+import { withArgumentRules } from '../cli/arguments.ts'
 import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
+import { commandLog } from '../cli/log.ts'
 import { durationOf, killOptions, signalOf, waitOf } from './render-flags.ts'
 
 interface EnvFlags extends ConnectionFlags {
@@ -58,7 +58,7 @@ Examples:
 export function addEnv(program: Command): void {
   const command = program
     .command('env')
-    .description('run a program with keys as its environment, and restart it when they change')
+    .description('run a program with keys as its environment variables')
     .argument('<PREFIX>', 'directory or key')
     .argument('<COMMAND...>', 'program to run; after --')
   const options = [
@@ -66,8 +66,8 @@ export function addEnv(program: Command): void {
     new Option('--signal <SIGNAL>', 'after a change, send this signal instead of restarting').argParser(signalOf),
     new Option('--restart', 'restart COMMAND after a change (default, unless --signal is given)'),
     new Option('--pristine', 'pass only the keys, no other variables'),
-    new Option('--no-upcase', 'do not change letters to capitals'),
-    new Option('--wait <MIN[:MAX]>', 'how long to wait for further changes, and at most')
+    new Option('--no-upcase', 'do not convert names to upper case'),
+    new Option('--wait <MIN[:MAX]>', 'wait for MIN without changes before restarting, but at most MAX')
       .argParser(waitOf)
       .default(WAIT_DEFAULT, '1s:10s'),
     new Option(
@@ -78,7 +78,7 @@ export function addEnv(program: Command): void {
     ...killOptions(),
   ]
   for (const option of options) command.addOption(option)
-  withManners(command, { takesDashes: true })
+  withArgumentRules(command, { takesDashes: true })
     .addHelpText('after', HELP)
     .action(async (prefix: string, argv: readonly string[], _options: object, self: Command) => {
       process.exitCode = await begin(self.optsWithGlobals(), prefix, argv)
@@ -86,7 +86,7 @@ export function addEnv(program: Command): void {
 }
 
 async function begin(flags: EnvFlags, prefix: string, argv: readonly string[]): Promise<number> {
-  const { log, flush } = createLog({
+  const { log, flush } = commandLog({
     level: 'info',
     format: 'pretty',
     descriptor: 2,

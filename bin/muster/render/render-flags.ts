@@ -1,7 +1,7 @@
 /**
- * What `muster render` is told: its words, before them confd's settings file and variables.
+ * What `muster render` is told: its flags, before them confd's settings file and variables.
  *
- * Owns: confd's flags, which of words, variables and file counts, and how they name the cluster. Leaves to others: the work.
+ * Owns: confd's flags, which of flags, variables and file counts, and how they name the cluster. Leaves to others: the work.
  */
 import { resolveSrv } from 'node:dns/promises'
 import { existsSync } from 'node:fs'
@@ -33,7 +33,7 @@ const MEANINGLESS = [
   ...['separator', 'table', 'user-id'],
 ]
 
-/** What commander makes of the words. */
+/** What commander makes of the flags. */
 export interface RenderFlags extends ConnectionFlags {
   readonly backend?: string
   readonly confdir?: string
@@ -80,7 +80,7 @@ export interface RenderSettings {
   /** Servers may show any certificate. */
   readonly isInsecure: boolean
   readonly logLevel: string
-  /** What words and settings file say that does not count, or should be known, a sentence each. */
+  /** What flags and settings file say that does not count, or should be known, a sentence each. */
   readonly warnings: readonly string[]
 }
 
@@ -98,11 +98,12 @@ export function addRenderOptions(command: Command): Command {
     new Option('--interval <SECONDS>', 'update files at this interval instead').argParser(
       wholeNumber(1, INTERVAL_S_MAX),
     ),
-    new Option('--prefix <PATH>', 'put in front of all keys, instead of the prefixes in the resources'),
+    new Option('--prefix <PATH>', 'prefix for all keys; overrides the prefixes in the resources'),
     new Option('--node <URL>', 'server; may be repeated; the same as --endpoints').argParser(collect),
-    new Option('--wait <MIN[:MAX]>', 'how long to wait for further changes, and at most (default: 20ms:1s)').argParser(
-      waitOf,
-    ),
+    new Option(
+      '--wait <MIN[:MAX]>',
+      'wait for MIN without changes before updating, but at most MAX (default: 20ms:1s)',
+    ).argParser(waitOf),
     new Option(
       '--status-addr <[HOST]:PORT>',
       'serve /status, /metrics and /health; :PORT is for this machine only',
@@ -176,7 +177,7 @@ function collect(text: string, before: readonly string[] = []): readonly string[
   return [...before, text]
 }
 
-/** Decides: words first, then the file, then variables. @throws RenderError; Error when words make no sense. */
+/** Decides: flags first, then the file, then variables. @throws RenderError; Error when flags make no sense. */
 export async function settingsOf(flags: RenderFlags): Promise<RenderSettings> {
   const path = settingsPath(flags)
   const file = readConfdSettings(path, process.env)
@@ -185,7 +186,7 @@ export async function settingsOf(flags: RenderFlags): Promise<RenderSettings> {
   const seconds = flags.interval ?? file.interval
   const watches = flags.watch ?? file.watch ?? seconds === undefined
   return {
-    connection: await connectionWords(flags, file),
+    connection: await connectionFlags(flags, file),
     confdir: flags.confdir ?? file.confdir ?? CONFDIR_DEFAULT,
     prefix: flags.prefix ?? file.prefix ?? '',
     mode: flags.onetime === true ? 'once' : watches ? 'follow' : 'every',
@@ -223,8 +224,8 @@ function warningsOn(flags: RenderFlags, file: ConfdSettings, path: string): read
   return warnings
 }
 
-/** The words that say which cluster, where confd's say something. */
-async function connectionWords(flags: RenderFlags, file: ConfdSettings): Promise<ConnectionFlags> {
+/** The flags that say which cluster, where confd's say something. */
+async function connectionFlags(flags: RenderFlags, file: ConfdSettings): Promise<ConnectionFlags> {
   const nodes = await nodesOf(flags, file)
   const caFile = flags.clientCaKeys ?? flags.clientCakeys ?? flags.caFile ?? file.clientCaKeys
   const certFile = flags.clientCert ?? flags.certFile ?? file.clientCert

@@ -14,10 +14,10 @@ import { StoreHealth } from '../../../src/agents/render/store-health.ts'
 import { Supervised } from '../../../src/agents/render/supervised.ts'
 import type { JobSettings, RenderLog } from '../../../src/agents/render/template-job.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import { createLog } from '../../../src/platform/log.ts'
-import { withManners } from '../cli/arguments.ts'
+import { withArgumentRules } from '../cli/arguments.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
+import { commandLog } from '../cli/log.ts'
 import { addRenderOptions, type RenderFlags, type RenderSettings, settingsOf } from './render-flags.ts'
 
 const STATUS_INTERRUPTED = 130
@@ -38,9 +38,9 @@ Examples:
 export function addRender(program: Command): void {
   const command = program
     .command('render')
-    .description("write files from templates, and again when keys change; uses confd's directory")
+    .description('keep files up to date from keys and templates, like confd')
     .argument('[COMMAND...]', 'program to run with the files; after --')
-  withManners(addRenderOptions(command), { takesDashes: true, keepsSeparator: true })
+  withArgumentRules(addRenderOptions(command), { takesDashes: true, keepsSeparator: true })
     .addHelpText('after', HELP)
     .action(async (argv: readonly string[], _options: object, self: Command) => {
       process.exitCode = await begin(self.optsWithGlobals(), argv)
@@ -50,7 +50,7 @@ export function addRender(program: Command): void {
 async function begin(flags: RenderFlags, argv: readonly string[]): Promise<number> {
   try {
     const settings = await settingsOf(flags)
-    const { log, flush } = createLog({
+    const { log, flush } = commandLog({
       level: settings.logLevel,
       format: 'pretty',
       descriptor: 2,

@@ -1,5 +1,5 @@
 /**
- * The words that `muster register` and `muster registrator` share.
+ * The flags that `muster register` and `muster registrator` share.
  *
  * Owns: their options, and where agents of this user have their sockets.
  */
@@ -42,12 +42,12 @@ export function addAgentOptions(command: Command, seconds?: (text: string) => nu
   return command
     .option(
       '--ttl <SECONDS>',
-      'lifetime of an announcement; at least three times --ttl-refresh (default: 30)',
+      'TTL of the registration; at least three times --ttl-refresh (default: 30)',
       seconds ?? wholeNumber(1, DAY_S),
     )
     .option(
       '--ttl-refresh <SECONDS>',
-      'how often it is renewed (default: a third of --ttl)',
+      'how often the TTL is renewed (default: a third of --ttl)',
       seconds ?? wholeNumber(1, DAY_S),
     )
     .option(
@@ -62,8 +62,8 @@ export function addAgentOptions(command: Command, seconds?: (text: string) => nu
     )
     .option('--prefix <PATH>', 'directory of the services (default: /services)')
     .option('--domain <DOMAIN>', 'domain for skydns2 (default: skydns.local)')
-    .option('--interface <NAME>', "announce this machine's address on that interface, such as eth1")
-    .option('--subnet <CIDR>', "announce this machine's address in that subnet, such as 10.1.0.0/16")
+    .option('--interface <NAME>', "register this machine's address on that interface, such as eth1")
+    .option('--subnet <CIDR>', "register this machine's address in that subnet, such as 10.1.0.0/16")
     .option('--hostname <NAME>', "host name to use in ids (default: this machine's)")
     .addOption(
       new Option('--shutdown-timeout <DURATION>', 'how long removing the keys may take')
@@ -74,7 +74,7 @@ export function addAgentOptions(command: Command, seconds?: (text: string) => nu
     .option('--status-file <FILE>', 'write the status to this file, as JSON')
     .option('--metrics-addr <ADDR>', 'serve /metrics and /status at this address, for example :9180')
     .option('--log-format <FORMAT>', 'pretty or json')
-    .option('--once', 'announce once and exit; the TTL removes the keys')
+    .option('--once', 'register once and exit; the TTL removes the keys')
     .option('--dry-run', 'print the keys instead of writing them')
 }
 

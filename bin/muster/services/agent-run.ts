@@ -16,8 +16,8 @@ import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { pause } from '../../../src/platform/backoff.ts'
-import { createLog } from '../../../src/platform/log.ts'
 import type { ChildCommand } from '../cli/child-command.ts'
+import { commandLog } from '../cli/log.ts'
 import { type AgentFlags, runtimeFolder } from './agent-flags.ts'
 
 /** What an agent's services come from. */
@@ -75,7 +75,7 @@ export async function runAgent({
   lingerMs,
   takesOver = false,
 }: AgentRun): Promise<number> {
-  const { log, flush } = createLog({
+  const { log, flush } = commandLog({
     level: flags.debug === true ? 'debug' : 'info',
     format: flags.logFormat === 'json' ? 'json' : 'pretty',
     descriptor: 2,

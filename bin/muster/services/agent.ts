@@ -1,7 +1,7 @@
 /**
  * `muster agent`: tells the agents of this machine to drain, to compare, and asks what they know.
  *
- * Owns: its words and output. Leaves to others: finding the agents (`src/agents/register/control-client.ts`).
+ * Owns: its flags and output. Leaves to others: finding the agents (`src/agents/register/control-client.ts`).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
@@ -15,7 +15,7 @@ Agents are the muster register and muster registrator processes that run as this
 $MUSTER_RUNTIME_DIR, otherwise in $XDG_RUNTIME_DIR/muster, otherwise in /tmp/muster-UID.
 
 This drain works while the store is unreachable, and ends with the agent. "muster drain" works from any machine, and
-lasts until it is taken back.
+lasts until "muster undrain".
 
 Examples:
   muster agent status
@@ -27,7 +27,7 @@ Examples:
 export function addAgent(program: Command): void {
   const agent = program
     .command('agent')
-    .description("take this machine's services out of use, or show their status")
+    .description('control the register and registrator processes on this machine')
     .addHelpText('after', HELP)
   for (const verb of ['drain', 'undrain'] as const) {
     agent

@@ -1,7 +1,7 @@
 /**
  * `muster ambassador`: fixed addresses in front of services whose instances come and go.
  *
- * Owns: its words, signals, exit status. Leaves to others: serving (`src/agents/ambassador/`).
+ * Owns: its flags, signals, exit status. Leaves to others: serving (`src/agents/ambassador/`).
  */
 import process from 'node:process'
 import { type Command, Option } from 'commander'
@@ -11,10 +11,10 @@ import { StatusServer } from '../../../src/agents/ambassador/status-server.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import { createLog } from '../../../src/platform/log.ts'
 import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
 import { sayWhyItEnds } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
+import { commandLog } from '../cli/log.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
 interface AmbassadorFlags extends ConnectionFlags, LookupFlags {
@@ -51,7 +51,7 @@ Examples:
 export function addAmbassador(program: Command): void {
   const command = program
     .command('ambassador')
-    .description('one fixed address that leads to the healthy instances of a service (TCP)')
+    .description('proxy a fixed TCP port to the healthy instances of a service')
     .argument('<NAME...>', 'a service, with --listen; or several as NAME=ADDRESS')
     .option('--listen <ADDRESS>', 'address that clients connect to')
     .addOption(
@@ -91,7 +91,7 @@ export function addAmbassador(program: Command): void {
 }
 
 async function run(names: readonly string[], flags: AmbassadorFlags): Promise<number> {
-  const { log, flush } = createLog({
+  const { log, flush } = commandLog({
     level: flags.debug === true ? 'debug' : 'info',
     format: flags.logFormat === 'json' ? 'json' : 'pretty',
     descriptor: 2,

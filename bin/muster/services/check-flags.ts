@@ -1,7 +1,7 @@
 /**
  * The options of `muster register` that describe a check.
  *
- * Owns: their words. Leaves to others: their bounds and mistakes (`src/agents/register/checks/`).
+ * Owns: their flags. Leaves to others: their bounds and mistakes (`src/agents/register/checks/`).
  */
 import type { Command } from 'commander'
 import { type CheckOptions, checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
@@ -34,12 +34,12 @@ const COUNT_MAX = 1_000
 export function addCheckOptions(command: Command): Command {
   const collect = (line: string, before: readonly string[] = []): readonly string[] => [...before, line]
   return command
-    .option('--check <CHECK>', 'how to check that it is healthy')
+    .option('--check <CHECK>', 'health check; see below')
     .option('--check-interval <DURATION>', 'time between checks (default: 10s)', spanMs)
     .option('--check-timeout <DURATION>', 'how long one check may take (default: 5s)', spanMs)
     .option('--check-method <METHOD>', 'method of an HTTP check (default: GET)')
     .option('--check-header <HEADER>', 'header of an HTTP check, as "Name: value"; may be repeated', collect)
-    .option('--check-user <USER:PASSWORD>', 'basic login of an HTTP check')
+    .option('--check-user <USER:PASSWORD>', 'Basic authentication for an HTTP check')
     .option('--check-status <STATUSES>', 'HTTP statuses that pass, as in 204 or 200-299,401 (default: 200-399)')
     .option('--check-server-name <NAME>', 'name that the certificate of an HTTPS check must have')
     .option('--check-ca <FILE>', "CA that signed that certificate (default: this machine's CAs)")

@@ -1,7 +1,7 @@
 /**
  * `muster discover`: the services, or the instances of one, now or as they change.
  *
- * Owns: its words, signals, exit status, and saying that the store cannot be asked. Leaves to others: what instances there are
+ * Owns: its flags, signals, exit status, and saying that the store cannot be asked. Leaves to others: what instances there are
  * (`src/catalog/`), how they look (instance-text).
  */
 import process from 'node:process'
@@ -44,7 +44,7 @@ Examples:
 export function addDiscover(program: Command): void {
   const command = program
     .command('discover')
-    .description('list the services, or the instances of one, now or after each change')
+    .description('list the services, or the instances of one')
     .argument('[NAME]', 'name of the service')
     .option('-o, --output <FORMAT>', 'table, json or env (default: table)', formOf)
     .option('-f, --follow', 'keep running, and print the list after each change')
@@ -61,7 +61,7 @@ export function addDiscover(program: Command): void {
     })
 }
 
-/** Words before the command's name reach us as they are; `simple` and `extended` are the general ones for a table. */
+/** Flags before the command's name reach us as they are; `simple` and `extended` are the general ones for a table. */
 function formOf(text: string): InstanceForm {
   if (text === 'simple' || text === 'extended') return 'table'
   const form = INSTANCE_FORMS.find((each) => each === text)

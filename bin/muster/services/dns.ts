@@ -1,7 +1,7 @@
 /**
  * `muster dns`: registered services as names, for programs that know no other way to find them.
  *
- * Owns: its words, signals, exit status. Leaves to others: serving (`src/agents/dns/`).
+ * Owns: its flags, signals, exit status. Leaves to others: serving (`src/agents/dns/`).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
@@ -10,10 +10,10 @@ import { settleDns } from '../../../src/agents/dns/settings.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import { createLog } from '../../../src/platform/log.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
+import { commandLog } from '../cli/log.ts'
 
 interface DnsFlags extends ConnectionFlags {
   readonly listen?: string
@@ -30,9 +30,9 @@ const HELP = `
 Names, for a service "web" with an instance of the tag "v2":
   web.service.muster       A, AAAA: addresses of instances that are passing; SRV: ports, priorities, weights; TXT
   v2.web.service.muster    those with the tag; or one instance, by its id
-  _web._tcp.service.muster SRV as of RFC 2782
+  _web._tcp.service.muster SRV as in RFC 2782
 Records under /skydns are served as SkyDNS 2 serves them. While no server of the cluster answers, names are answered
-from what is known. Other names are refused, or with --forward passed on for clients of private networks.
+from the last known state. Other names are refused, or with --forward passed on for clients of private networks.
 
 Examples:
   muster dns
@@ -43,12 +43,12 @@ Examples:
 export function addDns(program: Command): void {
   program
     .command('dns')
-    .description('registered services by DNS, for programs that only know host names')
-    .option('--listen <ADDRESSES>', 'where to answer, over UDP and TCP, with commas (default: 127.0.0.1:53)')
-    .option('--domain <DOMAINS>', 'domains to serve, with commas, as consul or skydns.local (default: muster)')
-    .option('--datacenter <NAME>', 'what may stand between "service" and the domain (default: dc1)')
-    .option('--forward <SERVERS>', 'who is asked about other names, with commas (default: nobody)')
-    .option('--ttl <DURATION>', 'for how long others may remember an answer (default: 5s)', spanMs)
+    .description('answer DNS queries for registered services')
+    .option('--listen <ADDRESSES>', 'addresses to listen on (UDP and TCP), comma-separated (default: 127.0.0.1:53)')
+    .option('--domain <DOMAINS>', 'domains to serve, comma-separated, such as consul or skydns.local (default: muster)')
+    .option('--datacenter <NAME>', 'optional label between "service" and the domain (default: dc1)')
+    .option('--forward <SERVERS>', 'DNS servers for all other names, comma-separated (default: none)')
+    .option('--ttl <DURATION>', 'how long clients may cache an answer (default: 5s)', spanMs)
     .option('--prefix <PATH>', 'directory of the services (default: /services)')
     .option('--log-format <FORMAT>', 'pretty or json')
     .addHelpText('after', HELP)
@@ -58,7 +58,7 @@ export function addDns(program: Command): void {
 }
 
 async function run(flags: DnsFlags): Promise<number> {
-  const { log, flush } = createLog({
+  const { log, flush } = commandLog({
     level: flags.debug === true ? 'debug' : 'info',
     format: flags.logFormat === 'json' ? 'json' : 'pretty',
     descriptor: 2,

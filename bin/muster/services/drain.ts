@@ -1,7 +1,7 @@
 /**
  * `muster drain` and `muster undrain`: takes an instance out of use from any machine, and puts it back.
  *
- * Owns: their words, finding the instance that is meant, and waiting until its agent has followed. Leaves to others: the key
+ * Owns: their flags, finding the instance that is meant, and waiting until its agent has followed. Leaves to others: the key
  * (`src/catalog/drain.ts`).
  */
 import process from 'node:process'
@@ -47,9 +47,9 @@ interface Run {
 class NoInstance extends Error {}
 
 const HELP = `
-The drain is kept in the store, and lasts until it is taken back: also when the agent or its machine restarts.
+It works from any machine. The drain is kept in the store until muster undrain, even if the agent or its machine restarts.
 
-Exit status: 0 the agent has followed; 1 it has not, or no server answered; 4 there is no such instance.
+Exit status: 0 the agent has applied it; 1 it has not, or no server answered; 4 there is no such instance.
 
 Examples:
   muster drain web host1:web:8080 --reason 'kernel upgrade'
@@ -73,9 +73,9 @@ export function addDrainCommands(program: Command): void {
       .action(async (name: string, id: string | undefined, _options: object, self: Command) => {
         process.exitCode = await run(name, self.optsWithGlobals(), (each) => work(each, id))
       })
-  add('drain', 'take an instance out of service without stopping it, from any machine', drain).option(
+  add('drain', 'take an instance out of service without stopping it', drain).option(
     '--reason <TEXT>',
-    'why; everybody who lists the instance sees it',
+    'reason, shown wherever the instance is listed',
   )
   add('undrain', 'put a drained instance back into service', undrain)
 }

@@ -1,5 +1,5 @@
 /**
- * The words that say where services are announced, for `muster discover` and `muster ambassador`.
+ * The flags that say where services are announced, for `muster discover` and `muster ambassador`.
  *
  * Owns: their options.
  */
@@ -27,7 +27,7 @@ export function addLookupOptions(command: Command): Command {
     .option('--domain <DOMAIN>', 'domain for skydns2 (default: skydns.local)')
 }
 
-/** Where the words say to look. */
+/** Where the flags say to look. */
 export function lookupOf({ layout, prefix, domain }: LookupFlags): LookOptions {
   return {
     ...(layout === undefined ? {} : { layout }),

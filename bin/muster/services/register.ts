@@ -1,7 +1,7 @@
 /**
  * `muster register`: announces a service of this machine, or a file of them, beside a command or alone.
  *
- * Owns: its words and what they describe. Leaves to others: the life of the agent (`agent-run.ts`), the announcing (`src/agents/register/`).
+ * Owns: its flags and what they describe. Leaves to others: the life of the agent (`agent-run.ts`), the announcing (`src/agents/register/`).
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -12,7 +12,7 @@ import { RegisterError } from '../../../src/catalog/errors.ts'
 import { keysOf } from '../../../src/catalog/layouts/keys.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
-import { withManners } from '../cli/arguments.ts'
+import { withArgumentRules } from '../cli/arguments.ts'
 import { startChildCommand } from '../cli/child-command.ts'
 import { connectionOf, wholeNumber } from '../cli/connection.ts'
 import { sayWhyItEnds } from '../cli/exit.ts'
@@ -58,9 +58,9 @@ const WEIGHT_MAX = 65_535
 export function addRegister(program: Command): void {
   const command = program
     .command('register')
-    .description('announce a service of this machine while it is healthy')
+    .description('register a service of this machine while it is healthy')
     .argument('[NAME]', 'name of the service')
-    .argument('[COMMAND...]', 'program to run and announce; after --')
+    .argument('[COMMAND...]', 'program to run and register; after --')
     .option('--port <PORT>', 'port of the service', wholeNumber(1, 65_535))
     .option('--host <ADDRESS>', "address that clients connect to (default: this machine's first address)")
     .option('--ip <ADDRESS>', 'the same as --host')
@@ -75,11 +75,11 @@ export function addRegister(program: Command): void {
       wholeNumber(0, WEIGHT_MAX),
     )
   addCheckOptions(command)
-    .option('--file <FILE>', 'announce the services in this file: YAML, TOML or JSON')
+    .option('--file <FILE>', 'register the services in this file: YAML, TOML or JSON')
     .option('--linger <DURATION>', 'how long to wait between removing the address and stopping the command', spanMs, 0)
-  withManners(addAgentOptions(command), { takesDashes: false })
+  withArgumentRules(addAgentOptions(command), { takesDashes: false })
     .addHelpText('after', HELP)
-    .action(async (name: string | undefined, rest: readonly string[], _words: object, self: Command) => {
+    .action(async (name: string | undefined, rest: readonly string[], _options: object, self: Command) => {
       const flags: RegisterFlags = self.optsWithGlobals()
       if (flags.file === undefined && (name === undefined || flags.port === undefined)) {
         self.error('error: expected a NAME with --port, or --file')

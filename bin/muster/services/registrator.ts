@@ -1,7 +1,7 @@
 /**
- * `muster registrator`: announces the services of this machine's containers. Takes the old registrator's words and URIs.
+ * `muster registrator`: announces the services of this machine's containers. Takes the old registrator's flags and URIs.
  *
- * Owns: its words and what follows from them. Leaves to others: following the containers (`src/agents/registrator/`), the life of the
+ * Owns: its flags and what follows from them. Leaves to others: following the containers (`src/agents/registrator/`), the life of the
  * agent (`agent-run.ts`).
  */
 import { hostname } from 'node:os'
@@ -75,14 +75,14 @@ Examples:
 export function addRegistrator(program: Command): void {
   const command = program
     .command('registrator')
-    .description("announce the services of this machine's containers")
+    .description("register the services of this machine's containers")
     .argument('[REGISTRY]', 'etcd://HOST:PORT/PREFIX, etcds://…, skydns2://HOST:PORT/DOMAIN')
     .option(
       '--ip <ADDRESS>',
       'address of published ports (default: the one they are bound to, or that of this machine)',
     )
-    .option('--internal', "announce the containers' own addresses and ports instead of the published ones")
-    .option('--explicit', 'announce only containers with a SERVICE_NAME')
+    .option('--internal', "register the containers' own addresses and ports instead of the published ones")
+    .option('--explicit', 'register only containers with a SERVICE_NAME')
     .option('--useIpFromLabel <LABEL>', 'take the address from this label of the container')
     .option('--tags <TAGS>', 'tags for every service, separated by commas')
     .option(
@@ -109,11 +109,11 @@ export function addRegistrator(program: Command): void {
       'remove the record of a service after it was critical for this long, unless its check says otherwise',
       spanMs,
     )
-    .option('--file <FILE>', 'announce the services in this file too: YAML, TOML or JSON')
+    .option('--file <FILE>', 'register the services in this file too: YAML, TOML or JSON')
     .option('--allow-cmd-checks', 'run the commands that containers give in SERVICE_CHECK_CMD, on this machine')
   addAgentOptions(command, integer)
     .addHelpText('after', HELP)
-    .action(async (registry: string | undefined, _words: object, self: Command) => {
+    .action(async (registry: string | undefined, _options: object, self: Command) => {
       process.exitCode = await run(registry, self.optsWithGlobals())
     })
 }

@@ -1,7 +1,7 @@
 /**
  * `muster export`: writes the keys of a cluster as JSON lines.
  *
- * Owns: its words, the file that is there only when it is whole, exit status. Leaves to others: the work (`src/agents/transfer/`).
+ * Owns: its flags, the file that is there only when it is complete, exit status. Leaves to others: the work (`src/agents/transfer/`).
  */
 import { open, rename, rm } from 'node:fs/promises'
 import process from 'node:process'
@@ -29,16 +29,17 @@ interface ExportFlags {
   readonly hidden?: readonly string[]
   readonly output?: string
   readonly format?: 'yaml' | 'json' | 'toml'
-  readonly patience: number
+  readonly retryTimeout: number
+  readonly patience?: number
   readonly json?: boolean
 }
 
 const HELP = `
-One line a node (path, dir, value, ttl), after a line that says what follows and before one with their number
-and digest, so that a file that was cut is noticed. From muster it is the tree at one moment; from etcd each hidden
-place is read by itself, a little later. Hidden keys of etcd are found as by muster import: see its --help.
+By default it writes one JSON line for each node (path, dir, value, ttl), between a header and a trailer. The trailer has a count
+and a digest, so that a truncated file is noticed. An export from muster shows a single moment. From etcd, each hidden path is
+read separately, a little later; muster import --help says which ones are found.
 
-Users, roles and whether users are on are NOT in it, nor are indexes. For a backup use muster snapshot save, which takes everything.
+Users, roles, the authentication setting and indexes are NOT exported. For a complete backup use muster snapshot save.
 
 Examples:
   muster export -o keys.jsonl
@@ -52,20 +53,21 @@ ${EXIT_HELP}`
 export function addExport(program: Command): void {
   const command = program
     .command('export')
-    .description('write the keys of an etcd or muster as JSON lines, or as a file for muster apply')
+    .description('write keys to a file: JSON lines, YAML, JSON or TOML')
     .option('--prefix <PATH>', 'only this directory or key', keyPath, '/')
-    .option('--hidden <PATH>', 'a hidden place of an etcd; may be repeated', collect)
-    .option('--from-data-dir <DIR>', 'the data directory of an etcd that was stopped; asks no server')
-    .option('--wal-dir <DIR>', 'with --from-data-dir: where that etcd kept its log, if it ran with --wal-dir')
-    .option('--from-snapshot <FILE>', 'what muster snapshot save wrote, - for standard input; asks no server')
-    .option('-o, --output <FILE>', 'where to write; standard output otherwise')
+    .option('--hidden <PATH>', 'also export this hidden path of an etcd; may be repeated', collect)
+    .option('--from-data-dir <DIR>', 'read the data directory of a stopped etcd; needs no server')
+    .option('--wal-dir <DIR>', 'with --from-data-dir: the --wal-dir of that etcd, if it had one')
+    .option('--from-snapshot <FILE>', 'read a snapshot file, or standard input with -; needs no server')
+    .option('-o, --output <FILE>', 'file to write (default: standard output)')
     .addOption(
-      new Option('--format <FORMAT>', 'a nested file for muster apply, without hidden keys and keys with a TTL')
+      new Option('--format <FORMAT>', 'write a nested file for muster apply, without hidden keys and keys with a TTL')
         .choices(['yaml', 'json', 'toml'])
         .conflicts(['fromDataDir', 'fromSnapshot', 'hidden', 'json']),
     )
-    .option('--patience <SECONDS>', 'how long a server that does not answer is waited for', wholeNumber(0, 86_400), 30)
-    .option('--json', 'progress and outcome as JSON lines; only with --output')
+    .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeNumber(0, 86_400), 30)
+    .addOption(new Option('--patience <SECONDS>', 'its name in 1.0.0').argParser(wholeNumber(0, 86_400)).hideHelp())
+    .option('--json', 'print progress and result as JSON lines; only with --output')
     .addHelpText('after', HELP)
     .action(async (flags: ExportFlags) => {
       if (flags.fromDataDir !== undefined && flags.fromSnapshot !== undefined) {
@@ -118,12 +120,7 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
     return EXIT.done
   } catch (error) {
     if (unfinished !== undefined) await rm(unfinished, { force: true })
-    return fail(
-      display,
-      disk.signal.aborted ? disk.signal.reason : error,
-      signal,
-      'Nothing was written that could be taken for whole.',
-    )
+    return fail(display, disk.signal.aborted ? disk.signal.reason : error, signal, 'No complete export was written.')
   } finally {
     end()
     display.end()
@@ -135,7 +132,7 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
 interface Source {
   readonly source: Tree
   readonly hidden: boolean
-  /** Whether users are on there. */
+  /** Whether authentication is enabled there. */
   readonly auth: boolean
 }
 
@@ -150,7 +147,9 @@ async function clusterOf(
   await client.position({ signal })
   await requireThere(client, prefix, { signal })
   const hidden = await listsHidden(client, { signal })
-  const retry = new Retry('source', flags.patience * 1000, signal, (error) => display.note('waiting', error.message))
+  const retry = new Retry('source', (flags.patience ?? flags.retryTimeout) * 1000, signal, (error) =>
+    display.note('waiting', error.message),
+  )
   const places = new HiddenPlaces([...WELL_KNOWN, ...(flags.hidden ?? [])], prefix)
   if (!hidden)
     await searchHidden({ source: client, path: prefix, retry, hidden: places, report: display, signal: both })

@@ -1,7 +1,7 @@
 /**
  * `muster import`: brings keys into a cluster, from a live one or from a file.
  *
- * Owns: its words, signals, exit status and the wording of the outcome. Leaves to others: the work (`src/agents/transfer/`).
+ * Owns: its flags, signals, exit status and the wording of the outcome. Leaves to others: the work (`src/agents/transfer/`).
  */
 import { createReadStream, createWriteStream } from 'node:fs'
 import { mkdtemp, rm, stat } from 'node:fs/promises'
@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import type { Writable } from 'node:stream'
 import { finished, pipeline } from 'node:stream/promises'
-import type { Command } from 'commander'
+import { type Command, Option } from 'commander'
 import { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { exportTree } from '../../../src/agents/transfer/export.ts'
 import { type ImportResult, LiveImport } from '../../../src/agents/transfer/import.ts'
@@ -29,6 +29,7 @@ import {
   wholeNumber,
 } from '../cli/connection.ts'
 import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
+import { noteConnection } from '../cli/hints.ts'
 import { group, ProgressDisplay } from '../cli/progress.ts'
 import { isAuthEnabled } from './auth-enabled.ts'
 import { isSnapshotFile, openSnapshotTree } from './snapshot-tree.ts'
@@ -50,28 +51,27 @@ interface ImportFlags extends ConnectionFlags, OtherClusterFlags {
   readonly cutOver?: boolean
   readonly delete?: boolean
   readonly concurrency: number
-  readonly patience: number
+  readonly retryTimeout: number
+  readonly patience?: number
   readonly quietFor: number
   readonly json?: boolean
 }
 
 const HELP = `
-Without --once and --cut-over it follows the source until Ctrl-C or SIGTERM, which make it carry over what
-has happened, verify and end. SIGUSR1, or Enter on a terminal, does what --cut-over does. During the first
-copy Ctrl-C ends it at once. It may be run again at any time: it writes only what differs.
+Without --once or --cut-over it follows the source until Ctrl-C or SIGTERM. Then it catches up, verifies and exits.
+SIGUSR1, or Enter on a terminal, acts like --cut-over. During the first copy, Ctrl-C stops it at once. You can run it
+again at any time: it writes only what differs.
 
-What only the target has stays, unless this run wrote it and the source removed it. With --delete the target
-becomes a mirror: whatever the source does not have is removed from it.
+Keys that only the target has are kept, unless this run wrote them and the source then removed them. With --delete the
+target becomes a mirror of the source. It is an error if nothing exists at --prefix.
 
-A muster that receives takes its index to that of the source, so that names of POST stay in order. When it gets
-the whole tree of another cluster, it begins its history anew: watchers with an old index get error 401.
-Nothing at --prefix is an error.
+A muster target raises its index to that of the source, so that keys created by POST stay in order. If it gets all
+keys of another cluster, it also clears its event history: watches with an older index get error 401.
 
-Hidden keys (names that begin with "_"): muster lists them. etcd lists them to nobody. From etcd come those
-below /_etcd and /_coreos.com, those named with --hidden, and those whose last changes its history still
-holds. Others cannot be found.
+Hidden keys have names that begin with "_". From muster, all are copied. etcd does not list them, so only these are
+found: keys below /_etcd and /_coreos.com, paths given with --hidden, and keys whose changes are still in etcd's history.
 
-Users, roles and whether users are on are NOT copied. From a backup, muster snapshot restore brings all of it.
+Users, roles and the authentication setting are NOT copied. muster snapshot restore restores them from a backup.
 
 Examples:
   muster import --from http://old:2379 --once
@@ -88,22 +88,23 @@ ${EXIT_HELP}`
 export function addImport(program: Command): void {
   const command = program
     .command('import')
-    .description('copy the keys of a live etcd or muster, or of an exported file, and verify that they are there')
-    .argument('[FILE]', 'what `muster export` or `muster snapshot save` wrote; - reads standard input')
-    .option('--from <URLS>', 'client URLs of the cluster to copy, separated by commas')
-    .option('--from-data-dir <DIR>', 'the data directory of an etcd that was stopped')
-    .option('--wal-dir <DIR>', 'with --from-data-dir: where that etcd kept its log, if it ran with --wal-dir')
-    .option('--to <URLS>', 'client URLs of the cluster that receives, the same as --endpoints')
+    .description('copy keys from a running etcd or muster, or from a file')
+    .argument('[FILE]', 'a file from muster export or muster snapshot save; - reads standard input')
+    .option('--from <URLS>', 'client URLs of the source cluster, separated by commas')
+    .option('--from-data-dir <DIR>', 'read the data directory of a stopped etcd')
+    .option('--wal-dir <DIR>', 'with --from-data-dir: the --wal-dir of that etcd, if it had one')
+    .option('--to <URLS>', 'client URLs of the target cluster; the same as --endpoints')
     .option('--prefix <PATH>', 'copy only this directory or key', keyPath)
-    .option('--to-prefix <PATH>', 'where it goes; else the same place', keyPath)
-    .option('--hidden <PATH>', 'a hidden place of the source, e.g. /_state; may be repeated', collect)
-    .option('--once', 'copy, carry over what happened meanwhile, verify, end')
-    .option('--cut-over', 'follow until nothing changes for a while, verify, end')
-    .option('--delete', 'remove from the target whatever the source does not have')
-    .option('--concurrency <N>', 'writes at a time', wholeNumber(1, 1024), 32)
-    .option('--patience <SECONDS>', 'how long a server that does not answer is waited for', wholeNumber(0, 86_400), 30)
-    .option('--quiet-for <SECONDS>', 'how long nothing must change before --cut-over ends', wholeNumber(0, 86_400), 2)
-    .option('--json', 'progress and outcome as JSON lines on standard output')
+    .option('--to-prefix <PATH>', 'path in the target (default: the same as --prefix)', keyPath)
+    .option('--hidden <PATH>', 'also copy this hidden path, such as /_state; may be repeated', collect)
+    .option('--once', 'copy, catch up with changes made meanwhile, verify and exit')
+    .option('--cut-over', 'follow the source until it is idle, then verify and exit')
+    .option('--delete', 'remove keys from the target that the source does not have')
+    .option('--concurrency <N>', 'parallel writes', wholeNumber(1, 1024), 32)
+    .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeNumber(0, 86_400), 30)
+    .addOption(new Option('--patience <SECONDS>', 'its name in 1.0.0').argParser(wholeNumber(0, 86_400)).hideHelp())
+    .option('--quiet-for <SECONDS>', 'how long the source must be idle for --cut-over', wholeNumber(0, 86_400), 2)
+    .option('--json', 'print progress and result as JSON lines')
   addOtherOptions(command)
     .addHelpText('after', HELP)
     .action(async (file: string | undefined) => {
@@ -128,6 +129,7 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
   const clients: MusterClient[] = []
   try {
     const { from, to } = flags
+    noteConnection({ hasSource: from !== undefined })
     const target = new MusterClient(await connectionOf(to === undefined ? flags : { ...flags, endpoints: to }))
     clients.push(target)
     const targetListsHidden = await listsHidden(target, { signal })
@@ -136,16 +138,16 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
       targetListsHidden,
       mirror: flags.delete === true,
       concurrency: flags.concurrency,
-      patienceMs: flags.patience * 1000,
+      patienceMs: (flags.patience ?? flags.retryTimeout) * 1000,
       report: display,
       counts,
       signal,
     }
     if (from === undefined) {
-      let hadUsersOn = false
+      let hadAuth = false
       const onChecked = (nodes: number, { auth }: { readonly auth: boolean }): void => {
         display.expect(nodes)
-        hadUsersOn = auth
+        hadAuth = auth
       }
       const { prefix, toPrefix } = flags
       const importFrom = async (whole: string | undefined): Promise<number> =>
@@ -153,7 +155,7 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
           conclude(display, await importFile({ ...common, file: path, prefix, toPrefix, onChecked })),
         )
       const status = await (file === undefined ? importFrom(file) : withFile(await spooled(file), importFrom))
-      if (hadUsersOn) await sayIfOpen(display, target, signal)
+      if (hadAuth) await sayIfOpen(display, target, signal)
       return status
     }
     const source = new MusterClient(await otherConnectionOf(flags, from))
@@ -184,8 +186,10 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
 /** To be called when the source had users on. */
 async function sayIfOpen(display: ProgressDisplay, target: MusterClient, signal: AbortSignal): Promise<void> {
   if (await isAuthEnabled(target, signal)) return
-  display.say('the source has users on, and users and roles are not copied: whoever reaches the target may read and')
-  display.say('change everything. Make them there; from a backup, muster snapshot restore brings them along.')
+  display.say(
+    'the source has authentication enabled, but users and roles are not copied: anybody who reaches the target may read and',
+  )
+  display.say('change everything. Create them there, or restore a backup with muster snapshot restore.')
 }
 
 /** What a run that failed has changed, and what can be done. */

@@ -18,7 +18,7 @@ export class AuthApi {
     this.#cluster = cluster
   }
 
-  /** Finds the cluster that a command's words name. @throws CommandFailed. */
+  /** Finds the cluster that a command's flags name. @throws CommandFailed. */
   static async open(made: Command): Promise<AuthApi> {
     const cluster = await Cluster.open(made.optsWithGlobals<ConnectionFlags>())
     cluster.note(`Cluster-Endpoints: ${cluster.endpoints.join(', ')}`)

@@ -1,12 +1,13 @@
 /**
  * `muster role` and `muster auth`: what roles may touch, and whether it counts, as etcdctl does it.
  *
- * Owns: the eight commands, their words and sentences.
+ * Owns: the eight commands, their flags and sentences.
  */
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
+import { hint } from '../cli/hints.ts'
 import { acting, command, examples, group } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 import { cleanPath } from '../etcdctl/go-url.ts'
@@ -32,9 +33,9 @@ const NO_PERMISSIONS = { kv: { read: null, write: null } }
 
 /** Adds the commands. */
 export function addRoleCommands(program: Command): void {
-  const role = group(program, 'role', 'roles: add, get, list, remove, grant, revoke')
+  const role = group(program, 'role', 'manage roles and their permissions')
   command(role, 'add', 'add a role', '<role>').addHelpText('after', examples('role add reader')).action(acting(add))
-  command(role, 'get', 'show what a role may touch', '<role>')
+  command(role, 'get', 'show the permissions of a role', '<role>')
     .addHelpText('after', examples('role get reader'))
     .action(acting(get))
   command(role, 'list', 'list all roles').addHelpText('after', examples('role list')).action(acting(list))
@@ -42,19 +43,27 @@ export function addRoleCommands(program: Command): void {
     .addHelpText('after', examples('role remove reader'))
     .action(acting(remove))
   for (const verb of ['grant', 'revoke'] as const) {
-    command(role, verb, verb === 'grant' ? 'let a role touch keys' : 'let a role touch keys no more', '<role>')
-      .option('--path <PATH>', 'a key; with * at its end all keys that begin so')
-      .option('--read', 'reading')
-      .option('--write', 'writing')
-      .option('--rw, --readwrite', 'both')
+    command(
+      role,
+      verb,
+      verb === 'grant' ? 'grant a role access to keys' : 'revoke the access of a role to keys',
+      '<role>',
+    )
+      .option('--path <PATH>', 'a key, or a prefix that ends in *')
+      .option('--read', 'read access')
+      .option('--write', 'write access')
+      .option('--rw, --readwrite', 'read and write access')
       .addHelpText('after', examples(`role ${verb} reader --path '/services/*' --read`))
       .action(acting((made) => changePermissions(made, verb)))
   }
-  const auth = group(program, 'auth', 'whether users and roles count: enable, disable')
-  command(auth, 'enable', 'from now on everybody may do what his roles allow')
-    .addHelpText('after', examples('auth enable'))
+  const auth = group(program, 'auth', 'enable or disable authentication')
+  command(auth, 'enable', 'enable authentication; the user root must exist')
+    .addHelpText(
+      'after',
+      `\nClients that do not log in have the role guest, which at first may read and write all keys.\n${examples('user add root', 'auth enable', "-u root role revoke guest --path '/*' --write")}`,
+    )
     .action(acting((made) => turn(made, true)))
-  command(auth, 'disable', 'from now on everybody may do everything')
+  command(auth, 'disable', 'disable authentication: every client may do everything')
     .addHelpText('after', examples('-u root auth disable'))
     .action(acting((made) => turn(made, false)))
 }
@@ -126,8 +135,26 @@ function rights({ read, write, readwrite }: RoleFlags, path: string): object {
 async function turn(made: Command, on: boolean): Promise<void> {
   if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
   await using api = await AuthApi.open(made)
+  // Asked first: afterwards only root may read a role.
+  const writable = on ? await writableByGuests(api) : []
   await api.change(on ? 'PUT' : 'DELETE', 'enable', '')
   printLine(`Authentication ${on ? 'Enabled' : 'Disabled'}`)
+  for (const path of writable) {
+    const quoted = `'${path.replaceAll("'", `'\\''`)}'`
+    hint(
+      `guests (clients that do not log in) may still write ${path}. To stop that: muster -u root role revoke guest --path ${quoted} --write`,
+    )
+  }
+}
+
+/** If there is no role `guest` yet, enabling authentication creates it with access to all keys. */
+async function writableByGuests(api: AuthApi): Promise<readonly string[]> {
+  try {
+    return ((await api.read('roles', 'guest')) as RoleJson).permissions?.kv?.write ?? []
+  } catch (error) {
+    if (error instanceof CommandFailed) return ['/*']
+    throw error
+  }
 }
 
 function nameIn(made: Command): string {

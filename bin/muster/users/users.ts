@@ -1,7 +1,7 @@
 /**
  * `muster user`: users and their roles, as etcdctl does it.
  *
- * Owns: the seven commands, their words and sentences. Leaves to others: asking for passwords (password).
+ * Owns: the seven commands, their flags and sentences. Leaves to others: asking for passwords (password).
  */
 import process from 'node:process'
 import type { Command } from 'commander'
@@ -25,8 +25,8 @@ interface UserJson {
 
 /** Adds the commands. */
 export function addUserCommands(program: Command): void {
-  const user = group(program, 'user', 'users: add, get, list, remove, grant, revoke, passwd')
-  command(user, 'add', 'add a user; asks for the password', '<user>')
+  const user = group(program, 'user', 'manage users, their passwords and their roles')
+  command(user, 'add', 'add a user; prompts for the password', '<user>')
     .addHelpText('after', examples('user add ann', 'user add ann:PASSWORD'))
     .action(acting(add))
   command(user, 'get', 'show a user and its roles', '<user>')
@@ -36,16 +36,16 @@ export function addUserCommands(program: Command): void {
   command(user, 'remove', 'remove a user', '<user>')
     .addHelpText('after', examples('user remove ann'))
     .action(acting(remove))
-  command(user, 'grant', 'give roles to a user', '<user>')
+  command(user, 'grant', 'grant roles to a user', '<user>')
     .option('--roles <ROLE>', 'a role; may be repeated', another)
     .addHelpText('after', examples('user grant ann --roles reader --roles writer'))
     .action(acting((made) => changeRoles(made, 'grant')))
-  command(user, 'revoke', 'take roles from a user', '<user>')
+  command(user, 'revoke', 'revoke roles from a user', '<user>')
     .option('--roles <ROLE>', 'a role; may be repeated', another)
     .addHelpText('after', examples('user revoke ann --roles writer'))
     .action(acting((made) => changeRoles(made, 'revoke')))
-  command(user, 'passwd', 'change the password of a user; asks for it', '<user>')
-    .option('--data-dir <DIR>', 'for a lost password of root: the data directory of a member, on its machine')
+  command(user, 'passwd', 'change the password of a user; prompts for it', '<user>')
+    .option('--data-dir <DIR>', 'reset a lost root password through the data directory of a member on this machine')
     .addHelpText('after', examples('user passwd ann', 'user passwd root --data-dir /var/lib/muster'))
     .action(acting(changePassword))
 }

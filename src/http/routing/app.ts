@@ -31,6 +31,7 @@ import { storeIndexRoutes } from '../muster/store-index.ts'
 import type { HttpLog, MemberPort } from '../ports.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { sendMessage, sendNotFound } from '../response/send.ts'
+import { isV3, sendNoV3 } from './no-v3.ts'
 import { pathRouter } from './path-router.ts'
 import type { Listener } from './request-listener.ts'
 
@@ -68,7 +69,8 @@ export function buildApp(options: AppOptions): FastifyInstance {
   const app = pathRouter(options.makeServer)
   app.setNotFoundHandler((request, reply) => {
     reply.hijack()
-    sendNotFound(reply.raw, cors.pairs(request.raw))
+    const answer = isV3(request.url) ? sendNoV3 : sendNotFound
+    answer(reply.raw, cors.pairs(request.raw))
   })
   app.setErrorHandler((error, request, reply) => {
     log.error({ err: error, url: request.url }, 'a route failed')

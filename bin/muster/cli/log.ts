@@ -1,0 +1,18 @@
+/**
+ * The log of commands that keep running.
+ *
+ * Owns: adding the hint to a failure's `reason`. A line of its own would break a JSON log.
+ */
+import { createLog, type LogOptions, type ProcessLog } from '../../../src/platform/log.ts'
+import { adviceOn } from './hints.ts'
+
+/** As `createLog`, with hints. */
+export function commandLog(options: LogOptions): ProcessLog {
+  const { log, flush } = createLog(options)
+  return { log: log.child({}, { serializers: { reason: withAdvice } }), flush }
+}
+
+function withAdvice(reason: unknown): unknown {
+  const advice = typeof reason === 'string' ? adviceOn(reason) : undefined
+  return advice === undefined ? reason : `${reason}; hint: ${advice}`
+}

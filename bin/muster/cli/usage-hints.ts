@@ -1,0 +1,147 @@
+/**
+ * Hints for usage errors: a command or flag of etcdctl v3, a typing mistake, a value in the wrong unit.
+ *
+ * Owns: what v3's commands and flags are called here, and what counts as a near miss. Leaves to others: printing (dispatch).
+ */
+import type { Command } from 'commander'
+import type { BadFlag } from './arguments.ts'
+import { durationMs } from './go-values.ts'
+
+/** Commands of etcdctl v3 and of other stores, by their full path, and what does the same job here. */
+const COMMANDS: ReadonlyMap<string, string> = new Map([
+  ['put', 'set KEY VALUE'],
+  ['del', 'rm KEY (with -r for a directory)'],
+  ['delete', 'rm KEY (with -r for a directory)'],
+  ['remove', 'rm KEY (with -r for a directory)'],
+  ['list', 'ls'],
+  ['cat', 'get KEY'],
+  ['create', 'mk KEY VALUE'],
+  ['txn', 'apply FILE, or muster set --swap-with-value for one key'],
+  ['lease', 'set KEY VALUE --ttl SECONDS'],
+  ['version', '--version'],
+  ['health', 'status'],
+  ['alarm', 'status'],
+  ['check', 'status'],
+  ['make-mirror', 'import --from URLS'],
+  ['migrate', 'import --from URLS'],
+  ['restore', 'snapshot restore FILE'],
+  ['services', 'discover'],
+  ['endpoint status', 'status'],
+  ['endpoint hashkv', 'status'],
+  ['member delete', 'member remove ID'],
+  ['user delete', 'user remove USER'],
+  ['user grant-role', 'user grant USER --roles ROLE'],
+  ['user revoke-role', 'user revoke USER --roles ROLE'],
+  ['role delete', 'role remove ROLE'],
+  ['role grant-permission', 'role grant ROLE --path PATH --read (or --write, --readwrite)'],
+  ['role revoke-permission', 'role revoke ROLE --path PATH --read (or --write, --readwrite)'],
+])
+
+const NO_MAINTENANCE = 'muster compacts its data by itself, so there is no such command'
+const SERVER = 'the server is a command of its own: run musterd'
+const WITHOUT_EQUIVALENT: ReadonlyMap<string, string> = new Map([
+  ['compaction', NO_MAINTENANCE],
+  ['defrag', NO_MAINTENANCE],
+  ['move-leader', 'send POST /muster/v1/leader to a member, or use muster console'],
+  ['start', SERVER],
+  ['serve', SERVER],
+  ['server', SERVER],
+])
+
+/** Flags of etcdctl v3. */
+const FLAGS: ReadonlyMap<string, string> = new Map([
+  ['prefix', 'keys form directories here: use -r with ls, rm or watch'],
+  ['keys-only', 'muster ls -r lists keys without their values'],
+  ['print-value-only', 'muster get prints only the value anyway'],
+  ['lease', 'there are no leases: use --ttl SECONDS'],
+  ['rev', 'use muster history KEY for old values, or muster watch --after-index INDEX'],
+  ['w', 'use -o simple, extended or json'],
+  ['write-out', 'use -o simple, extended or json'],
+  ['dial-timeout', 'use --timeout'],
+  ['command-timeout', 'use --total-timeout'],
+  ['password', 'use --username USER:PASSWORD, or leave the password out to be asked for it'],
+  ['insecure-skip-tls-verify', 'certificates are always verified: name the CA with --ca-file'],
+  ['peer-urls', 'give the peer URL as an argument, after the name or ID of the member'],
+  ['cluster', 'muster status checks all members'],
+])
+
+/** What to run instead of a command that `group` does not have. */
+export function adviceOnCommand(group: Command, name: string): string {
+  const prefix = group.parent === null ? '' : `${group.name()} `
+  const equivalent = COMMANDS.get(prefix + name)
+  if (equivalent !== undefined) return `use muster ${equivalent}`
+  const other = WITHOUT_EQUIVALENT.get(prefix + name)
+  if (other !== undefined) return other
+  const names = group.commands.map((command) => command.name())
+  const near = nearest(name, names).map((found) => `muster ${prefix}${found}`)
+  return near.length === 0 ? `muster ${prefix}--help lists the commands` : `did you mean ${near.join(' or ')}?`
+}
+
+/** What to write instead of a flag that `command` does not have, or whose value it refuses. */
+export function adviceOnFlag(command: Command, { name, refused }: BadFlag): string | undefined {
+  if (refused !== undefined) return adviceOnValue(name, refused.option.flags, refused.value)
+  const flags: string[] = []
+  for (let owner: Command | null = command; owner !== null; owner = owner.parent) {
+    const visible = owner.options.filter(({ hidden }) => !hidden)
+    flags.push(...visible.flatMap(({ short, long }) => [short, long]).filter((flag) => flag !== undefined))
+  }
+  if (/^\d/.test(name)) return 'put -- before arguments that begin with a dash'
+  if (command.name() === 'get' && /^(r|recursive)$/.test(name))
+    return 'get reads one key: use muster ls -r, or muster export'
+  const letters = [...name].map((letter) => `-${letter}`)
+  if (letters.every((letter) => flags.includes(letter)))
+    return `short flags cannot be joined: write ${letters.join(' ')}`
+  const isOwn = (below: Command): boolean => below.options.some(({ long }) => long === `--${name}`)
+  if (!FLAGS.has(name) && command.commands.some(isOwn)) return `put --${name} after the name of its command`
+  const long = flags.filter((flag) => flag.startsWith('--')).map((flag) => flag.slice(2))
+  const near = name.length > 1 ? nearest(name, long).map((found) => `--${found}`) : []
+  return FLAGS.get(name) ?? (near.length === 0 ? undefined : `did you mean ${near.join(' or ')}?`)
+}
+
+/** @param declared The flag as help shows it, with the kind of its value. */
+function adviceOnValue(name: string, declared: string, value: string): string | undefined {
+  const isNumber = /^-?[\d.]+$/.test(value)
+  if (declared.includes('<SECONDS>') && !isNumber) {
+    return `--${name} takes a whole number of seconds, without a unit: --${name} ${secondsIn(value) ?? 30}`
+  }
+  if (!declared.includes('<DURATION>') || value.startsWith('-') || (!isNumber && secondsIn(value) !== undefined))
+    return undefined
+  return `--${name} takes a number with a unit (ms, s, m or h): --${name} ${isNumber ? value : 30}s`
+}
+
+function secondsIn(duration: string): number | undefined {
+  const [, days] = /^(\d+)d$/.exec(duration) ?? []
+  if (days !== undefined) return Number(days) * 86_400
+  try {
+    return Math.ceil(durationMs(duration) / 1000)
+  } catch {
+    return undefined
+  }
+}
+
+/** The names that are fewest typing mistakes away, or else those that begin with the text. */
+function nearest(text: string, names: readonly string[]): readonly string[] {
+  const typed = text.toLowerCase()
+  const allowed = typed.length > 4 ? 2 : 1
+  const candidates = names.filter((name) => Math.abs(name.length - typed.length) <= allowed)
+  const least = Math.min(allowed, ...candidates.map((name) => distance(typed, name)))
+  const near = candidates.filter((name) => distance(typed, name) === least)
+  return near.length > 0 || typed.length < 2 ? near : names.filter((name) => name.startsWith(typed))
+}
+
+/** How many letters must be added, dropped, replaced or swapped with their neighbour to turn one text into the other. */
+function distance(one: string, other: string): number {
+  const rows = [Array.from({ length: other.length + 1 }, (_, column) => column)]
+  const at = (row: number, column: number): number => rows[row]?.[column] ?? Number.POSITIVE_INFINITY
+  for (let row = 1; row <= one.length; row += 1) {
+    const cells = [row]
+    rows.push(cells)
+    for (let column = 1; column <= other.length; column += 1) {
+      const replaced = at(row - 1, column - 1) + (one[row - 1] === other[column - 1] ? 0 : 1)
+      const isSwap = one[row - 1] === other[column - 2] && one[row - 2] === other[column - 1]
+      const swapped = isSwap ? at(row - 2, column - 2) + 1 : replaced
+      cells.push(Math.min(replaced, swapped, at(row - 1, column) + 1, at(row, column - 1) + 1))
+    }
+  }
+  return at(one.length, other.length)
+}

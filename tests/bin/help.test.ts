@@ -1,0 +1,82 @@
+/** The tool's help, and the hints for usage errors. Nothing here needs a process or a server. */
+import type { Command } from 'commander'
+import { expect, test } from 'vitest'
+import { readArguments } from '../../bin/muster/cli/arguments.ts'
+import { overview } from '../../bin/muster/cli/overview.ts'
+import { adviceOnCommand, adviceOnFlag } from '../../bin/muster/cli/usage-hints.ts'
+import { fullProgram } from '../../bin/muster/main.ts'
+
+const program = await fullProgram()
+
+function everyCommand(group: Command): readonly Command[] {
+  return group.commands.flatMap((command) => [command, ...everyCommand(command)])
+}
+
+function helpOf(command: Command): string {
+  let text = ''
+  command.configureOutput({ writeOut: (part) => (text += part) }).outputHelp()
+  return text
+}
+
+function adviceOn(line: string): string | undefined {
+  const reading = readArguments(program, line.split(' '))
+  if (reading.kind === 'unknown') return adviceOnCommand(reading.group, reading.word)
+  if (reading.kind !== 'wrong' || reading.flag === undefined) throw new Error(`no usage error: ${line}`)
+  return adviceOnFlag(reading.command, reading.flag)
+}
+
+test('the overview lists every command once, in small groups, with the everyday ones first', () => {
+  const groups = overview(program)
+    .split('\n\n')
+    .map((part) => [...part.matchAll(/^ {2}([a-z][\w-]*) +\S/gm)].map(([, name]) => name))
+  expect(groups.flat().sort()).toEqual(program.commands.map((command) => command.name()).sort())
+  expect(groups.flat().slice(0, 6)).toEqual(['get', 'set', 'ls', 'rm', 'watch', 'discover'])
+  expect(Math.max(...groups.map((names) => names.length))).toBeLessThanOrEqual(8)
+  expect(
+    program.commands.filter((command) => command.description().length > 64).map((command) => command.name()),
+  ).toEqual([])
+})
+
+test('help uses the words of the trade, and explains every flag', () => {
+  const odd =
+    /\bauthorit|users (are )?on\b|\bwords\b|\b(un)?well\b|patience|processor|is whole|\bplace\b|those who sign/i
+  expect(overview(program)).not.toMatch(odd)
+  for (const command of everyCommand(program)) {
+    expect(helpOf(command).replace(/\s+/g, ' '), command.name()).not.toMatch(odd)
+    expect(command.options.filter(({ hidden, description }) => !hidden && description === '')).toEqual([])
+  }
+})
+
+test.each(['import', 'export'])('%s still takes --patience, the earlier name of --retry-timeout', (name) => {
+  for (const flag of ['--patience', '--retry-timeout']) {
+    expect(readArguments(program, [name, flag, '1'])).toEqual({ kind: 'run', words: [name, `${flag}=1`, '--'] })
+  }
+})
+
+test.each([
+  ['put /a 1', 'use muster set KEY VALUE'],
+  ['del /a', 'use muster rm KEY (with -r for a directory)'],
+  ['endpoint status', 'use muster status'],
+  ['user grant-role ann reader', 'use muster user grant USER --roles ROLE'],
+  ['defrag', 'muster compacts its data by itself, so there is no such command'],
+  ['stauts', 'did you mean muster status?'],
+  ['gte /a', 'did you mean muster get?'],
+  ['snap', 'did you mean muster snapshot?'],
+  ['member lsit', 'did you mean muster member list?'],
+  ['constructor', 'muster --help lists the commands'],
+  ['role dance', 'muster role --help lists the commands'],
+  ['set /a 1 --ttl 30s', '--ttl takes a whole number of seconds, without a unit: --ttl 30'],
+  ['lock x --ttl 2m -- true', '--ttl takes a whole number of seconds, without a unit: --ttl 120'],
+  ['mkdir /d --ttl 1d', '--ttl takes a whole number of seconds, without a unit: --ttl 86400'],
+  ['--timeout 3 get /a', '--timeout takes a number with a unit (ms, s, m or h): --timeout 3s'],
+  ['render --kill-timeout 720h', undefined],
+  ['ls -rp /', 'short flags cannot be joined: write -r -p'],
+  ['ls --recusive /', 'did you mean --recursive?'],
+  ['--ttl 30 set /a 1', 'put --ttl after the name of its command'],
+  ['get -r /a', 'get reads one key: use muster ls -r, or muster export'],
+  ['get --prefix /a', 'keys form directories here: use -r with ls, rm or watch'],
+  ['-w json get /a', 'use -o simple, extended or json'],
+  ['get -x /a', undefined],
+])('the hint for "%s"', (line, advice) => {
+  expect(adviceOn(line)).toBe(advice)
+})

@@ -1,0 +1,114 @@
+/** A new user's mistakes, made with the real command: the error stays as etcdctl prints it, and one more line names the cure. */
+import { createServer } from 'node:https'
+import type { AddressInfo } from 'node:net'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { adviceOn } from '../../bin/muster/cli/hints.ts'
+import { TestAuthority } from '../support/certificates.ts'
+import { type Child, NODE } from '../support/child.ts'
+import { startCluster } from '../support/cluster.ts'
+import { MUSTER } from '../support/commands.ts'
+import { clientOf, errorOf, startOdd, startRig } from '../support/odd-server.ts'
+import { startChild } from '../support/scratch.ts'
+
+/** Generous timeouts: on a busy machine, hashing a password can take longer than the defaults. */
+function start(endpoints: string, line: string): Child {
+  return startChild(NODE, [
+    MUSTER,
+    '--endpoints',
+    endpoints,
+    '--timeout=30s',
+    '--total-timeout=30s',
+    ...line.split(' '),
+  ])
+}
+
+async function muster(endpoints: string, line: string) {
+  const child = start(endpoints, line)
+  const { code } = await child.exited
+  return { code, stdout: child.stdout, stderr: child.stderr }
+}
+
+/** A TLS port whose CA nobody trusts. */
+async function startTls(): Promise<string> {
+  const server = createServer(new TestAuthority().issue(), (_request, response) => response.end('{}'))
+  await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
+  onTestFinished(() => void server.close())
+  return `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+test('mistakes with commands, flags and keys', async () => {
+  const { url } = await startRig()
+  await clientOf([url], { timeoutMs: 30_000 }).set('/d/a', '1')
+  const cases = [
+    ['put /a 1', 3, "No help topic for 'put'", 'use muster set KEY VALUE'],
+    ['set /a 1 --ttl 30s', 1, 'invalid value "30s" for flag -ttl: parse error', '--ttl 30'],
+    ['rm /d', 4, 'Error:  102: Not a file (/d)', 'add -r'],
+    ['rmdir /d', 4, 'Error:  108: Directory not empty (/d)', 'muster rm -r'],
+    ['get /d', 1, '/d: is a directory', 'muster ls'],
+  ] as const
+  for (const [line, status, error, cure] of cases) {
+    const { code, stderr } = await muster(url, `--no-sync ${line}`)
+    const [first, second, ...rest] = stderr.split('\n')
+    expect([code, first?.replace(/ \[\d+\]$/, ''), rest], line).toEqual([status, error, ['']])
+    expect(second).toMatch(/^muster: hint: /)
+    expect(second).toContain(cure)
+  }
+  expect(await muster(url, '--no-sync set /b two words')).toEqual({
+    code: 0,
+    stdout: 'two\n',
+    stderr: 'muster: hint: extra arguments were ignored: quote a value that contains spaces\n',
+  })
+})
+
+test('auth enable says what guests may still do, its advice works, and a missing login is named', async () => {
+  const url = (await startCluster({ members: 1 })).urls.join()
+  await muster(url, 'user add root:secret')
+  const cure = "-u root role revoke guest --path '/*' --write"
+  expect(await muster(url, 'auth enable')).toEqual({
+    code: 0,
+    stdout: 'Authentication Enabled\n',
+    stderr: `muster: hint: guests (clients that do not log in) may still write /*. To stop that: muster ${cure}\n`,
+  })
+  await muster(url, cure.replace('root', 'root:secret').replaceAll("'", ''))
+  const refusal = 'Error:  110: The request requires user authentication (Insufficient credentials) [0]\n'
+  expect(await muster(url, 'set /a 1')).toMatchObject({
+    code: 4,
+    stderr: `${refusal}muster: hint: authentication is enabled: log in with --username\n`,
+  })
+  expect((await muster(url, '-u root:wrong watch -f /a')).stderr).toContain(
+    `${refusal}muster: hint: check the password`,
+  )
+  await muster(url, '-u root:secret auth disable')
+  expect(await muster(url, 'auth enable')).toEqual({ code: 0, stdout: 'Authentication Enabled\n', stderr: '' })
+})
+
+/** One command for each way in which failures are reported. The last one writes a log, and does not give up. */
+describe.each(['get /a', 'status', 'healthcheck', 'export', 'register web --host 127.0.0.1 --port 1'])(
+  'muster %s',
+  (line) => {
+    test('names --ca-file for an unknown CA, and https:// for a TLS port', async () => {
+      const url = await startTls()
+      const [untrusted, plain] = [start(url, line), start(url.replace('https:', 'http:'), line)]
+      await untrusted.untilOutput(/signed by an unknown CA: give the CA's certificate with --ca-file/)
+      expect(untrusted.stderr).not.toMatch(/Node\.js|tls\.ca/)
+      await plain.untilOutput(new RegExp(`hint: if that port uses TLS, give the endpoint as ${url}`))
+    })
+  },
+)
+
+test("import names the source's flag too", async () => {
+  const { url } = await startRig()
+  const { stderr } = await muster(url, `import --once --from ${await startTls()}`)
+  expect(stderr).toContain('--ca-file (--from-ca-file for the source)')
+})
+
+test('a server that has answered before is not suspected of using TLS', async () => {
+  let isDying = false
+  const { url } = await startOdd((request, response) => (isDying ? request.socket.destroy() : response.end('{}')))
+  const client = clientOf([url], { retry: { attemptsMax: 1 } })
+  const closed = `cannot reach ${url}: other side closed`
+  expect(adviceOn(closed)).toContain('https://')
+  await client.request('GET', '/version')
+  isDying = true
+  expect(adviceOn((await errorOf(client.get('/a'))).message)).toBeUndefined()
+})
