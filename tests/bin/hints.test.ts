@@ -82,19 +82,24 @@ test('auth enable says what guests may still do, its advice works, and a missing
   expect(await muster(url, 'auth enable')).toEqual({ code: 0, stdout: 'Authentication Enabled\n', stderr: '' })
 })
 
-/** One command for each way in which failures are reported. The last one writes a log, and does not give up. */
-describe.each(['get /a', 'status', 'healthcheck', 'export', 'register web --host 127.0.0.1 --port 1'])(
-  'muster %s',
-  (line) => {
-    test('names --ca-file for an unknown CA, and https:// for a TLS port', async () => {
-      const url = await startTls()
-      const [untrusted, plain] = [start(url, line), start(url.replace('https:', 'http:'), line)]
-      await untrusted.untilOutput(/signed by an unknown CA: give the CA's certificate with --ca-file/)
-      expect(untrusted.stderr).not.toMatch(/Node\.js|tls\.ca/)
-      await plain.untilOutput(new RegExp(`hint: if that port uses TLS, give the endpoint as ${url}`))
-    })
-  },
-)
+/** One command for each way in which failures are reported. The last three write a log, and do not give up. */
+describe.each([
+  'get /a',
+  'status',
+  'healthcheck',
+  'export',
+  'register web --host 127.0.0.1 --port 1',
+  'env /a -- true',
+  'ambassador web --listen :0',
+])('muster %s', (line) => {
+  test('names --ca-file for an unknown CA, and https:// for a TLS port', async () => {
+    const url = await startTls()
+    const [untrusted, plain] = [start(url, line), start(url.replace('https:', 'http:'), line)]
+    await untrusted.untilOutput(/signed by an unknown CA: give the CA's certificate with --ca-file/)
+    expect(untrusted.stderr).not.toMatch(/Node\.js|tls\.ca/)
+    await plain.untilOutput(new RegExp(`hint: if that port uses TLS, give the endpoint as ${url}`))
+  })
+})
 
 test("import names the source's flag too", async () => {
   const { url } = await startRig()

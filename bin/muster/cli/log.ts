@@ -1,7 +1,7 @@
 /**
  * The log of commands that keep running.
  *
- * Owns: adding the hint to a failure's `reason`. A line of its own would break a JSON log.
+ * Owns: adding the hint to a failure's `reason` or `error`. A line of its own would break a JSON log.
  */
 import { createLog, type LogOptions, type ProcessLog } from '../../../src/platform/log.ts'
 import { adviceOn } from './hints.ts'
@@ -9,7 +9,7 @@ import { adviceOn } from './hints.ts'
 /** As `createLog`, with hints. */
 export function commandLog(options: LogOptions): ProcessLog {
   const { log, flush } = createLog(options)
-  return { log: log.child({}, { serializers: { reason: withAdvice } }), flush }
+  return { log: log.child({}, { serializers: { reason: withAdvice, error: withAdvice } }), flush }
 }
 
 function withAdvice(reason: unknown): unknown {

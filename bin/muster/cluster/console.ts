@@ -162,7 +162,12 @@ async function tlsOf(flags: ConsoleFlags): Promise<ClientTls> {
 
 function tell(fields: object, message: string): void {
   const details = Object.entries(fields).map(([name, value]) => `${name}=${value}`)
-  say([message, ...details].join(' '))
+  // This proxy does not use the client, so it passes on Node.js's advice for an unknown CA.
+  say(
+    [message, ...details]
+      .join(' ')
+      .replace(/if the root CA is installed locally.*/, "give the CA's certificate with --ca-file"),
+  )
 }
 
 /** Prints where it is, and opens it where there is a browser. */

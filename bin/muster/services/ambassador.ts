@@ -11,6 +11,7 @@ import { StatusServer } from '../../../src/agents/ambassador/status-server.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
+import type { ClientHooks } from '../../../src/client/options.ts'
 import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
 import { sayWhyItEnds } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
@@ -109,6 +110,20 @@ async function run(names: readonly string[], flags: AmbassadorFlags): Promise<nu
   }
 }
 
+/** The ambassador reports only a store that it has lost. One that never answers, as with a wrong endpoint or CA, would go unnoticed. */
+function firstFailure(log: AgentLog): ClientHooks {
+  let isSettled = false
+  return {
+    request: ({ status }) => {
+      isSettled ||= status !== 0
+    },
+    retry: ({ error }) => {
+      if (!isSettled) log.warn({ reason: error.message }, 'no server answers yet: retrying')
+      isSettled = true
+    },
+  }
+}
+
 async function serve(names: readonly string[], flags: AmbassadorFlags, log: AgentLog): Promise<void> {
   const look = lookupOf(flags)
   const { listen, statusAddr } = flags
@@ -123,7 +138,7 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
     connectionsMax: flags.maxConnections,
   })
   const statusAt = statusAddr === undefined ? undefined : parseListen(statusAddr)
-  await using client = new MusterClient(await connectionOf(flags))
+  await using client = new MusterClient({ ...(await connectionOf(flags)), hooks: firstFailure(log) })
   const ambassador = new Ambassador(listeners, { client, look, serving, log })
   const told = Promise.withResolvers<void>()
   let isTold = false
