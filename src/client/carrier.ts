@@ -69,7 +69,7 @@ export interface OpenAnswer {
   /** Which server answered. */
   readonly endpoint: string
   readonly body: AnswerBody
-  /** Its length as registered; infinite when it was not. */
+  /** Its `Content-Length`; infinite without one. */
   readonly bytes: number
 }
 

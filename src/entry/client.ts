@@ -106,7 +106,7 @@ export class MusterClient extends KeysClient {
   }
 
   /**
-   * Registers a service of this process and keeps it registered, through failures of the store, until it is closed.
+   * Registers a service of this process and renews it, through failures of the store, until it is closed.
    * @throws RegisterError on names, addresses and times that make no sense; the signal's reason.
    */
   register(options: RegisterOptions): Promise<Registered> {

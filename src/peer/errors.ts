@@ -9,7 +9,7 @@ import { CodedError } from '../platform/coded-error.ts'
 export type PeerErrorCode =
   /** A message on a stream has the wrong shape. The stream is closed. */
   | 'MUSTER_PEER_BAD_MESSAGE'
-  /** A frame registers more than `frameBytesMax`, or is not what its place allows. The stream is closed. */
+  /** A frame declares more than `frameBytesMax`, or is not what its place allows. The stream is closed. */
   | 'MUSTER_PEER_BAD_FRAME'
   /** A handshake header is missing or malformed (400). */
   | 'MUSTER_PEER_BAD_HANDSHAKE'

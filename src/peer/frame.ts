@@ -33,7 +33,7 @@ export class FrameDecoder {
 
   /**
    * Takes the next chunk and calls `onFrame` with each frame that it completes, in order, until `onFrame` answers
-   * false. Throws a PeerError `MUSTER_PEER_BAD_FRAME` when a frame registers more than the limit; the decoder is of no
+   * false. Throws a PeerError `MUSTER_PEER_BAD_FRAME` when a frame declares more than the limit; the decoder is of no
    * use after either.
    */
   push(chunk: Buffer, onFrame: (content: Buffer) => boolean): void {
@@ -72,7 +72,7 @@ export class FrameDecoder {
         at += length
         if (!onFrame(content)) return
       } else {
-        // Not pooled: the pages of a frame that never comes are never touched, so an registered length costs nothing.
+        // Not pooled: the pages of a frame that never comes are never touched, so a declared length costs nothing.
         this.#frame = Buffer.allocUnsafeSlow(length)
         this.#frameBytes = 0
       }

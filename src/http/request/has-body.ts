@@ -1,4 +1,4 @@
-/** Whether a request registers a body. */
+/** Whether a request declares a body. */
 import type { IncomingMessage } from 'node:http'
 
 /** A request without one has no `end` event to wait for: see `optimizeEmptyRequests` in `../connections/listeners.ts`. */

@@ -30,7 +30,7 @@ export async function loadLibc(): Promise<Libc | undefined> {
   if (process.platform !== 'linux') return undefined
   const emitWarning = process.emitWarning
   try {
-    // The module registers on standard error that it is experimental, which tells an operator nothing.
+    // The module warns on standard error that it is experimental, which tells an operator nothing.
     process.emitWarning = () => {}
     const { dlopen, getRawPointer } = await import('node:ffi')
     const { functions } = dlopen(null, {

@@ -53,7 +53,7 @@ export function untilFirstMessage(socket: Socket, whole: () => void): void {
  * who sends a byte at a time, in records of one byte, must not be dear.
  */
 export function isFirstMessage(bytes: Buffer): boolean {
-  /** Bytes of the message so far, and those that its head registers. */
+  /** Bytes of the message so far, and those that its head declares. */
   let seen = 0
   let announced = 0
   let at = 0
