@@ -5,7 +5,7 @@
  * short-wire).
  */
 import type { Readable } from 'node:stream'
-import type { Endpoints } from './endpoints.ts'
+import { type Endpoints, originOf } from './endpoints.ts'
 import { ClientError } from './errors.ts'
 
 export interface Ask {
@@ -86,8 +86,8 @@ export async function openAnswer(
   target: string,
   request: (origin: string, path: string) => Promise<RawHead>,
 ): Promise<OpenAnswer> {
-  let origin = endpoint
-  let path = target
+  let origin = originOf(endpoint)
+  let path = endpoint.slice(origin.length) + target
   for (let redirects = 0; ; redirects += 1) {
     const { status, headers, body } = await request(origin, path)
     const location = status > 300 && status < 400 ? elsewhere(headers['location'], origin + path) : undefined

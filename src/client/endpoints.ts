@@ -31,7 +31,7 @@ export class Endpoints {
   #current: Endpoint
 
   /**
-   * @param texts URLs, or `host:port`, which means http; a path is not taken.
+   * @param texts URLs, or `host:port`, which means http. A path is where a reverse proxy serves the API.
    * @param order whether the first one is tried first, or any.
    * @throws RangeError when there is none, too many, or one is not a URL of http or https.
    */
@@ -58,9 +58,9 @@ export class Endpoints {
     return this.#all.length
   }
 
-  /** Whether a URL is one of them. */
-  has(url: string): boolean {
-    return this.#all.some((endpoint) => endpoint.url === url)
+  /** Whether one of them is at that origin. */
+  has(origin: string): boolean {
+    return this.#all.some(({ url }) => originOf(url) === origin)
   }
 
   /**
@@ -164,7 +164,13 @@ export function withoutLogin(url: string): string {
   return url.replace(/^([a-z][a-z\d+.-]*:\/\/)?.*@/i, '$1***@')
 }
 
-/** The origin of an endpoint as it is given. @throws RangeError when it is none. */
+/** An endpoint without its path. */
+export function originOf(endpoint: string): string {
+  const pathAt = endpoint.indexOf('/', 'https://'.length)
+  return pathAt < 0 ? endpoint : endpoint.slice(0, pathAt)
+}
+
+/** An endpoint as it is given, without a trailing slash. @throws RangeError when it is none. */
 function parseEndpoint(text: string): string {
   const given = text.trim()
   const shown = withoutLogin(given)
@@ -174,8 +180,12 @@ function parseEndpoint(text: string): string {
   if (url.protocol !== 'http:' && url.protocol !== 'https:') {
     throw new RangeError(`"${shown}" is not an endpoint: expected http or https, found ${url.protocol.slice(0, -1)}`)
   }
-  if (url.pathname !== '/' || url.search !== '' || url.username !== '') {
-    throw new RangeError(`"${shown}" is not an endpoint: expected http://HOST:PORT and nothing else`)
+  // With an @ the path may be the rest of a password, and the host a user's name.
+  if (url.search !== '' || url.username !== '' || given.includes('@')) {
+    throw new RangeError(`"${shown}" is not an endpoint: expected http://HOST:PORT without a login or a query`)
   }
-  return url.origin
+  if (/\/v2(\/keys(\/.*)?)?\/*$/.test(url.pathname)) {
+    throw new RangeError(`"${shown}" is not an endpoint: leave out /v2 and what follows it`)
+  }
+  return url.origin + url.pathname.replace(/\/+$/, '')
 }

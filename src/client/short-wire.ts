@@ -8,7 +8,7 @@ import type { Agent, IncomingMessage } from 'node:http'
 import process from 'node:process'
 import type { Ask } from './carrier.ts'
 import { type AnswerBody, type Carrier, type OpenAnswer, openAnswer, type RawHead } from './carrier.ts'
-import type { Endpoints } from './endpoints.ts'
+import { type Endpoints, originOf } from './endpoints.ts'
 import { type ClientTls, CONNECT_MS_MAX, type Settings } from './options.ts'
 import { refusalOf } from './tls-failures.ts'
 
@@ -36,7 +36,7 @@ export class ShortWire implements Carrier {
 
   send(endpoint: string, ask: Ask, timeoutMs: number, endpoints: Endpoints): Promise<OpenAnswer> {
     return openAnswer(endpoint, ask.target, (origin, path) => {
-      return this.#request(origin, path, ask, timeoutMs, origin === endpoint || endpoints.has(origin))
+      return this.#request(origin, path, ask, timeoutMs, origin === originOf(endpoint) || endpoints.has(origin))
     })
   }
 

@@ -9,7 +9,7 @@ import { Agent, buildConnector, type Dispatcher, errors } from 'undici'
 import { systemCaContext } from '../platform/system-cas.ts'
 import type { Ask } from './carrier.ts'
 import { type Carrier, type OpenAnswer, openAnswer } from './carrier.ts'
-import type { Endpoints } from './endpoints.ts'
+import { type Endpoints, originOf } from './endpoints.ts'
 import { type ClientTls, CONNECT_MS_MAX, type Connect, type Settings } from './options.ts'
 import { refusalOf } from './tls-failures.ts'
 
@@ -42,7 +42,7 @@ export class Wire implements Carrier {
 
   send(endpoint: string, ask: Ask, timeoutMs: number, endpoints: Endpoints): Promise<OpenAnswer> {
     return openAnswer(endpoint, ask.target, async (origin, path) => {
-      const isTrusted = origin === endpoint || endpoints.has(origin)
+      const isTrusted = origin === originOf(endpoint) || endpoints.has(origin)
       const { statusCode: status, headers, body } = await this.#request(origin, path, ask, timeoutMs, isTrusted)
       return { status, headers, body }
     })

@@ -88,6 +88,7 @@ test.each([
   ['h:1, https://g:2,', 'http://h:1,https://g:2'],
   ['HTTP://h:1//', 'http://h:1'],
   ['http://h:1/?x=1#y', 'http://h:1'],
+  ['https://h/store/,h:1/a/b', 'https://h/store,http://h:1/a/b'],
   ['//h:1', 'http://h:1'],
   [':1,https://:2', 'http://127.0.0.1:1,https://127.0.0.1:2'],
   ['"h:1","[::1]:2"', 'http://h:1,http://[::1]:2'],

@@ -192,7 +192,7 @@ test('credentials go with every request', async () => {
   expect(Buffer.from(seen?.replace('Basic ', '') ?? '', 'base64').toString()).toBe('root:p:w')
 })
 
-test.each(['', 'ftp://a', 'http://a/path', 'http://u:p@a', 'http://a:99999'])('"%s" is no endpoint', (text) => {
+test.each(['', 'ftp://a', 'http://a/v2/keys', 'http://u:p@a', 'http://a:99999'])('"%s" is no endpoint', (text) => {
   expect(() => new MusterClient({ endpoints: [text] })).toThrow(RangeError)
 })
 

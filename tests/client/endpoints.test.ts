@@ -138,6 +138,13 @@ describe('what the cluster tells', () => {
     },
   )
 
+  test.each(['h:1/v2', 'http://h:1/v2/keys/', 'http://h/store/v2/keys/a'])(
+    '%s is refused: it has the API in it',
+    (url) => {
+      expect(() => new Endpoints([url], 'given')).toThrow('leave out /v2')
+    },
+  )
+
   test('without any is refused', () => {
     expect(() => new Endpoints([], 'given')).toThrow('no endpoint is given')
   })

@@ -62,7 +62,7 @@ export async function serversOf(flags: EndpointFlags): Promise<Servers> {
  */
 export function endpointsIn(list: string): readonly string[] {
   const all = listOf(list).map(normalized)
-  const isUsable = (url: string): boolean => /^(https?:\/\/)?[^/]+$/i.test(url)
+  const isUsable = (url: string): boolean => /^(https?:\/\/)?[^/@]+(\/[^/@]+)*$/i.test(url)
   if (!all.some(isUsable)) return all
   for (const url of all)
     if (!isUsable(url)) say(`skipping the endpoint ${withoutLogin(url)}: expected http://HOST:PORT`)

@@ -10,7 +10,7 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ListenAddress, parseListen } from '../../../src/agents/ambassador/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import { Endpoints } from '../../../src/client/endpoints.ts'
+import { Endpoints, originOf } from '../../../src/client/endpoints.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import type { ClientTls } from '../../../src/client/options.ts'
 import { packageFolder } from '../../../src/platform/package-version.ts'
@@ -86,7 +86,11 @@ function clustersOf(text: string, before: readonly ConsoleCluster[] = []): reado
 
 function urlsOf(texts: readonly string[]): readonly string[] {
   try {
-    return new Endpoints(texts, 'given').urls
+    const { urls } = new Endpoints(texts, 'given')
+    const withPath = urls.find((url) => originOf(url) !== url)
+    if (withPath !== undefined)
+      throw new RangeError(`cannot serve a console for ${withPath}: name members without a path`)
+    return urls
   } catch (error) {
     if (error instanceof RangeError) throw new InvalidArgumentError(error.message)
     throw error

@@ -78,7 +78,7 @@ async function askedFor(flags: HealthcheckFlags): Promise<Asked> {
 async function areHealthy(flags: HealthcheckFlags): Promise<boolean> {
   try {
     const asked = await askedFor(flags)
-    const urls = asked.urls.map((url) => new URL('/health', url))
+    const urls = asked.urls.map((url) => (flags.url === undefined ? new URL(`${url}/health`) : new URL('/health', url)))
     const tls = urls.some(({ protocol }) => protocol === 'https:') ? tlsOptions(flags, asked) : {}
     const timeoutMs = Math.min(TIMER_MS_MAX, flags.timeout || HEALTH_TIMEOUT_MS)
     const answers = urls.map((url) => isHealthy(url, url.protocol === 'https:' ? tls : {}, timeoutMs))
