@@ -63,7 +63,7 @@ test('over HTTPS a certificate needs its name and its CA, unless verifying is sk
   expect((await look(`https://127.0.0.1:${own.port}/`, { skipVerify: true })).status).toBe('passing')
   expect((await look('/', { ca })).output).toMatch(/does not match/)
   expect((await look('/', { serverName: 'other.example', ca })).output).toMatch(/does not match/)
-  expect((await look('/', { serverName: 'shop.example' })).output).toMatch(/unable to verify/)
+  expect((await look('/', { serverName: 'shop.example' })).output).toMatch(/unknown CA: give that CA with --check-ca/)
 })
 
 test.each<[CheckOptions | string, RegExp]>([

@@ -7,6 +7,7 @@
 import { once } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https, { type RequestOptions } from 'node:https'
+import { isUnknownCa } from '../../../client/tls-failures.ts'
 import { systemCaContext } from '../../../platform/system-cas.ts'
 import type { CheckResult } from './check.ts'
 import type { HttpTarget } from './http-target.ts'
@@ -65,6 +66,8 @@ function skipBody(response: IncomingMessage): Promise<void> {
 
 /** The reason for an error of several addresses stands in its parts. */
 function reasonOf(error: unknown): string {
+  if (isUnknownCa(error))
+    return "its certificate is signed by an unknown CA: give that CA with --check-ca, or as the check's ca"
   if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ')
   return error instanceof Error ? error.message : String(error)
 }
