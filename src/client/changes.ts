@@ -165,7 +165,7 @@ function bodyOf<Body>(answer: Answer): Body {
     throw new ApiError(
       404,
       0,
-      `${answer.endpoint} has no transactions and no history; these need a muster after 1.0.0`,
+      `${answer.endpoint} has no transactions and no history; these need muster 1.1.0 or newer`,
       '',
       0,
     )

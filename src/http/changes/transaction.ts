@@ -53,8 +53,8 @@ function whatToUpgrade(members: readonly HoldingBack[]): string {
   const steps = members.map(({ id, name, isConnected }) => {
     const member = name === '' ? `member ${id}` : `member "${name}"`
     return isConnected
-      ? `upgrade ${member} to a release after 1.0.0, and run it without --allow-downgrade`
-      : `start ${member} with a release after 1.0.0, or remove it`
+      ? `upgrade ${member} to release 1.1.0 or newer, and run it without --allow-downgrade`
+      : `start ${member} with release 1.1.0 or newer, or remove it`
   })
   return `transactions are enabled once every member supports them: ${steps.join('; ')}`
 }

@@ -29,7 +29,7 @@ export async function storeIndexRoutes(app: FastifyInstance, options: StoreIndex
   const { member, cors, guard } = options
   const advance = (response: ServerResponse, pairs: HeaderPairs, command: IndexCommand): void => {
     if (command.kind === 'skipIndex' && member.holdingBack() !== undefined) {
-      sendMessage(response, 409, pairs, [], 'skipTo needs every member to run a release after 1.0.0')
+      sendMessage(response, 409, pairs, [], 'skipTo needs every member to run release 1.1.0 or newer')
       return
     }
     const told = guarded(response, (answer: WriteAnswer) => {
