@@ -8,6 +8,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { hostname, networkInterfaces } from 'node:os'
 import type { FastifyInstance } from 'fastify'
 import { Cors } from '../../http/access/cors.ts'
+import { consoleHostOf } from '../../http/access/csrf.ts'
 import { onlyHosts } from '../../http/access/host-whitelist.ts'
 import { Listeners } from '../../http/connections/listeners.ts'
 import { BodyBudget } from '../../http/keys/body.ts'
@@ -79,7 +80,8 @@ export class ConsoleServer {
    */
   async listen(host: string, port: number, names: readonly string[] = []): Promise<URL> {
     await this.#app.ready()
-    const listener = onlyHosts([...ownNames(host), ...names], (request, response) => this.#serve(request, response))
+    const hosts = [...ownNames(host), ...names]
+    const listener = onlyHosts(hosts, (request, response) => this.#serve(request, response, hosts))
     this.#listeners = new Listeners({ listener, limits: LIMITS, log: this.#log })
     await this.#listeners.listen([new URL(`http://${host.includes(':') ? `[${host}]` : host}:${port}`)])
     return this.#listeners.addresses()[0] as URL
@@ -92,13 +94,13 @@ export class ConsoleServer {
     await this.#app.close()
   }
 
-  #serve(request: IncomingMessage, response: ServerResponse): void {
+  #serve(request: IncomingMessage, response: ServerResponse, hosts: readonly string[]): void {
     const [, name, rest] = /^\/clusters\/([^/?]+)(\/.*)$/s.exec(request.url ?? '') ?? []
     if (name === undefined || rest === undefined) {
       this.#pages(request, response)
       return
     }
-    if (!isOfOurPages(request)) {
+    if (!isOfOurPages(request, hosts)) {
       sendEarly(response, 403, [], TEXT, 'only pages of this console may ask for this\n')
       return
     }
@@ -137,13 +139,16 @@ export class ConsoleServer {
  * Whether a page of this server asks, or a program that is no browser. What members answer may be readable for every site
  * (`--cors`), and this server may reach members that those sites cannot: so reading is refused to them as well.
  */
-function isOfOurPages({ headers }: IncomingMessage): boolean {
+function isOfOurPages({ headers }: IncomingMessage, hosts: readonly string[]): boolean {
   // Somebody goes there, as by a link. What a member answers must not become a page here: it could read the logins of all clusters.
   if (headers.accept?.includes('text/html')) return false
   const site = headers['sec-fetch-site']
   if (site !== undefined && site !== 'same-origin' && site !== 'none') return false
   // Browsers say the former at loopback and over TLS only.
-  return headers.origin === undefined || headers.origin.replace(/^https?:\/\//, '') === headers.host
+  if (headers.origin === undefined || headers.origin.replace(/^https?:\/\//, '') === headers.host) return true
+  // A proxy has replaced Host, so the check against DNS rebinding has not seen the name that the browser used.
+  const name = consoleHostOf(headers)?.replace(/^\[(.*)\]$/, '$1')
+  return name !== undefined && (hosts.includes(name) || hosts.includes('*'))
 }
 
 /** Names that lead here whoever made them: a page cannot have its own name point at this server and be let in by it. */

@@ -4,6 +4,8 @@ import type { CorsOption } from '../../../src/http/access/cors.ts'
 import { startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
 
+const CONSOLE = 'X-Muster-Console: 1'
+
 async function statusOf(headers: readonly string[], method = 'POST', cors?: CorsOption): Promise<number> {
   const http = await startHttp({ ownNames: ['db1.test'], ...(cors === undefined ? {} : { cors }) })
   onTestFinished(() => http.close())
@@ -24,6 +26,13 @@ test.each([
   ['in the clear, another site', ['Origin: http://other.test']],
   ['in the clear, another port', ['Origin: http://db1.test:8080']],
   ['a page without an origin, such as a file', ['Origin: null']],
+  ['another port, behind a proxy that names no port', ['Origin: http://db.test:8080', 'X-Forwarded-Host: db.test']],
+  ['the header of the console, where the browser knows better', [CONSOLE, 'Sec-Fetch-Site: same-site']],
+  [
+    'the header of the console, where the proxy does',
+    [CONSOLE, 'Origin: http://other.test', 'X-Forwarded-Host: db.test'],
+  ],
+  ['the header of the console, without an origin', [CONSOLE, 'Origin: null']],
 ])('are refused: %s', async (_, headers) => {
   expect(await statusOf(headers)).toBe(403)
   expect(await statusOf(headers, 'PUT')).toBe(403)
@@ -35,6 +44,12 @@ test.each([
   ['the console', ['Sec-Fetch-Site: same-origin', 'Origin: http://db1.test:2379']],
   ['the console, in the clear', ['Origin: http://db1.test:2379']],
   ['the console behind a proxy that asks under another name', ['Origin: http://db.test', 'X-Forwarded-Host: db.test']],
+  [
+    'the console behind a proxy that names no port',
+    [CONSOLE, 'Origin: http://db.test:8080', 'X-Forwarded-Host: db.test'],
+  ],
+  ['the console behind two proxies', [CONSOLE, 'Origin: http://db.test:8080', 'X-Forwarded-Host: db.test, inner.test']],
+  ['the console behind a proxy that says nothing', [CONSOLE, 'Origin: http://db.test:8080']],
 ])('are made for %s', async (_, headers) => {
   expect(await statusOf(headers)).toBe(201)
 })
@@ -44,4 +59,17 @@ test('are made for sites that --cors has, and reading was never refused', async 
   expect(await statusOf(headers, 'POST', ['https://other.test'])).toBe(201)
   expect(await statusOf(headers, 'POST', ['https://third.test'])).toBe(403)
   expect(await statusOf(headers, 'GET')).toBe(404)
+})
+
+test('the header of the console does not help a page that points its own name at the member', async () => {
+  const http = await startHttp({})
+  onTestFinished(() => http.close())
+  const lines = [
+    'PUT /v2/keys/a HTTP/1.1',
+    'Host: other.test',
+    'Origin: http://other.test',
+    CONSOLE,
+    'Connection: close',
+  ]
+  expect(parseAnswer(await exchange(http.port, `${lines.join('\r\n')}\r\n\r\n`)).status).toBe(421)
 })
