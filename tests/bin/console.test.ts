@@ -74,6 +74,10 @@ test('it hands requests on as they are, to those that its own pages send, and en
     expect((await pass({ 'sec-fetch-site': 'same-site' }, method)).status).toBe(403)
     expect((await pass({ origin: 'http://elsewhere.example' }, method)).status).toBe(403)
   }
+  // Behind a proxy that replaces Host: only its own pages, and only under one of its names.
+  expect((await pass({ origin: 'http://localhost:1' })).status).toBe(403)
+  expect((await pass({ origin: 'http://localhost:1', 'x-muster-console': '1' })).status).toBe(200)
+  expect((await pass({ origin: 'http://elsewhere.example', 'x-muster-console': '1' })).status).toBe(403)
   expect((await pass({ accept: 'text/html,*/*;q=0.8' }, 'GET')).status).toBe(403)
   expect((await fetch(`${url}/clusters/other/v2/keys/`)).status).toBe(404)
 
