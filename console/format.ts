@@ -1,15 +1,13 @@
-/** Numbers and times as people read them. */
+/** Numbers, times and durations: every page writes them this way. */
 
 const NUMBER = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
-const CLOCK = new Intl.DateTimeFormat('en-GB', { hour: '2-digit', minute: '2-digit', second: '2-digit' })
-const DAY = new Intl.DateTimeFormat('en-GB', { day: 'numeric', month: 'short', hour: '2-digit', minute: '2-digit' })
 const BYTE_UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
-const SPANS = [
-  [86_400_000, 'day'],
-  [3_600_000, 'hour'],
-  [60_000, 'minute'],
-  [1000, 'second'],
+const UNITS = [
+  ['d', 86_400],
+  ['h', 3600],
+  ['min', 60],
+  ['s', 1],
 ] as const
 
 /** What is not known. */
@@ -40,18 +38,24 @@ export function percent(value: Maybe): string {
   return typeof value === 'number' ? `${NUMBER.format(value * 100)} %` : UNKNOWN
 }
 
-/** A time of day, with the day where that is not today. */
-export function moment(ms: Maybe): string {
-  if (typeof ms !== 'number') return UNKNOWN
-  const date = new Date(ms)
-  return date.toDateString() === new Date().toDateString() ? CLOCK.format(date) : DAY.format(date)
+/** `2027-03-09 14:05:00`, in the browser's time zone. @param time Milliseconds since 1970, or ISO 8601. */
+export function moment(time: Maybe | string): string {
+  const date = new Date(time ?? Number.NaN)
+  const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000)
+  return Number.isNaN(local.getTime()) ? UNKNOWN : local.toISOString().slice(0, -'.000Z'.length).replace('T', ' ')
 }
 
-/** `3 minutes`, in the largest unit that fits. */
-export function span(ms: number): string {
-  const [unitMs, unit] = SPANS.find(([size]) => ms >= size) ?? [1000, 'second']
-  const count = Math.max(0, Math.floor(ms / unitMs))
-  return `${count} ${unit}${count === 1 ? '' : 's'}`
+/** The two largest units: `3 d 4 h`, `1 min 5 s`. */
+export function duration(seconds: number): string {
+  const first = UNITS.findIndex(([, length]) => seconds >= length)
+  if (first < 0) return '0 s'
+  let left = seconds
+  const parts = UNITS.slice(first, first + 2).flatMap(([unit, length]) => {
+    const count = Math.floor(left / length)
+    left %= length
+    return count > 0 ? [`${count} ${unit}`] : []
+  })
+  return parts.join(' ')
 }
 
 /** `a`, `a and b`, `a, b and c`. */

@@ -9,6 +9,7 @@ import { Component, type ComponentChildren, type ComponentType } from 'preact'
 import { askJson, setLoginOffer } from './api/http.ts'
 import { endWaiting, LoginDialog, offerLogin, waiting } from './parts/login.tsx'
 import { Notice } from './parts/notice.tsx'
+import { isStale, StaleWarning } from './parts/stale.tsx'
 import { cluster, clusters, hrefOf, isReadOnly, logins, logOut, page, user } from './state.ts'
 
 interface PageEntry {
@@ -52,7 +53,7 @@ export function Shell() {
     <>
       {/* No link: the address after # says which page is open. */}
       <button type="button" class="skip" onClick={() => document.getElementById('main')?.focus()}>
-        To the content
+        Skip to content
       </button>
       <header class="top">
         <a class="brand" href={hrefOf(FIRST.name)}>
@@ -69,7 +70,8 @@ export function Shell() {
         </nav>
         <Who />
       </header>
-      <main id="main" data-page={current?.entry.name} tabIndex={-1}>
+      <StaleWarning />
+      <main id="main" data-page={current?.entry.name} data-stale={isStale.value ? '' : undefined} tabIndex={-1}>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
         {current !== undefined && (
           <Fence key={`${cluster.value.base} ${current.entry.name} ${beginnings.value}`}>
@@ -103,7 +105,7 @@ function Who() {
   }
   return (
     <div class="who">
-      {isReadOnly.value && <span class="tag">read only</span>}
+      {isReadOnly.value && <span class="tag">read-only</span>}
       {user.value !== undefined && (
         <button type="button" class="plain" onClick={logOut} title={`Log out ${user.value}`}>
           <span class="user">{user.value}</span>· log out

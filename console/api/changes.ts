@@ -75,7 +75,11 @@ export function readHistory(cluster: Cluster, key: string, limit: number, signal
 export async function planRevert(cluster: Cluster, index: number): Promise<readonly Planned[]> {
   const json = { index, dryRun: true }
   return (
-    await askJson<{ readonly changes: readonly Planned[] }>(cluster, 'muster/v1/revert', { method: 'POST', json })
+    await askJson<{ readonly changes: readonly Planned[] }>(cluster, 'muster/v1/revert', {
+      method: 'POST',
+      json,
+      isDryRun: true,
+    })
   ).changes
 }
 

@@ -42,6 +42,8 @@ export class ApiError extends Error {
   readonly subject: string
   /** The store's index at that moment. */
   readonly index: number
+  /** Whether it is the failure of a write that the cluster may have applied all the same, or may still apply. */
+  mayBeApplied = false
 
   constructor(status: number, message: string, code = 0, subject = '', index = 0) {
     super(message)
@@ -60,8 +62,10 @@ export interface Ask {
   /** Sent as JSON. */
   readonly json?: unknown
   readonly signal?: AbortSignal | undefined
-  /** Who asks, as `USER:PASSWORD`, where that is not whoever is logged in. */
+  /** Who asks, as `USER:PASSWORD`, where that is not whoever is logged in. Empty: a guest, who is not asked to log in. */
   readonly login?: string
+  /** It changes nothing, whatever its method. */
+  readonly isDryRun?: boolean
 }
 
 /**
@@ -73,17 +77,41 @@ export async function open(cluster: Cluster, path: string, ask: Ask = {}): Promi
   const login = ask.login ?? loginOf(cluster)
   const response = await send(cluster, path, ask, login)
   if (response.ok) return response
-  if (response.status !== UNAUTHORIZED) throw await errorOf(response)
+  if (isProxyLogin(response, ask)) throw new ApiError(0, PROXY_LOGIN)
+  if (response.status !== UNAUTHORIZED) throw await errorOf(response, ask)
   if (login === undefined && (await offerLogin(cluster, path))) {
     ask.signal?.throwIfAborted()
     return open(cluster, path, ask)
   }
-  const { code, subject, index } = await errorOf(response)
-  const message = login === undefined ? 'This needs a login.' : `The cluster refuses this to ${userIn(login)}.`
+  const { code, subject, index } = await errorOf(response, ask)
+  const message = login === undefined ? 'This needs a login.' : `Permission denied for ${userIn(login)}.`
   throw new ApiError(UNAUTHORIZED, message, code, subject, index)
 }
 
 const UNAUTHORIZED = 401
+/** A member gives up on a write within seconds. One that hangs never says so. */
+const WRITE_MS_MAX = 30_000
+const PROXY_LOGIN = 'A proxy in front of the cluster asks for a login. Reload the page to log in there.'
+/** How a member, and `muster console`, refuse a request that seems to come from another site. */
+const CROSS_SITE = /^(a page of another site|only pages of this console)/
+/** Failures of the server after which it is certain that nothing was applied. */
+const NOT_APPLIED = /too many (requests|request bodies|passwords)|zero endpoints/
+
+function isWrite({ method = 'GET', isDryRun }: Ask): boolean {
+  return method !== 'GET' && method !== 'HEAD' && isDryRun !== true
+}
+
+/** The API redirects none of our requests, and refuses a login in JSON and without a challenge. */
+function isProxyLogin({ type, status, headers }: Response, ask: Ask): boolean {
+  if (type === 'opaqueredirect') return true
+  if (status !== UNAUTHORIZED) return false
+  const isJson = headers.get('Content-Type')?.includes('json') === true
+  return headers.has('WWW-Authenticate') || (!isJson && ask.method !== 'HEAD')
+}
+
+function unanswered(ask: Ask): ApiError {
+  return Object.assign(new ApiError(0, 'The server does not answer.'), { mayBeApplied: isWrite(ask) })
+}
 
 /** The name in `USER:PASSWORD`. */
 export function userIn(login: string): string {
@@ -91,9 +119,10 @@ export function userIn(login: string): string {
 }
 
 async function send(cluster: Cluster, path: string, ask: Ask, login: string | undefined): Promise<Response> {
-  const headers = new Headers()
+  // No page of another origin can send this header: by it the member knows its console behind a proxy.
+  const headers = new Headers({ 'X-Muster-Console': '1' })
   // Bytes, since btoa takes no others; the server reads UTF-8.
-  if (login !== undefined) {
+  if (login !== undefined && login !== '') {
     headers.set('Authorization', `Basic ${btoa(String.fromCharCode(...new TextEncoder().encode(login)))}`)
   }
   let body: string | undefined
@@ -108,37 +137,61 @@ async function send(cluster: Cluster, path: string, ask: Ask, login: string | un
     return await fetch(cluster.base + path, {
       method: ask.method ?? 'GET',
       headers,
-      signal: ask.signal ?? null,
+      signal: ask.signal ?? (isWrite(ask) ? AbortSignal.timeout(WRITE_MS_MAX) : null),
       ...(body === undefined ? {} : { body }),
       cache: 'no-store',
-      // The browser would ask for a password in a window of its own, and remember it for other sites' requests.
-      credentials: 'omit',
+      // For a proxy that asks for a login. Members set no cookie and send no challenge, so the browser keeps nothing of theirs.
+      credentials: 'same-origin',
+      redirect: 'manual',
     })
   } catch (error) {
     if (ask.signal?.aborted) throw error
-    throw new ApiError(0, 'The server does not answer.')
+    throw unanswered(ask)
   }
 }
 
-export async function askJson<T>(cluster: Cluster, path: string, ask?: Ask): Promise<T> {
+export async function askJson<T>(cluster: Cluster, path: string, ask: Ask = {}): Promise<T> {
   const response = await open(cluster, path, ask)
-  return (await response.json()) as T
+  try {
+    return (await response.json()) as T
+  } catch (error) {
+    throw ask.signal?.aborted ? error : unanswered(ask)
+  }
 }
 
-async function errorOf(response: Response): Promise<ApiError> {
-  const text = await response.text()
+async function errorOf(response: Response, ask: Ask): Promise<ApiError> {
+  const text = await response.text().catch(() => '')
+  const error = jsonError(response.status, text) ?? textError(response, text)
+  error.mayBeApplied = isWrite(ask) && response.status >= 500 && !NOT_APPLIED.test(text)
+  return error
+}
+
+function jsonError(status: number, text: string): ApiError | undefined {
   try {
     const { errorCode, message, cause, index } = JSON.parse(text) as Record<string, unknown>
     // A proxy between us and the members, which found none: to the user that is the same as no answer.
     if (String(message).startsWith('httpproxy: ')) return new ApiError(0, 'No member of this cluster answers.')
     return new ApiError(
-      response.status,
-      String(message),
+      status,
+      String(message ?? text),
       Number(errorCode ?? 0),
       String(cause ?? ''),
       Number(index ?? 0),
     )
   } catch {
-    return new ApiError(response.status, text.trim() || response.statusText)
+    return undefined
   }
+}
+
+function textError({ status, statusText, headers }: Response, text: string): ApiError {
+  if (CROSS_SITE.test(text)) {
+    const cure = text.startsWith('only')
+      ? `Behind a proxy, start muster console with --host-whitelist ${location.hostname}.`
+      : `A proxy must pass on X-Muster-Console, and its X-Forwarded-Host must be ${location.hostname}.`
+    return new ApiError(0, `The server took this for a cross-site request. ${cure}`)
+  }
+  if (status === 403) return new ApiError(0, PROXY_LOGIN)
+  // Only proxies have error pages, and their markup is no message.
+  const isPage = headers.get('Content-Type')?.includes('html') === true
+  return new ApiError(status, isPage ? `The proxy answered ${status} ${statusText}`.trim() : text.trim() || statusText)
 }

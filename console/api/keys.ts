@@ -176,7 +176,7 @@ async function openPast(
 const WITHOUT_EVENTS = new Set<string>()
 
 /** muster's stream, whose lines hold many events and move on also while nothing happens here; or else that of the v2 API. */
-async function openEvents(
+export async function openEvents(
   cluster: Cluster,
   key: string,
   from: number | undefined,

@@ -1,5 +1,5 @@
 /** What went wrong, in words that say what to do next. */
-import { ApiError } from '../../api/http.ts'
+import { ApiError } from './http.ts'
 
 /** Error codes of the v2 API that pages act upon. */
 export const Code = {
@@ -10,6 +10,7 @@ export const Code = {
   exists: 105,
   notEmpty: 108,
   unauthorized: 110,
+  raftInternal: 300,
 } as const
 
 /** 0 where there is none. */
@@ -24,7 +25,7 @@ export function isRefusal(error: unknown): boolean {
 }
 
 export function messageOf(error: unknown): string {
-  if (isRefusal(error)) return 'Your user may not do that. Log in as one who may, or ask for the right.'
+  if (isRefusal(error)) return 'Permission denied. Log in as a user who has this permission.'
   if (!(error instanceof ApiError)) return error instanceof Error ? error.message : String(error)
   const about = error.subject === '' ? '' : `: ${error.subject}`
   switch (error.code) {
@@ -38,7 +39,26 @@ export function messageOf(error: unknown): string {
       return `${error.subject} exists already. Choose another name, or change that key.`
     case Code.notEmpty:
       return `${error.subject} is not empty.`
+    case Code.raftInternal:
+      return `The cluster did not complete the request: ${error.subject.replace(/^etcdserver: /, '')}.`
     default:
       return `${error.message.replace(/\.$/, '')}${about}.`
   }
+}
+
+export function mayBeApplied(error: unknown): boolean {
+  return error instanceof ApiError && error.mayBeApplied
+}
+
+/**
+ * Why a write failed, and whether it may have been applied all the same.
+ *
+ * @param isPartial Whether earlier steps of the same action were applied.
+ */
+export function failureOf(error: unknown, isPartial = false): string {
+  if (isPartial) return `${messageOf(error)} Part of the change was applied. Check before you retry.`
+  if (mayBeApplied(error))
+    return `${messageOf(error)} The change may have been applied, or may still be. Check before you retry.`
+  // The page's own errors say all that there is to say.
+  return error instanceof ApiError ? `${messageOf(error)} Nothing was changed.` : messageOf(error)
 }

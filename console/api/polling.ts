@@ -1,5 +1,5 @@
 /**
- * Keeping the page current: the cluster has no watch, so it is asked again and again, while somebody looks.
+ * Keeping a page current where there is no watch: the server is asked again and again, while somebody looks.
  *
  * Owns: the pauses between questions. A tab in the background asks nothing.
  */

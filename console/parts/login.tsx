@@ -86,7 +86,7 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
   return (
     <Dialog title={title} onClose={onClose}>
       <form class="login" onSubmit={submit}>
-        {waiting.value !== undefined && <p class="quiet">This page shows what only some users may see.</p>}
+        {waiting.value !== undefined && <p class="quiet">This page needs a login.</p>}
         <label>
           User <input name="user" autocomplete="username" autocapitalize="none" spellcheck={false} required autofocus />
         </label>
@@ -98,7 +98,7 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
           <label>
             A path that this user may read
             <input name="path" placeholder="/services" autocapitalize="none" spellcheck={false} />
-            <span class="quiet">Only for users who may read a part of the keys: there the password is tried.</span>
+            <span class="quiet">For a user with limited access: the password is checked against this path.</span>
           </label>
         )}
         <div class="buttons">
@@ -120,7 +120,7 @@ function close(within: Element): void {
 }
 
 const SENTENCES = {
-  'no users': 'This cluster asks for no login: everybody may do everything.',
+  'no users': 'Authentication is disabled, so no login is needed.',
   wrong: 'The user or the password is wrong.',
   refused: 'The user or the password is wrong.',
   'refused there': 'The user or the password is wrong, or this user may not read that path.',

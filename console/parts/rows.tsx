@@ -1,12 +1,23 @@
 /**
  * A long list of rows of equal height, of which only those in sight are in the page: 100,000 are as smooth as 100.
  */
-import { useSignal } from '@preact/signals'
+import { signal, useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 
 /** Rows beyond both edges, so that a quick turn of the wheel shows no gap. */
 const SPARE = 12
+
+const PHONE = matchMedia('(max-width: 640px)')
+const isPhone = signal(PHONE.matches)
+PHONE.addEventListener('change', () => {
+  isPhone.value = PHONE.matches
+})
+
+/** Pixels of a row with several columns. On a phone it has two lines. */
+export function wideRowHeight(): number {
+  return isPhone.value ? 50 : 34
+}
 
 export interface RowsProps {
   readonly count: number
@@ -58,7 +69,7 @@ export function Rows({ count, height, label, row, shown, role, onKeyDown, active
     <div class="rows" ref={box} onScroll={measure}>
       <ul
         aria-label={label}
-        style={{ height: `${count * height}px`, paddingTop: `${from * height}px` }}
+        style={{ height: `${count * height}px`, paddingTop: `${from * height}px`, '--row-height': `${height}px` }}
         {...(role === undefined ? {} : { role })}
         {...(onKeyDown === undefined ? {} : { tabIndex: 0, onKeyDown, 'aria-activedescendant': activeId })}
       >

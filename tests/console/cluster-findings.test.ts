@@ -35,31 +35,31 @@ test('of a cluster that is well nothing is said', () => {
 
 test('the loss of a member, and that no other may follow', () => {
   expect(said([member('a'), member('b'), member('c', SILENT)])).toEqual([
-    'bad: c has not answered (nobody listens there). Start it again, or remove it if it is lost for good.',
-    'look: If one more member is lost, nothing can be written: 2 of 3 voting members answer, and 2 are needed. Bring c back, or replace what is lost.',
+    'bad: c is unreachable (nobody listens there). Restart it, or remove it if it is gone for good.',
+    'look: One more failure will stop writes: 2 of 3 voting members can be reached, and 2 are needed. Restart or replace c.',
   ])
   expect(said([member('a'), member('b')])).toEqual([
-    'look: If one more member is lost, nothing can be written: 2 of 2 voting members answer, and 2 are needed. Add a member.',
+    'look: One more failure will stop writes: 2 of 2 voting members can be reached, and 2 are needed. Add a member.',
   ])
 })
 
 test('no leader: for want of a majority, during an election, and for one that is cut off', () => {
   const alone = said([member('a'), member('b', SILENT), member('c', SILENT)], { leader: null })
   expect(alone[0]).toBe(
-    'bad: No member leads, and nothing can be written: 1 of 3 voting members answer, and 2 are needed. Start b and c.',
+    'bad: The majority is lost, so writes fail: 1 of 3 voting members can be reached, and 2 are needed. Start b and c.',
   )
   const all = [member('a'), member('b'), member('c')]
   expect(said(all, { leader: null })).toEqual([expect.stringContaining('An election takes a second or two')])
   const elsewhere = [member('a'), member('b', { role: 'leader' }), member('c')]
-  expect(said(elsewhere, { leader: null })).toEqual([expect.stringContaining('a does not hear b, which leads.')])
+  expect(said(elsewhere, { leader: null })).toEqual([expect.stringContaining('a cannot reach the leader, b.')])
 })
 
 test.each<[string, Partial<ClusterMember>]>([
   ['bad: d: its data are damaged', { alarms: [{ code: 'X', text: 'its data are damaged' }] }],
   ['look: The disk of d is nearly full: 10 GB of 100 GB are free.', { diskFreeBytes: 10e9 }],
   ['bad: The disk of d is nearly full: 1 GB of 100 GB are free.', { diskFreeBytes: 1e9 }],
-  ['look: d is some 6,000 entries behind the leader.', { behind: 6123 }],
-  ['look: d is being sent the data.', { isLearner: true, behind: 6000 }],
+  ['look: d is about 6,000 entries behind the leader.', { behind: 6123 }],
+  ['look: d is catching up.', { isLearner: true, behind: 6000 }],
   ['look: d runs an older release', { answers: 'older' }],
   ['look: Members have different versions: a, b and c run 0.1.0 and d runs 0.2.0.', { version: '0.2.0' }],
 ])('%s', (text, changes) => {

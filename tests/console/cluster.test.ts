@@ -31,16 +31,20 @@ test('a leader that dies while one looks is told of, and so is the next one', as
   const leader = await cluster.leader()
   const [follower] = await cluster.followers()
   const page = await openConsole(follower?.url ?? '')
-  await summary(page).getByText(`${leader.name} leads since`).waitFor()
+  await summary(page).getByText(`Leader: ${leader.name}, since`).waitFor()
   await rowOf(page, leader.name).getByText('leader', { exact: true }).waitFor()
-  expect(await page.getByRole('alert').count()).toBe(0)
+  await page.getByText('Healthy. All 3 members are up').waitFor()
+  await expect.poll(() => page.getByRole('alert').count()).toBe(0)
 
   await leader.kill()
-  await page.getByRole('alert').getByText(`${leader.name} has not answered since`).waitFor()
-  await page.getByText('If one more member is lost, nothing can be written: 2 of 3').waitFor()
+  await page.getByRole('alert').getByText(`${leader.name} is unreachable`).waitFor()
+  await page.getByText('One more failure will stop writes: 2 of 3').waitFor()
   const next = await cluster.leader()
-  await summary(page).getByText(`${next.name} leads since`).waitFor()
-  await rowOf(page, leader.name).getByText('no answer').waitFor()
+  await summary(page).getByText(`Leader: ${next.name}, since`).waitFor()
+  await rowOf(page, leader.name).getByText('unreachable').waitFor()
+  // Its last index is old, and the new leader has never learned its lag.
+  expect(new Set(await rowOf(page, leader.name).locator('.number').allTextContents())).toEqual(new Set(['–']))
+  expect(await page.getByText('Healthy.').count()).toBe(0)
 
   await cluster.start()
   await rowOf(page, leader.name).getByText('follower').waitFor()
@@ -62,9 +66,9 @@ test('leadership is handed over by a click, after a question', async () => {
     const now = await cluster.leader()
     return now !== leader && now
   })
-  await dialog.getByText(`${next.name} leads now.`).waitFor()
+  await dialog.getByText(`${next.name} is now the leader.`).waitFor()
   await dialog.getByRole('button', { name: 'Close' }).click()
-  await summary(page).getByText(`${next.name} leads since`).waitFor()
+  await summary(page).getByText(`Leader: ${next.name}, since`).waitFor()
 
   // The member that serves the page dies: the way to the others is there.
   await follower?.kill()
@@ -83,8 +87,8 @@ test('where the console is read-only no change is offered', async () => {
 test('the last hour shows what was done, in charts and as a table', async () => {
   const cluster = await startCluster()
   const page = await openConsole(cluster.urls[0] ?? '')
-  await page.getByText('These figures as a table').click()
-  const writes = page.getByRole('row').filter({ hasText: 'Writes a second' }).getByRole('cell')
+  await page.getByText('Show these metrics as a table').click()
+  const writes = page.getByRole('row').filter({ hasText: 'Writes per second' }).getByRole('cell')
   await eventually('writes through every member', async () => {
     await work(cluster)
     const texts = await writes.allTextContents()
@@ -113,7 +117,7 @@ test('a member is added with the command line that starts it, and removed again'
   await rowOf(page, 'not started').getByRole('button', { name: 'Remove' }).click()
   await dialog.getByText('1 will be needed to write').waitFor()
   await dialog.getByRole('button', { name: 'Remove' }).click()
-  await dialog.getByText('is no member any more').waitFor()
+  await dialog.getByText('was removed').waitFor()
   await rowOf(page, 'not started').waitFor({ state: 'detached' })
 })
 

@@ -57,13 +57,13 @@ test.skipIf(etcdctlVersion() === undefined)('an etcd gets a console with users a
     await ask(etcd, 'PUT', '/v2/keys/seen/as-it-happens', '', { value: `${n}` })
 
   await page.getByRole('navigation').getByRole('link', { name: 'Users' }).click()
-  await page.getByRole('button', { name: 'Turn on' }).click()
+  await page.getByRole('button', { name: 'Enable' }).click()
   const dialog = page.getByRole('dialog')
   await dialog.locator('input[name=password]').fill('r')
   await dialog.locator('input[name=again]').fill('r')
   await dialog.getByLabel('do nothing').check()
-  await dialog.getByRole('button', { name: 'Turn on' }).click()
-  await page.getByText('Users are on').waitFor()
+  await dialog.getByRole('button', { name: 'Enable' }).click()
+  await page.getByText('Authentication is enabled').waitFor()
   expect((await ask(etcd, 'GET', '/v2/keys/')).status).toBe(401)
   await page.getByRole('button', { name: 'root · log out' }).click()
   await dialog.getByLabel('User', { exact: true }).fill('root')
@@ -72,7 +72,7 @@ test.skipIf(etcdctlVersion() === undefined)('an etcd gets a console with users a
   await dialog.getByText('The user or the password is wrong.').waitFor()
   await dialog.getByLabel('Password', { exact: true }).fill('r')
   await dialog.getByRole('button', { name: 'Log in' }).click()
-  await page.getByRole('button', { name: 'Change the user root' }).waitFor()
+  await page.getByRole('button', { name: 'Edit the user root' }).waitFor()
 })
 
 test('a page that fails says so, and the others go on', async () => {

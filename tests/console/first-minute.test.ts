@@ -18,7 +18,7 @@ test('within a minute after npm start one sees the cluster, a key that changes, 
 
   const url = 'http://127.0.0.1:2379'
   const page = await openConsole(url)
-  await page.getByText('default leads').waitFor()
+  await page.getByText('Leader: default').waitFor()
 
   const client = new KeysClient()
   await client.put(url, '/message', { value: 'Hello' })

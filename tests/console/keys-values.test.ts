@@ -47,6 +47,42 @@ test('a value is read first, and changed only after Edit', async () => {
   expect(await storedAt('/values/plain')).toBe('three')
 })
 
+test('Ctrl+S and Cmd+S save but never delete, and / searches unless it is typed into something', async () => {
+  await put('/values/keyboard', 'old')
+  const page = await openKey('/values/keyboard')
+  for (const key of ['Control+s', 'Meta+s']) {
+    await edit(page, key)
+    await page.keyboard.type('/x')
+    await page.keyboard.press(key)
+    await page.getByRole('button', { name: 'Edit' }).waitFor()
+    expect(await storedAt('/values/keyboard')).toBe(`${key}/x`)
+  }
+  await edit(page, 'behind the dialog')
+  await page.getByRole('button', { name: 'Delete…' }).click()
+  await page.getByRole('dialog').waitFor()
+  await page.keyboard.press('Control+s')
+  await page.keyboard.press('Escape')
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+
+  const focused = page.locator('input[type=search]:focus')
+  await page.getByRole('tree').focus()
+  await page.keyboard.type('//values')
+  expect(await focused.inputValue()).toBe('/values')
+  // Cluster has nothing to search, and leads to the keys.
+  for (const [name, searched] of [
+    ['Services', 'Services'],
+    ['Live', 'Live'],
+    ['Cluster', 'Keys'],
+  ] as const) {
+    await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name }).click()
+    await page.getByRole('heading', { level: 1, name }).waitFor()
+    await page.keyboard.press('/')
+    expect(await focused.inputValue()).toBe('')
+    expect(await page.title()).toBe(`${searched} · muster`)
+  }
+  expect(await storedAt('/values/keyboard')).toBe('Meta+s/x')
+})
+
 test('JSON is indented on request only, and its numbers stay as they are', async () => {
   const text = '{"big":12345678901234567890,"list":[1.0,{}],"text":"a,\\"b\\": {"}'
   await put('/values/limits.json', text)
@@ -109,7 +145,7 @@ test('a time to live counts down, and is kept when the value changes', async () 
   const { body } = await client.get(urls[0] ?? '', '/values/lease')
   expect(body?.node).toMatchObject({ value: 'still mine', ttl: expect.any(Number) })
   await page.getByRole('button', { name: 'Edit' }).click()
-  await page.getByLabel('Time to live').selectOption('For ever')
+  await page.getByLabel('Time to live').selectOption('No expiry')
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText('Expires in').waitFor({ state: 'detached' })
 })
@@ -124,13 +160,13 @@ test('of two people who change one key both see both versions, and none is lost'
   await slow.getByText('Somebody changed this key while you were editing').waitFor()
   expect(await slow.getByRole('button', { name: 'Save' }).isDisabled()).toBe(true)
   await slow.getByRole('button', { name: 'Compare both versions' }).click()
-  await slow.getByRole('textbox', { name: 'What is there now' }).getByText('what the other wants').waitFor()
+  await slow.getByRole('textbox', { name: 'Current value' }).getByText('what the other wants').waitFor()
   await slow.getByRole('textbox', { name: 'New value' }).getByText('what I want').waitFor()
   expect(await storedAt('/values/shared')).toBe('what the other wants')
   // Back to what was there at first: a third change, which nobody has decided about either.
   await put('/values/shared', 'first')
   await slow.getByRole('button', { name: 'Compare both versions' }).click()
-  await slow.getByRole('textbox', { name: 'What is there now' }).getByText('first').waitFor()
+  await slow.getByRole('textbox', { name: 'Current value' }).getByText('first').waitFor()
   await slow.getByRole('textbox', { name: 'New value' }).fill('what both want')
   await slow.getByRole('button', { name: 'Save' }).click()
   await fast.getByRole('textbox', { name: 'Value' }).getByText('what both want').waitFor()
@@ -150,7 +186,7 @@ test('a change that the page has not heard of yet is not written over either', a
   )
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByText('Nothing was written: somebody else changed this key first.').waitFor()
-  await page.getByRole('textbox', { name: 'What is there now' }).getByText('theirs').waitFor()
+  await page.getByRole('textbox', { name: 'Current value' }).getByText('theirs').waitFor()
   expect(await storedAt('/values/deaf')).toBe('theirs')
 })
 
@@ -171,7 +207,7 @@ test('a key that is deleted while somebody changes it can be made anew', async (
   await edit(page, 'kept')
   const { client, urls } = cluster()
   await client.delete(urls[0] ?? '', '/values/gone')
-  await page.getByRole('button', { name: 'Create it anew with this value' }).click()
+  await page.getByRole('button', { name: 'Recreate it with this value' }).click()
   await page.getByRole('button', { name: 'Create', exact: true }).click()
   await page.getByRole('button', { name: 'Edit' }).waitFor()
   expect(await storedAt('/values/gone')).toBe('kept')

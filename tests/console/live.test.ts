@@ -41,7 +41,7 @@ test('each event says what happened, opens with the value before and after, and 
   await page.keyboard.press('Escape')
   await detail.waitFor({ state: 'detached' })
 
-  await page.getByLabel('Part of the key').fill('held')
+  await page.getByLabel('Filter by key').fill('held')
   await page.getByRole('checkbox', { name: 'renewed' }).uncheck()
   await row(page, /renewed|<img|whole/)
     .first()
@@ -58,12 +58,12 @@ test('a pause loses nothing of what others write meanwhile', async () => {
   await page.getByRole('button', { name: 'Pause' }).click()
   await write(cluster, url, '/n', 20, 600)
   const last = write(cluster, url, '/n', 600, 1_200)
-  await page.getByRole('button', { name: 'Go on' }).click()
+  await page.getByRole('button', { name: 'Resume' }).click()
   await last
   await kept(page, 1_200)
-  await page.getByLabel('Part of the key').fill('/n/0777')
+  await page.getByLabel('Filter by key').fill('/n/0777')
   await row(page, /n\/0777/).waitFor()
-  expect(await page.getByText('Events are missing').count()).toBe(0)
+  expect(await page.getByText(/events (are missing|were missed)/).count()).toBe(0)
 })
 
 test('whoever scrolls down reads in peace, and a tab that nobody looks at catches up', async () => {
@@ -72,9 +72,9 @@ test('whoever scrolls down reads in peace, and a tab that nobody looks at catche
   await write(cluster, url, '/n', 0, 100)
   await kept(page, 100)
   await row(page, /\/n\//).first().hover()
-  await turnWheel(page, 600, 'Paused while you read')
+  await turnWheel(page, 600, 'Paused while you scroll')
   await write(cluster, url, '/n', 100, 120)
-  await turnWheel(page, -2_000, '120 events kept')
+  await turnWheel(page, -2_000, '120 events loaded')
 
   const turn = (isHidden: boolean): Promise<unknown> =>
     page.evaluate(`Object.defineProperty(document, 'hidden', { value: ${isHidden}, configurable: true })
@@ -93,14 +93,15 @@ test('a pause that is longer than the history says how much is missing, and one 
   await kept(page, 10)
   await page.getByRole('button', { name: 'Pause' }).click()
   await write(cluster, url, '/n', 10, 150)
-  await page.getByRole('button', { name: 'Go on' }).click()
-  await page.getByText('Events are missing, 40 at most').waitFor()
-  await page.getByLabel('Part of the key').fill('/n/0149')
+  await page.getByRole('button', { name: 'Resume' }).click()
+  await page.getByText('Up to 40 events were missed').waitFor()
+  await page.getByLabel('Filter by key').fill('/n/0149')
   const shown = await page.getByRole('list', { name: 'Events' }).getByRole('listitem').allInnerTexts()
-  expect(shown.at(-1)).toBe('Events are missing here, 40 at most')
-  const history = /begins at index (\d+), of (\d+)/.exec((await page.locator('.facts').textContent()) ?? '')
-  expect(Number(history?.[2]) - Number(history?.[1])).toBe(99)
-  await page.getByRole('button', { name: 'From the oldest' }).click()
+  expect(shown.at(-1)).toBe('Up to 40 events are missing here')
+  const newest =
+    (await cluster.client.get(url, '/n')).body?.node?.nodes?.map(({ modifiedIndex }) => modifiedIndex ?? 0) ?? []
+  await page.getByText(`history begins at index ${Math.max(...newest) - 99}`).waitFor()
+  await page.getByRole('button', { name: 'Start from oldest' }).click()
   await kept(page, 100)
 })
 
@@ -111,14 +112,14 @@ test('a burst fills the list and no more, and past events stay until one goes on
   await write(cluster, url, '/n', 0, 12_000)
   const page = await openConsole(url, '#/live')
   await kept(page, 2_000)
-  await page.getByRole('button', { name: 'From the oldest' }).click()
+  await page.getByRole('button', { name: 'Start from oldest' }).click()
   await page.getByText('The list is full').waitFor()
   await kept(page, 10_000)
   expect(await page.getByRole('list', { name: 'Events' }).getByRole('listitem').count()).toBeLessThan(100)
-  await page.getByRole('button', { name: 'Go on' }).click()
+  await page.getByRole('button', { name: 'Resume' }).click()
   await client.put(url, '/last', { value: 'x' })
   await row(page, /\/last/).waitFor()
-  await page.getByText('older ones made way').waitFor()
+  await page.getByText('older events dropped').waitFor()
 })
 
 test('a member that is started again while one looks: the page says so and misses nothing', async () => {
@@ -129,12 +130,12 @@ test('a member that is started again while one looks: the page says so and misse
   await write(cluster, url, '/before', 0, 1)
   await row(page, /\/before/).waitFor()
   await shown.kill()
-  await page.getByText('The server does not answer').waitFor()
+  await page.getByText('This page may be out of date').waitFor()
   await cluster.leader()
   await write(cluster, other.url, '/meanwhile', 0, 50)
   await shown.start()
   await kept(page, 51)
-  await page.getByText('The server does not answer').waitFor({ state: 'detached' })
+  await page.getByText('This page may be out of date').waitFor({ state: 'detached' })
   await write(cluster, url, '/after', 0, 1)
   await row(page, /\/after/).waitFor()
   await kept(page, 52)
@@ -169,7 +170,7 @@ function row(page: Page, text: RegExp) {
 
 /** Waits until the page has so many events, neither more nor fewer. */
 async function kept(page: Page, count: number): Promise<void> {
-  await page.getByText(`${count.toLocaleString('en-US')} events kept`, { exact: false }).waitFor()
+  await page.getByText(`${count.toLocaleString('en-US')} events loaded`, { exact: false }).waitFor()
 }
 
 /** Writes keys named by four digits or more, many at once. */

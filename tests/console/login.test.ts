@@ -28,7 +28,7 @@ test('a page that needs a login offers it, goes on after it, and forgets all at 
   await logIn(page, 'no-such-user', ROOT_PASSWORD)
   await dialog.getByText('The user or the password is wrong.').waitFor()
   await logIn(page, 'root', ROOT_PASSWORD)
-  await page.getByRole('button', { name: 'Change the user al' }).waitFor()
+  await page.getByRole('button', { name: 'Edit the user al' }).waitFor()
   expect(await dialog.count()).toBe(0)
 
   const addresses = await page.evaluate(() => performance.getEntriesByType('resource').map(({ name }) => name))
@@ -76,7 +76,7 @@ test('a watch that needs a login waits for it, and then misses nothing', async (
 test('a cluster that asks nobody who they are offers no login', async () => {
   const { urls } = await startCluster({ members: 1 })
   const page = await openConsole(urls[0] ?? '', '#/users')
-  await page.getByText('Users are off').waitFor()
+  await page.getByText('Authentication is disabled').waitFor()
   expect(await page.getByRole('button', { name: 'Log in' }).count()).toBe(0)
 })
 

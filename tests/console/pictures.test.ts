@@ -1,74 +1,147 @@
 /**
- * The pictures in `docs/console.md`: pages as somebody sees them whose cluster is at work.
+ * Every page with a cluster at work, on a desktop, a tablet and a phone, and the pictures of `docs/console.md`.
  *
- * `UPDATE_PICTURES=yes npx vitest run --project console tests/console/pictures.test.ts` takes them anew, which needs some minutes for the charts. Otherwise only
- * one look is taken: that the pages still show what stands in the pictures.
+ * `UPDATE_PICTURES=yes npm run test:console -- pictures` takes those anew, which needs five minutes for the charts.
+ * `PICTURES_DIR=FOLDER` writes every page at every width there, to be looked at.
  */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Page } from 'playwright-core'
+import type { Locator, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { openConsole } from '../support/browser.ts'
 import { ROOT } from '../support/child.ts'
-import { startCluster } from '../support/cluster.ts'
+import { type Cluster, startCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
+import { ask } from './users-rig.ts'
 
 const UPDATED = process.env['UPDATE_PICTURES'] === 'yes'
+const FOLDER = process.env['PICTURES_DIR']
 /** Of the charts, 5 s each. */
 const SAMPLES = UPDATED ? 60 : 1
-const SIZE = { width: 1200, height: 760 }
-const JSON_VALUE = '{"requests":{"perSecond":1500,"burst":3000},"timeoutMs":250,"regions":["eu","us"]}'
+const PHONE = { width: 390, height: 760 }
+const TABLET = { width: 820, height: 900 }
+const DESKTOP = { width: 1400, height: 760 }
 
-test('pages show what stands in the pictures of the manual', { timeout: 600_000 }, async () => {
-  const { client, urls } = await startCluster({ members: 3 })
-  const [url = ''] = urls
-  await client.put(url, '/config/checkout/limits.json', { value: JSON_VALUE })
-  await client.put(url, '/config/checkout/greeting', { value: 'Hello' })
-  await client.put(url, '/config/search/index', { value: 'products-7' })
-  for (let n = 1; n <= 4; n++) {
-    await client.put(url, `/services/checkout/host${n}:web:8080`, { value: `10.0.0.${n}:8080`, ttl: 900 })
-    await client.put(url, `/services/search/host${n}:solr:8983`, { value: `10.0.1.${n}:8983`, ttl: 900 })
+/** Name, address, and a text that has to be in view at every width without scrolling. */
+const PAGES = [
+  ['cluster', 'cluster', 'Healthy.'],
+  ['directory', 'keys/config/checkout', 'postgres://db1'],
+  ['keys', 'keys/config/checkout/limits.json', 'perSecond'],
+  ['services', 'services', '10.0.1.2:8080'],
+  ['live', 'live', 'products-8'],
+  ['users', 'users', 'Authentication is'],
+] as const
+const IN_DOCS = [...PAGES.map(([name]) => `${name}-${DESKTOP.width}`), 'keys-390', 'services-390', 'stale-820']
+const CONFIG = {
+  'checkout/limits.json': JSON.stringify({ requests: { perSecond: 1500, burst: 3000 }, timeoutMs: 250 }, null, 2),
+  'checkout/database': 'postgres://db1.internal:5432/checkout',
+  'checkout/log-level': 'info',
+  'checkout/features/one-click': 'true',
+  'checkout/pool-size': '50',
+  'search/index': 'products-7',
+}
+const INSTANCES = [
+  ['api', 1, 'passing', undefined],
+  ['api', 2, 'passing', undefined],
+  ['checkout', 1, 'passing', undefined],
+  ['checkout', 2, 'critical', 'connection refused'],
+  ['checkout', 3, 'passing', undefined],
+  ['search', 1, 'warning', 'HTTP 429'],
+  ['search', 2, 'draining', 'kernel upgrade'],
+  ['search', 3, 'passing', undefined],
+] as const
+
+test('every page fits every width, and shows what stands in the manual', { timeout: 600_000 }, async () => {
+  const cluster = await startCluster({ members: 3 })
+  const [url = ''] = cluster.urls
+  const page = await openConsole(url, '#/cluster', DESKTOP)
+  await work(cluster)
+  await fill(cluster)
+  await page.getByText('Writes per second').first().waitFor()
+  for (const [name, address, text] of PAGES) {
+    await page.goto(`${url}/muster/console/#/${address}`)
+    await atEveryWidth(page, name, page.getByText(text).first())
+    await page.setViewportSize(DESKTOP)
+    const times = (await page.locator('main').allInnerTexts()).join().match(/\S* ?\b\d\d:\d\d\b\S*/g) ?? []
+    expect(times.length > 0, `times on ${name}`).toBe(['cluster', 'services', 'live'].includes(name))
+    for (const time of times) expect(time).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.?$/)
   }
-  await client.put(url, '/services/mail/host1:postfix:25', { value: '10.0.2.1:25', ttl: 900 })
 
-  let writes = 0
-  await eventually(
-    'figures for the charts',
-    async () => {
-      // Some more, and then fewer again, so that lines are lines.
-      const count = UPDATED ? 20 + Math.round(15 * Math.sin(writes / 9)) : 1
-      for (let n = 0; n < count; n++)
-        await client.put(urls[n % 3] ?? url, '/config/search/index', { value: `products-${n}` })
-      writes += 1
-      const answer = await fetch(`${url}/muster/v1/cluster?since=1`)
-      const { members } = (await answer.json()) as {
-        readonly members: { figures?: { values: { writes: unknown[] } } }[]
-      }
-      return members.every(({ figures }) => (figures?.values.writes.length ?? 0) >= SAMPLES)
-    },
-    500_000,
-  )
-
-  const page = await openConsole(url, '#/cluster', SIZE)
-  await page.getByText('3 members vote').waitFor()
-  await page.getByText('Writes a second').first().waitFor()
-  await take(page, 'cluster')
-  await page.goto(`${url}/muster/console/#/keys/config/checkout/limits.json`)
-  await page.getByText('perSecond').first().waitFor()
-  await take(page, 'keys')
   await page.goto(`${url}/muster/console/#/services`)
-  await page.getByText('host1:postfix:25').first().waitFor()
-  await take(page, 'services')
+  await page.locator('.instance').first().waitFor()
+  expect(await page.locator('.service .name').allTextContents()).toEqual(['mail', 'checkout', 'search', 'api'])
+  expect(await page.locator('.instance .id').first().textContent()).toBe('checkout-2')
+  const looks = await page.evaluate<string[][]>(`[...document.querySelectorAll('.instance .tag')].map((tag) =>
+    [getComputedStyle(tag).backgroundColor, getComputedStyle(tag, '::before').content])`)
+  for (const at of [0, 1]) expect(new Set(looks.map((look) => look[at])).size, 'one for each status').toBe(4)
+
+  // What these pages say is tested in failures.test.ts.
+  if (!UPDATED && FOLDER === undefined) return
+  await Promise.all(cluster.members.slice(1).map((member) => member.kill()))
+  await atEveryWidth(page, 'stale', page.getByText('This page may be out of date'))
+  await page.goto(`${url}/muster/console/#/cluster`)
+  await atEveryWidth(page, 'cluster-down', page.getByText('The majority is lost'))
 })
 
-/** Every picture is there, in the size of the page. */
-async function take(page: Page, name: string): Promise<void> {
-  const path = join(ROOT, 'docs', 'images', `${name}.png`)
-  const now = await page.screenshot(UPDATED ? { path } : {})
-  expect(sizeOf(readFileSync(path))).toEqual(sizeOf(now))
+async function atEveryWidth(page: Page, name: string, wanted: Locator): Promise<void> {
+  for (const size of [DESKTOP, TABLET, PHONE]) {
+    const shot = `${name}-${size.width}`
+    await page.setViewportSize(size)
+    await wanted.waitFor()
+    await eventually(`${shot} to show its text, and nothing beyond its right edge`, async () => {
+      const box = await wanted.boundingBox()
+      const beyond = await page.locator('main').evaluate((main) => main.scrollWidth - main.clientWidth)
+      return box !== null && box.y + box.height <= size.height && box.x + box.width <= size.width && beyond === 0
+    })
+    if (FOLDER !== undefined) await page.screenshot({ path: join(FOLDER, `${shot}.png`) })
+    if (!IN_DOCS.includes(shot)) continue
+    const path = join(ROOT, 'docs', 'images', `${size === PHONE ? `${name}-phone` : name}.png`)
+    if (UPDATED) await page.screenshot({ path })
+    // The first chunk of a PNG says its size.
+    const image = readFileSync(path)
+    expect({ width: image.readUInt32BE(16), height: image.readUInt32BE(20) }).toEqual(size)
+  }
 }
 
-/** Of a PNG: its first chunk says it. */
-function sizeOf(image: Buffer): readonly number[] {
-  return [image.readUInt32BE(16), image.readUInt32BE(20)]
+/** Reads and writes until the charts have their samples. */
+async function work({ client, urls }: Cluster): Promise<void> {
+  const [url = ''] = urls
+  await client.put(url, '/_load', { value: '' })
+  const hasSamples = async (): Promise<boolean> => {
+    // Some more, and then fewer again, so that lines are lines.
+    const count = UPDATED ? 20 + Math.round(15 * Math.sin(performance.now() / 12_000)) : 1
+    for (let n = 0; n < count; n++) {
+      await client.put(urls[n % 3] ?? url, '/_load', { value: `${n}` })
+      for (const reader of urls.slice(n % 3)) await client.get(reader, '/_load')
+    }
+    const { members } = (await client.json(url, '/muster/v1/cluster?since=1')) as {
+      readonly members: { figures?: { values: { writes: unknown[] } } }[]
+    }
+    return members.every(({ figures }) => (figures?.values.writes.length ?? 0) >= SAMPLES)
+  }
+  await eventually('metrics for the charts', hasSamples, 500_000)
+}
+
+async function fill({ client, urls }: Cluster): Promise<void> {
+  const [url = ''] = urls
+  for (const [key, value] of Object.entries(CONFIG)) await client.put(url, `/config/${key}`, { value })
+  const since = new Date().toISOString()
+  for (const [name, n, status, reason] of INSTANCES) {
+    const host = `10.0.${['api', 'checkout', 'search'].indexOf(name)}.${n}`
+    const record = { host, port: 8080, status, reason, since, tags: ['v2', n === 1 ? 'eu' : 'us'], ttl: 900 }
+    const address = `/services/${name}/${name}-${n}`
+    await client.put(url, `/services/${name}/_meta/${name}-${n}`, { value: JSON.stringify(record), ttl: 900 })
+    await client.put(url, address, { value: `${host}:8080`, ttl: 900 })
+    if (status === 'critical' || status === 'draining') await client.delete(url, address)
+  }
+  await client.put(url, '/services/mail/mail-1', { value: '10.0.3.1:25' })
+  await client.delete(url, '/services/mail/mail-1')
+  await client.put(url, '/config/search/index', { value: 'products-8' })
+  for (const [user, role, path] of [
+    ['deploy', 'config-writer', '/config/*'],
+    ['agent', 'registrar', '/services/*'],
+  ]) {
+    await ask(url, 'PUT', `/v2/auth/roles/${role}`, '', { role, permissions: { kv: { read: ['/*'], write: [path] } } })
+    await ask(url, 'PUT', `/v2/auth/users/${user}`, '', { user, password: 'secret', roles: [role] })
+  }
 }

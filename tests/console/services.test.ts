@@ -18,7 +18,7 @@ test('the command of an empty list announces a first service, which is drained a
   const [url = ''] = urls
   const folder = await scratchDir()
   const page = await openConsole(url, '#/services')
-  await page.getByRole('heading', { name: 'Nobody is registered below /services' }).waitFor()
+  await page.getByRole('heading', { name: 'No services are registered below /services' }).waitFor()
   const agent = startMuster(folder, urls, await wordsOf(page, /register/))
   await line(page, /passing.*web.*8080/).click()
 
@@ -39,7 +39,7 @@ test('the command of an empty list announces a first service, which is drained a
   await page.getByText('no longer registered').waitFor()
   await page.getByRole('button', { name: 'Close' }).click()
   await line(page, /web.*no instance/).waitFor()
-  await page.getByText('3 came, 3 taken out').waitFor()
+  await page.getByText('3 deregistered, 3 registered').waitFor()
 })
 
 test('a service that dies is seen without a reload, and stands on top', async () => {
@@ -73,7 +73,7 @@ test('a state that changes without its address shows as well, though no watch ab
   await client.put(url, '/services/third/_meta/third-1', { value: record('critical') })
   await line(page, /warning.*second-1/).waitFor()
   await line(page, /critical.*third-1/).waitFor()
-  expect(await names(page)).toEqual(['second', 'third', 'first'])
+  expect(await names(page)).toEqual(['third', 'second', 'first'])
 })
 
 test('markup in names, ids, tags and attributes stays text', async () => {
@@ -115,7 +115,7 @@ test('10,000 instances: few lines in the page, found by a word, and a change sho
   await page.getByRole('searchbox').fill('svc- 10.0.39.15:')
   await line(page, /i09999/).waitFor()
   await page.getByRole('searchbox').fill('10.9.9.9')
-  await page.getByText('No service or instance is like that').waitFor()
+  await page.getByText('No service or instance matches').waitFor()
   await cluster.client.put(url, '/services/svc-39/late', { value: '10.9.9.9:80' })
   await line(page, /late.*10\.9\.9\.9:80/).waitFor()
   await cluster.client.delete(url, '/services/svc-39', { recursive: true })
@@ -130,13 +130,13 @@ test('a member that is started again while one looks: what was known stands, and
   const page = await openConsole(shown.url, '#/services')
   await line(page, /passing.*one/).waitFor()
   await shown.kill()
-  await page.getByText('The server does not answer').waitFor()
+  await page.getByText('This page may be out of date. The server does not answer').waitFor()
   await line(page, /passing.*one/).waitFor()
   await cluster.leader()
   await cluster.client.put(other.url, '/services/web/two', { value: '10.0.0.2:80' })
   await shown.start()
   await line(page, /passing.*two/).waitFor()
-  await page.getByText('The server does not answer').waitFor({ state: 'detached' })
+  await page.getByText('This page may be out of date').waitFor({ state: 'detached' })
 })
 
 test('a user sees what he may read, and is told kindly what he may not', async () => {
@@ -148,7 +148,7 @@ test('a user sees what he may read, and is told kindly what he may not', async (
   await page.reload()
   await line(page, /passing.*one/).waitFor()
   await page.getByRole('link', { name: 'Live' }).click()
-  await page.getByText('You may not read /. Log in as somebody who may').waitFor()
+  await page.getByText('Permission denied for /. Log in as a user who can read it').waitFor()
 })
 
 test('no name can become a command in a line that is copied', async () => {

@@ -14,15 +14,15 @@ test('an administrator turns users on, makes a role and a user, changes both, an
     await dialog.locator('input[name=again]').fill(text)
   }
 
-  await page.getByRole('button', { name: 'Turn on' }).click()
+  await page.getByRole('button', { name: 'Enable' }).click()
   await dialog.locator('input[name=password]').fill('r1')
   await dialog.locator('input[name=again]').fill('r2')
-  await dialog.getByRole('button', { name: 'Turn on' }).click()
+  await dialog.getByRole('button', { name: 'Enable' }).click()
   await dialog.getByText('The two passwords differ.').waitFor()
   await password('r1')
   await dialog.getByLabel('read everything, and change nothing').check()
-  await dialog.getByRole('button', { name: 'Turn on' }).click()
-  await page.getByText('Users are on').waitFor()
+  await dialog.getByRole('button', { name: 'Enable' }).click()
+  await page.getByText('Authentication is enabled').waitFor()
   await page.getByRole('button', { name: 'root · log out' }).waitFor()
   expect((await ask(url, 'GET', '/v2/keys/')).status).toBe(200)
   expect((await ask(url, 'PUT', '/v2/keys/a', '', { value: '1' })).status).toBe(401)
@@ -36,7 +36,7 @@ test('an administrator turns users on, makes a role and a user, changes both, an
   await dialog.getByLabel('Name').fill('<b>registrar<b>')
   await dialog.getByLabel('May read').fill('services/*')
   await dialog.getByRole('button', { name: 'Create' }).click()
-  await dialog.getByText('"services/*" covers nothing').waitFor()
+  await dialog.getByText('"services/*" matches nothing').waitFor()
   await dialog.getByLabel('May read').fill('/services/*\n/flags')
   await dialog.getByRole('button', { name: 'Create' }).click()
   await dialog.waitFor({ state: 'detached' })
@@ -46,27 +46,27 @@ test('an administrator turns users on, makes a role and a user, changes both, an
   await password('a1')
   await dialog.getByLabel('<b>registrar<b>').check()
   await dialog.getByRole('button', { name: 'Create' }).click()
-  await page.getByRole('button', { name: 'Change the user al' }).waitFor()
+  await page.getByRole('button', { name: 'Edit the user al' }).waitFor()
   expect((await ask(url, 'GET', '/v2/keys/flags', 'al:a1')).status).toBe(404)
 
   await page.getByLabel('User', { exact: true }).fill('al')
   await page.getByLabel('Path', { exact: true }).fill('/services/web')
-  const answers = page.getByLabel('What may somebody do?').getByRole('row')
+  const answers = page.getByLabel('Check permissions').getByRole('row')
   const said = async (): Promise<readonly string[]> =>
     (await answers.allInnerTexts()).map((text) => text.replace(/\s+/g, ' '))
   expect(await said()).toEqual([
-    'Read it yes role <b>registrar<b>: /services/*',
-    'List or follow all that is below yes role <b>registrar<b>: /services/*',
-    'Change or delete it no no role of al allows it',
-    'Delete it with all that is below no no role of al allows it',
+    'Read yes role <b>registrar<b>: /services/*',
+    'List or watch recursively yes role <b>registrar<b>: /services/*',
+    'Write or delete no no role of al allows it',
+    'Delete recursively no no role of al allows it',
   ])
   await page.getByLabel('Path', { exact: true }).fill('/services')
-  expect((await said())[0]).toBe('Read it no only what is below: /services/*')
+  expect((await said())[0]).toBe('Read no only keys below it: /services/*')
 
   await page.getByLabel('User', { exact: true }).fill('')
-  expect((await said())[2]).toBe('Change or delete it no the role guest does not allow it')
+  expect((await said())[2]).toBe('Write or delete no the role guest does not allow it')
 
-  await page.getByRole('button', { name: 'Change the role <b>registrar<b>' }).click()
+  await page.getByRole('button', { name: 'Edit the role <b>registrar<b>' }).click()
   await dialog.getByLabel('May read').fill('/flags')
   await dialog.getByLabel('May write').fill('/services/*')
   await dialog.getByRole('button', { name: 'Save' }).click()
@@ -74,7 +74,7 @@ test('an administrator turns users on, makes a role and a user, changes both, an
   expect((await ask(url, 'PUT', '/v2/keys/services/a', 'al:a1', { value: '1' })).status).toBe(201)
   expect((await ask(url, 'GET', '/v2/keys/services/a', 'al:a1')).status).toBe(401)
 
-  await page.getByRole('button', { name: 'Change the user al' }).click()
+  await page.getByRole('button', { name: 'Edit the user al' }).click()
   await dialog.getByLabel('<b>registrar<b>').uncheck()
   await dialog.getByLabel('root', { exact: false }).check()
   await password('a2')
@@ -83,19 +83,19 @@ test('an administrator turns users on, makes a role and a user, changes both, an
   expect((await ask(url, 'GET', '/v2/auth/users', 'al:a1')).status).toBe(401)
   expect(JSON.parse((await ask(url, 'GET', '/v2/auth/users/al', 'al:a2')).text).roles).toHaveLength(1)
 
-  await page.getByRole('button', { name: 'Change the user root' }).click()
+  await page.getByRole('button', { name: 'Edit the user root' }).click()
   await password('r3')
   await dialog.getByRole('button', { name: 'Save' }).click()
   await dialog.waitFor({ state: 'detached' })
   // Still logged in, by the new password.
   await page.getByRole('button', { name: 'Delete the user al' }).click()
   await dialog.getByRole('button', { name: 'Delete' }).click()
-  await page.getByRole('button', { name: 'Change the user al' }).waitFor({ state: 'detached' })
+  await page.getByRole('button', { name: 'Edit the user al' }).waitFor({ state: 'detached' })
   expect((await ask(url, 'GET', '/v2/auth/users/al', 'root:r3')).status).toBe(404)
 
-  await page.getByRole('button', { name: 'Turn off' }).click()
-  await dialog.getByRole('button', { name: 'Turn off' }).click()
-  await page.getByText('Users are off: ').waitFor()
+  await page.getByRole('button', { name: 'Disable' }).click()
+  await dialog.getByRole('button', { name: 'Disable' }).click()
+  await page.getByText('Authentication is disabled. ').waitFor()
   expect((await ask(url, 'PUT', '/v2/keys/a', '', { value: '1' })).status).toBe(201)
 })
 

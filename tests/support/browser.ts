@@ -9,6 +9,9 @@ import { afterAll, expect, onTestFinished } from 'vitest'
 /** `CONSOLE_LAG_MS=150` delays requests, answers and timers. A test that looks too early then fails far more often. */
 const LAG_MS = Number(process.env['CONSOLE_LAG_MS'] ?? 0)
 
+/** Browsers send fewer headers to a name without TLS than to 127.0.0.1. */
+const NAMES = '--host-resolver-rules=MAP store.test 127.0.0.1'
+
 let started: Promise<Browser> | undefined
 
 export interface PageOptions {
@@ -16,16 +19,22 @@ export interface PageOptions {
   readonly width?: number
   readonly height?: number
   readonly dark?: boolean
+  /** For a proxy: what the user types when the browser asks, and the value of a cookie `session`. */
+  readonly login?: { readonly username: string; readonly password: string }
+  readonly session?: string
 }
 
 /** Opens the console of a member at an address such as `#/keys`; one browser for the whole file. */
 export async function openConsole(memberUrl: string, hash = '', options: PageOptions = {}): Promise<Page> {
-  started ??= chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox'] })
+  started ??= chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox', NAMES] })
   const browser = await started
   const context = await browser.newContext({
     viewport: { width: options.width ?? 1280, height: options.height ?? 800 },
     colorScheme: options.dark === true ? 'dark' : 'light',
+    ...(options.login === undefined ? {} : { httpCredentials: options.login }),
   })
+  if (options.session !== undefined)
+    await context.addCookies([{ name: 'session', value: options.session, url: memberUrl }])
   const page = await context.newPage()
   if (LAG_MS > 0) await slowDown(page)
   const complaints: string[] = []

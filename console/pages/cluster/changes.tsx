@@ -14,6 +14,7 @@ import {
   removeMember,
 } from '../../api/cluster.ts'
 import { ApiError } from '../../api/http.ts'
+import { failureOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster } from '../../state.ts'
@@ -47,12 +48,11 @@ async function make(step: Signal<Step>, change: () => Promise<void>): Promise<vo
 }
 
 function reasonOf(error: unknown): string {
-  if (!(error instanceof ApiError)) return String(error)
-  if (error.status === 401) return 'Only root may change the members. Log in as root, and try again.'
-  if (error.status === 500) {
-    return 'The cluster did not make this change: it could have cost the majority, or no member leads. The log of the member that serves this page says why.'
-  }
-  return `The cluster refused: ${error.message}`
+  if (!(error instanceof ApiError)) return failureOf(error)
+  if (error.status === 401) return 'Only root may change the members. Log in as root. Nothing was changed.'
+  // These refusals have status 500, as in etcd, but come before anything is proposed.
+  const isRefused = /\(MUSTER_(MEMBERS_UNSETTLED|LAST_MEMBER)\)$/.test(error.message)
+  return isRefused ? `${error.message}. Nothing was changed.` : failureOf(error)
 }
 
 function HandOver({ report, member, onClose }: ChangeProps & { readonly member: ClusterMember }) {
@@ -68,12 +68,14 @@ function HandOver({ report, member, onClose }: ChangeProps & { readonly member: 
       onClose={onClose}
       making="Another member is taking over…"
       made={
-        leader === undefined || leader.id === member.id ? 'Leadership was handed over.' : `${nameOf(leader)} leads now.`
+        leader === undefined || leader.id === member.id
+          ? 'Leadership was handed over.'
+          : `${nameOf(leader)} is now the leader.`
       }
     >
       <p>
-        The member that is closest behind takes over. Writes wait for a moment, and nothing is lost. The majority stays
-        as it is: {needed} of {voters} voting members.
+        The most up-to-date follower takes over. Writes pause briefly, and nothing is lost. The quorum stays at {needed}{' '}
+        of {voters} voting members.
       </p>
     </Question>
   )
@@ -95,18 +97,18 @@ function Remove({ report, member, onClose }: ChangeProps & { readonly member: Cl
       onAct={() => void make(step, () => removeMember(cluster.value, member.id))}
       onClose={onClose}
       making={`${nameOf(member)} is being removed…`}
-      made={isGone ? `${nameOf(member)} is no member any more.` : `${nameOf(member)} is leaving…`}
+      made={isGone ? `${nameOf(member)} was removed.` : `${nameOf(member)} is leaving…`}
     >
       <p>
         {left === 1 ? 'One member is' : `${left} members are`} left to vote, and {majorityOf(left)} will be needed to
         write. {spare > 0 ? `The cluster can then lose ${spare} more.` : 'If another one is lost then, writes stop.'}
       </p>
       <p>
-        It ends by itself, and cannot come back with its data.{' '}
-        {member.id === report.leader && 'Another member leads before. '}
+        It shuts down, and cannot rejoin with its old data.{' '}
+        {member.id === report.leader && 'It hands over leadership first. '}
         {member.id === report.asked &&
           cluster.value.name === '' &&
-          'This page comes from it: open the console of another member afterwards.'}
+          'It serves this page, so open the console of another member afterwards.'}
       </p>
     </Question>
   )
@@ -169,16 +171,16 @@ function Add({ report, onClose }: ChangeProps) {
     <Dialog title="Add a member" onClose={onClose}>
       <form class="steps" onSubmit={submit}>
         <p>
-          {voters + 1} members will vote, and {majorityOf(voters + 1)} will be needed to write. The new one votes once
-          it has all data.{' '}
-          {voters % 2 === 1 && voters > 1 && 'An even number survives no more losses than one less: add two.'}
+          {voters + 1} members will vote, and {majorityOf(voters + 1)} will be needed to write. The new member votes
+          once it has caught up.{' '}
+          {voters % 2 === 1 && voters > 1 && 'An even number of members tolerates no extra failure, so add two.'}
         </p>
         <label>
           Name
           <input name="name" required autofocus placeholder="d" />
         </label>
         <label>
-          Where the others reach it (peer URL)
+          Peer URL
           <input name="url" type="url" required pattern="https?://.+" placeholder="http://10.0.0.4:2380" />
         </label>
         {typeof step.value === 'object' && <Notice kind="bad">{step.value.refused}</Notice>}
@@ -212,7 +214,7 @@ function Start({ report, member, name, command, onClose }: StartProps) {
       <div class="steps">
         <p>
           Run this on its machine, with an empty data directory
-          {isSecure && ', and with its certificates as the others have them'}:
+          {isSecure && ' and the same TLS flags as the other members'}:
         </p>
         <textarea
           class="command"
@@ -245,5 +247,5 @@ function Start({ report, member, name, command, onClose }: StartProps) {
 
 function progressOf(member: ClusterMember | undefined, name: string): string {
   if (member === undefined || member.answers !== 'now') return `Waiting for ${name} to start…`
-  return member.isLearner ? `${name} runs, and is being sent the data…` : `${name} has all data, and votes.`
+  return member.isLearner ? `${name} is running and catching up…` : `${name} has caught up and is a voting member.`
 }

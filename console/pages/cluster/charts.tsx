@@ -7,9 +7,9 @@ import { type Signal, useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import uPlot from 'uplot'
 import type { ClusterMember, ClusterReport, FigureName } from '../../api/cluster.ts'
+import { bytes, milliseconds, moment, number, percent, whole } from '../../format.ts'
 import { colourClass } from './colours.ts'
 import { nameOf } from './findings.ts'
-import { bytes, milliseconds, moment, number, percent, whole } from './format.ts'
 import type { History } from './history.ts'
 
 interface Chart {
@@ -19,18 +19,18 @@ interface Chart {
 }
 
 const CHARTS: readonly Chart[] = [
-  { name: 'reads', title: 'Reads a second', format: number },
-  { name: 'writes', title: 'Writes a second', format: number },
-  { name: 'requestMs', title: 'Time of a request', format: milliseconds },
-  { name: 'processor', title: 'Processor', format: percent },
-  { name: 'loopMs', title: 'Longest loop delay', format: milliseconds },
+  { name: 'reads', title: 'Reads per second', format: number },
+  { name: 'writes', title: 'Writes per second', format: number },
+  { name: 'requestMs', title: 'Request latency', format: milliseconds },
+  { name: 'processor', title: 'CPU', format: percent },
+  { name: 'loopMs', title: 'Event loop delay (max)', format: milliseconds },
   { name: 'memoryBytes', title: 'Memory', format: bytes },
-  { name: 'syncs', title: 'Disk syncs a second', format: number },
-  { name: 'syncMs', title: 'Time of a disk sync', format: milliseconds },
+  { name: 'syncs', title: 'Disk syncs per second', format: number },
+  { name: 'syncMs', title: 'Disk sync latency', format: milliseconds },
   { name: 'dataBytes', title: 'Data on disk', format: bytes },
-  { name: 'connections', title: 'Connections of clients', format: whole },
+  { name: 'connections', title: 'Client connections', format: whole },
   { name: 'watchers', title: 'Watches', format: whole },
-  { name: 'pending', title: 'Log entries to apply', format: whole },
+  { name: 'pending', title: 'Pending log entries', format: whole },
 ]
 const HEIGHT = 120
 const AXIS_FONT = '11px system-ui, sans-serif'
@@ -54,7 +54,7 @@ export function Charts({ report, history }: ChartsProps) {
   /** The sample under the pointer; null: the latest. */
   const pointed = useSignal<number | null>(null)
   if (history.latestMs === 0) {
-    return <p class="quiet">Charts of the last hour begin here within a few seconds.</p>
+    return <p class="quiet">Charts appear here in a few seconds.</p>
   }
   const times = history.times()
   const members = report.members.filter(({ id }) => history.knows(id))
@@ -186,15 +186,14 @@ function optionsOf(
 }
 
 function hourAndMinute(seconds: number): string {
-  const date = new Date(seconds * 1000)
-  return `${date.getHours()}:${String(date.getMinutes()).padStart(2, '0')}`
+  return moment(seconds * 1000).slice(-8, -3)
 }
 
 /** The same for those who see no charts. */
 function Numbers({ history, members, times }: Shown) {
   return (
     <details class="numbers">
-      <summary>These figures as a table</summary>
+      <summary>Show these metrics as a table</summary>
       <table>
         <thead>
           <tr>

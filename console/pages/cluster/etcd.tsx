@@ -1,11 +1,13 @@
 /** The page for a server that is no muster: what every etcd v2 tells. */
+
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { type EtcdReport, getEtcd } from '../../api/cluster.ts'
+import { whileLookedAt } from '../../api/polling.ts'
+import { milliseconds, moment, UNKNOWN, whole } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { isStale } from '../../parts/stale.tsx'
 import { cluster, logins } from '../../state.ts'
-import { milliseconds, moment, UNKNOWN, whole } from './format.ts'
-import { whileLookedAt } from './watching.ts'
 
 export function EtcdView() {
   const report = useSignal<EtcdReport | undefined>(undefined)
@@ -30,13 +32,16 @@ export function EtcdView() {
       <div class="cluster-head">
         <h1>Cluster</h1>
         {shown !== undefined && (
-          <p class="quiet">This server is etcd {shown.version}. It tells less of itself than muster does.</p>
+          <p class="quiet">This server is etcd {shown.version}. It reports fewer metrics than muster.</p>
         )}
       </div>
       {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
       {shown !== undefined && shown.self.leaderInfo.leader === '' && (
-        <Notice kind="bad">
-          No member leads, and nothing can be written. Look whether a majority of the members runs.
+        <Notice kind="bad">There is no leader, so writes fail. Check that a majority of the members is running.</Notice>
+      )}
+      {shown !== undefined && shown.self.leaderInfo.leader !== '' && problem.value === '' && !isStale.value && (
+        <Notice kind="good">
+          <strong>Healthy.</strong> This server has a leader and reaches a majority.
         </Notice>
       )}
       {shown !== undefined && <Members report={shown} />}
@@ -57,7 +62,7 @@ function Members({ report }: { readonly report: EtcdReport }) {
             <th class="who-is">Member</th>
             <th>Role</th>
             <th class="number">Started</th>
-            {isLeader && <th class="number">Answers the leader in</th>}
+            {isLeader && <th class="number">Latency</th>}
             {isLeader && <th class="number">Failures</th>}
           </tr>
         </thead>
@@ -81,7 +86,7 @@ function Members({ report }: { readonly report: EtcdReport }) {
                   {id === self.id ? moment(Date.parse(self.startTime)) : UNKNOWN}
                 </td>
                 {isLeader && (
-                  <td class="number" data-title="Answers the leader in">
+                  <td class="number" data-title="Latency">
                     {milliseconds(follower && follower.latency.current * 1000)}
                   </td>
                 )}

@@ -4,7 +4,7 @@
  * Owns: which states of members need somebody. Leaves to others: how it looks.
  */
 import type { ClusterMember, ClusterReport } from '../../api/cluster.ts'
-import { bytes, list, moment, whole } from './format.ts'
+import { bytes, list, moment, whole } from '../../format.ts'
 
 export interface Finding {
   readonly kind: 'bad' | 'look'
@@ -46,20 +46,20 @@ function* majority(report: ClusterReport): Generator<Finding> {
   const silent = report.members.filter(({ isLearner, answers }) => !isLearner && answers === 'silent').map(nameOf)
   const elsewhere = report.members.find(({ answers, role }) => answers === 'now' && role === 'leader')
   if (report.leader === null && here < needed) {
-    const text = `No member leads, and nothing can be written: ${here} of ${voters} voting members answer, and ${needed} are needed. Start ${list(silent)}.`
+    const text = `The majority is lost, so writes fail: ${here} of ${voters} voting members can be reached, and ${needed} are needed. Start ${list(silent)}.`
     yield { kind: 'bad', text }
   } else if (report.leader === null && elsewhere !== undefined) {
     const asked = report.members.find(({ id }) => id === report.asked)
-    const text = `${asked === undefined ? 'This member' : nameOf(asked)} does not hear ${nameOf(elsewhere)}, which leads. Look at the network between the two.`
+    const text = `${asked === undefined ? 'This member' : nameOf(asked)} cannot reach the leader, ${nameOf(elsewhere)}. Check the network between them.`
     yield { kind: 'bad', text }
   } else if (report.leader === null) {
     yield {
       kind: 'bad',
-      text: 'No member leads now, and writes wait. An election takes a second or two: if this stays, look at the network between the members.',
+      text: 'There is no leader, so writes wait. An election takes a second or two. If this lasts, check the network between the members.',
     }
   } else if (here <= needed && voters > 1) {
-    const cure = silent.length > 0 ? `Bring ${list(silent)} back, or replace what is lost.` : 'Add a member.'
-    const text = `If one more member is lost, nothing can be written: ${here} of ${voters} voting members answer, and ${needed} are needed. ${cure}`
+    const cure = silent.length > 0 ? `Restart or replace ${list(silent)}.` : 'Add a member.'
+    const text = `One more failure will stop writes: ${here} of ${voters} voting members can be reached, and ${needed} are needed. ${cure}`
     yield { kind: 'look', text }
   }
 }
@@ -69,7 +69,7 @@ function* silence(member: ClusterMember): Generator<Finding> {
   if (answers === 'older') {
     yield {
       kind: 'look',
-      text: `${nameOf(member)} runs an older release, which tells nothing of itself. Upgrade it to see how it is.`,
+      text: `${nameOf(member)} runs an older release that reports no status. Upgrade it.`,
     }
   }
   if (answers !== 'silent') return
@@ -77,9 +77,9 @@ function* silence(member: ClusterMember): Generator<Finding> {
     yield { kind: 'look', text: `The member at ${list(peerURLs)} was added and has not started yet. Start it.` }
     return
   }
-  const since = heardMs === null ? '' : ` since ${moment(heardMs)}`
+  const since = heardMs === null ? '' : ` Its last report is from ${moment(heardMs)}.`
   const reason = problem ? ` (${problem})` : ''
-  const text = `${nameOf(member)} has not answered${since}${reason}. Start it again, or remove it if it is lost for good.`
+  const text = `${nameOf(member)} is unreachable${reason}.${since} Restart it, or remove it if it is gone for good.`
   yield { kind: 'bad', text }
 }
 
@@ -92,7 +92,7 @@ function* disk(member: ClusterMember): Generator<Finding> {
   if (answers !== 'now' || !diskBytes || typeof diskFreeBytes !== 'number') return
   const free = diskFreeBytes / diskBytes
   if (free >= DISK_FREE_LOOK) return
-  const text = `The disk of ${nameOf(member)} is nearly full: ${bytes(diskFreeBytes)} of ${bytes(diskBytes)} are free. Make room: a member that cannot write stops.`
+  const text = `The disk of ${nameOf(member)} is nearly full: ${bytes(diskFreeBytes)} of ${bytes(diskBytes)} are free. Free some space: a member that cannot write stops.`
   yield { kind: free < DISK_FREE_BAD ? 'bad' : 'look', text }
 }
 
@@ -102,10 +102,10 @@ function* lag(member: ClusterMember): Generator<Finding> {
   if (isLearner) {
     yield {
       kind: 'look',
-      text: `${nameOf(member)} is being sent the data. It votes by itself once it has them; nothing is to be done.`,
+      text: `${nameOf(member)} is catching up. It becomes a voting member automatically.`,
     }
   } else if ((behind ?? 0) > BEHIND_MAX) {
-    const text = `${nameOf(member)} is some ${about(behind)} entries behind the leader. If that grows, look at its disk and its network.`
+    const text = `${nameOf(member)} is about ${about(behind)} entries behind the leader. If the lag grows, check its disk and network.`
     yield { kind: 'look', text }
   }
 }
@@ -126,6 +126,6 @@ function* versions({ members }: ClusterReport): Generator<Finding> {
   )
   yield {
     kind: 'look',
-    text: `Members have different versions: ${list(which)}. Upgrade the older ones, one after the other.`,
+    text: `Members have different versions: ${list(which)}. Upgrade the older ones, one at a time.`,
   }
 }

@@ -1,11 +1,10 @@
 /** The members, one a row; on narrow screens one a card. */
 import type { ComponentChildren } from 'preact'
 import type { ClusterMember, ClusterReport } from '../../api/cluster.ts'
-import { cluster } from '../../state.ts'
+import { bytes, duration, milliseconds, number, UNKNOWN, whole } from '../../format.ts'
 import type { Change } from './changes.tsx'
 import { colourClass } from './colours.ts'
 import { nameOf } from './findings.ts'
-import { bytes, milliseconds, number, span, UNKNOWN, whole } from './format.ts'
 
 export interface MemberTableProps {
   readonly report: ClusterReport
@@ -16,12 +15,18 @@ export interface MemberTableProps {
 interface Column {
   readonly title: string
   readonly cell: (member: ClusterMember) => ComponentChildren
+  /** What the title leaves open. */
+  readonly hint?: string
 }
 
 const COLUMNS: readonly Column[] = [
   { title: 'Term', cell: ({ term }) => whole(term) },
-  { title: 'Index', cell: ({ storeIndex }) => whole(storeIndex) },
-  { title: 'Behind', cell: ({ behind }) => whole(behind) },
+  { title: 'Index', hint: 'The store index, as clients see it', cell: ({ storeIndex }) => whole(storeIndex) },
+  {
+    title: 'Lag',
+    hint: 'Raft log entries that the leader has and this member lacks',
+    cell: ({ behind }) => whole(behind),
+  },
   { title: 'Reads/s', cell: ({ now }) => number(now?.reads) },
   { title: 'Writes/s', cell: ({ now }) => number(now?.writes) },
   { title: 'Loop delay', cell: ({ now }) => milliseconds(now?.loopMs) },
@@ -31,8 +36,8 @@ const COLUMNS: readonly Column[] = [
   { title: 'Clients', cell: ({ now }) => whole(now?.connections) },
   { title: 'Version', cell: ({ version }) => version ?? UNKNOWN },
   {
-    title: 'Up for',
-    cell: ({ startMs, answers }) => (answers === 'now' && startMs ? span(Date.now() - startMs) : UNKNOWN),
+    title: 'Uptime',
+    cell: ({ startMs, answers }) => (answers === 'now' && startMs ? duration((Date.now() - startMs) / 1000) : UNKNOWN),
   },
 ]
 
@@ -45,14 +50,14 @@ export function MemberTable({ report, offer }: MemberTableProps) {
           <tr>
             <th class="who-is">Member</th>
             <th>Role</th>
-            {COLUMNS.map(({ title }) => (
-              <th key={title} class="number">
+            {COLUMNS.map(({ title, hint }) => (
+              <th key={title} class="number" title={hint}>
                 {title}
               </th>
             ))}
             {offer !== undefined && (
               <th>
-                <span class="unseen">Changes</span>
+                <span class="unseen">Actions</span>
               </th>
             )}
           </tr>
@@ -68,7 +73,8 @@ export function MemberTable({ report, offer }: MemberTableProps) {
               </td>
               {COLUMNS.map(({ title, cell }) => (
                 <td key={title} class="number" data-title={title}>
-                  {cell(member)}
+                  {/* What a silent member said last is old, and a new leader does not know its lag. */}
+                  {member.answers === 'silent' ? UNKNOWN : cell(member)}
                 </td>
               ))}
               {offer !== undefined && (
@@ -103,9 +109,7 @@ function Name({ member, report }: { readonly member: ClusterMember; readonly rep
     <>
       <span class={`swatch ${colourClass(id)}`} />
       <span class="name">{nameOf(member)}</span>
-      {id === report.asked && report.members.length > 1 && (
-        <span class="tag">{cluster.value.name === '' ? 'this page' : 'asked'}</span>
-      )}
+      {id === report.asked && report.members.length > 1 && <span class="tag">this member</span>}
       <small>{(clientURLs.length > 0 ? clientURLs : peerURLs).join(', ')}</small>
       {name !== '' && (
         <small>
@@ -119,7 +123,7 @@ function Name({ member, report }: { readonly member: ClusterMember; readonly rep
 function Role({ member, report }: { readonly member: ClusterMember; readonly report: ClusterReport }) {
   const { answers, isLearner, role, id, name } = member
   if (answers === 'silent' && name === '') return <span class="tag look">not started</span>
-  if (answers === 'silent') return <span class="tag bad">no answer</span>
+  if (answers === 'silent') return <span class="tag health bad">unreachable</span>
   if (answers === 'older') return <span class="tag">{id === report.leader ? 'leader' : 'older release'}</span>
   if (isLearner) return <span class="tag look">learner</span>
   if (role === 'leader') return <span class="tag good">leader</span>

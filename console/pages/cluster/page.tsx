@@ -3,20 +3,22 @@
  *
  * Owns: asking for all of it, and what follows from having no answer. Leaves to others: each part of the page.
  */
+
 import { useSignal } from '@preact/signals'
 import { Fragment } from 'preact'
 import { useEffect, useMemo } from 'preact/hooks'
 import { type ClusterReport, getCluster } from '../../api/cluster.ts'
+import { whileLookedAt } from '../../api/polling.ts'
+import { moment } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { isStale } from '../../parts/stale.tsx'
 import { cluster, isReadOnly, logins } from '../../state.ts'
 import { type Change, ChangeDialog } from './changes.tsx'
 import { Charts } from './charts.tsx'
 import { EtcdView } from './etcd.tsx'
 import { findings, nameOf, quorum } from './findings.ts'
-import { moment, span } from './format.ts'
 import { History } from './history.ts'
 import { MemberTable } from './members.tsx'
-import { whileLookedAt } from './watching.ts'
 
 type Seen = { readonly report: ClusterReport; readonly atMs: number } | 'etcd' | undefined
 
@@ -68,7 +70,7 @@ export function ClusterPage() {
         )}
       </div>
       {problem.value !== '' && <Lost problem={problem.value} seen={shown} />}
-      {shown === undefined && problem.value === '' && <p class="quiet">Asking the members…</p>}
+      {shown === undefined && problem.value === '' && <p class="quiet">Loading…</p>}
       {shown !== undefined && (
         <>
           {problem.value === '' && <Findings report={shown.report} />}
@@ -94,12 +96,10 @@ function Summary({ report }: { readonly report: ClusterReport }) {
   const leader = report.members.find(({ id }) => id === report.leader)
   const who =
     leader === undefined
-      ? 'No member leads'
-      : `${nameOf(leader)} leads${report.leaderSinceMs === null ? '' : ` since ${moment(report.leaderSinceMs)}, for ${span(report.wallMs - report.leaderSinceMs)}`}`
+      ? 'No leader'
+      : `Leader: ${nameOf(leader)}${report.leaderSinceMs === null ? '' : `, since ${moment(report.leaderSinceMs)}`}`
   const size =
-    voters === 1
-      ? 'One member: add two more to survive the loss of one'
-      : `${voters} members vote, ${needed} are needed to write`
+    voters === 1 ? 'One member: add two more to tolerate a failure' : `${voters} voting members, quorum is ${needed}`
   return (
     <p class="quiet" data-testid="summary">
       {who}. {size}.
@@ -109,7 +109,15 @@ function Summary({ report }: { readonly report: ClusterReport }) {
 
 function Findings({ report }: { readonly report: ClusterReport }) {
   const found = findings(report)
-  if (found.length === 0) return null
+  if (found.length === 0) {
+    if (isStale.value) return null
+    const { length } = report.members
+    return (
+      <Notice kind="good">
+        <strong>Healthy.</strong> {length === 1 ? 'The member is up' : `All ${length} members are up`}, with no alarms.
+      </Notice>
+    )
+  }
   return (
     <div class="findings">
       {found.map(({ kind, text }) => (
@@ -131,10 +139,10 @@ function Lost({ problem, seen }: { readonly problem: string; readonly seen: Seen
   })
   return (
     <Notice kind="bad">
-      {problem} What you see is from {moment(atMs)}.
+      {problem} The data below is from {moment(atMs)}.
       {cluster.value.name === '' && others.length > 0 && (
         <>
-          {' Another member may know more: '}
+          {' Try the console of another member: '}
           {others.map(({ member, url }, at) => (
             <Fragment key={member.id}>
               {at > 0 && ', '}

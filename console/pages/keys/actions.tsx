@@ -1,11 +1,11 @@
 /** The buttons of the open key or directory, and the questions that some of them ask. */
 import { useSignal } from '@preact/signals'
 import type { Node } from '../../api/keys.ts'
+import { messageOf } from '../../api/messages.ts'
 import { isReadOnly } from '../../state.ts'
 import { copyText, curlLine, download } from './copy.ts'
 import { CreateDialog } from './create.tsx'
 import { ImportDialog } from './import-dialog.tsx'
-import { messageOf } from './messages.ts'
 import { MoveDialog } from './move-dialog.tsx'
 import { nameOf, parentOf } from './paths.ts'
 import { RemoveDialog } from './remove.tsx'
@@ -61,13 +61,13 @@ export function Actions({ session, node }: { readonly session: KeysSession; read
           Import…
         </button>
       )}
-      <button type="button" class="plain" onClick={doAndSay(() => copyText(node.key), 'The path is copied.')}>
+      <button type="button" class="plain" onClick={doAndSay(() => copyText(node.key), 'Path copied.')}>
         Copy path
       </button>
       <button
         type="button"
         class="plain"
-        onClick={doAndSay(() => copyText(curlLine(session.cluster, node.key)), 'The line for curl is copied.')}
+        onClick={doAndSay(() => copyText(curlLine(session.cluster, node.key)), 'curl command copied.')}
       >
         Copy as curl
       </button>

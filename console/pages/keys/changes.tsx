@@ -3,14 +3,16 @@
  *
  * Owns: how it is shown. Leaves to others: asking for it (past.ts).
  */
+
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { KeyEvent } from '../../api/keys.ts'
+import { messageOf } from '../../api/messages.ts'
+import { moment } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf, isReadOnly } from '../../state.ts'
 import { Difference } from './differences.tsx'
 import { isRemoval } from './levels.ts'
-import { messageOf } from './messages.ts'
 import { followPast, KEPT_MAX, type Past } from './past.ts'
 import { isBelow, namesOf } from './paths.ts'
 import { RevertDialog } from './revert-dialog.tsx'
@@ -29,8 +31,6 @@ const WORDS: Readonly<Record<string, string>> = {
   expire: 'expired',
 }
 
-const MOMENT = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
-
 export function Changes({ session, path }: { readonly session: KeysSession; readonly path: string }) {
   const past = useSignal<Past | undefined>(undefined)
   const problem = useSignal('')
@@ -46,7 +46,7 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
     return () => end.abort()
   }, [])
   if (problem.value !== '') return <Notice kind="bad">{problem.value}</Notice>
-  if (past.value === undefined) return <p class="quiet">Reading what the server remembers…</p>
+  if (past.value === undefined) return <p class="quiet">Loading the history…</p>
   const { events, isCut, first } = past.value
   const takeBack = (index: number | undefined) => () => {
     takenBack.value = index
@@ -57,10 +57,10 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
   return (
     <section aria-label="Changes" class="changes">
       <p class="quiet">
-        {first !== undefined && `The server remembers changes since index ${first.toLocaleString('en')}.`}
+        {first !== undefined && `The history begins at index ${first.toLocaleString('en')}.`}
         {events.length === 0 &&
-          (first === undefined ? 'The server remembers no change here.' : ' Nothing happened here since then.')}
-        {isCut && ` The newest ${KEPT_MAX.toLocaleString('en')} are here.`}
+          (first === undefined ? 'The history has no changes for this path.' : ' It has no changes for this path.')}
+        {isCut && ` Showing the newest ${KEPT_MAX.toLocaleString('en')}.`}
       </p>
       <ol>
         {events.slice(0, shown.value).map((event, at) => {
@@ -91,7 +91,7 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
             shown.value += PAGE
           }}
         >
-          Show older ones
+          Show older changes
         </button>
       )}
     </section>
@@ -105,11 +105,11 @@ function Byline({ event, onTakeBack }: { readonly event: KeyEvent; readonly onTa
   return (
     <div class="bar byline">
       {author !== undefined && <strong>{author}</strong>}
-      <time dateTime={time}>{MOMENT.format(Date.parse(time))}</time>
+      <time dateTime={time}>{moment(time)}</time>
       {transaction?.note !== undefined && <q>{transaction.note}</q>}
       {onTakeBack !== undefined && author !== undefined && (
         <button type="button" onClick={onTakeBack}>
-          Take back…
+          Revert…
         </button>
       )}
     </div>
@@ -142,12 +142,12 @@ function Change({ session, path, event, isNewest }: ChangeProps) {
         <span class="quiet">index {node.modifiedIndex.toLocaleString('en')}</span>
         {earlier !== undefined && !isReadOnly.value && (
           <button type="button" onClick={() => bringBack(session, node.key, earlier)}>
-            Use this value again
+            Restore this value
           </button>
         )}
       </div>
       {isDirectory ? (
-        <p class="quiet">{isGone ? 'The directory and all that was in it.' : 'A directory.'}</p>
+        <p class="quiet">{isGone ? 'The directory and its contents.' : 'A directory.'}</p>
       ) : (
         <Difference before={prevNode?.value ?? ''} now={isGone ? '' : (node.value ?? '')} />
       )}

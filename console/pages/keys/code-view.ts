@@ -54,7 +54,7 @@ export function showComparison(host: HTMLElement, before: string, options: CodeO
     const view = new EditorView({ parent, root, doc: splitLines(options.text), extensions: [mine, merged] })
     return viewOf(view, language, () => view.destroy())
   }
-  const theirs = extensionsFor({ ...options, isEditable: false, label: 'What is there now' })
+  const theirs = extensionsFor({ ...options, isEditable: false, label: 'Current value' })
   const view = new MergeView({
     parent,
     root,

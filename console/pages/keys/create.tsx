@@ -1,12 +1,14 @@
 /** A new key or directory, never in the place of one that is there. */
+
 import { useSignal } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { putKey } from '../../api/keys.ts'
+import { failureOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
+import { SAVES } from '../../shortcuts.ts'
 import { hrefOf } from '../../state.ts'
 import { LifeFields, ttlOf } from './life.tsx'
-import { messageOf } from './messages.ts'
 import { childOf, faultOf, namesOf, pathOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 
@@ -37,7 +39,7 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
       location.hash = hrefOf('keys', namesOf(key))
       onClose()
     } catch (error) {
-      problem.value = messageOf(error)
+      problem.value = failureOf(error)
     }
   }
   return (
@@ -83,7 +85,7 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
           <button type="button" onClick={onClose}>
             Cancel
           </button>
-          <button type="submit" class="main">
+          <button type="submit" class="main" {...SAVES}>
             Create
           </button>
         </div>

@@ -1,9 +1,12 @@
 /** What is known of the open key or directory, and what can be done with it. */
+
 import type { ComponentChildren } from 'preact'
+import { moment } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf, isReadOnly } from '../../state.ts'
 import { Actions, Questions } from './actions.tsx'
 import { Changes } from './changes.tsx'
+import { Directory } from './directory.tsx'
 import { Countdown, type Seen } from './life.tsx'
 import { namesOf, pathOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
@@ -26,13 +29,18 @@ export function Detail({ session }: { readonly session: KeysSession }) {
         <Notice kind="bad">
           {opened.message}{' '}
           <button type="button" onClick={() => session.show(path)}>
-            Try again
+            Retry
           </button>
         </Notice>
       )}
       {opened.kind === 'missing' && draft === undefined && <Missing key={path} session={session} path={path} />}
       {opened.kind !== 'loading' && opened.kind !== 'refused' && <Views session={session} />}
-      {seen !== undefined && isDirectory && session.view.value === 'value' && <Facts session={session} seen={seen} />}
+      {seen !== undefined && isDirectory && session.view.value === 'value' && (
+        <>
+          <Facts session={session} seen={seen} />
+          <Directory key={`directory ${path}`} session={session} />
+        </>
+      )}
       {session.view.value === 'changes' && <Changes key={`changes ${path}`} session={session} path={path} />}
       {session.view.value === 'value' && draft !== undefined && opened.kind !== 'loading' && (
         <ValueEditor key={`draft ${path}`} session={session} path={path} draft={draft} seen={seen} />
@@ -69,9 +77,9 @@ function Breadcrumbs({ path }: { readonly path: string }) {
 }
 
 function Facts({ session, seen }: { readonly session: KeysSession; readonly seen: Seen }) {
-  const { key, dir, expiration, createdIndex, modifiedIndex } = seen.node
-  const count = dir === true ? session.countOf(key) : undefined
-  // Rendered again when the tree changes, since the count is the tree's.
+  const { dir, expiration, createdIndex, modifiedIndex } = seen.node
+  const count = dir === true ? session.children?.length : undefined
+  // Rendered again when the tree changes, which the count does with it.
   session.rows.value
   return (
     <dl class="facts">
@@ -81,13 +89,13 @@ function Facts({ session, seen }: { readonly session: KeysSession; readonly seen
           <Fact name="Expires in">
             <Countdown seen={seen} onLate={() => session.reload()} />
           </Fact>
-          <Fact name="Expires">
-            <time dateTime={expiration}>{new Date(expiration).toLocaleString()}</time>
+          <Fact name="Expires at">
+            <time dateTime={expiration}>{moment(expiration)}</time>
           </Fact>
         </>
       )}
       {createdIndex !== undefined && <Fact name="Created at index">{createdIndex.toLocaleString('en')}</Fact>}
-      {modifiedIndex !== undefined && <Fact name="Changed at index">{modifiedIndex.toLocaleString('en')}</Fact>}
+      {modifiedIndex !== undefined && <Fact name="Modified at index">{modifiedIndex.toLocaleString('en')}</Fact>}
     </dl>
   )
 }

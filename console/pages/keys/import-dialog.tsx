@@ -1,11 +1,11 @@
 /** Reading keys from a file into the open directory. */
 import { useSignal } from '@preact/signals'
+import { failureOf, messageOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { messageOf } from './messages.ts'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
-import { type Imported, importLines, type Line, NothingWritten, readFile } from './transfer.ts'
+import { type Imported, importLines, type Line, PartlyImported, readFile } from './transfer.ts'
 
 export interface ImportProps {
   readonly session: KeysSession
@@ -37,8 +37,8 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
     try {
       outcome.value = await importLines(session.cluster, lines.value, replaces)
     } catch (error) {
-      const outcome = error instanceof NothingWritten ? 'Nothing was written' : 'Some keys may be written'
-      problem.value = `${messageOf(error)} ${outcome}; you can import the same file again.`
+      const isPartial = error instanceof PartlyImported
+      problem.value = `${failureOf(isPartial ? error.cause : error, isPartial)} It is safe to import the same file again.`
     } finally {
       isBusy.value = false
     }
@@ -48,7 +48,7 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
     <Dialog title={`Import into ${directory}`} onClose={onClose}>
       <form onSubmit={submit}>
         <label>
-          JSON file, as Export writes it
+          JSON file, in the format of Export
           <input
             type="file"
             accept=".json,application/json"
@@ -83,7 +83,9 @@ function Outcome({ written, same, kept, onClose }: Imported & { readonly onClose
       </p>
       {kept.length > 0 && (
         <>
-          <p>{plural(kept.length, 'key has another value and was', 'keys have other values and were')} left alone:</p>
+          <p>
+            {plural(kept.length, 'key has a different value and was', 'keys have different values and were')} skipped:
+          </p>
           <ul class="kept">
             {kept.slice(0, 20).map((key) => (
               <li key={key}>

@@ -1,4 +1,5 @@
 /** Many requests, a few at a time. */
+import { mayBeApplied } from '../../api/messages.ts'
 
 /** A browser has six connections to a server, and watches need some of them. */
 const AT_ONCE = 4
@@ -18,5 +19,5 @@ export async function inParallel<T>(items: readonly T[], work: (item: T) => Prom
     }
   }
   await Promise.all(Array.from({ length: AT_ONCE }, run))
-  if (failures.length > 0) throw failures[0]
+  if (failures.length > 0) throw failures.find(mayBeApplied) ?? failures[0]
 }

@@ -14,6 +14,8 @@ export interface Entry {
   readonly depth: number
   readonly isDirectory: boolean
   readonly hasTtl: boolean
+  /** The beginning of its value. */
+  readonly preview: string
 }
 
 interface Level {
@@ -21,6 +23,9 @@ interface Level {
   /** Of the store when it was listed: older events are in it. */
   readonly index: number
 }
+
+/** Characters of a value that are kept for its row. */
+const PREVIEW_CHARS_MAX = 200
 
 const GONE = new Set(['delete', 'expire', 'compareAndDelete'])
 
@@ -48,9 +53,9 @@ export class Levels {
     return this.#levels.has(path)
   }
 
-  /** How many children an open directory has. */
-  countOf(path: string): number | undefined {
-    return this.#levels.get(path)?.entries.length
+  /** Of an open directory, by name. */
+  childrenOf(path: string): readonly Entry[] | undefined {
+    return this.#levels.get(path)?.entries
   }
 
   /** The place of a row among its siblings, from 0. */
@@ -62,7 +67,7 @@ export class Levels {
   /** Opens a directory with what a listing says. */
   set(path: string, nodes: readonly Node[], index: number): void {
     const depth = namesOf(path).length - this.#topDepth + 1
-    const entries = nodes.map((node) => entryOf(node.key, depth, node.dir === true, node.expiration !== undefined))
+    const entries = nodes.map((node) => entryOf(node, depth))
     entries.sort((a, b) => (a.name < b.name ? -1 : 1))
     this.#levels.set(path, { entries, index })
   }
@@ -73,7 +78,7 @@ export class Levels {
   }
 
   apply(event: KeyEvent): void {
-    const { key, modifiedIndex, dir, expiration } = event.node
+    const { key, modifiedIndex } = event.node
     const names = namesOf(key)
     for (let at = this.#topDepth; at < names.length; at += 1) {
       const directory = pathOf(names.slice(0, at))
@@ -89,8 +94,8 @@ export class Levels {
         if (before !== undefined) level.entries.splice(place, 1)
         this.close(key)
       } else if (isLast || before === undefined) {
-        const isDirectory = !isLast || dir === true
-        const entry = entryOf(childOf(directory, name), at - this.#topDepth + 1, isDirectory, isLast && !!expiration)
+        const node = isLast ? event.node : { key: childOf(directory, name), dir: true }
+        const entry = entryOf(node, at - this.#topDepth + 1)
         level.entries.splice(place, before === undefined ? 0 : 1, entry)
       }
     }
@@ -107,13 +112,16 @@ export class Levels {
         else rows.push(child)
       }
     }
-    add(entryOf(this.top, 0, true, false))
+    add(entryOf({ key: this.top, dir: true }, 0))
     return rows
   }
 }
 
-function entryOf(key: string, depth: number, isDirectory: boolean, hasTtl: boolean): Entry {
-  return { key, name: nameOf(key), depth, isDirectory, hasTtl }
+function entryOf(node: Pick<Node, 'key' | 'dir' | 'expiration' | 'value'>, depth: number): Entry {
+  const { key, dir, expiration, value = '' } = node
+  // A copy, since a slice would keep all of a large value in memory.
+  const preview = value.length > PREVIEW_CHARS_MAX ? structuredClone(`${value.slice(0, PREVIEW_CHARS_MAX)}…`) : value
+  return { key, name: nameOf(key), depth, isDirectory: dir === true, hasTtl: expiration !== undefined, preview }
 }
 
 /** Where a name is, or would be. */

@@ -1,7 +1,9 @@
 /** How long a key lives: what is left, counted down, and the choice when it is written. */
+
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { Node } from '../../api/keys.ts'
+import { duration } from '../../format.ts'
 
 /** A node and the moment at which its TTL was what it says, in milliseconds of `performance.now`. */
 export interface Seen {
@@ -35,30 +37,7 @@ export function Countdown({ seen, onLate }: { readonly seen: Seen; readonly onLa
       clearTimeout(late)
     }
   }, [seen.node, seen.seenMs])
-  return <span class="countdown">{spanText(left.value)}</span>
-}
-
-const UNITS = [
-  ['d', 86_400],
-  ['h', 3600],
-  ['min', 60],
-  ['s', 1],
-] as const
-
-/** The two largest units: `3 d 4 h`, `1 min 5 s`. */
-export function spanText(seconds: number): string {
-  const first = UNITS.findIndex(([, length]) => seconds >= length)
-  if (first < 0) return '0 s'
-  let left = seconds
-  const parts = UNITS.slice(first, first + 2).map(([unit, length]) => {
-    const count = Math.floor(left / length)
-    left %= length
-    return { count, text: `${count} ${unit}` }
-  })
-  return parts
-    .filter(({ count }) => count > 0)
-    .map(({ text }) => text)
-    .join(' ')
+  return <span class="countdown">{duration(left.value)}</span>
 }
 
 /** Fields `life` and `seconds` of a form. */
@@ -76,8 +55,8 @@ export function LifeFields({ seen }: { readonly seen?: Seen | undefined }) {
             life.value = currentTarget.value
           }}
         >
-          {hasTtl && <option value="keep">What is left</option>}
-          <option value="forever">For ever</option>
+          {hasTtl && <option value="keep">Keep the remaining TTL</option>}
+          <option value="forever">No expiry</option>
           <option value="seconds">Seconds…</option>
         </select>
       </label>

@@ -1,10 +1,10 @@
 /** Where to move a key or a directory, and what came of it. */
 import { useSignal } from '@preact/signals'
 import type { Node } from '../../api/keys.ts'
+import { failureOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
-import { messageOf } from './messages.ts'
 import { type Moved, move } from './move.ts'
 import { faultOf, isBelow, namesOf, pathOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
@@ -23,7 +23,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
   const submit = async (event: SubmitEvent): Promise<void> => {
     event.preventDefault()
     const to = pathOf(namesOf(String(new FormData(event.currentTarget as HTMLFormElement).get('to'))))
-    problem.value = to === node.key ? 'That is where it is. Type another path.' : (faultOf(to) ?? '')
+    problem.value = to === node.key ? 'That is the current path. Type another one.' : (faultOf(to) ?? '')
     if (isBelow(node.key, to)) problem.value = 'A directory cannot be moved into itself. Type another path.'
     if (problem.value !== '') return
     done.value = 0
@@ -36,7 +36,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
       else moved.value = outcome
     } catch (error) {
       const isPartial = (done.value ?? 0) > 0
-      problem.value = `${messageOf(error)}${isPartial ? ` A part of it is at ${to} already. Look there before you try again.` : ''}`
+      problem.value = failureOf(error, isPartial)
     } finally {
       done.value = undefined
     }
@@ -44,10 +44,10 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
   const outcome = moved.value
   if (outcome !== undefined) {
     return (
-      <Dialog title="Moved, but not all" onClose={onClose}>
+      <Dialog title="Partly moved" onClose={onClose}>
         <p>
-          {plural(outcome.count, 'node is', 'nodes are')} at the new place. These changed meanwhile, or others are in
-          them, so they are still at the old one too:
+          {plural(outcome.count, 'entry is', 'entries are')} at the new path. These changed during the move or are not
+          empty, so they also remain at the old path:
         </p>
         <ul class="kept">
           {outcome.kept.slice(0, 20).map((path) => (
@@ -75,7 +75,7 @@ export function MoveDialog({ session, node, onClose }: MoveProps) {
           <input name="to" defaultValue={node.key} required autofocus autocomplete="off" spellcheck={false} />
         </label>
         <p class="quiet">
-          On muster it moves in one step. On etcd, or if it is large or busy, it is copied first and then deleted.
+          The move is one transaction. On etcd, or for a large or busy directory, keys are copied and then deleted.
         </p>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
         {done.value !== undefined && <progress value={done.value} aria-label="Moved so far" />}

@@ -6,8 +6,8 @@
 import { type Change, transact } from '../../api/changes.ts'
 import type { Cluster } from '../../api/http.ts'
 import { deleteKey, getKey, type Node, putKey } from '../../api/keys.ts'
+import { Code, codeOf } from '../../api/messages.ts'
 import { inParallel } from './in-parallel.ts'
-import { Code, codeOf } from './messages.ts'
 import { filesOf, readSubtree } from './subtree.ts'
 import { deleteUnchanged } from './write.ts'
 
@@ -74,7 +74,7 @@ async function moveInSteps(
   const nodes = from.dir === true ? (await readSubtree(cluster, from.key)).nodes : []
   if (nodes.length > MOVED_MAX) {
     const most = MOVED_MAX.toLocaleString('en')
-    throw new Error(`More than ${most} keys are too many for a page. Move its directories one by one.`)
+    throw new Error(`The console moves at most ${most} keys at a time. Move the subdirectories one by one.`)
   }
   const newKey = (key: string): string => to + key.slice(from.key.length)
   // The one that was looked at may be old; what is written is what is there.

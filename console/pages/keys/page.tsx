@@ -3,9 +3,12 @@
  *
  * Leaves to others: what is known of the store (session.ts).
  */
+
 import { useSignal } from '@preact/signals'
-import { useEffect, useLayoutEffect, useMemo } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { Notice } from '../../parts/notice.tsx'
+import { useWatch } from '../../parts/stale.tsx'
+import { wantsSearch } from '../../shortcuts.ts'
 import { cluster, hrefOf, isReadOnly, logins, rest, user } from '../../state.ts'
 import { Detail } from './detail.tsx'
 import { namesOf, parentOf, pathOf } from './paths.ts'
@@ -26,6 +29,12 @@ function Keys() {
   useLayoutEffect(() => {
     session.show(path).catch(console.error)
   }, [path])
+  useWatch(session.isConnected)
+  const field = useRef<HTMLInputElement>(null)
+  useLayoutEffect(() => {
+    if (wantsSearch.peek()) field.current?.focus()
+    wantsSearch.value = false
+  }, [])
   const words = useSignal('')
   const opened = session.opened.value
   const directory = opened.kind === 'there' && opened.node.dir !== true ? parentOf(opened.path) : opened.path
@@ -36,11 +45,6 @@ function Keys() {
     <>
       <h1 class="offscreen">Keys</h1>
       {session.problem.value !== '' && <Notice kind="bad">{session.problem.value}</Notice>}
-      {!session.isConnected.value && (
-        <Notice kind="look">
-          The connection is lost. What you see may be old; it goes on as soon as the server answers.
-        </Notice>
-      )}
       <div class="keys">
         <section class="side" aria-label="All keys">
           <search>
@@ -53,6 +57,7 @@ function Keys() {
               }}
             >
               <input
+                ref={field}
                 type="search"
                 aria-label="Search, or open a path"
                 placeholder="Search, or type a /path"
@@ -105,7 +110,7 @@ function Empty() {
   const address = new URL(cluster.value.base, location.origin).href
   return (
     <Notice kind="good">
-      There are no keys yet. {isReadOnly.value ? 'Write the first one' : 'Make the first one with New, or write it'}{' '}
+      There are no keys yet. {isReadOnly.value ? 'Write the first one' : 'Create the first one with New, or write it'}{' '}
       from a shell: <code>curl -X PUT {address}v2/keys/greeting -d value=hello</code>. It appears here at once.
     </Notice>
   )

@@ -2,10 +2,10 @@
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { deleteKey, type Node } from '../../api/keys.ts'
+import { failureOf, messageOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
-import { messageOf } from './messages.ts'
 import { nameOf, namesOf, parentOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { countText, differences, readSubtree, type Subtree } from './subtree.ts'
@@ -40,7 +40,7 @@ function RemoveKey({ session, node, onClose }: RemoveProps) {
       seen.value = now
       problem.value = 'Nothing was deleted: somebody changed this key first. Look at its new value, then decide again.'
     } catch (error) {
-      problem.value = messageOf(error)
+      problem.value = failureOf(error)
     }
   }
   return (
@@ -94,7 +94,7 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
       await deleteKey(session.cluster, node.key, { recursive: 'true', dir: 'true' })
       leave(node.key, onClose)
     } catch (error) {
-      problem.value = messageOf(error)
+      problem.value = failureOf(error)
     }
   }
   return (
@@ -102,13 +102,11 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
       <form onSubmit={submit}>
         <code class="path">{node.key}</code>
         <p>
-          {subtree.value === undefined
-            ? 'Counting what is in it…'
-            : `${countText(subtree.value.nodes)} will be deleted.`}
-          {subtree.value?.hasHidden === false && ' Hidden keys in it, which only root can count, go too.'}
+          {subtree.value === undefined ? 'Counting its keys…' : `${countText(subtree.value.nodes)} will be deleted.`}
+          {subtree.value?.hasHidden === false && ' Its hidden keys are deleted too; only root can count them.'}
         </p>
         <label>
-          To go on, type its name:
+          To confirm, type its name:
           <code class="path">{name}</code>
           <input
             autofocus

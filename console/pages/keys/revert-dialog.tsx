@@ -3,10 +3,10 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { type Planned, planRevert, revert } from '../../api/changes.ts'
 import { ApiError, type Cluster } from '../../api/http.ts'
+import { Code, failureOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { Difference } from './differences.tsx'
-import { Code, messageOf } from './messages.ts'
 import { plural } from './subtree.ts'
 
 const SHOWN_MAX = 20
@@ -24,7 +24,7 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
   const fail = (error: unknown): void => {
     isBusy.value = false
     const isConflict = error instanceof ApiError && error.code === Code.compareFailed
-    problem.value = isConflict ? `Nothing was written: ${error.subject}.` : messageOf(error)
+    problem.value = isConflict ? `Nothing was written: ${error.subject}.` : failureOf(error)
   }
   useEffect(() => {
     planRevert(cluster, index).then((changes) => {
@@ -37,13 +37,13 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
   }
   const changes = plan.value ?? []
   return (
-    <Dialog title="Take this change back" onClose={onClose}>
+    <Dialog title="Revert this change" onClose={onClose}>
       {changes.length > 0 && <p>This makes {plural(changes.length, 'change', 'changes')}, all at once:</p>}
       <ul class="kept">
         {changes.slice(0, SHOWN_MAX).map(({ action, key, value, prevValue, dir }) => (
           <li key={`${action} ${key}`}>
             <code>{key}</code>{' '}
-            {action === 'delete' ? 'is deleted' : prevValue === undefined ? 'comes back' : 'gets its old value'}
+            {action === 'delete' ? 'is deleted' : prevValue === undefined ? 'is recreated' : 'gets its previous value'}
             {dir !== true && <Difference before={prevValue ?? ''} now={value ?? ''} />}
           </li>
         ))}
@@ -55,7 +55,7 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
           Cancel
         </button>
         <button type="button" class="main" onClick={act} disabled={changes.length === 0 || isBusy.value}>
-          Take back
+          Revert
         </button>
       </div>
     </Dialog>

@@ -6,10 +6,10 @@
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import type { Node } from '../../api/keys.ts'
+import { messageOf } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { Rows } from '../../parts/rows.tsx'
 import { hrefOf } from '../../state.ts'
-import { messageOf } from './messages.ts'
 import { namesOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
 import { plural, readSubtree } from './subtree.ts'
@@ -58,8 +58,8 @@ export function Search({ session, directory, words }: SearchProps) {
     <>
       <p class="quiet" role="status">
         {found.length === 0
-          ? `Nothing below ${directory} has that in its path or value.`
-          : `${found.length >= FOUND_MAX ? 'The first ' : ''}${plural(found.length, 'find', 'finds')} below ${directory}`}
+          ? `No path or value below ${directory} matches.`
+          : `${found.length >= FOUND_MAX ? 'The first ' : ''}${plural(found.length, 'match', 'matches')} below ${directory}`}
       </p>
       {found.length > 0 && (
         <Rows

@@ -7,8 +7,8 @@
 import { batch, type Signal, signal } from '@preact/signals'
 import { ApiError, type Cluster } from '../../api/http.ts'
 import { follow, getKey, type KeyEvent, type Node } from '../../api/keys.ts'
+import { Code, codeOf, isRefusal, messageOf } from '../../api/messages.ts'
 import { type Entry, isRemoval, Levels } from './levels.ts'
-import { Code, codeOf, isRefusal, messageOf } from './messages.ts'
 import { isBelow, isHidden, nameOf, namesOf, pathOf } from './paths.ts'
 import { readExport } from './subtree.ts'
 
@@ -64,6 +64,8 @@ export class KeysSession {
   /** Of the last event that said what became of the open key: an answer that is older says less. */
   #toldIndex = 0
   #levels = new Levels('/')
+  /** The open directory alone: it stays listed when it is folded in the tree. */
+  #listed = new Levels('/')
   #started: Promise<void> | undefined
   #meanwhile: KeyEvent[] = []
   #isDrawing = false
@@ -97,7 +99,12 @@ export class KeysSession {
   }
 
   countOf(path: string): number | undefined {
-    return this.#levels.countOf(path)
+    return this.#levels.childrenOf(path)?.length
+  }
+
+  /** Of the open directory. They change when `rows` does. */
+  get children(): readonly Entry[] | undefined {
+    return this.#listed.childrenOf(this.opened.value.path)
   }
 
   placeOf(entry: Entry): number {
@@ -109,6 +116,7 @@ export class KeysSession {
     if (this.opened.value.path !== path) this.view.value = 'value'
     this.opened.value = { kind: 'loading', path }
     this.#toldIndex = 0
+    this.#listed = new Levels(path)
     if (this.#isOutside(path)) this.#started = undefined
     this.#started ??= this.#start(path)
     await this.#started
@@ -155,7 +163,7 @@ export class KeysSession {
     this.showsHidden.value = shows
     this.problem.value = ''
     try {
-      for (const directory of this.#levels.open) await this.#list(directory)
+      for (const directory of new Set([...this.#levels.open, ...this.#listed.open])) await this.#list(directory)
     } catch (error) {
       this.showsHidden.value = false
       this.problem.value = isRefusal(error) ? 'Only root may list hidden keys. Log in as root.' : messageOf(error)
@@ -212,8 +220,7 @@ export class KeysSession {
         this.isConnected.value = isThere
       },
     }).catch(() => {
-      this.problem.value =
-        'Your user may not watch these keys, so changes of others appear only when you reload the page.'
+      this.problem.value = 'This page may be out of date: your user may not watch these keys. Reload it to see changes.'
     })
   }
 
@@ -232,6 +239,7 @@ export class KeysSession {
       if (this.#meanwhile.length > MEANWHILE_MAX) this.#meanwhile.shift()
     }
     this.#levels.apply(event)
+    this.#listed.apply(event)
     this.#draw()
     this.#takeOpened(event)
     for (const listener of this.#listeners) listener(event)
@@ -265,6 +273,11 @@ export class KeysSession {
       if (!this.#isOutside(path)) {
         this.#levels.set(path, [...nodes, ...hidden], index)
         for (const event of this.#meanwhile) this.#levels.apply(event)
+      }
+      if (path === this.opened.value.path) {
+        this.#listed = new Levels(path)
+        this.#listed.set(path, [...nodes, ...hidden], index)
+        for (const event of this.#meanwhile) this.#listed.apply(event)
       }
       return { node: directory, index }
     } finally {

@@ -7,8 +7,8 @@
 import { type Change, transact } from '../../api/changes.ts'
 import type { Cluster } from '../../api/http.ts'
 import { type Node, putKey } from '../../api/keys.ts'
+import { Code, codeOf } from '../../api/messages.ts'
 import { inParallel } from './in-parallel.ts'
-import { Code, codeOf, messageOf } from './messages.ts'
 import { faultOf, isBelow, namesOf, pathOf } from './paths.ts'
 import { findKey, writeValue } from './write.ts'
 
@@ -51,7 +51,7 @@ export function readFile(directory: string, text: string): readonly Line[] {
     if (typeof value === 'string') return { key, value, ttl: undefined }
     const { value: inner, ttl } = isRecord(value) ? value : {}
     if (typeof inner === 'string' && Number.isSafeInteger(ttl)) return { key, value: inner, ttl: Number(ttl) }
-    throw new Error(`The value of “${name}” in the file must be a text in quotation marks.`)
+    throw new Error(`The value of “${name}” in the file must be a string.`)
   })
 }
 
@@ -84,16 +84,11 @@ async function importAtOnce(
   const outcome = { written: changes.length, same: lines.length - changes.length - kept.length, kept }
   // Directories before what is in them.
   changes.sort((a, b) => (a.key < b.key ? -1 : 1))
-  try {
-    return changes.length === 0 || (await transact(cluster, [], changes, 'import')) ? outcome : undefined
-  } catch (error) {
-    if (codeOf(error) === 0 || codeOf(error) >= 300) throw error
-    throw new NothingWritten(messageOf(error))
-  }
+  return changes.length === 0 || (await transact(cluster, [], changes, 'import')) ? outcome : undefined
 }
 
-/** An import failed as a whole. */
-export class NothingWritten extends Error {}
+/** An import key by key failed after some were written. Its cause says why. */
+export class PartlyImported extends Error {}
 
 async function importInSteps(cluster: Cluster, lines: readonly Line[], replaces: boolean): Promise<Imported> {
   let written = 0
@@ -116,6 +111,8 @@ async function importInSteps(cluster: Cluster, lines: readonly Line[], replaces:
       if (await writeValue(cluster, key, now.modifiedIndex, { value, ...life })) written += 1
       else kept.push(key)
     } else kept.push(key)
+  }).catch((cause: unknown) => {
+    throw written > 0 ? new PartlyImported('', { cause }) : cause
   })
   return { written, same, kept }
 }

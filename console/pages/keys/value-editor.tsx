@@ -3,15 +3,17 @@
  *
  * Owns: what happens when somebody else was faster: both versions are shown, and the user decides.
  */
+
 import { useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
 import type { Node } from '../../api/keys.ts'
+import { failureOf, mayBeApplied } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { SAVES } from '../../shortcuts.ts'
 import { Code } from './code.tsx'
 import type { CodeView } from './code-view.ts'
 import { type Format, faultIn, guessFormat, indentJson } from './formats.ts'
 import { LifeFields, type Seen, ttlOf } from './life.tsx'
-import { messageOf } from './messages.ts'
 import { nameOf } from './paths.ts'
 import type { Draft, KeysSession } from './session.ts'
 import { FormatChoice } from './value.tsx'
@@ -42,6 +44,8 @@ export function ValueEditor({ session, path, draft, seen }: ValueEditorProps) {
   const base = useRef(draft.base)
   /** What the user saw there last. */
   const known = useRef(seen?.node.modifiedIndex === draft.base ? seen?.node.value : undefined)
+  /** The value of a save that may have been applied. */
+  const unconfirmed = useRef<string | null>(null)
   const textNow = (): string => view.current?.text() ?? draft.text
   const check = (): void => {
     clearTimeout(checking.current)
@@ -77,7 +81,7 @@ export function ValueEditor({ session, path, draft, seen }: ValueEditorProps) {
         if (now?.value === undefined || now.value !== known.current) {
           compare(now)
           if (now === undefined) {
-            problem.value = 'Nothing was written: somebody deleted this key first. Press Create to make it anew.'
+            problem.value = 'Nothing was written: somebody deleted this key first. Press Create to recreate it.'
           }
           return
         }
@@ -87,7 +91,8 @@ export function ValueEditor({ session, path, draft, seen }: ValueEditorProps) {
       session.setDraft(path, undefined)
       await session.reload(path)
     } catch (error) {
-      problem.value = messageOf(error)
+      if (mayBeApplied(error)) unconfirmed.current = form.value
+      problem.value = failureOf(error)
     } finally {
       isSaving.value = false
     }
@@ -95,6 +100,7 @@ export function ValueEditor({ session, path, draft, seen }: ValueEditorProps) {
   const now = seen?.node
   const isOther = now?.modifiedIndex !== base.current && (now === undefined || now.value !== known.current)
   const isOvertaken = isOther && !isSaving.value
+  const isApplied = isOvertaken && now?.value === unconfirmed.current
   return (
     <form class="value" aria-label="Edit value" onSubmit={save}>
       <div class="bar">
@@ -120,17 +126,20 @@ export function ValueEditor({ session, path, draft, seen }: ValueEditorProps) {
           {now === undefined ? (
             'This key was deleted meanwhile. '
           ) : (
-            <>Somebody changed this key while you were editing (index {now.modifiedIndex}). </>
+            <>
+              {isApplied ? 'Your save was applied after all' : 'Somebody changed this key while you were editing'}{' '}
+              (index {now.modifiedIndex}).{' '}
+            </>
           )}
           <button type="button" onClick={() => compare(now)}>
-            {now === undefined ? 'Create it anew with this value' : 'Compare both versions'}
+            {now === undefined ? 'Recreate it with this value' : 'Compare both versions'}
           </button>
         </Notice>
       )}
       {theirs.value !== undefined && !isOvertaken && (
         <Notice kind="look">
-          Nothing was written: somebody else changed this key first. What is there now is marked red, yours green.
-          Change yours until it is what you want, then save it. Or cancel, and theirs stays.
+          Nothing was written: somebody else changed this key first. The current value is red, yours is green. Edit
+          yours and save, or cancel to keep theirs.
         </Notice>
       )}
       {fault.value !== '' && <Notice kind="look">{fault.value}</Notice>}
@@ -147,12 +156,12 @@ export function ValueEditor({ session, path, draft, seen }: ValueEditorProps) {
         onChange={check}
       />
       <LifeFields seen={seen} />
-      {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+      {problem.value !== '' && !isApplied && <Notice kind="bad">{problem.value}</Notice>}
       <div class="buttons">
         <button type="button" onClick={() => session.setDraft(path, undefined)}>
           Cancel
         </button>
-        <button type="submit" class="main" disabled={isSaving.value || isOvertaken}>
+        <button type="submit" class="main" {...SAVES} disabled={isSaving.value || isOvertaken}>
           {base.current === undefined ? 'Create' : 'Save'}
         </button>
       </div>

@@ -1,7 +1,9 @@
 /** A key's value, to read. Changing it is a step of its own (value-editor.tsx). */
+
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { Node } from '../../api/keys.ts'
+import { bytes } from '../../format.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isReadOnly } from '../../state.ts'
 import { Code } from './code.tsx'
@@ -59,7 +61,7 @@ export function Value({ session, node }: ValueProps) {
             Indented
           </label>
         )}
-        <span class="quiet size">{sizeText(value)}</span>
+        <span class="quiet size">{bytes(new Blob([value]).size)}</span>
         <button type="button" onClick={() => download(nameOf(node.key), value, 'text/plain')}>
           Download
         </button>
@@ -110,10 +112,4 @@ export function FormatChoice({
       <option value="yaml">YAML</option>
     </select>
   )
-}
-
-function sizeText(value: string): string {
-  const bytes = new Blob([value]).size
-  if (bytes < 1024) return `${bytes} B`
-  return bytes < 1024 * 1024 ? `${(bytes / 1024).toFixed(1)} KiB` : `${(bytes / 1024 / 1024).toFixed(1)} MiB`
 }

@@ -5,7 +5,7 @@
  */
 import type { Cluster } from '../../api/http.ts'
 import { deleteKey, getKey, type Node, putKey } from '../../api/keys.ts'
-import { Code, codeOf } from './messages.ts'
+import { Code, codeOf } from '../../api/messages.ts'
 
 /** False: somebody was faster, and nothing was written. */
 export async function writeValue(

@@ -1,12 +1,13 @@
 /** One event: what was there before, and what after. */
+
 import type { KeyEvent, Node } from '../../api/keys.ts'
+import { duration, moment } from '../../format.ts'
 import { hrefOf } from '../../state.ts'
 import { Side } from './side.tsx'
 import { isDirectory, kindOf } from './words.ts'
 
 /** Longer values are cut: a page with megabytes of text stands still. */
 const VALUE_CHARS_MAX = 50_000
-const MOMENT = new Intl.DateTimeFormat(undefined, { dateStyle: 'medium', timeStyle: 'medium' })
 
 export interface DetailProps {
   readonly event: KeyEvent
@@ -21,16 +22,16 @@ export function Detail({ event, ms, onClose }: DetailProps) {
   return (
     <Side title={node.key} onClose={onClose}>
       <dl>
-        <dt>What</dt>
+        <dt>Event</dt>
         <dd>
           {isDirectory(event) && 'directory '}
           {kind} <span class="quiet">({action})</span>
         </dd>
-        <dt>When</dt>
-        <dd>{ms === undefined ? 'before this page was opened' : MOMENT.format(ms)}</dd>
+        <dt>Time</dt>
+        <dd>{ms === undefined ? 'before this page was opened' : moment(ms)}</dd>
         {event.author !== undefined && (
           <>
-            <dt>Who</dt>
+            <dt>Author</dt>
             <dd>{event.author}</dd>
           </>
         )}
@@ -39,7 +40,7 @@ export function Detail({ event, ms, onClose }: DetailProps) {
       </dl>
       <State label="Before" node={prevNode} />
       <State label="After" node={isGone ? undefined : node} />
-      <a href={hrefOf('keys', node.key.split('/').slice(1))}>Show it in Keys</a>
+      <a href={hrefOf('keys', node.key.split('/').slice(1))}>Open in Keys</a>
     </Side>
   )
 }
@@ -50,10 +51,10 @@ function State({ label, node }: { readonly label: string; readonly node: Node | 
     <section class="event-state">
       <h3>
         {label}
-        {node?.ttl !== undefined && <span class="quiet"> · {node.ttl} s to live</span>}
+        {node?.ttl !== undefined && <span class="quiet"> · TTL {duration(node.ttl)}</span>}
       </h3>
       {node === undefined ? (
-        <p class="quiet">not there</p>
+        <p class="quiet">does not exist</p>
       ) : node.dir === true ? (
         <p class="quiet">a directory</p>
       ) : value === '' ? (
@@ -65,7 +66,7 @@ function State({ label, node }: { readonly label: string; readonly node: Node | 
       )}
       {value.length > VALUE_CHARS_MAX && (
         <p class="quiet">
-          The first {VALUE_CHARS_MAX.toLocaleString()} of {value.length.toLocaleString()} characters.
+          The first {VALUE_CHARS_MAX.toLocaleString('en')} of {value.length.toLocaleString('en')} characters.
         </p>
       )}
     </section>

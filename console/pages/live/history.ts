@@ -3,8 +3,8 @@
  *
  * Owns: that question, and asking until somebody answers. Leaves to others: the events themselves (`follow`).
  */
-import { ApiError, type Cluster, open } from '../../api/http.ts'
-import { keyPath } from '../../api/keys.ts'
+import { ApiError, type Cluster } from '../../api/http.ts'
+import { openEvents } from '../../api/keys.ts'
 
 /** Indexes of the store, which count every change of any key. */
 export interface History {
@@ -23,8 +23,8 @@ export async function historyOf(cluster: Cluster, path: string, signal: AbortSig
   const enough = new AbortController()
   try {
     // Nobody tells the oldest index, but a server that no longer has the first one says what it has instead.
-    const question = keyPath(path, { wait: 'true', recursive: 'true', waitIndex: '1' })
-    const response = await open(cluster, question, { signal: AbortSignal.any([signal, enough.signal]) })
+    // muster's stream, since nginx holds back the headers of a v2 watch until its first event.
+    const response = await openEvents(cluster, path, 1, AbortSignal.any([signal, enough.signal]))
     return { oldest: 1, newest: Number(response.headers.get('X-Etcd-Index')) }
   } catch (error) {
     if (!(error instanceof ApiError) || error.code !== EVENT_INDEX_CLEARED) throw error
@@ -58,7 +58,7 @@ export async function untilAnswered<T>(
 /** Why a directory cannot be shown, and what to do. */
 export function refusalOf(path: string, { status, message }: ApiError): string {
   return status === 401 || status === 403
-    ? `You may not read ${path}. Log in as somebody who may, or choose another directory.`
+    ? `Permission denied for ${path}. Log in as a user who can read it, or choose another directory.`
     : `${path} cannot be read: ${message}. Choose another directory.`
 }
 

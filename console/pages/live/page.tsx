@@ -1,19 +1,21 @@
 /** All events as they happen, newest first. */
+
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
 import { Notice } from '../../parts/notice.tsx'
-import { Rows } from '../../parts/rows.tsx'
+import { Rows, wideRowHeight } from '../../parts/rows.tsx'
+import { useWatch } from '../../parts/stale.tsx'
 import { cluster, hrefOf, logins, rest } from '../../state.ts'
 import { Detail } from './detail.tsx'
 import { ENTRIES_MAX, type Entry, type EventEntry } from './log.ts'
-import { EntryRow, ROW_HEIGHT } from './row.tsx'
+import { EntryRow } from './row.tsx'
 import { type Halt, LiveStream } from './stream.ts'
 import { KINDS, type Kind, kindOf } from './words.ts'
 
 const HALTS: Readonly<Record<Halt, string>> = {
-  asked: 'Paused: nothing gets lost',
-  reading: 'Paused while you read below the top',
-  full: 'The list is full: go on for what came next',
+  asked: 'Paused. Resume to catch up.',
+  reading: 'Paused while you scroll.',
+  full: 'The list is full. Resume to load later events.',
 }
 
 export function LivePage() {
@@ -25,6 +27,7 @@ export function LivePage() {
 function Events({ path }: { readonly path: string }) {
   const stream = useMemo(() => new LiveStream(cluster.value, path), [path])
   useEffect(() => () => stream.end(), [stream])
+  useWatch(stream.isConnected)
   const part = useSignal('')
   const left = useSignal<ReadonlySet<Kind>>(new Set())
   const chosen = useSignal<EventEntry | undefined>(undefined)
@@ -52,24 +55,24 @@ function Events({ path }: { readonly path: string }) {
           {halt !== undefined && HALTS[halt]}
         </p>
         <button type="button" onClick={() => stream.beginWithOldest()}>
-          From the oldest
+          Start from oldest
         </button>
         {halt !== undefined && (
           <button type="button" onClick={() => stream.beginWithPresent()}>
-            To the present
+            Jump to now
           </button>
         )}
         <button type="button" class="main" onClick={() => (halt === undefined ? stream.halt('asked') : goOn())}>
-          {halt === undefined ? 'Pause' : 'Go on'}
+          {halt === undefined ? 'Pause' : 'Resume'}
         </button>
       </div>
       <div class="bar">
         <DirectoryField path={path} />
         <label class="grows">
-          Part of the key
+          Filter by key
           <input type="search" value={part.value} onInput={({ currentTarget }) => (part.value = currentTarget.value)} />
         </label>
-        <fieldset class="kinds" aria-label="Which events">
+        <fieldset class="kinds" aria-label="Event types">
           {(Object.keys(KINDS) as Kind[]).map((kind) => (
             <label key={kind} title={KINDS[kind]}>
               <input
@@ -83,13 +86,10 @@ function Events({ path }: { readonly path: string }) {
         </fieldset>
       </div>
       {stream.refusal.value !== '' && <Notice kind="bad">{stream.refusal.value}</Notice>}
-      {!stream.isConnected.value && (
-        <Notice kind="look">The server does not answer. Once it is back, the events go on where they stopped.</Notice>
-      )}
       {stream.missed.value > 0 && (
         <Notice kind="look">
-          Events are missing, {stream.missed.value.toLocaleString()} at most: the server's history no longer had them.
-          The list says where.
+          Up to {stream.missed.value.toLocaleString('en')} events were missed: they are no longer in the server's
+          history. The list marks the gap.
         </Notice>
       )}
       <div class="split">
@@ -99,7 +99,7 @@ function Events({ path }: { readonly path: string }) {
           ) : (
             <Rows
               count={entries.length}
-              height={ROW_HEIGHT}
+              height={wideRowHeight()}
               label="Events"
               row={(at) => {
                 const entry = entries[at] as Entry
@@ -144,8 +144,8 @@ function DirectoryField({ path }: { readonly path: string }) {
   }
   return (
     <form class="grows" onSubmit={open}>
-      <label title="Names that begin with _ are hidden from everything above them. Name their directory to see them.">
-        Directory (Enter opens it)
+      <label title="Press Enter to open it. Keys that begin with _ are hidden unless you open their own path.">
+        Directory
         <input name="directory" defaultValue={path} />
       </label>
     </form>
@@ -159,17 +159,11 @@ function Facts({ stream }: { readonly stream: LiveStream }) {
   return (
     <p class="facts">
       <span>
-        {entries.length.toLocaleString()} {entries.length === 1 ? 'event' : 'events'} kept,{' '}
-        {ENTRIES_MAX.toLocaleString()} at most
-        {dropped > 0 && `; ${dropped.toLocaleString()} older ones made way`}
+        {entries.length.toLocaleString('en')} {entries.length === 1 ? 'event' : 'events'} loaded (limit{' '}
+        {ENTRIES_MAX.toLocaleString('en')}){dropped > 0 && `; ${dropped.toLocaleString('en')} older events dropped`}
       </span>
-      {history !== undefined && (
-        <span>
-          The server's history begins at index {history.oldest.toLocaleString()}, of {history.newest.toLocaleString()}{' '}
-          when last asked
-        </span>
-      )}
-      <span>Heartbeats that only refresh a time to live are no events</span>
+      {history !== undefined && <span>Server history begins at index {history.oldest.toLocaleString('en')}</span>}
+      <span>TTL refreshes are not shown</span>
     </p>
   )
 }
@@ -189,8 +183,8 @@ function toggled(kinds: ReadonlySet<Kind>, kind: Kind): ReadonlySet<Kind> {
 
 function emptyText({ history, log, refusal }: LiveStream): string {
   if (refusal.value !== '') return ''
-  if (history.value === undefined) return 'Asking what has happened…'
+  if (history.value === undefined) return 'Loading…'
   return log.entries.length === 0
-    ? 'Nothing has changed here lately. The next change appears by itself, and "From the oldest" shows earlier ones.'
-    : 'None of the events that are kept is like that. New ones appear by themselves.'
+    ? 'No recent changes. New ones appear automatically, and "Start from oldest" shows earlier ones.'
+    : 'No events match the filter.'
 }

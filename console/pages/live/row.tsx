@@ -1,18 +1,10 @@
 /** One line of the list: an event, or a place where some are missing. */
+import { moment } from '../../format.ts'
 import type { Entry, EventEntry } from './log.ts'
 import { isDirectory, KINDS, kindOf } from './words.ts'
 
-/** Pixels, as in `parts/side.css`. */
-export const ROW_HEIGHT = 34
-
 /** A line shows no more, however long a value is. */
 const PREVIEW_CHARS = 200
-const CLOCK = new Intl.DateTimeFormat(undefined, {
-  hour: '2-digit',
-  minute: '2-digit',
-  second: '2-digit',
-  hourCycle: 'h23',
-})
 const COLOURS = { created: 'good', changed: '', renewed: 'faint', deleted: 'look', expired: 'bad' } as const
 
 export interface EntryRowProps {
@@ -23,7 +15,7 @@ export interface EntryRowProps {
 
 export function EntryRow({ entry, isChosen, onChoose }: EntryRowProps) {
   if (!('event' in entry)) {
-    return <li class="row event-gap">Events are missing here, {entry.missed.toLocaleString()} at most</li>
+    return <li class="row event-gap">Up to {entry.missed.toLocaleString('en')} events are missing here</li>
   }
   const { event, ms } = entry
   const kind = kindOf(event)
@@ -31,7 +23,7 @@ export function EntryRow({ entry, isChosen, onChoose }: EntryRowProps) {
   return (
     <li>
       <button type="button" class="event" aria-pressed={isChosen} onClick={() => onChoose(entry)}>
-        <time>{ms === undefined ? 'earlier' : CLOCK.format(ms)}</time>
+        <time>{ms === undefined ? 'earlier' : moment(ms)}</time>
         <span class={`tag ${COLOURS[kind]}`} title={KINDS[kind]}>
           {isDirectory(event) && 'directory '}
           {kind}

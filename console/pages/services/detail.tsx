@@ -1,9 +1,10 @@
 /** One instance: all that its record says, and draining it. */
+
+import { duration, moment, whole } from '../../format.ts'
 import { hrefOf, isReadOnly } from '../../state.ts'
 import { Side } from '../live/side.tsx'
 import { Drain } from './drain.tsx'
 import type { Instance } from './registry.ts'
-import { wholeTime } from './times.ts'
 
 export interface DetailProps {
   /** Names of the directory of services. */
@@ -28,10 +29,10 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
           <code>{address}</code>
           {proto === 'udp' && ' (UDP)'}
         </dd>
-        <dt>State</dt>
+        <dt>Status</dt>
         <dd>
           <Status status={status} />
-          {since !== '' && ` since ${wholeTime(since)}`}
+          {since !== '' && ` since ${moment(since)}`}
         </dd>
         {instance.check !== undefined && (
           <>
@@ -43,7 +44,7 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
         )}
         {instance.reason !== undefined && (
           <>
-            <dt>Why</dt>
+            <dt>Reason</dt>
             <dd>{instance.reason}</dd>
           </>
         )}
@@ -52,9 +53,9 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
             <dt>Tags</dt>
             <dd class="tags">{tags.length === 0 ? 'none' : tags.map((tag) => <span class="tag">{tag}</span>)}</dd>
             <dt>Weight</dt>
-            <dd>{weight === 0 ? '0: it gets no connections' : weight}</dd>
+            <dd>{weight === 0 ? '0 (gets no traffic)' : weight}</dd>
             <dt>Priority</dt>
-            <dd>{priority} (lower is asked first)</dd>
+            <dd>{priority} (lower is preferred)</dd>
             {Object.entries(attrs).map(([key, value]) => (
               <>
                 <dt>{key}</dt>
@@ -76,7 +77,7 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
             {ttl > 0 && (
               <>
                 <dt>Time to live</dt>
-                <dd>{ttl} s from its agent's last heartbeat</dd>
+                <dd>{duration(ttl)} after the last heartbeat</dd>
               </>
             )}
           </>
@@ -84,11 +85,7 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
       </dl>
       {/* Only muster's agents write a TTL into the record. */}
       {ttl > 0 && !isReadOnly.value && <Drain prefix={`/${directory.join('/')}`} instance={instance} />}
-      {!instance.hasRecord && (
-        <p class="quiet">
-          There is only an address and no record, as the old registrator writes it: nobody says how it is.
-        </p>
-      )}
+      {!instance.hasRecord && <p class="quiet">This instance has only an address. No health check reports on it.</p>}
       <p class="links">
         <a href={hrefOf('keys', [...service, ...(status === 'passing' || status === 'warning' ? [id] : [])])}>Keys</a>
         <a href={hrefOf('live', service)}>Events</a>
@@ -99,6 +96,8 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
 
 const COLOURS = { passing: 'good', warning: 'look', critical: 'bad', draining: '' } as const
 
-export function Status({ status }: Pick<Instance, 'status'>) {
-  return <span class={`tag ${COLOURS[status]}`}>{status}</span>
+export function Status({ status, count }: Pick<Instance, 'status'> & { readonly count?: number }) {
+  return (
+    <span class={`tag health ${COLOURS[status]}`}>{count === undefined ? status : `${whole(count)} ${status}`}</span>
+  )
 }

@@ -5,9 +5,9 @@ import { drainDirectory, LOCAL_DRAIN } from '../../../src/catalog/drain.ts'
 import { REASON_CHARS_MAX } from '../../../src/catalog/record.ts'
 import { ApiError } from '../../api/http.ts'
 import { deleteKey, getKey, putKey } from '../../api/keys.ts'
+import { Code, failureOf, messageOf } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster } from '../../state.ts'
-import { Code, messageOf } from '../keys/messages.ts'
 import { Command } from './command.tsx'
 import type { Instance } from './registry.ts'
 
@@ -27,20 +27,20 @@ export function Drain({ prefix, instance }: DrainProps) {
   /** Counts what was asked of the store, so that an old answer does not overwrite a newer one. */
   const turns = useSignal(0)
 
-  const ask = async (work: Promise<unknown>, isThenStored: boolean): Promise<void> => {
+  const ask = async (work: Promise<unknown>, isThenStored: boolean, explain = messageOf): Promise<void> => {
     const turn = ++turns.value
     try {
       await work
       if (turn === turns.value) isStored.value = isThenStored
     } catch (error) {
-      if (!(error instanceof ApiError && error.code === Code.notFound)) problem.value = messageOf(error)
+      if (!(error instanceof ApiError && error.code === Code.notFound)) problem.value = explain(error)
       else if (turn === turns.value) isStored.value = false
     }
   }
   const change = async (work: Promise<unknown>, isThenStored: boolean): Promise<void> => {
     problem.value = ''
     isBusy.value = true
-    await ask(work, isThenStored)
+    await ask(work, isThenStored, failureOf)
     isBusy.value = false
   }
   useEffect(() => {
@@ -60,8 +60,8 @@ export function Drain({ prefix, instance }: DrainProps) {
         <>
           <p role="status">
             {status === 'draining'
-              ? 'It stays drained until somebody puts it back, also if its agent restarts.'
-              : 'The drain is stored, and waits for the agent. An agent of release 1.0.0 does not follow it.'}
+              ? 'It stays drained until you put it back, even if its agent restarts.'
+              : 'Drain requested; waiting for the agent. Agents of release 1.0.0 ignore it.'}
           </p>
           <button
             type="button"
@@ -93,7 +93,8 @@ function LocalDrain({ instance: { name, id, agent } }: { readonly instance: Inst
   return (
     <>
       <p>
-        Only its own machine can put it back. Run this {agent === '' ? 'there' : `on ${agent}`}, as the agent's user:
+        It was drained locally, so it must be put back there. Run this {agent === '' ? 'there' : `on ${agent}`}, as the
+        agent's user:
       </p>
       <Command words={['muster', 'agent', 'undrain', ...names]} />
     </>

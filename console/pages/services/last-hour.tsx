@@ -1,16 +1,16 @@
 /** Who came and who went in the last hour, as far as the server still knows. */
 
-import { shortTime, wholeTime } from './times.ts'
+import { moment } from '../../format.ts'
 import { TURNS_MAX, type Turn, type TurnKind } from './turnover.ts'
 
 /** Lines on the page; the sums count all. */
 const SHOWN_MAX = 100
 
 const KINDS: Readonly<Record<TurnKind, { readonly colour: string; readonly says: string }>> = {
-  came: { colour: 'good', says: 'It is announced, and gets connections from now on.' },
-  moved: { colour: '', says: 'It is announced at another address.' },
-  'taken out': { colour: 'look', says: 'Its agent took it out: it ended, drains, or fails its check.' },
-  expired: { colour: 'bad', says: 'Nobody renewed it: its agent or its machine is dead or cut off.' },
+  expired: { colour: 'bad', says: 'Its TTL ran out: its agent or its machine is down or unreachable.' },
+  deregistered: { colour: 'look', says: 'Its agent removed it: it stopped, is draining, or fails its health check.' },
+  moved: { colour: '', says: 'Its address changed.' },
+  registered: { colour: 'good', says: 'It was registered and receives traffic.' },
 }
 
 export interface LastHourProps {
@@ -24,14 +24,14 @@ export function LastHour({ turns, isCut }: LastHourProps) {
   return (
     <section class="card side" aria-labelledby="last-hour">
       <h2 id="last-hour">Last hour</h2>
-      {turns.length === 0 ? <p class="quiet">Nobody is known to have come or gone.</p> : <Sums turns={turns} />}
+      {turns.length === 0 ? <p class="quiet">No registrations or deregistrations.</p> : <Sums turns={turns} />}
       <ul class="turns">
         {turns.slice(0, SHOWN_MAX).map((turn) => (
           <TurnRow key={turn.index} turn={turn} />
         ))}
       </ul>
-      {turns.length > SHOWN_MAX && <p class="quiet">These are the last {SHOWN_MAX}.</p>}
-      {isCut && <p class="quiet">The server's history may begin later than an hour ago.</p>}
+      {turns.length > SHOWN_MAX && <p class="quiet">Showing the last {SHOWN_MAX}.</p>}
+      {isCut && <p class="quiet">The server's history may not cover the full hour.</p>}
     </section>
   )
 }
@@ -45,9 +45,9 @@ function Sums({ turns }: { readonly turns: readonly Turn[] }) {
     <p>
       {kinds
         .filter(({ count }) => count > 0)
-        .map(({ kind, count }) => `${count.toLocaleString()} ${kind}`)
+        .map(({ kind, count }) => `${count.toLocaleString('en')} ${kind}`)
         .join(', ')}
-      {turns.length >= TURNS_MAX && ', and others before'}
+      {turns.length >= TURNS_MAX && ', and more before that'}
     </p>
   )
 }
@@ -56,13 +56,13 @@ function TurnRow({ turn: { kind, name, id, address, ms } }: { readonly turn: Tur
   const { colour, says } = KINDS[kind]
   return (
     <li>
-      <time title={wholeTime(ms)}>{shortTime(ms)}</time>
       <span class={`tag ${colour}`} title={says}>
         {kind}
       </span>
       <span class="who-turned" title={id}>
         {id === '' ? `all of ${name}` : id}
         {id !== '' && <span class="quiet">{`${name} · ${address}`}</span>}
+        <time class="quiet">{moment(ms)}</time>
       </span>
     </li>
   )

@@ -1,21 +1,21 @@
 /** Who is registered, in which state, and who came and went. */
+
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import { Notice } from '../../parts/notice.tsx'
-import { Rows } from '../../parts/rows.tsx'
+import { Rows, wideRowHeight } from '../../parts/rows.tsx'
+import { useWatch } from '../../parts/stale.tsx'
 import { cluster, hrefOf, logins, rest } from '../../state.ts'
 import { Command } from './command.tsx'
 import { Detail } from './detail.tsx'
 import { Feed } from './feed.ts'
 import { LastHour } from './last-hour.tsx'
 import { type Line, linesOf } from './lines.ts'
-import { INSTANCES_MAX, type Instance, type Service } from './registry.ts'
+import { INSTANCES_MAX, type Instance, isDown, type Service } from './registry.ts'
 import { CountTags, LineRow } from './row.tsx'
 
 /** Where `muster register` and the old registrator write. */
 const DIRECTORY = ['services']
-/** Pixels. */
-const ROW_HEIGHT = 34
 /** With so many instances or fewer all services begin open. */
 const OPEN_MAX = 100
 
@@ -30,6 +30,7 @@ function Registered({ directory }: { readonly directory: readonly string[] }) {
   const path = `/${directory.join('/')}`
   const feed = useMemo(() => new Feed(cluster.value, path), [path])
   useEffect(() => () => feed.end(), [feed])
+  useWatch(feed.isConnected)
   const sought = useSignal('')
   /** Services that somebody opened or closed. */
   const toggled = useSignal<ReadonlySet<string>>(new Set())
@@ -60,9 +61,10 @@ function Registered({ directory }: { readonly directory: readonly string[] }) {
       </div>
       <div class="bar">
         <label class="grows">
-          Search by name, address, tag or state
+          Search
           <input
             type="search"
+            placeholder="Name, address, tag or status"
             value={sought.value}
             onInput={({ currentTarget }) => {
               sought.value = currentTarget.value
@@ -82,7 +84,7 @@ function Registered({ directory }: { readonly directory: readonly string[] }) {
             ) : (
               <Rows
                 count={lines.length}
-                height={ROW_HEIGHT}
+                height={wideRowHeight()}
                 label="Services"
                 row={(at) => {
                   const line = lines[at] as Line
@@ -126,9 +128,12 @@ function Sums({ services }: { readonly services: readonly Service[] }) {
       counts[status] += service.counts[status]
     }
   }
+  const down = services.filter(isDown).length
   return (
     <>
-      {services.length.toLocaleString()} {services.length === 1 ? 'service' : 'services'} <CountTags counts={counts} />
+      {services.length.toLocaleString('en')} {services.length === 1 ? 'service' : 'services'}{' '}
+      {down > 0 && <span class="tag health bad">{down.toLocaleString('en')} down</span>}
+      <span class="instances">Instances</span> <CountTags counts={counts} />
     </>
   )
 }
@@ -138,18 +143,15 @@ function Notices({ feed }: { readonly feed: Feed }) {
   return (
     <>
       {feed.refusal.value !== '' && <Notice kind="bad">{feed.refusal.value}</Notice>}
-      {!feed.isConnected.value && (
-        <Notice kind="look">The server does not answer. What stands here is what was known before.</Notice>
-      )}
       {feed.isWithoutRecords.value && (
         <Notice kind="look">
-          You may read the addresses, but not the records: states, tags and weights are missing.
+          Your user can read addresses but not instance records, so status, tags and weights are missing.
         </Notice>
       )}
       {feed.registry.isFull && (
         <Notice kind="look">
-          There are more than {INSTANCES_MAX.toLocaleString()} instances, and the rest is left out. Choose a directory
-          further down.
+          There are more than {INSTANCES_MAX.toLocaleString('en')} instances, and the rest are not shown. Open a
+          subdirectory.
         </Notice>
       )}
     </>
@@ -165,8 +167,8 @@ function DirectoryField({ path }: { readonly path: string }) {
   }
   return (
     <form class="directory" onSubmit={open}>
-      <label>
-        Directory (Enter opens it)
+      <label title="Press Enter to open it">
+        Directory
         <input name="directory" defaultValue={path} />
       </label>
     </form>
@@ -186,11 +188,11 @@ function Nobody({ directory }: { readonly directory: readonly string[] }) {
   ]
   return (
     <div class="card nobody">
-      <h2>Nobody is registered below {path}</h2>
-      <p>This announces a first service, called web, for as long as the command runs:</p>
+      <h2>No services are registered below {path}</h2>
+      <p>This command registers a service called web for as long as it runs:</p>
       <Command words={words} />
       <p class="quiet">
-        It appears here by itself. Services that are announced elsewhere show when you open their directory.
+        It appears here automatically. To see services under another prefix, enter it as the directory.
       </p>
     </div>
   )
@@ -198,7 +200,7 @@ function Nobody({ directory }: { readonly directory: readonly string[] }) {
 
 function emptyText({ refusal, version }: Feed): string {
   if (refusal.value !== '') return ''
-  return version.value === 0 ? 'Asking who is registered…' : 'No service or instance is like that.'
+  return version.value === 0 ? 'Loading…' : 'No service or instance matches.'
 }
 
 function instanceIn(services: readonly Service[], { name, id }: Instance): Instance | undefined {

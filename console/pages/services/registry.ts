@@ -12,6 +12,8 @@ import type { KeyEvent, Node } from '../../api/keys.ts'
 /** More are left out, and the page says so. */
 export const INSTANCES_MAX = 100_000
 
+export const WORST_FIRST: readonly InstanceStatus[] = ['critical', 'warning', 'draining', 'passing']
+
 export interface Instance extends ServiceInstance {
   /** `host:port`. */
   readonly address: string
@@ -25,7 +27,7 @@ export type Counts = Readonly<Record<InstanceStatus, number>>
 
 export interface Service {
   readonly name: string
-  /** By id. */
+  /** The worst first, then by id. */
   readonly instances: readonly Instance[]
   readonly counts: Counts
 }
@@ -60,7 +62,7 @@ export class Registry {
     return this.#isFull
   }
 
-  /** Those without a passing instance first, then by name. */
+  /** The worst first, then by name. */
   get services(): readonly Service[] {
     // A directory whose keys are something else holds no service.
     const entries = [...this.#services].filter(
@@ -70,10 +72,7 @@ export class Registry {
       entry.shown ??= show(name, entry)
       return entry.shown
     })
-    return services.sort(
-      (one, other) =>
-        Number(one.counts.passing > 0) - Number(other.counts.passing > 0) || (one.name < other.name ? -1 : 1),
-    )
+    return services.sort((one, other) => rankOf(one) - rankOf(other) || (one.name < other.name ? -1 : 1))
   }
 
   /** Takes over everything that a reading found. */
@@ -230,5 +229,17 @@ export function placeOf(directory: string, key: string): { readonly name: string
 function show(name: string, { instances }: Entry): Service {
   const counts = { passing: 0, warning: 0, critical: 0, draining: 0 }
   for (const { status } of instances.values()) counts[status] += 1
-  return { name, instances: [...instances.values()].sort((one, other) => (one.id < other.id ? -1 : 1)), counts }
+  const sorted = [...instances.values()].sort(
+    (one, other) => WORST_FIRST.indexOf(one.status) - WORST_FIRST.indexOf(other.status) || (one.id < other.id ? -1 : 1),
+  )
+  return { name, instances: sorted, counts }
+}
+
+/** Whether no instance gets traffic. One with a warning still does. */
+export function isDown({ counts }: Service): boolean {
+  return counts.passing + counts.warning === 0
+}
+
+function rankOf(service: Service): number {
+  return isDown(service) ? -1 : WORST_FIRST.findIndex((status) => service.counts[status] > 0)
 }

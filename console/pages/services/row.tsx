@@ -1,8 +1,9 @@
 /** One line of the list: a service with its counts, or an instance. */
+
+import { moment } from '../../format.ts'
 import { Status } from './detail.tsx'
 import type { Line } from './lines.ts'
-import type { Counts } from './registry.ts'
-import { shortTime, wholeTime } from './times.ts'
+import { type Counts, WORST_FIRST } from './registry.ts'
 
 export interface LineRowProps {
   readonly line: Line
@@ -18,7 +19,7 @@ export function LineRow({ line, isChosen, keysHref, onChoose }: LineRowProps) {
     return (
       <li class="row nobody-left">
         <span>
-          Nobody any more; <a href={keysHref}>its directory</a> is left
+          No instances are registered. <a href={keysHref}>Open in Keys</a>
         </span>
       </li>
     )
@@ -44,27 +45,23 @@ export function LineRow({ line, isChosen, keysHref, onChoose }: LineRowProps) {
         <span class="labels" title={reason}>
           {reason ?? tags.join(', ')}
         </span>
-        <span class="since" title={wholeTime(since)}>
-          {since !== '' && `since ${shortTime(since)}`}
-        </span>
+        <time class="since" title="In this status since">
+          {since !== '' && moment(since)}
+        </time>
       </button>
     </li>
   )
 }
 
 export function CountTags({ counts }: { readonly counts: Counts }) {
-  const { passing, warning, critical, draining } = counts
-  if (passing + warning + critical + draining === 0) return <span class="tag bad">no instance</span>
+  const present = WORST_FIRST.filter((status) => counts[status] > 0)
+  if (present.length === 0) return <span class="tag health bad">no instances</span>
   return (
     <>
-      <span class={`tag ${passing > 0 ? 'good' : 'bad'}`}>{passing > 0 ? number(passing) : 'none'} passing</span>
-      {warning > 0 && <span class="tag look">{number(warning)} warning</span>}
-      {critical > 0 && <span class="tag bad">{number(critical)} critical</span>}
-      {draining > 0 && <span class="tag">{number(draining)} draining</span>}
+      {counts.passing + counts.warning === 0 && <span class="tag health bad">none passing</span>}
+      {present.map((status) => (
+        <Status key={status} status={status} count={counts[status]} />
+      ))}
     </>
   )
-}
-
-function number(count: number): string {
-  return count.toLocaleString()
 }

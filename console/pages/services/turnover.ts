@@ -9,7 +9,7 @@ import type { KeyEvent } from '../../api/keys.ts'
 import { timeOf } from '../live/words.ts'
 import { nameBelow, placeOf } from './registry.ts'
 
-export type TurnKind = 'came' | 'moved' | 'taken out' | 'expired'
+export type TurnKind = 'registered' | 'moved' | 'deregistered' | 'expired'
 
 export interface Turn {
   readonly index: number
@@ -55,7 +55,7 @@ export class Turnover {
     const ms = this.#lastMs
     const index = node.modifiedIndex
     const isGone = action === 'expire' || action === 'delete' || action === 'compareAndDelete'
-    const gone = action === 'expire' ? 'expired' : 'taken out'
+    const gone = action === 'expire' ? 'expired' : 'deregistered'
     if (node.dir === true || prevNode?.dir === true) {
       const name = nameBelow(this.#directory, node.key) ?? ''
       return isGone && name !== '' ? { index, kind: gone, name, id: '', address: '', ms } : undefined
@@ -65,7 +65,7 @@ export class Turnover {
     const before = addressOf(place.id, prevNode?.value)
     const after = isGone ? undefined : addressOf(place.id, node.value)
     if (before === after) return undefined
-    const kind = after === undefined ? gone : before === undefined ? 'came' : 'moved'
+    const kind = after === undefined ? gone : before === undefined ? 'registered' : 'moved'
     return { index, kind, ...place, address: after ?? before ?? '', ms }
   }
 }

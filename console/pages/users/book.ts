@@ -46,7 +46,7 @@ export async function makeUser(of: Cluster, user: string, password: string, role
   })
   // With roles the API takes none but a new user. Without, it cannot tell a new one from a new password.
   if (!hasRoles && response.status !== MADE)
-    throw new ApiError(response.status, `Somebody has just made ${user}, who now has this password.`)
+    throw new Error(`Somebody else has just created ${user}. That user now has this password.`)
 }
 
 /** Changes a user. @throws ApiError */
@@ -55,7 +55,7 @@ export async function changeUser(of: Cluster, user: string, change: UserChange):
   if (password === '' && grant.length === 0 && revoke.length === 0) return
   const response = await put(of, `users/${encodeURIComponent(user)}`, { user, password, grant, revoke })
   if (response.status === MADE)
-    throw new ApiError(MADE, `${user} was deleted meanwhile: this has made it anew, without roles.`)
+    throw new Error(`${user} was deleted in the meantime, and has now been recreated without roles.`)
 }
 
 const MADE = 201
@@ -101,7 +101,7 @@ async function ask(of: Cluster, path: string, request: Ask): Promise<Response> {
   try {
     return await open(of, `v2/auth/${path}`, request)
   } catch (error) {
-    if (!(error instanceof ApiError)) throw error
-    throw new ApiError(error.status, error.message.replace(/^auth: /, ''), error.code, error.subject, error.index)
+    if (error instanceof ApiError) error.message = error.message.replace(/^auth: /, '')
+    throw error
   }
 }

@@ -1,8 +1,11 @@
 /** A dialog that changes something: it stays open with a sentence while the cluster refuses, and closes when it is done. */
+
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
+import { failureOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
+import { SAVES } from '../../shortcuts.ts'
 
 export interface FormDialogProps {
   readonly title: string
@@ -29,7 +32,7 @@ export function FormDialog({ title, action, isDanger = false, submit, onClose, c
       await submit(new FormData(form))
       close(form)
     } catch (error) {
-      problem.value = error instanceof Error ? error.message : String(error)
+      problem.value = failureOf(error)
     } finally {
       isBusy.value = false
     }
@@ -43,7 +46,12 @@ export function FormDialog({ title, action, isDanger = false, submit, onClose, c
           <button type="button" onClick={({ currentTarget }) => close(currentTarget)}>
             Cancel
           </button>
-          <button type="submit" class={isDanger ? 'danger' : 'main'} disabled={isBusy.value}>
+          <button
+            type="submit"
+            class={isDanger ? 'danger' : 'main'}
+            disabled={isBusy.value}
+            {...(action === 'Save' || action === 'Create' ? SAVES : {})}
+          >
             {action}
           </button>
         </div>
@@ -73,7 +81,7 @@ export function NewPassword({ label, isRequired, of }: NewPasswordProps) {
         {label} <input name="password" type="password" autocomplete="new-password" required={isRequired} />
       </label>
       <label>
-        The same again <input name="again" type="password" autocomplete="new-password" required={isRequired} />
+        Repeat password <input name="again" type="password" autocomplete="new-password" required={isRequired} />
       </label>
     </>
   )

@@ -1,9 +1,11 @@
 /**
- * Turning users on and off, with what that means said first.
+ * Enabling and disabling authentication, with what that means said first.
  *
  * Owns: that nobody locks themselves out: there is a root whose password they know before the cluster asks for it.
  */
+
 import { useSignal } from '@preact/signals'
+import { failureOf } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster, isReadOnly, logIn } from '../../state.ts'
 import { type Book, changeUser, makeRole, makeUser, setOn } from './book.ts'
@@ -27,12 +29,12 @@ export function OnOff({ book, onChange }: SectionProps) {
         <div class="people-switch">
           <span>
             {book.isOn
-              ? 'Users are on: the cluster asks who somebody is, and lets them do what their roles allow.'
-              : 'Users are off: everybody who can reach this cluster may read and change everything.'}
+              ? 'Authentication is enabled. Each user can do what their roles allow.'
+              : 'Authentication is disabled. Anyone who can reach this cluster can read and write everything.'}
           </span>
           {!isReadOnly.value && (
             <button type="button" onClick={ask}>
-              {book.isOn ? 'Turn off' : 'Turn on'}
+              {book.isOn ? 'Disable' : 'Enable'}
             </button>
           )}
         </div>
@@ -47,7 +49,7 @@ interface QuestionProps {
   readonly onClose: () => void
 }
 
-/** What requests without a login may do from then on. Turning users on makes a role that may do everything where there is none. */
+/** What requests without a login may do from then on. Enabling authentication makes a role that may do everything where there is none. */
 const GUESTS = [
   { value: 'everything', says: 'read and change everything, as now' },
   { value: 'read', says: 'read everything, and change nothing' },
@@ -63,27 +65,30 @@ function TurnOn({ book, onClose }: QuestionProps) {
     if (hasRoot) await changeUser(of, ROOT, { password, grant: [], revoke: [] })
     else await makeUser(of, ROOT, password, [])
     const guests = fields.get('guests')
-    if (guest === undefined && guests !== 'everything')
-      await makeRole(of, GUEST, { read: guests === 'read' ? ['/*'] : [], write: [] })
-    await setOn(of, true)
+    const limitsGuests = guest === undefined && guests !== 'everything'
+    let isPartial = password !== ''
+    try {
+      if (limitsGuests) await makeRole(of, GUEST, { read: guests === 'read' ? ['/*'] : [], write: [] })
+      isPartial ||= limitsGuests
+      await setOn(of, true)
+    } catch (cause) {
+      throw new Error(failureOf(cause, isPartial), { cause })
+    }
     // Whoever has just said the password need not say it again.
     logIn(password === '' ? undefined : `${ROOT}:${password}`)
   }
   return (
-    <FormDialog title="Turn users on?" action="Turn on" submit={submit} onClose={onClose}>
-      <p>
-        From then on the cluster asks who somebody is. Users with the role root may do everything; only they see this
-        page and can turn this off again.
-      </p>
-      {hasRoot && <p>There is a user root. Give it a new password here if you do not know the old one.</p>}
+    <FormDialog title="Enable authentication?" action="Enable" submit={submit} onClose={onClose}>
+      <p>Users with the role root can do everything. Only they can see this page and disable authentication again.</p>
+      {hasRoot && <p>The user root exists. Give it a new password here if you do not know the old one.</p>}
       <NewPassword
-        label={hasRoot ? 'New password of root (empty: stays as it is)' : 'Password of the new user root'}
+        label={hasRoot ? 'New password for root (leave empty to keep it)' : 'Password for the new user root'}
         isRequired={!hasRoot}
         of={ROOT}
       />
       {guest === undefined ? (
         <fieldset class="boxes">
-          <legend>Programs that do not log in may</legend>
+          <legend>Guests (requests without a login) may</legend>
           {GUESTS.map(({ value, says }) => (
             <label key={value}>
               <input type="radio" name="guests" value={value} defaultChecked={value === 'everything'} />
@@ -92,7 +97,7 @@ function TurnOn({ book, onClose }: QuestionProps) {
           ))}
         </fieldset>
       ) : (
-        <p>Programs that do not log in keep what the role guest allows: see it among the roles.</p>
+        <p>Requests without a login can still do what the role guest allows.</p>
       )}
     </FormDialog>
   )
@@ -104,10 +109,9 @@ function TurnOff({ onClose }: QuestionProps) {
     logIn(undefined)
   }
   return (
-    <FormDialog title="Turn users off?" action="Turn off" isDanger submit={submit} onClose={onClose}>
+    <FormDialog title="Disable authentication?" action="Disable" isDanger submit={submit} onClose={onClose}>
       <p>
-        Everybody who can reach this cluster may then read and change everything, users too. Users and roles stay as
-        they are for when you turn them on again.
+        Anyone who can reach this cluster can then read and write everything, including users. Users and roles are kept.
       </p>
     </FormDialog>
   )

@@ -3,10 +3,12 @@
  *
  * Owns: reading them, again after each change and whenever the tab comes back into sight: the API has no watch for them.
  */
+
 import { useSignal } from '@preact/signals'
-import { useEffect } from 'preact/hooks'
+import { useEffect, useRef } from 'preact/hooks'
 import { ApiError } from '../../api/http.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { isStale } from '../../parts/stale.tsx'
 import { cluster, logins, user } from '../../state.ts'
 import { type Book, readBook } from './book.ts'
 import { OnOff } from './on-off.tsx'
@@ -43,6 +45,12 @@ export function UsersPage() {
     document.addEventListener('visibilitychange', lookWhenSeen)
     return () => document.removeEventListener('visibilitychange', lookWhenSeen)
   }, [])
+  // Others may have changed them while this member was cut off.
+  const wasStale = useRef(false)
+  useEffect(() => {
+    if (wasStale.current && !isStale.value) again()
+    wasStale.current = isStale.value
+  }, [isStale.value])
   const now = seen.value
   return (
     <>
@@ -53,7 +61,7 @@ export function UsersPage() {
           <div class="people-switch">
             {now.problem}
             <button type="button" onClick={again}>
-              Try again
+              Retry
             </button>
           </div>
         </Notice>

@@ -8,10 +8,10 @@ import type { Book } from './book.ts'
 import { GUEST, type Question, type Reason, ROOT, type Role, reasonOfGuest, reasonOfUser } from './rights.ts'
 
 const QUESTIONS = [
-  { says: 'Read it', write: false, recursive: false },
-  { says: 'List or follow all that is below', write: false, recursive: true },
-  { says: 'Change or delete it', write: true, recursive: false },
-  { says: 'Delete it with all that is below', write: true, recursive: true },
+  { says: 'Read', write: false, recursive: false },
+  { says: 'List or watch recursively', write: false, recursive: true },
+  { says: 'Write or delete', write: true, recursive: false },
+  { says: 'Delete recursively', write: true, recursive: true },
 ] as const
 
 /** Names that the browser offers while one types. */
@@ -26,9 +26,9 @@ export function PathCheck({ book }: { readonly book: Book }) {
   const key = `/${path.value.trim().replace(/^\/+/, '')}`
   const roles = isGuest ? book.roles.filter(({ role }) => role === GUEST) : (user?.roles ?? [])
   return (
-    <section class="card check" aria-label="What may somebody do?">
+    <section class="card check" aria-label="Check permissions">
       <div class="head">
-        <h2>What may somebody do?</h2>
+        <h2>Check permissions</h2>
       </div>
       <form onSubmit={(event) => event.preventDefault()}>
         <label>
@@ -36,7 +36,7 @@ export function PathCheck({ book }: { readonly book: Book }) {
           <input
             list={listId}
             value={name.value}
-            placeholder="nobody is logged in"
+            placeholder="guest (no login)"
             autocomplete="off"
             autocapitalize="none"
             spellcheck={false}
@@ -71,7 +71,7 @@ export function PathCheck({ book }: { readonly book: Book }) {
           <Answers roles={roles} isGuest={isGuest} name={name.value} at={key} />
         )}
         {path.value !== '' && !book.isOn && (
-          <p class="quiet">Users are off now: until then everybody may do all of this.</p>
+          <p class="quiet">Authentication is disabled, so these permissions are not enforced.</p>
         )}
       </div>
     </section>
@@ -109,7 +109,7 @@ function Answers({ roles, isGuest, name, at }: AnswersProps) {
                 {reason !== undefined && <Allowed reason={reason} />}
                 {reason === undefined && below !== undefined && (
                   <>
-                    only what is below: <code>{below.pattern}</code>
+                    only keys below it: <code>{below.pattern}</code>
                   </>
                 )}
                 {reason === undefined && below === undefined && (
@@ -124,7 +124,7 @@ function Answers({ roles, isGuest, name, at }: AnswersProps) {
       </table>
       {answers.some(({ reason, below }) => reason === undefined && below !== undefined) && (
         <p class="quiet">
-          To list what is below, ask for <code>{at}/</code>, with the slash at its end.
+          To list the keys below it, request <code>{at}/</code> with the trailing slash.
         </p>
       )}
     </>

@@ -74,8 +74,8 @@ function PatternCell({ column, role, patterns }: PatternCellProps) {
 function NewRole({ book, onClose }: { readonly book: Book; readonly onClose: () => void }) {
   const submit = async (fields: FormData): Promise<void> => {
     const name = String(fields.get('name')).trim()
-    if (name.includes('/')) throw new Error('A name has no "/".')
-    if (book.roles.some(({ role }) => role === name)) throw new Error(`There is a role ${name} already.`)
+    if (name.includes('/')) throw new Error('A name cannot contain "/".')
+    if (book.roles.some(({ role }) => role === name)) throw new Error(`The role ${name} already exists.`)
     await makeRole(cluster.value, name, rightsIn(fields, []))
   }
   return (
@@ -93,7 +93,7 @@ function ChangeRole({ role, onClose }: { readonly role: Role; readonly onClose: 
   const submit = (fields: FormData): Promise<void> =>
     changeRole(cluster.value, role, rightsIn(fields, [...(read ?? []), ...(write ?? [])]))
   return (
-    <FormDialog title={`Change the role ${role.role}`} action="Save" submit={submit} onClose={onClose}>
+    <FormDialog title={`Edit the role ${role.role}`} action="Save" submit={submit} onClose={onClose}>
       <PatternFields read={read ?? []} write={write ?? []} />
     </FormDialog>
   )
@@ -118,7 +118,7 @@ function DeleteRole({ role: { role }, book, onClose }: DeleteProps) {
       <p>
         {role === GUEST
           ? 'Requests without a login may then do nothing.'
-          : `${holders === 1 ? 'One user has' : `${holders} users have`} it, and may no longer do what only this role allows.`}
+          : `${holders === 1 ? 'One user has' : `${holders} users have`} this role and will lose its permissions.`}
       </p>
     </FormDialog>
   )
@@ -129,7 +129,8 @@ function PatternFields({ read, write }: Rights) {
   return (
     <>
       <p class="quiet">
-        One path a line. <code>/services/web</code> is that key alone, <code>/services/*</code> all that is below.
+        One path per line. <code>/services/web</code> matches one key, <code>/services/*</code> every key with that
+        prefix.
       </p>
       <label>
         May read <textarea name="read" {...field} defaultValue={read.join('\n')} />
@@ -147,7 +148,7 @@ function rightsIn(fields: FormData, known: readonly string[]): Rights {
     const lines = String(fields.get(name)).split('\n')
     const patterns = [...new Set(lines.map((line) => line.trim()).filter((line) => line !== ''))]
     const wrong = patterns.find((pattern) => !/^(\/|\*$)/.test(pattern) && !known.includes(pattern))
-    if (wrong !== undefined) throw new Error(`"${wrong}" covers nothing: paths begin with "/".`)
+    if (wrong !== undefined) throw new Error(`"${wrong}" matches nothing: paths begin with "/".`)
     return patterns
   }
   return { read: listOf('read'), write: listOf('write') }

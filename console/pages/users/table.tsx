@@ -73,7 +73,7 @@ export function Table<Item>(props: TableProps<Item>) {
                 {!isReadOnly.value && (
                   <td class="acts">
                     {isFixed(item) !== 'wholly' && (
-                      <Act word="Change" about={`the ${noun} ${nameOf(item)}`} run={() => onChange(item)} />
+                      <Act word="Edit" about={`the ${noun} ${nameOf(item)}`} run={() => onChange(item)} />
                     )}
                     {isFixed(item) === 'no' && (
                       <Act word="Delete" about={`the ${noun} ${nameOf(item)}`} run={() => onDelete(item)} />
@@ -90,7 +90,7 @@ export function Table<Item>(props: TableProps<Item>) {
           {shown.length} of {found.length} are shown. Filter to find the others.
         </p>
       )}
-      {found.length === 0 && items.length > 0 && <p class="quiet">None has a name like that.</p>}
+      {found.length === 0 && items.length > 0 && <p class="quiet">No name matches.</p>}
     </section>
   )
 }

@@ -42,7 +42,7 @@ export function Users({ book, onChange }: SectionProps) {
                     {role}
                   </span>
                 ))}
-                {user.roles.length === 0 && <span class="quiet">none: may do nothing</span>}
+                {user.roles.length === 0 && <span class="quiet">no roles, no access</span>}
               </span>
             </td>
           </>
@@ -58,8 +58,8 @@ export function Users({ book, onChange }: SectionProps) {
 function NewUser({ book, onClose }: { readonly book: Book; readonly onClose: () => void }) {
   const submit = async (fields: FormData): Promise<void> => {
     const name = String(fields.get('name')).trim()
-    if (/[/:]/.test(name)) throw new Error('A name has neither "/" nor ":".')
-    if (book.users.some(({ user }) => user === name)) throw new Error(`There is a user ${name} already.`)
+    if (/[/:]/.test(name)) throw new Error('A name cannot contain "/" or ":".')
+    if (book.users.some(({ user }) => user === name)) throw new Error(`The user ${name} already exists.`)
     await makeUser(cluster.value, name, passwordIn(fields), fields.getAll('role').map(String))
   }
   return (
@@ -92,9 +92,9 @@ function ChangeUser({ book, user, onClose }: ChangeProps) {
     if (password !== '' && user.user === ownName.value) logIn(`${user.user}:${password}`)
   }
   return (
-    <FormDialog title={`Change ${user.user}`} action="Save" submit={submit} onClose={onClose}>
+    <FormDialog title={`Edit ${user.user}`} action="Save" submit={submit} onClose={onClose}>
       <RoleChoice book={book} held={held} isRootUser={user.user === ROOT} />
-      <NewPassword label="New password (empty: stays as it is)" isRequired={false} of={user.user} />
+      <NewPassword label="New password (leave empty to keep it)" isRequired={false} of={user.user} />
     </FormDialog>
   )
 }
@@ -147,7 +147,7 @@ function RoleChoice({ book, held, isRootUser = false }: RoleChoiceProps) {
       ))}
       {shown.length < names.length && (
         <p class="quiet">
-          {names.length - shown.length} more are not shown: <code>muster user grant</code> takes any.
+          {names.length - shown.length} more are not shown: <code>muster user grant</code> accepts any role.
         </p>
       )}
     </fieldset>
