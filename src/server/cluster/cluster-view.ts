@@ -150,7 +150,7 @@ export class ClusterView implements ClusterPort {
           /** When what follows was true. */
           heardMs: isHere ? Date.now() : (last?.atMs ?? null),
           ...(isHere ? {} : { problem: failures.get(id) ?? null }),
-          behind: id === leader ? 0 : behindOf(leading, matchIndex),
+          behind: id === leader ? 0 : behindOf(leading, matchIndex, isHere),
           ...state,
           ...(isHere ? { figures } : {}),
         }
@@ -183,9 +183,10 @@ function reportIn(answers: ReadonlyMap<MemberId, MemberReport | Silence>, id: Me
   return typeof answer === 'string' ? undefined : answer
 }
 
-/** Entries that the leader has and a member lacks. Null: the leader does not say. */
-function behindOf(leading: MemberReport | undefined, matchIndex: number | undefined): number | null {
-  return leading === undefined || matchIndex === undefined ? null : leading.lastIndex - matchIndex
+/** Entries that the leader has and a member lacks. Null: unknown. A leader counts from 0 for a member that it has not reached yet. */
+function behindOf(leading: MemberReport | undefined, matchIndex: number | undefined, isHere: boolean): number | null {
+  if (leading === undefined || matchIndex === undefined || (matchIndex === 0 && !isHere)) return null
+  return leading.lastIndex - matchIndex
 }
 
 function successionOf(leader: string | null): HandOverAnswer {

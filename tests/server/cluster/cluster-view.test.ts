@@ -67,6 +67,13 @@ test('of a member that answers no more the last is told that it said, without fi
   expect(members[0]).toMatchObject({ answers: 'now', behind: null })
 })
 
+test('a new leader does not know how far behind a silent member is', async () => {
+  const followers = REPORT.followers.slice(0, 1).flatMap((like) => [a, c].map((id) => ({ ...like, id, matchIndex: 0 })))
+  const { url } = await reportingMember('b', { ...port, report: async () => ({ ...REPORT, followers }) })
+  const { members } = (await viewOf({ b: url, c: await serverThat(() => {}) }).look(0)) as Told
+  expect(members.map(({ behind }) => behind)).toEqual([REPORT.lastIndex, 0, null])
+})
+
 test('a member that never answers holds up nobody for longer than was said', async () => {
   const url = await serverThat(() => {})
   const { members } = (await viewOf({ b: url }).look(0)) as Told
