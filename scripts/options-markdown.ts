@@ -11,8 +11,8 @@ const INTRODUCTION = `# Options of musterd
 Each option is a flag, a \`MUSTER_\` variable and an \`ETCD_\` variable:
 
 \`\`\`text
-musterd --name a --data-dir /var/lib/muster
-MUSTER_NAME=a MUSTER_DATA_DIR=/var/lib/muster musterd
+musterd --name a --data-dir /var/lib/musterd
+MUSTER_NAME=a MUSTER_DATA_DIR=/var/lib/musterd musterd
 \`\`\`
 
 | Question | Answer |
@@ -26,8 +26,7 @@ MUSTER_NAME=a MUSTER_DATA_DIR=/var/lib/muster musterd
 | How large may files be? | A file of options 262,144 characters, with at most 1,000 keys in one map; each file of certificates 16 MiB |
 `
 
-const ORIGIN =
-  'This page is made from `src/server/config/rows/` and `src/server/config/obsolete.ts` by `npm run fix`.\n'
+const ORIGIN = '<!-- Generated from src/server/config/rows/ and src/server/config/obsolete.ts by `npm run fix`. -->\n'
 
 export function renderOptionsPage(): string {
   const groups = [...new Set(OPTION_ROWS.map(([, option]) => option.group))]

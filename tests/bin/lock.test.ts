@@ -136,7 +136,7 @@ describe('muster lock', () => {
     for (const dots of ['.', '..', '/jobs/..']) {
       const refused = muster('lock', dots, '--', 'true')
       expect(await refused.exited).toMatchObject({ code: 2 })
-      expect(refused.stderr).toContain('is no name for a lock')
+      expect(refused.stderr).toContain('is not a valid name for a lock')
     }
     const negative = muster('lock', '--wait=-1s', 'job', '--', 'true')
     expect(await negative.exited).toMatchObject({ code: 2 })

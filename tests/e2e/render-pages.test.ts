@@ -63,11 +63,7 @@ test('env.md: keys are variables, alone where that is asked for, and a signal te
 })
 
 test('configuration.md: a transaction, a file, the history and the way back', async () => {
-  const { blocks, run } = await openPage(
-    'configuration.md',
-    6,
-    (await startCluster({ members: 1 })).urls[0] ?? '',
-  )
+  const { blocks, run } = await openPage('configuration.md', 6, (await startCluster({ members: 1 })).urls[0] ?? '')
   const [txn = '', apply = '', exported = '', history = '', revert = '', env = ''] = blocks
   const shown = [
     ...(await readFile(join(ROOT, 'docs/configuration.md'), 'utf8')).matchAll(/^```text\n(.*?)^```$/gms),

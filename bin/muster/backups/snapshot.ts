@@ -30,7 +30,7 @@ Examples:
   muster snapshot status backup.snap
   muster snapshot show backup.snap /services
   muster import backup.snap --prefix /services
-  muster snapshot restore backup.snap --data-dir /var/lib/muster`
+  muster snapshot restore backup.snap --data-dir /var/lib/musterd`
 
 const FILE_HELP = 'a file or a pipe; - reads standard input'
 
@@ -152,8 +152,8 @@ or the same with ETCD_. Run it once for each member, with the same file and the 
 Without --initial-advertise-peer-urls the member is listed at http://localhost:2380, which other machines cannot reach.
 
 Examples:
-  muster snapshot restore backup.snap --data-dir /var/lib/muster
-  muster snapshot restore backup.snap --name m1 --data-dir /var/lib/muster --initial-advertise-peer-urls http://10.0.0.1:2380 \\
+  muster snapshot restore backup.snap --data-dir /var/lib/musterd
+  muster snapshot restore backup.snap --name m1 --data-dir /var/lib/musterd --initial-advertise-peer-urls http://10.0.0.1:2380 \\
     --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380`
 
 async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {

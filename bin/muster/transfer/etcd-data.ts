@@ -32,7 +32,7 @@ export async function openEtcdData(
   const data = await readEtcd(dataDir, walDir)
   if (data.store.keys.find(prefix) === undefined)
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${dataDir} has nothing at ${prefix}`)
-  if (data.usesApi3) display.say("there are keys of etcd's API 3 too: they stay where they are")
+  if (data.usesApi3) display.say("there are keys of etcd's v3 API too: they stay where they are")
   return new EtcdTree(data, new PathMap(prefix, prefix))
 }
 

@@ -46,7 +46,7 @@ export function addUserCommands(program: Command): void {
     .action(acting((made) => changeRoles(made, 'revoke')))
   command(user, 'passwd', 'change the password of a user; prompts for it', '<user>')
     .option('--data-dir <DIR>', 'reset a lost root password through the data directory of a member on this machine')
-    .addHelpText('after', examples('user passwd ann', 'user passwd root --data-dir /var/lib/muster'))
+    .addHelpText('after', examples('user passwd ann', 'user passwd root --data-dir /var/lib/musterd'))
     .action(acting(changePassword))
 }
 

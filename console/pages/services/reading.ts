@@ -2,7 +2,7 @@
  * Readings of what is registered.
  *
  * Owns: which listing shows what. Records stand in hidden directories, which a listing of the directory above leaves out: muster's export
- * has them all in one answer, for root alone where users are on; everywhere else each service is asked for its own.
+ * has them all in one answer, for root alone where authentication is enabled; everywhere else each service is asked for its own.
  */
 import { ApiError, askJson, type Cluster, loginOf, open } from '../../api/http.ts'
 import { getKey, type KeyEvent, type Node } from '../../api/keys.ts'

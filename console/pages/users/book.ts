@@ -87,7 +87,7 @@ export async function remove(of: Cluster, what: 'users' | 'roles', name: string)
   await ask(of, `${what}/${encodeURIComponent(name)}`, { method: 'DELETE' })
 }
 
-/** Turns users on or off. */
+/** Enables or disables authentication. */
 export async function setOn(of: Cluster, isOn: boolean): Promise<void> {
   await ask(of, 'enable', { method: isOn ? 'PUT' : 'DELETE' })
 }

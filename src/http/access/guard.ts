@@ -84,7 +84,7 @@ export class Guard {
   /**
    * Who makes a request that was granted: its user, or the name in its certificate, or else its address.
    *
-   * @param header `Authorization`; empty where there is none. While users are off nobody has checked it, so it does not count.
+   * @param header `Authorization`; empty where there is none. While authentication is disabled nobody has checked it, so it does not count.
    */
   authorOf(socket: Socket, header: string): string {
     const user = header !== '' && this.enabled ? parseBasic(header)?.user : undefined
