@@ -32,7 +32,8 @@ test('three members are restored from one file, and start as one cluster with th
   await client.put(urls[0] ?? '', '/_hidden/key', { value: 'x', ttl: 3600 })
   const patient = ['--timeout', '30s', '--total-timeout', '60s', '--endpoints', urls.join()]
   await muster('user', 'add', 'root:secret', ...patient)
-  await muster('auth', 'enable', ...patient)
+  // Its standard error has a hint about guests.
+  expect((await startChild(NODE, [MUSTER, 'auth', 'enable', ...patient]).exited).code).toBe(0)
 
   const folder = await scratchDir()
   const file = join(folder, 'backup.snap')

@@ -127,7 +127,8 @@ test('the document and the page have the limits of a transaction', () => {
     conditions: { maxItems: conditionsMax },
     note: { maxLength: noteCharsMax },
   })
-  expect(found(read('docs/api-muster.md'), /^\| [A-Z][^|]+ \| ([\d,]+) \|$/gm)).toEqual(
-    [changesMax, conditionsMax, unchangedMax, directoriesMax, noteCharsMax].map((each) => each.toLocaleString('en')),
+  const [row = ''] = found(read('docs/limits.md'), /^\| A \[transaction\][^|]+\|([^|]+)\|/gm)
+  expect(found(row, /(\d+(?:,\d{3})*)/g)).toEqual(
+    [changesMax, directoriesMax, conditionsMax, unchangedMax, noteCharsMax].map((each) => each.toLocaleString('en')),
   )
 })
