@@ -60,6 +60,7 @@ test('every page fits every width, and shows what stands in the manual', { timeo
   await page.getByText('Writes per second').first().waitFor()
   for (const [name, address, text] of PAGES) {
     await page.goto(`${url}/muster/console/#/${address}`)
+    if (name === 'services') await page.getByText('3 deregistered, 9 registered').waitFor()
     await atEveryWidth(page, name, page.getByText(text).first())
     await page.setViewportSize(DESKTOP)
     const times = (await page.locator('main').allInnerTexts()).join().match(/\S* ?\b\d\d:\d\d\b\S*/g) ?? []

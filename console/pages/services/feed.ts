@@ -66,7 +66,7 @@ export class Feed {
     this.#followFocus()
   }
 
-  /** @param withPast Whether to look back for who came and went. */
+  /** @param withPast Whether to look back for past registrations. */
   #begin(inSight: AbortSignal, withPast: boolean): void {
     this.#restart?.abort()
     this.#restart = new AbortController()

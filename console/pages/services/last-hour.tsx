@@ -1,4 +1,4 @@
-/** Who came and who went in the last hour, as far as the server still knows. */
+/** Registrations and deregistrations of the last hour. They arrive after the page has loaded, from the server's history. */
 
 import { moment } from '../../format.ts'
 import { TURNS_MAX, type Turn, type TurnKind } from './turnover.ts'
@@ -24,7 +24,7 @@ export function LastHour({ turns, isCut }: LastHourProps) {
   return (
     <section class="card side" aria-labelledby="last-hour">
       <h2 id="last-hour">Last hour</h2>
-      {turns.length === 0 ? <p class="quiet">No registrations or deregistrations.</p> : <Sums turns={turns} />}
+      {turns.length === 0 ? <p class="quiet">No registrations found so far.</p> : <Sums turns={turns} />}
       <ul class="turns">
         {turns.slice(0, SHOWN_MAX).map((turn) => (
           <TurnRow key={turn.index} turn={turn} />

@@ -1,5 +1,5 @@
 /**
- * Who came and who went.
+ * Which instances were registered and deregistered.
  *
  * Owns: reading that from events, past ones too. Leaves to others: who is there now (`registry.ts`).
  */
