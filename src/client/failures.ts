@@ -3,6 +3,7 @@
  *
  * Owns: reading answers with a bad status, and what undici and Node.js throw.
  */
+import { ErrorCode } from '../api.ts'
 import { ApiError, ClientError } from './errors.ts'
 import { tlsSentence } from './tls-failures.ts'
 
@@ -20,6 +21,11 @@ export interface BadAnswer {
 
 /** The error that an answer with a bad status stands for. */
 export function errorOf({ status, text, index, reads, earlier }: BadAnswer): ApiError {
+  // The answer to a HEAD has no body, and a watch begins with one.
+  if (status === 401 && text === '') {
+    const message = 'The request requires user authentication'
+    return new ApiError(status, ErrorCode.unauthorized, message, 'Insufficient credentials', index, earlier, reads)
+  }
   try {
     const body = JSON.parse(text) as { errorCode?: unknown; message?: unknown; cause?: unknown; index?: unknown }
     const code = typeof body.errorCode === 'number' ? body.errorCode : 0

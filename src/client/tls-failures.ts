@@ -11,7 +11,7 @@ interface TlsOptionNames {
   readonly cert: string
 }
 
-let names: TlsOptionNames = { ca: 'the option tls.ca', cert: 'the options tls.cert and tls.key' }
+let names: TlsOptionNames = { ca: 'the option tls.ca, as PEM text', cert: 'the options tls.cert and tls.key' }
 
 /** For a program whose users set flags, not the client's options. It holds for the whole process, so that logs get it too. */
 export function nameTlsOptions(given: TlsOptionNames): void {

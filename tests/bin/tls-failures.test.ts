@@ -83,7 +83,8 @@ describe('a server that wants a client certificate', () => {
 test('the client names its own option for an unknown CA, not a flag of Node.js', async () => {
   const { url } = await startStrict()
   const failed = await errorOf(clientOf([url], { retry: { attemptsMax: 1 } }).get('/a'))
-  const reason = "its certificate is signed by an unknown CA: give the CA's certificate with the option tls.ca"
+  const reason =
+    "its certificate is signed by an unknown CA: give the CA's certificate with the option tls.ca, as PEM text"
   expect(failed.message).toBe(`cannot reach ${url}: ${reason}`)
 })
 

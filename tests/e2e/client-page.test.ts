@@ -49,6 +49,8 @@ async function securedMembers(folder: string): Promise<readonly (readonly [strin
   }
   await refuses(byPassword, { auth: `shop:${PASSWORD}` }, 'MUSTER_CLIENT_UNREACHABLE')
   await refuses(byPassword, { tls }, 110)
+  await using mistyped = new MusterClient({ endpoints: [byPassword.url], tls, auth: 'shop:mistyped' })
+  await expect(mistyped.watch('/config/shop').next()).rejects.toMatchObject({ code: 110 })
   await refuses(byPassword, { tls: { ...tls, servername: 'other.example' } }, 'MUSTER_CLIENT_UNREACHABLE')
   await refuses(byCertificate, { tls }, 'MUSTER_CLIENT_UNREACHABLE')
   return [

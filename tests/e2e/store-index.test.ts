@@ -29,6 +29,9 @@ test('an index that a follower was asked to take on is that of all, and stays th
     await using member = new MusterClient({ endpoints: [url] })
     const past = member.poll('/', { recursive: true, waitIndex: 4_000, pollMs: 2_000 })
     await expect(past, url).rejects.toMatchObject({ code: 401 })
+    // Who changed what stays known, although no watcher can look back.
+    const kept = await (await fetch(`${url}/muster/v1/history?key=/k0`)).json()
+    expect(kept, url).toMatchObject({ events: [{ action: 'set', node: { key: '/k0' } }] })
     const { event } = await member.poll('/q', { recursive: true, waitIndex: 5_001, pollMs: 2_000 })
     // It may be one whose answer was lost with the old leader.
     expect(Number(event?.node.key?.slice(-20))).toBeGreaterThan(5_000)

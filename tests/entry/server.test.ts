@@ -138,6 +138,8 @@ describe('one server', () => {
     const changed = await fetch(`${url}/config/local/log`, { method: 'PUT', body: '{"Level":"DEBUG"}' })
     expect(changed.ok).toBe(true)
     expect(logger.level).toBe('info')
+    const said = lines.map((line) => JSON.parse(line)).find(({ msg }) => msg === 'the log level was changed')
+    expect(said).toMatchObject({ level: 30, to: 'debug' })
   })
 
   test('its signal keeps it from starting, or stops it', async () => {

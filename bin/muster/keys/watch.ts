@@ -166,7 +166,7 @@ async function follow(cluster: Cluster, key: string, flags: WatchFlags, follower
       }
     }
   } catch (error) {
-    // The stream of events refuses without the body that etcdctl would print.
+    // In the form in which etcdctl prints it.
     if (error instanceof ApiError && error.status === 401) throw reported(STATUS.refused, new AskFailed(NO_LOGIN))
     throw reported(STATUS.refused, error)
   }

@@ -31,7 +31,8 @@ export function buildHttpServer(
     log,
     setLogLevel: (level) => {
       log.level = level
-      log.info({ level }, 'the log level was changed')
+      // Not as `level`, which is the level of the line itself.
+      log.info({ to: level }, 'the log level was changed')
     },
     console: { mode: config.console, folder: join(packageFolder(), 'dist', 'console') },
     legacyEndpoints: config.legacyEndpoints,
