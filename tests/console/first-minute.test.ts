@@ -30,6 +30,6 @@ test('within a minute after npm start one sees the cluster, a key that changes, 
 
   await client.put(url, '/services/web/host1:web:80', { value: '10.0.0.1:80', ttl: 2 })
   await page.getByRole('navigation').getByRole('link', { name: 'Services' }).click()
-  await page.getByText('no instance').waitFor()
+  await page.getByText('no instances', { exact: true }).waitFor()
   expect(performance.now() - beganMs).toBeLessThan(MINUTE_MS)
 })
