@@ -1415,8 +1415,14 @@ components:
       type: object
       description: Give one of the two.
       properties:
-        to: { type: integer, minimum: 0, maximum: 4503599627370496, description: No watch can start at an older index afterwards. }
-        skipTo: { type: integer, minimum: 0, maximum: 4503599627370496, description: Keeps the history. }
+        to:
+          {
+            type: integer,
+            minimum: 0,
+            maximum: 4503599627370496,
+            description: No watch can start at an older index afterwards.,
+          }
+        skipTo: { type: integer, minimum: 0, maximum: 4503599627370496, description: Watches can still look back. }
     NewIndex:
       type: object
       required: [index]
