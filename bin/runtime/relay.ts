@@ -2,11 +2,12 @@
  * Runs a program as a child, and stands in for it. Only needed until the commands are pointed at their runtime (`launchers.ts`),
  * or where they cannot be.
  *
- * Owns: that signals reach the child, that this process ends as the child did, and that the child does not outlive it.
+ * Owns: that each signal reaches the child once, that this process ends as the child did, and that the child does not outlive it.
  */
 import { spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import process from 'node:process'
+import { startWitness } from './witness.ts'
 
 const FORWARDED = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const
 
@@ -15,18 +16,18 @@ export function relay(program: string, args: readonly string[]): Promise<never> 
   // systemd names this process as the one that feeds its watchdog. Without the name, the child does.
   const { WATCHDOG_PID, ...others } = process.env
   const env = WATCHDOG_PID === String(process.pid) ? others : process.env
-  for (const signal of FORWARDED) process.on(signal, () => child.kill(signal))
+  for (const signal of FORWARDED) {
+    process.on(signal, async () => {
+      // Commands take a second signal for "exit at once".
+      if (!(await witness?.alsoGot(signal))) child.kill(signal)
+    })
+  }
   const child = spawn(program, args, { env, stdio: 'inherit' })
-  // SIGKILL cannot be forwarded, but it closes this pipe. An orphaned member would keep its ports and its data locked.
-  const guard = spawn('/bin/sh', ['-c', `read -r line; kill -KILL ${child.pid}`], {
-    stdio: ['pipe', 'ignore', 'ignore'],
-    detached: true,
-  })
+  const witness = child.pid === undefined ? undefined : startWitness(child.pid, FORWARDED)
   return new Promise((_never, reject) => {
     child.on('error', reject)
-    guard.on('error', () => {})
     child.on('exit', (code, signal) => {
-      guard.kill('SIGKILL')
+      witness?.dismiss()
       if (signal === null) process.exit(code)
       process.removeAllListeners(signal)
       process.kill(process.pid, signal)

@@ -6,10 +6,10 @@
  * The runtime is not an optional dependency of the package. npm would link its `node` into the user's project, whose scripts would then run
  * on it, and those who have a new Node.js would fetch 50 MB for nothing.
  */
+import { findPackageFolder } from '../../src/platform/package-version.ts'
 import { accessSync, chmodSync, constants, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import process from 'node:process'
-import { fileURLToPath } from 'node:url'
 import { tooOld } from '../../src/platform/node-version.ts'
 import { userCacheFolder } from '../loading/cache-folders.ts'
 import { fetchRelease, isUsable } from './fetch.ts'
@@ -21,13 +21,17 @@ import { releasesFor } from './releases.ts'
 export async function switchRuntime(name: string): Promise<never> {
   const say = (text: string): boolean => process.stderr.write(`${name}: ${text}\n`)
   try {
-    const root = packageRoot(dirname(fileURLToPath(import.meta.url)))
+    const root = findPackageFolder()
+    if (root === undefined) throw new Error('this installation has no package.json')
     const node = provideRuntime(root, say)
     const commands = ['muster.js', 'musterd.js'].map((file) => join(root, 'dist', 'bin', file))
     if (node.startsWith(join(root, '/'))) {
       for (const command of commands) if (existsSync(command) && isWritable(dirname(command))) pointAt(command, node)
     }
-    return await relay(node, [...process.execArgv, ...process.argv.slice(1)])
+    const args = [...process.execArgv, ...process.argv.slice(1)]
+    // From 22.15 on, Node.js can replace itself.
+    if (process.platform !== 'win32') process.execve?.(node, [node, ...args], process.env)
+    return await relay(node, args)
   } catch (error) {
     say(`${tooOld()}, and no other could be set up: ${(error as Error).message}`)
     say('install a newer Node.js, or use the archive or the Debian package, which include one (docs/install.md)')
@@ -57,12 +61,6 @@ function provideRuntime(root: string, say: (text: string) => void): string {
     if (fetchRelease(release, target)) return target
   }
   throw new Error('the builds in the registry do not run on this machine; on Linux they need glibc 2.28 or newer')
-}
-
-function packageRoot(folder: string): string {
-  if (existsSync(join(folder, 'package.json'))) return folder
-  if (dirname(folder) === folder) throw new Error('this installation has no package.json')
-  return packageRoot(dirname(folder))
 }
 
 function makeWritable(folder: string): boolean {

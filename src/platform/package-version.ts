@@ -4,14 +4,18 @@
  * Owns: finding `package.json` from the sources as well as from `dist/`.
  */
 import { existsSync, readFileSync } from 'node:fs'
-// As a whole: an old Node.js, which lacks that function, has to get as far as being refused in a sentence.
-import nodeModule from 'node:module'
 import { dirname, join } from 'node:path'
+import { fileURLToPath } from 'node:url'
+
+/** Node.js's own `findPackageJSON` does not see into Yarn's zip files, and is missing before version 22. */
+export function findPackageFolder(from = dirname(fileURLToPath(import.meta.url))): string | undefined {
+  if (existsSync(join(from, 'package.json'))) return from
+  return dirname(from) === from ? undefined : findPackageFolder(dirname(from))
+}
 
 /** Where this package is; the current folder when its description was not shipped with it. */
 export function packageFolder(): string {
-  const path = nodeModule.findPackageJSON(import.meta.url)
-  return path === undefined ? '.' : dirname(path)
+  return findPackageFolder() ?? '.'
 }
 
 /** For example `0.1.0`; `unknown` when the package's description was not shipped with it. */

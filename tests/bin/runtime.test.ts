@@ -87,6 +87,25 @@ describe('the relay', () => {
     expect(await parent.exited).toEqual({ code: 7, signal: null })
   })
 
+  test.each(['SIGTERM', 'SIGINT', 'SIGHUP'])('does not repeat a %s that went to the whole group', async (signal) => {
+    const parent = relay(`let count = 0, asked = 0
+      process.on('${signal}', () => console.log('got', ++count))
+      process.on('SIGUSR2', () => setImmediate(() => console.log('answer', ++asked, count))); ${STAY}`)
+    await parent.untilOutput(/^pid/)
+    let asked = 0
+    // The relay keeps the order of signals, so a repeated one would arrive before this question.
+    const count = async () => {
+      process.kill(parent.pid, 'SIGUSR2')
+      return Number((await parent.untilOutput(new RegExp(`answer ${++asked} (\\d+)`)))[1])
+    }
+    expect(await count()).toBe(0)
+    for (const [before, target] of [-parent.pid, parent.pid, -parent.pid].entries()) {
+      process.kill(target, signal)
+      await parent.untilOutput(new RegExp(`got ${before + 1}`))
+      expect(await count()).toBe(before + 1)
+    }
+  })
+
   test.each(['SIGTERM', 'SIGKILL'])('dies of the %s that its child died of', async (signal) => {
     expect(await relay(`process.kill(process.pid, '${signal}')`).exited).toEqual({ code: null, signal })
   })
