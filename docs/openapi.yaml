@@ -8,6 +8,8 @@ info:
     api-v2.md, api-muster.md and consul.md explain them with examples. Ignore fields that you do not know: later releases may add some.
 
     - A key in a path has no leading slash. Its other slashes may be sent as they are, or as `%2F`.
+    - PUT and POST under `/v2/keys` and `/mod` also take their parameters as a form. This document offers no body for them, because some
+      generated clients send every body as JSON. Like etcd, muster ignores such a body, and would write an empty value.
     - While a member loads its data, it answers most routes with status 500 and error 301.
     - A write that a browser sends from an origin that `--cors` does not list gets status 403.
     - Consul's other routes, such as `/v1/kv`, answer with status 501.
@@ -74,7 +76,9 @@ paths:
       tags: [keys]
       operationId: putKey
       summary: Write a key, refresh its TTL, or create a directory
-      description: The body must be a form. A body of any other type is ignored, so the key gets an empty value.
+      description: |
+        The parameters go into the query, and a request's line and headers may have 64 KiB together. Write a larger value with
+        `POST /muster/v1/txn`. Do the same for a secret if a proxy on the way logs URLs.
       parameters:
         - { $ref: "#/components/parameters/value" }
         - { $ref: "#/components/parameters/ttl" }
@@ -89,21 +93,6 @@ paths:
         - { $ref: "#/components/parameters/prevValue" }
         - { $ref: "#/components/parameters/prevIndex" }
         - { $ref: "#/components/parameters/noValueOnSuccess" }
-      requestBody:
-        description: The same parameters as a form, which wins over the query.
-        content:
-          application/x-www-form-urlencoded:
-            schema:
-              type: object
-              properties:
-                value: { type: string }
-                ttl: { type: integer, minimum: 0 }
-                dir: { type: boolean }
-                refresh: { type: boolean }
-                prevExist: { type: boolean }
-                prevValue: { type: string, minLength: 1 }
-                prevIndex: { $ref: "#/components/schemas/Index" }
-                noValueOnSuccess: { type: boolean }
       responses:
         "200": { $ref: "#/components/responses/Event" }
         "201": { $ref: "#/components/responses/Event" }
@@ -122,17 +111,6 @@ paths:
         - { $ref: "#/components/parameters/ttl" }
         - { $ref: "#/components/parameters/dir" }
         - { $ref: "#/components/parameters/noValueOnSuccess" }
-      requestBody:
-        description: The same parameters as a form, which wins over the query.
-        content:
-          application/x-www-form-urlencoded:
-            schema:
-              type: object
-              properties:
-                value: { type: string }
-                ttl: { type: integer, minimum: 0 }
-                dir: { type: boolean }
-                noValueOnSuccess: { type: boolean }
       responses:
         "201": { $ref: "#/components/responses/Event" }
         "400": { $ref: "#/components/responses/KeyError" }
@@ -955,17 +933,10 @@ paths:
       tags: [legacy]
       operationId: acquireLock
       summary: Wait for a lock, and return its index
-      requestBody:
-        required: true
-        content:
-          application/x-www-form-urlencoded:
-            schema:
-              type: object
-              required: [ttl]
-              properties:
-                ttl: { type: integer, description: Seconds. }
-                value: { type: string }
-                timeout: { type: integer, description: Seconds. }
+      parameters:
+        - { name: ttl, in: query, required: true, description: Seconds., schema: { type: integer } }
+        - { name: value, in: query, schema: { type: string } }
+        - { name: timeout, in: query, description: Seconds., schema: { type: integer } }
       responses:
         "200": { $ref: "#/components/responses/Text" }
         "400": { $ref: "#/components/responses/KeyError" }
@@ -976,17 +947,10 @@ paths:
       tags: [legacy]
       operationId: renewLock
       summary: Renew a lock, by its `index` or `value`
-      requestBody:
-        required: true
-        content:
-          application/x-www-form-urlencoded:
-            schema:
-              type: object
-              required: [ttl]
-              properties:
-                ttl: { type: integer, description: Seconds. }
-                value: { type: string }
-                index: { type: integer }
+      parameters:
+        - { name: ttl, in: query, required: true, description: Seconds., schema: { type: integer } }
+        - { name: value, in: query, schema: { type: string } }
+        - { name: index, in: query, schema: { type: integer } }
       responses:
         "200": { $ref: "#/components/responses/Text" }
         "400": { $ref: "#/components/responses/KeyError" }
@@ -1022,17 +986,10 @@ paths:
       tags: [legacy]
       operationId: campaign
       summary: Wait for the lead, or renew it
-      requestBody:
-        required: true
-        content:
-          application/x-www-form-urlencoded:
-            schema:
-              type: object
-              required: [name, ttl]
-              properties:
-                name: { type: string }
-                ttl: { type: integer, description: Seconds. }
-                timeout: { type: integer, description: Seconds. }
+      parameters:
+        - { name: name, in: query, required: true, schema: { type: string } }
+        - { name: ttl, in: query, required: true, description: Seconds., schema: { type: integer } }
+        - { name: timeout, in: query, description: Seconds., schema: { type: integer } }
       responses:
         "200": { $ref: "#/components/responses/Text" }
         "400": { $ref: "#/components/responses/KeyError" }

@@ -63,6 +63,12 @@ test('the parameters of /v2/keys are those that a member reads, in the document 
   expect(sorted(found(read('docs/api-v2.md'), /^\| `(\w+)` \| (?:GET|PUT|POST|DELETE)\b/gm))).toEqual(known)
 })
 
+test('no operation offers a body that a generated client could send as JSON by mistake', () => {
+  const types = OPERATIONS.flatMap(({ requestBody }) => Object.keys(requestBody?.content ?? {}))
+  expect([...new Set(types)]).toEqual(['application/json'])
+  expect(OPERATIONS.filter(({ path, requestBody }) => path.endsWith('/{key}') && requestBody)).toEqual([])
+})
+
 /** A member names the fields that it knows when it gets another. */
 async function expected(target: string, body?: object): Promise<readonly string[]> {
   const answer = await fetch(server.url + target, body && { method: 'POST', body: JSON.stringify(body) })

@@ -37,7 +37,6 @@ interface Document {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> }
 }
 
-const FORM = 'application/x-www-form-urlencoded'
 const WRITTEN: unknown = parse(readFileSync(join(ROOT, 'docs/openapi.yaml'), 'utf8'))
 
 /** Follows every reference but those to schemas, which can be circular, and closes each object. */
@@ -86,14 +85,15 @@ export function faultsOf(exchange: Exchange): readonly string[] {
   return faults.map((fault) => `${exchange.method} ${exchange.url.pathname} (${exchange.status}): ${fault}`)
 }
 
-function requestFaults({ query, requestBody }: Operation, { url, sent }: Exchange): readonly string[] {
-  const { [FORM]: form, 'application/json': json } = requestBody?.content ?? {}
+function requestFaults({ path, query, requestBody }: Operation, { url, sent }: Exchange): readonly string[] {
+  const json = requestBody?.content['application/json']
+  const takesForm = path.endsWith('/{key}')
   const faults = [...url.searchParams.keys()].filter((name) => !query.includes(name))
   for (const text of sent) {
     const [, field] = /^(\w+)=/.exec(text) ?? []
     if (json !== undefined) return [...faults, ...schemaFaults(json.schema, JSON.parse(text))]
     // JSON in place of a form is the mistake that the page warns of.
-    if (form === undefined || (field !== undefined && form.schema.properties?.[field] === undefined)) faults.push(text)
+    if (!takesForm || (field !== undefined && !query.includes(field))) faults.push(text)
   }
   return faults.map((name) => `${name} is not described`)
 }
