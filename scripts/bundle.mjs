@@ -4,12 +4,14 @@
  * Owns: what is in them, and what stays outside. The library stays in files as the compiler makes them, since it shares its packages
  * with the program that imports it.
  */
+import { chmodSync } from 'node:fs'
+import process from 'node:process'
 import { builtinModules } from 'node:module'
 import { basename, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { rolldown } from 'rolldown'
+import { isNewer, pathsIn, replaceFolder, root } from './dist-folder.mjs'
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)))
+const made = join(root, 'dist', 'bin')
 /** Packages with native parts, which they look for beside their own files. */
 const NATIVE = ['msgpackr-extract']
 const PEER_CLIENT = '\0peer-client'
@@ -103,8 +105,19 @@ const fromBundle = {
   resolveId: (id) => (id === './loading/from-sources.ts' ? join(root, 'bin', 'loading', 'from-bundle.ts') : null),
 }
 
-/** @param {string} folder where they are written. */
-export async function bundleCommands(folder) {
+if (process.argv[1] === fileURLToPath(import.meta.url)) await buildCommands()
+
+export function areCommandsCurrent() {
+  // Not by the commands' own files, which are rewritten on an old Node.js.
+  return isNewer(join(made, 'parts'), [...pathsIn('bin'), ...pathsIn('src')])
+}
+
+export function buildCommands() {
+  return replaceFolder(made, writeCommands)
+}
+
+/** @param {string} folder */
+async function writeCommands(folder) {
   const commands = { muster: join(root, 'bin', 'muster.ts'), musterd: join(root, 'bin', 'musterd.ts') }
   await bundle(commands, { dir: folder, chunkFileNames: 'parts/[name]-[hash].js' })
   // Only scripts, and not modules, can be given the code that an earlier start compiled (bin/loading/cached-scripts.ts).
@@ -116,6 +129,7 @@ export async function bundleCommands(folder) {
     entryFileNames: '[name].cjs',
     chunkFileNames: '[name]-[hash].cjs',
   })
+  for (const name of Object.keys(commands)) chmodSync(join(folder, `${name}.js`), 0o755)
 }
 
 /**
@@ -123,6 +137,8 @@ export async function bundleCommands(folder) {
  * @param {import('rolldown').OutputOptions} output
  */
 async function bundle(input, output) {
+  // Only now: the set-up imports this file before anything is installed.
+  const { rolldown } = await import('rolldown')
   const build = await rolldown({
     input,
     platform: 'node',

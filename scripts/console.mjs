@@ -2,25 +2,20 @@
  * The web console, as members serve it: `dist/console/`, made from `console/`.
  *
  * Owns: what is in that folder. Every text is there a second time, compressed, so that no member has to do it.
- * Several processes may make it at once.
  */
 import {
   existsSync,
-  mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
-  renameSync,
-  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { join, relative } from 'node:path'
 import process from 'node:process'
 import { fileURLToPath } from 'node:url'
 import { constants, gzipSync } from 'node:zlib'
+import { isNewer, pathsIn, replaceFolder, root } from './dist-folder.mjs'
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)))
 const sources = join(root, 'console')
 const made = join(root, 'dist', 'console')
 /** Names the sources of the server that pages use too. */
@@ -32,16 +27,10 @@ if (process.argv[1] === fileURLToPath(import.meta.url)) await buildConsole()
 
 export function isConsoleCurrent() {
   if (!existsSync(join(made, SHARED))) return false
-  const { mtimeMs } = statSync(made)
   const shared = JSON.parse(readFileSync(join(made, SHARED), 'utf8')).map((/** @type {string} */ name) =>
     join(root, name),
   )
-  return [...sourceFiles(), ...shared].every((file) => existsSync(file) && statSync(file).mtimeMs < mtimeMs)
-}
-
-function sourceFiles() {
-  const names = readdirSync(sources, { recursive: true, encoding: 'utf8' })
-  return names.map((name) => join(sources, name)).sort()
+  return isNewer(made, [...pathsIn('console'), ...shared])
 }
 
 /** Those of a page are for that page alone, so that two pages may use one name. @param {string} file */
@@ -51,12 +40,15 @@ function readStyles(file) {
   return page === undefined ? text : `main[data-page="${page}"] {\n${text}}\n`
 }
 
-export async function buildConsole() {
-  const files = sourceFiles()
+export function buildConsole() {
+  return replaceFolder(made, writeConsole)
+}
+
+/** @param {string} folder */
+async function writeConsole(folder) {
+  const files = pathsIn('console')
   // Only now: whoever just looks whether there is anything to do shall not wait for it.
   const { rolldown } = await import('rolldown')
-  mkdirSync(dirname(made), { recursive: true })
-  const folder = mkdtempSync(join(dirname(made), 'console-'))
   const bundle = await rolldown({ input: { console: join(sources, 'main.tsx') }, cwd: sources, platform: 'browser' })
   const { output } = await bundle.write({
     dir: folder,
@@ -78,12 +70,4 @@ export async function buildConsole() {
   const modules = output.flatMap((part) => (part.type === 'chunk' ? part.moduleIds : []))
   const shared = modules.filter((file) => file.startsWith(join(root, 'src')))
   writeFileSync(join(folder, SHARED), JSON.stringify(shared.map((file) => relative(root, file))))
-  rmSync(made, { recursive: true, force: true })
-  try {
-    renameSync(folder, made)
-  } catch (error) {
-    // Another process was faster; what it made is the same.
-    rmSync(folder, { recursive: true, force: true })
-    if (!existsSync(made)) throw error
-  }
 }

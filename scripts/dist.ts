@@ -12,7 +12,7 @@ import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { addApplication } from './package/application.ts'
 import { makeDebianPackage } from './package/debian.ts'
-import { ARCHITECTURES, isArchitecture, ROOT, run } from './package/platform.ts'
+import { ARCHITECTURES, isArchitecture, makeReadableForAll, ROOT, run } from './package/platform.ts'
 import { addRuntime } from './package/runtime.ts'
 
 const { values } = parseArgs({ options: { arch: { type: 'string', default: Object.keys(ARCHITECTURES).join() } } })
@@ -44,6 +44,7 @@ try {
     say(`${name}/`)
     addApplication(folder, arch)
     addRuntime(folder, arch, mkdtempSync(join(scratch, 'runtime-')))
+    makeReadableForAll(folder)
     say(`${name}.tar.gz`)
     run('tar', ['--owner=0', '--group=0', '--sort=name', '-C', release, '-czf', `${folder}.tar.gz`, name])
     const file = `musterd_${version}_${ARCHITECTURES[arch].debian}.deb`

@@ -1,17 +1,17 @@
 /**
  * Set-up of a fresh clone: installs the dependencies when they are missing or older than the lock file, and shows how
- * far it is; makes the web console when its sources have changed.
+ * far it is; makes the web console and the commands when their sources have changed.
  *
  * Plain JavaScript, since the Node.js that starts npm may be too old for anything else; everything after this script runs
  * on the Node.js that `node_modules` pins. Says nothing and costs a few milliseconds when there is nothing to do.
  */
 import { spawn, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { fileURLToPath } from 'node:url'
+import { join } from 'node:path'
+import { areCommandsCurrent } from './bundle.mjs'
 import { isConsoleCurrent } from './console.mjs'
+import { root } from './dist-folder.mjs'
 
-const root = dirname(dirname(fileURLToPath(import.meta.url)))
 /** npm writes this file last, so it is as old as the whole installation. */
 const installed = join(root, 'node_modules', '.package-lock.json')
 const lock = join(root, 'package-lock.json')
@@ -25,12 +25,15 @@ if (!isCurrent()) {
   }
 }
 
-if (!isConsoleCurrent()) {
+if (!isConsoleCurrent()) make('the web console', 'console.mjs')
+// Tests run them. And npm 12 runs no script for `npm install --global .`: it links the commands that it finds.
+if (!areCommandsCurrent()) make('the commands', 'bundle.mjs')
+
+/** @param {string} what @param {string} script */
+function make(what, script) {
   // On the pinned Node.js: the bundler takes no old one.
-  const { status } = spawnSync(pinned, [join(root, 'scripts', 'console.mjs')], {
-    stdio: ['ignore', 'ignore', 'inherit'],
-  })
-  if (status !== 0) fail('the web console could not be made: see the lines above')
+  const { status } = spawnSync(pinned, [join(root, 'scripts', script)], { stdio: ['ignore', 'ignore', 'inherit'] })
+  if (status !== 0) fail(`${what} could not be made: see the lines above`)
 }
 
 function isCurrent() {

@@ -5,7 +5,7 @@
  */
 import { chmodSync, cpSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { ARCHITECTURES, type Architecture, ROOT, run } from './platform.ts'
+import { ARCHITECTURES, type Architecture, makeReadableForAll, ROOT, run } from './platform.ts'
 
 const FILES = join(import.meta.dirname, 'debian')
 /** The unit and its settings: an example for machines without this package, too. */
@@ -59,7 +59,7 @@ Description: key-value store for service discovery that speaks the etcd v2 API
  The Node.js that both run on is in this package.
 `,
   )
-  chmodSync(root, 0o755)
+  makeReadableForAll(root)
   run('dpkg-deb', ['--root-owner-group', '-Zxz', '-z3', '--build', root, file])
 }
 

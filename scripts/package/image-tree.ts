@@ -10,7 +10,7 @@ import { LICENCE, trim } from './application.ts'
 import { billOfMaterials } from './bill-of-materials.ts'
 import { debianFiles, debianLicences, installedPackages, loaderLink } from './debian-packages.ts'
 import { bundledPackages, type NpmPackage, withDependencies } from './npm-packages.ts'
-import { type Architecture, ROOT } from './platform.ts'
+import { type Architecture, makeReadableForAll, ROOT } from './platform.ts'
 import { stripProgram } from './strip.ts'
 
 /** In their order, with the user whom all in them belongs to. */
@@ -67,6 +67,7 @@ function addSystem({ arch, debian, osRelease, node }: ImageSources, root: string
   write('etc/nsswitch.conf', 'passwd: files\ngroup: files\nhosts: files dns\n')
   symlinkSync('../usr/lib/os-release', join(root, 'etc/os-release'))
   for (const name of ['tmp', 'home/node']) mkdirSync(join(root, name), { recursive: true })
+  makeReadableForAll(root)
   chmodSync(join(root, 'tmp'), 0o1777)
 }
 
@@ -99,6 +100,7 @@ function addMuster(sources: ImageSources, root: string): void {
   }
   link(['usr/local/bin/musterd', 'usr/local/bin/etcd', 'etcd'], 'musterd')
   link(['usr/local/bin/muster', 'usr/local/bin/etcdctl', 'etcdctl'], 'muster')
+  makeReadableForAll(root)
 }
 
 /** What a bundle holds has to bring its terms along. */

@@ -26,3 +26,8 @@ export function run(command: string, words: readonly string[], cwd = ROOT): stri
   process.stderr.write(`${stdout ?? ''}${stderr ?? ''}`)
   throw new Error(`${command} ${words.join(' ')} failed: ${error?.message ?? `status ${status}`}`)
 }
+
+/** Root installs a release, and another user runs it. Copies keep the modes of the clone, which may be private to its owner. */
+export function makeReadableForAll(folder: string): void {
+  run('chmod', ['-R', 'u=rwX,go=rX', folder])
+}

@@ -6,8 +6,8 @@
 import process from 'node:process'
 
 const OLDEST_MAJOR = 24
-/** What this repository is tested with, as npm names it. */
-const PACKAGE = 'node@26'
+/** Installs what this repository is tested with. That package needs its install script, which npm 12 runs only if it is allowed. */
+const INSTALL = 'npm pkg set allowScripts.node=true --json && npm install node@26'
 
 export function isTooOld(version = process.versions.node): boolean {
   return Number(version.split('.', 1)[0]) < OLDEST_MAJOR
@@ -21,6 +21,6 @@ export function tooOld(version = process.versions.node): string {
 /** For the library: undefined on a Node.js that will do, else a sentence on what to do. */
 export function refuseImport(version = process.versions.node): string | undefined {
   return isTooOld(version)
-    ? `musterd ${tooOld(version)}: \`npm install ${PACKAGE}\` brings one for this project's scripts and \`npx node\``
+    ? `musterd ${tooOld(version)}: \`${INSTALL}\` brings one for this project's scripts and \`npx node\``
     : undefined
 }
