@@ -1,130 +1,155 @@
 #!/usr/bin/env bash
-# Every way to get the two commands, from a fresh clone: the packed file, a git URL, the archive with Node.js inside and the Debian
-# package. The first two run on Node.js 20, the others on a Debian that has nothing but its base. Needs root, debootstrap, and what `npm run dist` asks for; leaves
-# nothing behind. Ends with the line `N passed, N failed`, and status 1 when something failed.
+# Installs the last commit in every way that docs/install.md names, and gives each result to acceptance.sh. run.sh does that for the image.
+# Needs root, Chromium, debootstrap, and what `npm run dist` asks for. Leaves nothing behind, and ends with `N passed, N failed`.
 set -uo pipefail
 cd "$(dirname "$0")/../.."
+umask 022
+npm run -s setup || exit 1
 
-tests=$PWD/tests/containers
+repository=$PWD tests=$PWD/tests/containers arch=$(node -p process.arch)
 work=$(mktemp -d /tmp/muster-install.XXXXXX)
 # In memory: on a slow disk it takes minutes to write and delete so many files.
-mount -t tmpfs -o mode=700 tmpfs "$work"
+mount -t tmpfs -o mode=755 tmpfs "$work"
 clone=$work/clone root=$work/debian
-passed=0 failed=0
+mkdir --mode 1777 "$work/tmp"
+export TMPDIR=$work/tmp XDG_CACHE_HOME=$work/cache
+# shellcheck source=tests/containers/checks.sh
+. "$tests/checks.sh"
+trap end_checks EXIT
 
-finish() {
-  umount "$root/proc" 2>/dev/null
-  umount --lazy "$work"
-  rm -rf "$work"
-  echo "$passed passed, $failed failed"
-  # Said outright: a bare exit in a trap gives the status from before it.
-  [ "$failed" = 0 ] && [ "$passed" -gt 0 ] && exit 0
-  exit 1
+# What a user's machine has. npm 12 needs Node.js 22.
+declare -A MACHINES=(
+  [node18]="node-linux-$arch@18.20.8 npm@10.9.11"
+  [npm10]="node-linux-$arch@20.20.2 npm@10.9.11"
+  [npm11]="node-linux-$arch@20.20.2 npm@11.19.1"
+  [npm12]="node-linux-$arch@22.24.0 npm@12.2.3"
+  [others]="node-linux-$arch@26.10.0 pnpm@12.31.0 @yarnpkg/cli-dist@4.19.0"
+)
+AS_NOBODY=(setpriv --reuid nobody --regid nogroup --clear-groups)
+
+# on MACHINE COMMAND…: runs it in an empty project, with that machine's programs and no global package.
+on() (
+  local tools=$work/tools/$1 home
+  # shellcheck disable=SC2086
+  [ -d "$tools" ] || npm install --prefix "$tools" ${MACHINES[$1]} || exit 1
+  home=$(mktemp -d "$work/project.XXXXXX") && chmod 755 "$home" && cd "$home" || exit 1
+  echo '{ "name": "project", "private": true, "type": "module" }' >package.json
+  registry=$(npm config get registry)
+  export npm_config_registry=$registry npm_config_prefix=$home/global PATH=$home/global/bin:$tools/node_modules/.bin:/usr/sbin:/usr/bin:/sbin:/bin
+  "${@:2}" && rm -rf "$home"
+)
+
+with_new_node() { PATH="$repository/node_modules/node/bin:$PATH" "$@"; }
+
+# documented WAY: runs the npm commands in that row of the page's table.
+documented() {
+  local commands
+  commands=$(grep --fixed-strings "| [$1]" "$repository/docs/install.md" | grep -o '`npm [^`]*`' | tr -d '`') &&
+    bash -exc "${commands//URL/file://$repository}"
 }
-trap finish EXIT
-trap 'exit 1' INT TERM
 
-# check SECONDS NAME FUNCTION: one test, which may take that long; shows what was said when it fails.
-check() {
-  local limit=$1 name=$2 began=$SECONDS
-  shift 2
-  if "$@" >"$work/said" 2>&1 && [ $((SECONDS - began)) -le "$limit" ]; then
-    passed=$((passed + 1))
-    echo "ok   $name ($((SECONDS - began)) s)"
-  else
-    failed=$((failed + 1))
-    echo "FAIL $name ($((SECONDS - began)) s of $limit)"
-    tail -40 "$work/said" | sed 's/^/     /'
-  fi
+accepted() { unshare --net "$tests/acceptance.sh" "$(mktemp -d)" "${AS_NOBODY[@]}" "$@"; }
+serves() { "$tests/serves.sh" '^musterd is ready' "$@" --data-dir "$(mktemp -d)"; }
+
+# npm 12 runs no install script. For that case the page asks whoever installed muster to run it once.
+first_run() { [[ $(npm --version) != 12.* ]] || muster --version; }
+
+clone_works() {
+  rm -rf "$clone" && git clone --quiet "$repository" "$clone" && cd "$clone" || return 1
+  npm start -- --version && serves npm start -- && npm test -- tests/raft/election.test.ts &&
+    npm install --global . && first_run && accepted
 }
 
-with_new_node() { PATH="$clone/node_modules/node/bin:$PATH" "$@"; }
-# with_old_node VERSION COMMAND…
-with_old_node() {
-  local version=$1
-  shift
-  PATH="$work/node$version/node_modules/.bin:$PATH" "$@"
+clone_links_library() {
+  (cd "$clone" && documented Clone) && muster --version && npm link musterd && with_new_node library_serves node
 }
 
-packs() { cd "$clone" && rm -f ./*.tgz && npm pack && [ -e musterd-*.tgz ]; }
-
-clones_and_packs() { git clone --quiet . "$clone" && (packs) && [ -z "$(git -C "$clone" status --porcelain | grep -v '\.tgz$')" ]; }
-
-# Installing the dependencies again is what would make it slow. npm writes this file at the end of each installation.
-packs_again() {
+# Packing must not install the dependencies again. npm writes this file at the end of each installation.
+packed_file_works() {
   local installed=$clone/node_modules/.package-lock.json before
-  before=$(stat --format=%y "$installed") && (packs) && [ "$(stat --format=%y "$installed")" = "$before" ]
+  before=$(stat --format=%y "$installed") && cd "$clone" && documented 'Packed file' || return 1
+  [ "$(stat --format=%y "$installed")" = "$before" ] && [ -z "$(git status --porcelain)" ] && first_run && accepted
 }
 
-gets_old_nodes() {
-  local version
-  for version in 18 20; do
-    npm install --prefix "$work/node$version" "node-linux-$(here)@$version" &&
-      [[ $(with_old_node $version node --version) = v$version.* ]] || return 1
-  done
-}
+git_url_works() { documented 'npm, global' && first_run && accepted; }
 
-packed_file_runs_main_job() {
-  cd "$work" && with_old_node 20 npm install --global --prefix "$work/global" "$clone"/musterd-*.tgz &&
-    with_old_node 20 "$tests/main-job.sh" "$work/global/bin"
-}
+git_url_asks_for_links() { [[ $(npm install --global --allow-git=all "git+file://$repository" 2>&1) == *'add --install-links'* ]]; }
 
-# Only the packages that it names itself are within its reach. With a new Node.js nothing is fetched or changed.
-nested_command_serves() {
-  mkdir "$work/nested" && cd "$work/nested" && echo '{ "private": true }' >package.json || return 1
-  with_new_node npm install --install-strategy=nested "$clone"/musterd-*.tgz && [ ! -e node_modules/musterd/dist/runtime ] &&
-    [ "$(head -1 node_modules/.bin/musterd)" = '#!/usr/bin/env node' ] &&
-    with_new_node "$tests/serves.sh" '^musterd is ready' node_modules/.bin/musterd --data-dir "$work/data-nested"
-}
-
-# As after an installation without scripts. Node.js 26 does not start without libatomic, as on a slim Debian.
-first_run_brings_node() {
-  local musterd=$work/nested/node_modules/.bin/musterd muster=$work/nested/node_modules/.bin/muster said
-  cd "$work" && mkdir slim && : >slim/libatomic.so.1 || return 1
-  said=$(with_old_node 18 env npm_config_offline=true npm_config_cache="$work/empty" "$muster" --version 2>&1) && return 1
-  echo "$said"
-  [[ $said == *'needs Node.js 24 or newer, this is 18.'*'install a newer Node.js'* ]] || return 1
-  local -x LD_LIBRARY_PATH=$work/slim
-  with_old_node 18 "$muster" --version && ls nested/node_modules/musterd/dist/runtime/node-24.* &&
-    with_old_node 18 "$tests/serves.sh" '^musterd is ready' "$musterd" --data-dir "$work/data-slim" &&
-    with_old_node 18 "$tests/serves.sh" '^musterd is ready' node "$musterd" --data-dir "$work/data-slim"
-}
-
-# npm prepares this clone as it prepares one for `npm install --global .`: without installing its tools.
-git_url_brings_global_commands() {
-  local install=(with_old_node 20 npm install --global --prefix "$work/global-git" "git+file://$clone")
-  cd "$work" && [[ $("${install[@]}" 2>&1) == *'add --install-links'* ]] || return 1
-  "${install[@]}" --install-links && with_old_node 20 "$tests/main-job.sh" "$work/global-git/bin"
-}
-
-git_url_brings_all() {
-  mkdir "$work/project" && cd "$work/project" && echo '{ "private": true, "type": "module" }' >package.json || return 1
-  with_old_node 20 npm install "git+file://$clone" || return 1
+library_serves() {
   cat >serve.js <<'JS'
 import { startServer } from 'musterd'
 await using server = await startServer()
 await server.client().set('/a', 'stored')
 console.log((await server.client().get('/a')).value)
 JS
-  # The project's own scripts stay on its own Node.js.
-  [ ! -e node_modules/.bin/node ] && [ "$(with_new_node node serve.js)" = stored ] &&
-    with_old_node 20 "$tests/serves.sh" '^musterd is ready' node_modules/.bin/musterd --data-dir "$work/data-git"
+  [ "$("$@" serve.js)" = stored ]
 }
 
-# One sentence on the version. A stack of ours may stand around it, a TypeError may not.
-library_refuses_old_node() {
+# The library refuses an old Node.js in one sentence, and the command in that sentence works.
+advice_works() {
   local entry said
-  cd "$work/project" || return 1
+  # Until then, the project's scripts stay on its own Node.js.
+  [ ! -e node_modules/.bin/node ] || return 1
   for entry in musterd musterd/client; do
-    said=$(with_old_node 20 node --eval "import('$entry')" 2>&1) && return 1
+    said=$(node --eval "import('$entry')" 2>&1) && return 1
     echo "$said"
-    grep --quiet 'musterd needs Node.js 24 or newer, this is ' <<<"$said" && ! grep --quiet 'TypeError\|SyntaxError' <<<"$said" || return 1
+    ! grep --quiet 'TypeError\|SyntaxError' <<<"$said" || return 1
   done
+  bash -exc "$(sed -n 's/.*musterd needs Node.js 24 or newer, this is [0-9.]*: `\([^`]*\)`.*/\1/p' <<<"$said")" && library_serves npx --no node
 }
 
-makes_releases() {
-  cd "$clone" && TMPDIR=$work npm run dist && ls -l release && [ "$(ls release/*.tar.gz release/*.deb | wc -l)" = 4 ]
+git_url_works_in_project() { documented 'npm, in a project' && npx --no -- musterd --version && advice_works; }
+
+library_works_in_project() { npm install "$clone"/musterd-*.tgz && advice_works; }
+
+# `node FILE` goes through the relay.
+unit_filter_allows_old_node() {
+  local confined=(python3 "$tests/confine.py" "$repository/examples/systemd/musterd.service")
+  npm install --global "$clone"/musterd-*.tgz && accepted && serves "${confined[@]}" musterd &&
+    serves "${confined[@]}" node "$(command -v musterd)"
 }
+
+# Only the packages that it names itself are within its reach. With a new Node.js nothing is fetched or changed.
+nested_command_serves() {
+  npm install --install-strategy=nested "$clone"/musterd-*.tgz && [ ! -e node_modules/musterd/dist/runtime ] &&
+    [ "$(head -1 node_modules/.bin/musterd)" = '#!/usr/bin/env node' ] && serves node_modules/.bin/musterd
+}
+
+# Node.js 26 does not start without libatomic, as on a slim Debian.
+first_run_brings_node() {
+  local said
+  npm install --global --ignore-scripts "$clone"/musterd-*.tgz && mkdir slim && : >slim/libatomic.so.1 || return 1
+  said=$(npm_config_offline=true npm_config_cache=$PWD/empty muster --version 2>&1) && return 1
+  echo "$said"
+  [[ $said == *'needs Node.js 24 or newer, this is 18.'*'install a newer Node.js'* ]] || return 1
+  local -x LD_LIBRARY_PATH=$PWD/slim
+  muster --version && ls global/lib/node_modules/musterd/dist/runtime/node-24.* && serves musterd && serves node global/bin/musterd
+}
+
+# with_packed_file TOOL: runs the page's line for it.
+with_packed_file() {
+  cp "$clone"/musterd-*.tgz . && bash -exc "$(grep -o "\`$1 add [^\`]*" "$repository/docs/install.md" | tr -d '`')"
+}
+
+pnpm_works() {
+  local -x XDG_DATA_HOME=$PWD/data XDG_STATE_HOME=$PWD/state
+  echo "registry=$npm_config_registry" >.npmrc
+  with_packed_file pnpm && library_serves node && PATH=$PWD/node_modules/.bin:$PATH INDIRECT=yes accepted
+}
+
+yarn_works() {
+  local -x YARN_NPM_REGISTRY_SERVER=$npm_config_registry YARN_GLOBAL_FOLDER=$PWD/yarn YARN_ENABLE_TELEMETRY=0
+  : >yarn.lock
+  with_packed_file yarn && [ -e .pnp.cjs ] && library_serves yarn node && chown -R nobody . && INDIRECT=yes accepted env HOME="$PWD" yarn
+}
+
+# From a clone that only its owner may read: the modes in a release must not depend on that.
+makes_releases() (
+  local only=(--arch "$arch") files=2
+  ! is_full || only=() files=4
+  umask 077
+  cd "$clone" && chmod -R go= . && npm run dist -- "${only[@]}" && [ "$(ls release/*.tar.gz release/*.deb | wc -l)" = $files ]
+)
 
 makes_bare_debian() {
   # MUSTER_BASE_TREE: one that was made before, for run.sh.
@@ -133,15 +158,16 @@ makes_bare_debian() {
   else
     debootstrap --variant=minbase bookworm "$root" || return 1
   fi
+  mkdir -p "$root$TMPDIR" && mount --bind "$TMPDIR" "$root$TMPDIR" || return 1
   mount -t proc proc "$root/proc" && ! chroot "$root" which node
 }
 
-here() { node -p "process.arch"; }
+# accepted_in_debian USER:GROUP FOLDER_OF_COMMANDS
+accepted_in_debian() { unshare --net "$tests/acceptance.sh" "$(mktemp -d)" chroot "--userspec=$1" "$root" /usr/bin/env "PATH=$2:/usr/bin"; }
 
-archive_runs() {
-  mkdir -p "$root/opt" && tar -xzf "$clone"/release/musterd-*-linux-"$(here)".tar.gz -C "$root/opt" && mv "$root"/opt/musterd-* "$root/opt/musterd" || return 1
-  chroot "$root" /opt/musterd/bin/etcdctl --version &&
-    "$tests/serves.sh" '^musterd is ready' chroot "$root" /opt/musterd/bin/musterd --data-dir /tmp/data && rm -r "$root/opt/musterd"
+archive_works() {
+  tar -xzf "$clone"/release/musterd-*-linux-"$arch".tar.gz -C "$root/opt" && mv "$root"/opt/musterd-* "$root/opt/musterd" || return 1
+  chroot "$root" /opt/musterd/bin/etcdctl --version && accepted_in_debian nobody:nogroup /opt/musterd/bin && rm -r "$root/opt/musterd"
 }
 
 debian_package_serves() {
@@ -156,20 +182,28 @@ debian_package_goes() {
   chroot "$root" dpkg --remove musterd && [ ! -e "$root/usr/lib/musterd" ] && [ -d "$root/var/lib/musterd/db" ] &&
     grep --quiet MUSTER_NAME=renamed "$root/etc/default/musterd" || return 1
   chroot "$root" dpkg --purge musterd && ! chroot "$root" getent passwd musterd || return 1
-  [ -z "$(find "$root" -xdev -name '*musterd*' -not -path "$root/proc/*" -not -name musterd.deb)" ]
+  [ -z "$(find "$root" -xdev -name '*musterd*' -not -path "$root/proc/*" -not -path "$root$TMPDIR/*" -not -name musterd.deb)" ]
 }
 
-check 200 'npm pack works in a fresh clone' clones_and_packs
-check 45 'npm pack takes seconds in a clone that is set up' packs_again
-check 90 'Node.js 18 and 20 are installed' gets_old_nodes
-check 150 'npm install --global of the packed file brings commands that run the main job' packed_file_runs_main_job
-check 60 'npm install --install-strategy=nested brings a musterd that serves' nested_command_serves
-check 150 'without install scripts the first command fetches a Node.js that runs here, or says why not' first_run_brings_node
-check 300 'npm install of a git URL brings the commands and the library' git_url_brings_all
-check 300 'npm install --global of a git URL names the option that it needs, and runs the main job with it' git_url_brings_global_commands
-check 60 'the library tells Node.js 20 what it needs' library_refuses_old_node
-check 300 'npm run dist makes an archive and a Debian package for both kinds of machine' makes_releases
-check 200 'a bare Debian is made' makes_bare_debian
-check 60 'the archive runs there, without Node.js' archive_runs
-check 60 'the Debian package installs and serves as its unit says' debian_package_serves
-check 60 'its removal keeps data and settings, and a purge leaves nothing' debian_package_goes
+machines=(npm12)
+! is_full || machines=(npm10 npm11 npm12)
+for machine in "${machines[@]}"; do
+  check "$machine: a fresh clone starts, tests, installs and is accepted" on "$machine" clone_works
+  check_in_soak "$machine: a clone that was built can be linked as a library" on "$machine" clone_links_library
+  check "$machine: the packed file is accepted" on "$machine" packed_file_works
+  check "$machine: a git URL is accepted" on "$machine" git_url_works
+  check_in_soak "$machine: a global install of a git URL names the option that it needs" on "$machine" git_url_asks_for_links
+  check_in_soak "$machine: a git URL brings commands and library into a project" on "$machine" git_url_works_in_project
+done
+check 'npm12: the library says how to get a newer Node.js, and runs on it' on npm12 library_works_in_project
+check "npm10: the packed file is accepted on Node.js 20, and serves under the unit's filter" on npm10 unit_filter_allows_old_node
+check_in_soak 'npm install --install-strategy=nested brings a musterd that serves' on npm11 with_new_node nested_command_serves
+check_in_soak 'without install scripts the first command fetches a Node.js that runs here, or says why not' on node18 first_run_brings_node
+check 'pnpm: the packed file is accepted' on others pnpm_works
+check 'Yarn 4: the packed file is accepted' on others yarn_works
+check 'npm run dist makes archives and Debian packages' on npm12 makes_releases
+check 'a bare Debian is made' makes_bare_debian
+check 'the archive is accepted there, without Node.js' archive_works
+check 'the Debian package installs and serves as its unit says' debian_package_serves
+check 'the Debian package is accepted' accepted_in_debian musterd:musterd /usr/bin
+check 'its removal keeps data and settings, and a purge leaves nothing' debian_package_goes

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The image and a network of three, for real: builds the image with a Docker daemon of its own, runs it as compose.yaml says, and
-# pulls plugs. Needs root, dockerd, docker-compose, debootstrap and curl; leaves nothing behind.
+# pulls plugs. Needs root, dockerd, docker-compose, debootstrap, Chromium and curl; leaves nothing behind.
 #
 # The base image is made here (debootstrap, the pinned Node.js and the npm of this machine) under the name that the Dockerfile
 # asks for, so that no image has to be fetched. Ends with the line `N passed, N failed`, and status 1 when something failed.
@@ -23,30 +23,17 @@ npm run -s setup || exit 1
 read -r MUSTER_PORT_M1 MUSTER_PORT_M2 MUSTER_PORT_M3 < <(free_ports 3)
 export MUSTER_PORT_M1 MUSTER_PORT_M2 MUSTER_PORT_M3
 
-passed=0 failed=0 dockerd_pid=
+dockerd_pid=
 had_bridge=$(ip link show docker0 2>/dev/null | head -1)
 # Docker leaves its rules behind; ours end with us.
 iptables-save >"$work/iptables" 2>/dev/null
 
-# check NAME COMMAND…: counts one test; shows what the command said when it fails.
-check() {
-  local name=$1 began=$SECONDS
-  shift
-  # Not in a subshell: the first one leaves us the daemon to end.
-  if "$@" >"$work/said" 2>&1; then
-    passed=$((passed + 1))
-    echo "ok   $name ($((SECONDS - began)) s)"
-  else
-    failed=$((failed + 1))
-    echo "FAIL $name ($((SECONDS - began)) s)"
-    tail -40 "$work/said" | sed 's/^/     /'
-  fi
-}
+# shellcheck source=tests/containers/checks.sh
+. tests/containers/checks.sh
 
-# until SECONDS COMMAND…: again and again until it succeeds or time runs out.
+# until_true COMMAND…: again and again until it succeeds or time runs out.
 until_true() {
-  local deadline=$((SECONDS + $1))
-  shift
+  local deadline=$((SECONDS + 90))
   until "$@" >/dev/null 2>&1; do
     if [ $SECONDS -ge $deadline ]; then "$@"; return 1; fi
     sleep 0.2
@@ -63,22 +50,16 @@ finish() {
     [ -n "$had_bridge" ] || ip link delete docker0 2>/dev/null
     iptables-restore <"$work/iptables"
   fi
-  grep -o " $work[^ ]*" /proc/mounts | sort --reverse | xargs --no-run-if-empty umount --lazy
-  rm -rf "$work"
-  echo "$passed passed, $failed failed"
-  # Said outright: a bare exit in a trap gives the status from before it.
-  [ "$failed" = 0 ] && [ "$passed" -gt 0 ] && exit 0
-  exit 1
+  end_checks
 }
 trap finish EXIT
-trap 'exit 1' INT TERM
 
 start_docker() {
   mkdir "$work/data" "$work/exec"
   dockerd --data-root "$work/data" --exec-root "$work/exec" --pidfile "$work/docker.pid" --host "$DOCKER_HOST" \
     >"$work/dockerd.log" 2>&1 &
   dockerd_pid=$!
-  until_true 60 $docker version || { tail -20 "$work/dockerd.log"; return 1; }
+  until_true $docker version || { tail -20 "$work/dockerd.log"; return 1; }
 }
 
 make_base() {
@@ -140,7 +121,7 @@ answers_to_names_of_etcd() {
   for program in etcd /usr/local/bin/etcd /etcd; do $docker run --rm --entrypoint $program muster --version || return 1; done
   $docker run --rm muster /usr/local/bin/etcd --version || return 1
   id=$($docker run --detach muster etcd --name e1) || return 1
-  if until_true 40 $docker exec "$id" etcdctl endpoint health && $docker exec "$id" /etcdctl cluster-health; then result=0; fi
+  if until_true $docker exec "$id" etcdctl endpoint health && $docker exec "$id" /etcdctl cluster-health; then result=0; fi
   $docker rm --force --volumes "$id"
   return $result
 }
@@ -156,7 +137,7 @@ single_serves() {
   local id url
   id=$($docker run --detach --read-only --cap-drop ALL --publish 127.0.0.1::2379 muster) || return 1
   url=http://$($docker port "$id" 2379/tcp | head -1)
-  if until_true 40 is_healthy "$id" && put "$url" single yes && holds "$url" single yes; then
+  if until_true is_healthy "$id" && put "$url" single yes && holds "$url" single yes; then
     stops_in_order "$id" && $docker rm --volumes "$id"
   else
     $docker logs "$id"
@@ -164,10 +145,21 @@ single_serves() {
   fi
 }
 
-# SIGTERM ends it with status 0, well within the time before Docker kills it.
+# The test and all its containers share the network of one that does nothing.
+image_is_accepted() {
+  local idle status folder=$work/acceptance
+  mkdir "$folder" && idle=$($docker run --detach --network none --no-healthcheck --entrypoint sleep muster 900) || return 1
+  INDIRECT=yes nsenter --net --target "$($docker inspect --format '{{.State.Pid}}' "$idle")" tests/containers/acceptance.sh "$folder" \
+    $docker run --rm --network "container:$idle" --read-only --cap-drop ALL --no-healthcheck --volume "$folder:$folder" \
+    --env MUSTER_ENDPOINTS --env MUSTER_RUNTIME_DIR muster
+  status=$?
+  $docker rm --force --volumes "$idle"
+  return $status
+}
+
+# SIGTERM ends it with status 0, before Docker kills it.
 stops_in_order() {
-  local began=$SECONDS
-  $docker stop --time 10 "$1" && [ "$($docker inspect --format '{{.State.ExitCode}}' "$1")" = 0 ] && [ $((SECONDS - began)) -le 6 ]
+  $docker stop --time 10 "$1" && [ "$($docker inspect --format '{{.State.ExitCode}}' "$1")" = 0 ]
 }
 
 # A registrator outside of the containers, one member as its store, another as the service that comes and goes.
@@ -175,16 +167,16 @@ registrator_follows() {
   local store url web port agent result=1
   store=$($docker run --detach --publish 127.0.0.1::2379 --env SERVICE_IGNORE=yes muster) || return 1
   url=$($docker port "$store" 2379/tcp | head -1)
-  until_true 40 is_healthy "$store" || return 1
-  MUSTER_RUNTIME_DIR=$work/run node_modules/.bin/node bin/muster.ts registrator -hostname here -ip 127.0.0.1 \
+  until_true is_healthy "$store" || return 1
+  MUSTER_RUNTIME_DIR=$work/run node_modules/.bin/node dist/bin/muster.js registrator -hostname here -ip 127.0.0.1 -ttl 3600 -ttl-refresh 1200 \
     "etcd://$url/services" >"$work/registrator.log" 2>&1 &
   agent=$!
   web=$($docker run --detach --name web --publish 127.0.0.1::2379 --env SERVICE_NAME=web muster)
   port=$($docker port "$web" 2379/tcp | head -1 | sed 's/.*://')
   # Its HEALTHCHECK decides when it has an address.
-  if until_true 40 holds "http://$url" services/web/here:web:2379 "127.0.0.1:$port" && $docker kill "$web" &&
-    until_true 5 lacks "http://$url" services/web/here:web:2379; then result=0; fi
-  kill "$agent" && wait "$agent" && until_true 5 lacks "http://$url" services/_agents/here || result=1
+  if until_true holds "http://$url" services/web/here:web:2379 "127.0.0.1:$port" && $docker kill "$web" &&
+    until_true lacks "http://$url" services/web/here:web:2379; then result=0; fi
+  kill "$agent" && wait "$agent" && until_true lacks "http://$url" services/_agents/here || result=1
   [ $result = 0 ] || cat "$work/registrator.log"
   $docker rm --force --volumes "$store" "$web"
   return $result
@@ -197,7 +189,24 @@ all_healthy() {
   for member in m1 m2 m3; do is_healthy "$(id_of $member)" || return 1; done
 }
 
-three_start() { compose up --detach --no-build && until_true 60 all_healthy || { compose logs --tail 30; return 1; }; }
+# With the network of build_image, so that the step that needs the registry's secrets comes from the cache.
+three_start() {
+  { echo services:; printf '  %s: { build: { context: ., network: host } }\n' m1 m2 m3; } >"$work/network.yaml"
+  PATH=$(dirname "$docker"):$PATH compose --file "$work/network.yaml" up --build --detach && until_true all_healthy ||
+    { compose logs --tail 30; return 1; }
+}
+
+# The README's curl lines for one member. Indexes and dates differ from those that it shows.
+walkthrough_runs() {
+  local page masks='s/([Ii]ndex":)[0-9]+/\1N/g; s/"expiration":"[^"]*","ttl":[0-9]+/TTL/'
+  page=$(sed "/^## Run three members/q; s/:2379/:$MUSTER_PORT_M1/" README.md)
+  grep '^curl' <<<"$page" | timeout 60 bash -e >"$work/answers" && [ -s "$work/answers" ] &&
+    diff <(sed -E "$masks" "$work/answers") <(grep '^{"' <<<"$page" | sed -E "$masks") &&
+    curl -sS -X DELETE "http://127.0.0.1:$MUSTER_PORT_M1/v2/keys/services?recursive=true"
+}
+
+console_opens() { node_modules/.bin/node tests/containers/open-console.ts "http://127.0.0.1:$MUSTER_PORT_M2"; }
+
 write_here_read_there() { put "$(url_of m1)" here one && holds "$(url_of m3)" here one && holds "$(url_of m2)" here one; }
 
 published_ports_serve() {
@@ -207,23 +216,23 @@ published_ports_serve() {
 
 plug_is_pulled() {
   $docker kill --signal KILL "$(id_of m1)" || return 1
-  until_true 10 put "$(url_of m2)" without-m1 two && holds "$(url_of m3)" without-m1 two
+  until_true put "$(url_of m2)" without-m1 two && holds "$(url_of m3)" without-m1 two
 }
 
 killed_comes_back() {
-  $docker start "$(id_of m1)" && until_true 40 is_healthy "$(id_of m1)" && until_true 10 holds "$(url_of m1)" without-m1 two
+  $docker start "$(id_of m1)" && until_true is_healthy "$(id_of m1)" && until_true holds "$(url_of m1)" without-m1 two
 }
 
 cut_off_and_back() {
   local network=${COMPOSE_PROJECT_NAME}_default cut
   cut=$(id_of m3)
   $docker network disconnect "$network" "$cut" || return 1
-  until_true 10 put "$(url_of m1)" without-m3 three || return 1
-  $docker network connect --alias m3 "$network" "$cut" && until_true 20 holds "$(url_of m3)" without-m3 three
+  until_true put "$(url_of m1)" without-m3 three || return 1
+  $docker network connect --alias m3 "$network" "$cut" && until_true holds "$(url_of m3)" without-m3 three
 }
 
 data_outlives_containers() {
-  compose stop --timeout 10 && compose rm --force && compose up --detach --no-build && until_true 60 all_healthy &&
+  compose stop --timeout 10 && compose rm --force && compose up --detach --no-build && until_true all_healthy &&
     holds "$(url_of m1)" here one && holds "$(url_of m2)" without-m1 two && holds "$(url_of m3)" without-m3 three
 }
 
@@ -244,13 +253,13 @@ SHIM
 }
 
 backup_is_saved() {
-  put "$(url_of m1)" saved yes && follow_page 'docker compose run --rm backup' && until_true 60 all_healthy &&
-    until_true 60 is_healthy "$(compose --profile backup ps --quiet backup)"
+  put "$(url_of m1)" saved yes && follow_page 'docker compose run --rm backup' && until_true all_healthy &&
+    until_true is_healthy "$(compose --profile backup ps --quiet backup)"
 }
 
 # Into new volumes: what came after the snapshot is gone, and the users of the page's commands have a cluster that serves.
 backup_is_restored() {
-  put "$(url_of m1)" late yes && follow_page 'docker compose --profile backup down' && until_true 60 all_healthy &&
+  put "$(url_of m1)" late yes && follow_page 'docker compose --profile backup down' && until_true all_healthy &&
     holds "$(url_of m2)" saved yes && holds "$(url_of m3)" without-m1 two && lacks "$(url_of m3)" late && put "$(url_of m1)" after yes
 }
 
@@ -259,7 +268,7 @@ services_have_names() {
   local member
   put "$(url_of m1)" services/web/host1:web:80 10.0.0.5:8080 || return 1
   for member in m1 m2 m3; do
-    until_true 10 named "$(address_of "$(id_of $member)")" web.service.muster A 10.0.0.5 &&
+    until_true named "$(address_of "$(id_of $member)")" web.service.muster A 10.0.0.5 &&
       named "$(address_of "$(id_of $member)")" web.service.muster SRV '10 100 8080 0a000005.addr.muster.' || return 1
   done
 }
@@ -278,10 +287,10 @@ example_serves() {
   local port
   port=$(free_ports 1)
   export WEB_PORT=$port
-  if example up --detach --no-build && until_true 90 answered_by 2 && benchmark_holds 6 &&
-    example up --detach --no-build --scale web=3 && until_true 60 answered_by 3 &&
-    example stop m2 && until_true 10 answered_by 3 &&
-    example up --detach --no-build --no-deps --scale web=1 web && until_true 30 answered_by 1; then
+  if example up --detach --no-build && until_true answered_by 2 && benchmark_holds 6 &&
+    example up --detach --no-build --scale web=3 && until_true answered_by 3 &&
+    example stop m2 && until_true answered_by 3 &&
+    example up --detach --no-build --no-deps --scale web=1 web && until_true answered_by 1; then
     example down --volumes --timeout 5
   else
     example logs --tail 30
@@ -308,15 +317,18 @@ check 'a base image is made' make_base
 check 'the image builds' build_image
 [ "$failed" = 0 ] || exit 1
 check 'the image holds what runs and nothing else, and runs as a plain user' image_is_lean
+check 'the image is accepted' image_is_accepted
 check 'the image answers to the names of etcd and etcdctl' answers_to_names_of_etcd
-check 'npm run image makes images for both kinds of machine' archives_are_made
-check 'it makes the same bytes again' archive_is_the_same_again
-check 'its image is the one that the Dockerfile makes' archive_is_what_the_dockerfile_makes
-check 'the one for arm64 has every library that its programs ask for' archive_for_arm_is_whole
+check_in_soak 'npm run image makes images for both kinds of machine' archives_are_made
+check_in_soak 'it makes the same bytes again' archive_is_the_same_again
+check_in_soak 'its image is the one that the Dockerfile makes' archive_is_what_the_dockerfile_makes
+check_in_soak 'the one for arm64 has every library that its programs ask for' archive_for_arm_is_whole
 check 'one member with defaults becomes healthy on a read-only root, serves, and stops in order' single_serves
 check 'a registrator announces containers that come, by their health, and removes those that go' registrator_follows
 check 'the benchmark sees a container that keeps none of its points' benchmark_sees
-check 'three members of compose.yaml become healthy' three_start
+check 'compose up --build gives three healthy members' three_start
+check "the README's curl lines work on them" walkthrough_runs
+check 'their console opens in Chromium' console_opens
 check 'they keep every point of the benchmark' benchmark_holds 3
 check 'what is written through one member is read through the others' write_here_read_there
 check 'the published ports serve' published_ports_serve

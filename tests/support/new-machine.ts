@@ -1,10 +1,10 @@
 /**
- * A fresh clone on a machine that has Node.js 20 and npm, and no more: not even libatomic, which a slim Debian lacks.
+ * A fresh clone on a machine that has Node.js 20 and npm 10, and no more: not even libatomic, which a slim Debian lacks.
  *
  * Owns: the clone, and the environment of commands that run in it. What they install globally goes into a scratch directory.
  */
 import { execFileSync } from 'node:child_process'
-import { mkdir, realpath, symlink, writeFile } from 'node:fs/promises'
+import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ROOT } from './child.ts'
 import { scratchDir } from './scratch.ts'
@@ -17,10 +17,9 @@ export async function newMachine(): Promise<{ readonly cwd: string; readonly env
   execFileSync('git', ['clone', '--quiet', ROOT, cwd])
 
   const build = `node-${process.platform}-${process.arch}`
-  execFileSync('npm', ['install', '--silent', '--prefix', join(folder, 'node'), `${build}@20`])
+  execFileSync('npm', ['install', '--silent', '--prefix', join(folder, 'node'), `${build}@20.20.2`, 'npm@10.9.11'])
   await symlink(join(folder, 'node/node_modules', build, 'bin/node'), join(bin, 'node'))
-  const npm = execFileSync('sh', ['-c', 'command -v npm'], { encoding: 'utf8' }).trim()
-  await symlink(await realpath(npm), join(bin, 'npm'))
+  await symlink(join(folder, 'node/node_modules/npm/bin/npm-cli.js'), join(bin, 'npm'))
   // The loader finds this one first, and gives up.
   await writeFile(join(lib, 'libatomic.so.1'), '')
 
