@@ -1,7 +1,7 @@
 /**
  * How many keys fit into so much memory, and what members really take then: the table of `docs/capacity.md`.
  *
- * `MUSTER_BUILT=yes node bench/memory-limit.ts [MIB [SHAPE …]]`, on Linux. Leaves the steps to `tests/support/memory-trial.ts`.
+ * `npm run build && node bench/memory-limit.ts [MIB [SHAPE …]]`, on Linux. Leaves the steps to `tests/support/memory-trial.ts`.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

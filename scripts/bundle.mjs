@@ -5,9 +5,9 @@
  * with the program that imports it.
  */
 import { chmodSync } from 'node:fs'
-import process from 'node:process'
 import { builtinModules } from 'node:module'
 import { basename, dirname, join } from 'node:path'
+import process from 'node:process'
 import { fileURLToPath } from 'node:url'
 import { isNewer, pathsIn, replaceFolder, root } from './dist-folder.mjs'
 

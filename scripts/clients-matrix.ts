@@ -3,7 +3,7 @@
  *
  * node scripts/clients-matrix.ts write           runs the tests, and puts there what passed
  * node scripts/clients-matrix.ts check FOLDER    says whether what stands there is what ran, and changes nothing. FOLDER is what
- *                                                `CLIENT_RESULTS` named while `npm run test:clients` ran
+ *                                                `CLIENT_RESULTS` named while the tests in tests/clients ran
  */
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -45,7 +45,7 @@ function runTests(): readonly Result[] {
   const results = mkdtempSync(join(tmpdir(), 'muster-clients-'))
   try {
     const env = { ...process.env, CLIENT_RESULTS: results }
-    spawnSync(join(ROOT, 'node_modules/.bin/vitest'), ['run', '--project', 'clients'], {
+    spawnSync(join(ROOT, 'node_modules/.bin/vitest'), ['run', 'tests/clients/'], {
       cwd: ROOT,
       env,
       stdio: 'inherit',

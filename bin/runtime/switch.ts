@@ -6,11 +6,12 @@
  * The runtime is not an optional dependency of the package. npm would link its `node` into the user's project, whose scripts would then run
  * on it, and those who have a new Node.js would fetch 50 MB for nothing.
  */
-import { findPackageFolder } from '../../src/platform/package-version.ts'
+
 import { accessSync, chmodSync, constants, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import process from 'node:process'
 import { tooOld } from '../../src/platform/node-version.ts'
+import { findPackageFolder } from '../../src/platform/package-version.ts'
 import { userCacheFolder } from '../loading/cache-folders.ts'
 import { fetchRelease, isUsable } from './fetch.ts'
 import { pointAt } from './launchers.ts'

@@ -1,8 +1,10 @@
 /** Who may do what with which key. */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isRoot, mayGuest, mayUser } from '../../src/auth/access.ts'
 import { AuthRig, rights } from '../support/auth-rig.ts'
+import { cases } from '../support/search.ts'
 
 describe('a user', () => {
   function ask(rig: AuthRig, name: string, key: string, write = false, recursive = false): boolean {
@@ -116,6 +118,6 @@ test('any user with any roles may exactly what the rules, written down another w
         expect(mayGuest(rig.records, { key, write, recursive })).toBe(naive(list('guest'), key, false))
       },
     ),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   )
 })

@@ -1,7 +1,9 @@
 /** What patterns of keys cover, one and many. */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { PatternSet } from '../../src/auth/patterns.ts'
+import { cases } from '../support/search.ts'
 
 describe('a pattern', () => {
   test.each([
@@ -49,7 +51,7 @@ test('many patterns cover what any of them covers', () => {
       expect(many.covers(key)).toBe(each.some((one) => one.covers(key)))
       expect(many.coversBelow(key)).toBe(each.some((one) => one.coversBelow(key)))
     }),
-    { numRuns: 1000 },
+    { numRuns: cases(1000) },
   )
 })
 

@@ -1,8 +1,10 @@
 /** What PUT and DELETE make of a role: every line of the tables. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decideRoleDelete, decideRolePut, type RoleInput } from '../../src/auth/roles.ts'
 import { AuthRig, rights, roleInput } from '../support/auth-rig.ts'
+import { cases } from '../support/search.ts'
 
 function put(rig: AuthRig, name: string, more: Partial<RoleInput> = {}, role = name): string {
   return rig.do(decideRolePut(rig.records, name, roleInput(role, more)))
@@ -102,7 +104,7 @@ test('any grants and revokes leave a sorted set of what was granted and not revo
         expect(rig.records.role('r')?.permissions).toEqual(rights([...model.read].sort(), [...model.write].sort()))
       }
     }),
-    { numRuns: 200 },
+    { numRuns: cases(200) },
   )
 })
 

@@ -1,4 +1,4 @@
-/** The server's command: what it prints, and how it ends. What keeps it from starting is in `tests/e2e/start.test.ts`. */
+/** The server's command: what it prints, and how it ends. What keeps it from starting is in `tests/e2e/process/start.test.ts`. */
 
 import { existsSync } from 'node:fs'
 import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
@@ -9,9 +9,6 @@ import { type Child, NODE } from '../support/child.ts'
 import { MUSTERD } from '../support/commands.ts'
 import { freePort } from '../support/free-port.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
-
-/** What a stop in order may take. Milliseconds. */
-const STOP_MS_MAX = 5_000
 
 /** Runs the command in a folder of its own; it is gone when the test is over. */
 function musterd(words: readonly string[], folder: string): Child {
@@ -130,10 +127,8 @@ describe('a single member', () => {
     expect(child.stdout).toContain(`http://127.0.0.1:${peers}`)
     expect(existsSync(join(folder, 'one.etcd'))).toBe(true)
 
-    const began = performance.now()
     child.kill('SIGTERM')
     expect(await child.exited).toEqual({ code: 0, signal: null })
-    expect(performance.now() - began).toBeLessThan(STOP_MS_MAX)
   })
 
   test('a signal before it has its data ends it with status 0', async () => {

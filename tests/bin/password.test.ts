@@ -3,11 +3,14 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { useCheapHashes } from '../support/builtins.ts'
 import { NODE } from '../support/child.ts'
 import { MUSTER } from '../support/commands.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 import { hasTerminals, Terminal } from '../support/terminal.ts'
 import { startWithUsersOn } from '../support/users-on.ts'
+
+useCheapHashes()
 
 /** A server, keys in it, and a folder for output. */
 async function rig() {

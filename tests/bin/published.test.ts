@@ -1,11 +1,13 @@
 /** URLs of http that members publish get neither a password nor a change from a user who named https. */
+
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { TestAuthority } from '../support/certificates.ts'
-import { NODE, ROOT } from '../support/child.ts'
+import { NODE } from '../support/child.ts'
+import { MUSTER } from '../support/commands.ts'
 import { eventText, startOdd } from '../support/odd-server.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
@@ -28,7 +30,7 @@ test.each(['get /a', 'set /a 1', 'watch /a', 'status', 'cluster-health'])('%s', 
   const ca = join(await scratchDir(), 'ca.pem')
   await writeFile(ca, authority.cert)
   const env = { MUSTER_ENDPOINTS: `https://127.0.0.1:${(secure.address() as AddressInfo).port}`, MUSTER_CACERT: ca }
-  const child = startChild(NODE, [join(ROOT, 'bin', 'muster.ts'), '-u', 'ann:secret', ...words.split(' ')], { env })
+  const child = startChild(NODE, [MUSTER, '-u', 'ann:secret', ...words.split(' ')], { env })
   await child.exited
   expect(plain.asked).toEqual([])
   expect(asked).toContain('/v2/members')

@@ -1,8 +1,9 @@
 /** `muster status` against three members: well and alive, and with everything that it takes for an alarm. */
-import { join } from 'node:path'
+
 import { describe, expect, test } from 'vitest'
-import { NODE, ROOT } from '../support/child.ts'
+import { NODE } from '../support/child.ts'
 import { startCluster } from '../support/cluster.ts'
+import { MUSTER } from '../support/commands.ts'
 import { startOdd } from '../support/odd-server.ts'
 import { startChild } from '../support/scratch.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
@@ -20,7 +21,7 @@ async function status(
   endpoints: readonly string[],
   ...more: readonly string[]
 ): Promise<{ readonly code: number | null; readonly stdout: string }> {
-  const words = [join(ROOT, 'bin', 'muster.ts'), '--endpoints', endpoints.join(), ...more, 'status']
+  const words = [MUSTER, '--endpoints', endpoints.join(), ...more, 'status']
   const child = startChild(NODE, words)
   const { code } = await child.exited
   expect(child.stderr).toBe('')

@@ -1,4 +1,5 @@
 /** What the tool says where TLS fails: a certificate that is wanted, a server without TLS, a key of another certificate. */
+
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
@@ -6,14 +7,15 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { refusalOf } from '../../src/client/tls-failures.ts'
 import { TestAuthority } from '../support/certificates.ts'
-import { NODE, ROOT } from '../support/child.ts'
+import { NODE } from '../support/child.ts'
+import { MUSTER } from '../support/commands.ts'
 import { clientOf, errorOf, startOdd } from '../support/odd-server.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
 const authority = new TestAuthority()
 
 async function muster(words: readonly string[]) {
-  const child = startChild(NODE, [join(ROOT, 'bin', 'muster.ts'), ...words])
+  const child = startChild(NODE, [MUSTER, ...words])
   const { code } = await child.exited
   return { code, stdout: child.stdout, stderr: child.stderr }
 }

@@ -1,9 +1,13 @@
-/** A view follows a burst of 100,000 changes by one stream, without reading its tree again. How soon is a row of the benchmark. */
+/** A view follows a burst of changes by one stream, without reading its tree again. How soon is a row of the benchmark. */
+
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../src/entry/client.ts'
 import { startServer } from '../../src/entry/server.ts'
+import { sized } from '../support/search.ts'
 
-test('ten transactions of 10,000 changes', async () => {
+const ROUNDS = sized(2, 10)
+
+test(`${ROUNDS} transactions of 10,000 changes`, async () => {
   const server = await startServer()
   onTestFinished(() => server.stop())
   await using writer = new MusterClient({ endpoints: [server.url] })
@@ -17,9 +21,9 @@ test('ten transactions of 10,000 changes', async () => {
   await views.next()
   const sizes: number[] = []
   const following = (async () => {
-    for await (const { nodes } of views) if (sizes.push(nodes.size - 1) && nodes.size > 100_000) return
+    for await (const { nodes } of views) if (sizes.push(nodes.size - 1) && nodes.size > ROUNDS * 10_000) return
   })()
-  for (let round = 0; round < 10; round++) {
+  for (let round = 0; round < ROUNDS; round++) {
     await writer.txn({
       changes: Array.from({ length: 10_000 }, (_, at) => ({ action: 'set', key: `/s/${round}-${at}`, value: 'up' })),
     })

@@ -1,4 +1,5 @@
 /** Views: whole at every moment, nothing missed, whatever happens between reading and watching. */
+
 import { array, assert, asyncProperty, constantFrom, nat, record } from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { MusterClient } from '../../src/client/client.ts'
@@ -8,6 +9,7 @@ import type { Keys } from '../../src/client/keys.ts'
 import type { NodeJson } from '../../src/client/node.ts'
 import { startHttp } from '../support/http-member.ts'
 import { clientOf, errorOf, errorText, eventText, startOdd, startRig } from '../support/odd-server.ts'
+import { cases } from '../support/search.ts'
 
 /** `path=value` of keys and `path/` of directories, in order. */
 function textOf({ nodes }: View): readonly string[] {
@@ -235,6 +237,6 @@ test('after any changes a view is what reading gives', { timeout: 60_000 }, asyn
         await client.delete('/a-end').catch(() => undefined)
       }
     }),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   )
 })

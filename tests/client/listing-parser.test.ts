@@ -1,7 +1,9 @@
 /** A listing is cut into nodes wherever the pieces of its text end. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type ListedNode, ListingParser } from '../../src/client/listing-parser.ts'
+import { cases } from '../support/search.ts'
 
 function parse(text: string, cuts: readonly number[] = []): { nodes: ListedNode[]; complete: boolean } {
   const bytes = Buffer.from(text)
@@ -66,7 +68,7 @@ test('any tree that JSON can say is read as it is', () => {
       const text = `${JSON.stringify({ action: 'get', node: toJson('', generated) })}\n`
       expect(parse(text, cuts)).toEqual({ nodes: expected, complete: true })
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   )
 })
 

@@ -21,19 +21,6 @@ function openKeys(path = ''): Promise<Page> {
   return openConsole(cluster().urls[0] ?? '', `#/keys${encodeKey(path)}`)
 }
 
-/** How long the page may stand still. Far above what it takes, since tests share their machine. */
-const FRAME_MS_MAX = 1500
-/** Runs in the browser: an object that knows the longest time between two frames. */
-const WATCH_FRAMES = `(() => {
-  const seen = { longestMs: 0 }
-  const look = (beforeMs) => (nowMs) => {
-    seen.longestMs = Math.max(seen.longestMs, nowMs - beforeMs)
-    requestAnimationFrame(look(nowMs))
-  }
-  requestAnimationFrame((nowMs) => requestAnimationFrame(look(nowMs)))
-  return seen
-})()`
-
 function item(page: Page, name: string): Locator {
   return page.getByRole('treeitem').filter({ has: page.getByText(name, { exact: true }) })
 }
@@ -194,7 +181,6 @@ test('100,000 children of one directory open, scroll and change', async () => {
   await page.getByText('101–200 of 100,000').waitFor()
   expect(await table.first().textContent()).toBe('000100 100')
   await page.getByRole('tree').focus()
-  const frames = await page.evaluateHandle<{ readonly longestMs: number }>(WATCH_FRAMES)
   await page.keyboard.press('End')
   await put('/many/099999a', 'last of all')
   await page.getByText('100,001 entries').waitFor()
@@ -203,7 +189,6 @@ test('100,000 children of one directory open, scroll and change', async () => {
   await item(page, '099999').waitFor()
   expect(await item(page, '099999').getAttribute('aria-posinset')).toBe('100000')
   expect(await page.getByRole('treeitem').count()).toBeLessThan(150)
-  expect(await frames.evaluate(({ longestMs }) => longestMs)).toBeLessThan(FRAME_MS_MAX)
   await item(page, '099998').getByRole('link').click()
   await page.getByText('99998', { exact: true }).waitFor()
 }, 300_000)

@@ -1,9 +1,11 @@
 /** The page says of a path what the member says of a request: two texts of one rule, held against each other. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { type Role, reasonOfGuest, reasonOfUser } from '../../console/pages/users/rights.ts'
 import { mayGuest, mayUser } from '../../src/auth/access.ts'
 import { AuthRecords, GUEST, ROOT } from '../../src/auth/records.ts'
+import { cases } from '../support/search.ts'
 
 const path = fc.stringMatching(/^(\/[ab]{1,2}){0,3}\/?$/)
 const pattern = fc.oneof(
@@ -39,7 +41,7 @@ test('the reason that is named is there exactly when the member allows it', () =
       expect(reasonOfGuest(guest, asked) !== undefined).toBe(mayGuest(records, asked))
       seen[reason === undefined ? 'refused' : 'allowed'] += 1
     }),
-    { numRuns: 5000 },
+    { numRuns: cases(5000) },
   )
   expect(Math.min(seen.allowed, seen.refused)).toBeGreaterThan(500)
 })

@@ -36,7 +36,7 @@ describe.skipIf(missing !== undefined)(
       }
       const found = await findDifference(pair, anyAuthSequence, { ...search, prepare }, uses)
       console.log(
-        `${found.sequences} sequences, ${found.steps} steps, DIFF_SEED=${search.seed}\nexplained:\n${uses}\n` +
+        `${found.sequences} sequences, ${found.steps} steps, TEST_SEED=${search.seed}\nexplained:\n${uses}\n` +
           `not seen again: ${found.unsteady.length}\n${found.unsteady.join('\n')}`,
       )
       expect(found.difference).toBeUndefined()

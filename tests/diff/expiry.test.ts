@@ -21,7 +21,7 @@ describe.skipIf(missing !== undefined)(`what expires${missing === undefined ? ''
     const uses = new Uses()
     const found = await findDifference(pair, anyExpirySequence, search, uses)
     console.log(
-      `${found.sequences} sequences, ${found.steps} steps, ${found.late} too slow to tell, DIFF_SEED=${search.seed}\n` +
+      `${found.sequences} sequences, ${found.steps} steps, ${found.late} too slow to tell, TEST_SEED=${search.seed}\n` +
         `explained:\n${uses}\nnot seen again: ${found.unsteady.length}\n${found.unsteady.join('\n')}`,
     )
     expect(found.difference).toBeUndefined()

@@ -4,7 +4,9 @@
  * Owns: how many sequences, from which seed; running a difference again before it is believed; the report. Leaves to others:
  * running one (run), what is equal (compare), what is meant (explained).
  */
+
 import fc from 'fast-check'
+import { SEED, sized } from '../support/search.ts'
 import { type Shown, show } from './compare.ts'
 import type { Uses } from './explained.ts'
 import type { Pair } from './pair.ts'
@@ -38,10 +40,10 @@ export interface Found {
 /** What is compared: `show`, or a test's own. */
 export type Show = typeof show
 
-/** How many sequences, and from where: `DIFF_SEQUENCES` and `DIFF_SEED`. @param share of the sequences, at least one. */
+/** How many sequences, and from where: `DIFF_SEQUENCES` and `TEST_SEED`. @param share of the sequences, at least one. */
 export function searchFromEnvironment(share: number): Search {
-  const wanted = Number(process.env['DIFF_SEQUENCES'] ?? 200)
-  const seed = Number(process.env['DIFF_SEED'] ?? Math.trunc(Math.random() * 2 ** 31))
+  const wanted = Number(process.env['DIFF_SEQUENCES'] ?? sized(100, 3000))
+  const seed = SEED
   return { sequences: Math.max(1, Math.ceil(wanted * share)), seed }
 }
 
@@ -88,7 +90,7 @@ export async function findDifference(
     report = difference ?? report
     return difference !== undefined
   })
-  const difference = report === undefined ? undefined : `DIFF_SEED=${seed}\n\n${report}`
+  const difference = report === undefined ? undefined : `TEST_SEED=${seed}\n\n${report}`
   return { sequences, steps, late, unsteady, difference }
 }
 

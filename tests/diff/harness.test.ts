@@ -102,7 +102,7 @@ describe.skipIf(missing !== undefined)(
       const found = await findDifference(pair, anySequence, { sequences: 1000, seed: 7 }, new Uses(), broken)
       const requests = found.difference?.split('\n\n').filter((block) => /^(watch |raw )?[A-Z]+ \//.test(block)) ?? []
       expect(found.difference).toMatch(request)
-      expect(found.difference).toContain('DIFF_SEED=7')
+      expect(found.difference).toContain('TEST_SEED=7')
       expect(requests.length).toBeGreaterThan(0)
       expect(requests.length).toBeLessThanOrEqual(3)
     })

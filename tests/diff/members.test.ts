@@ -64,7 +64,7 @@ const clusters = Math.max(CLUSTERS_MIN, search.sequences)
 test
   .skipIf(missing !== undefined)
   .each(fc.sample(script, { numRuns: clusters, seed: search.seed }).map((steps, at) => ({ at, steps })))(
-  `changes of members are answered alike by cluster $at (DIFF_SEED=${search.seed})${missing === undefined ? '' : ` (skipped: ${missing})`}`,
+  `changes of members are answered alike by cluster $at (TEST_SEED=${search.seed})${missing === undefined ? '' : ` (skipped: ${missing})`}`,
   async ({ steps }) => {
     const pair = await Pair.start()
     try {

@@ -1,4 +1,4 @@
-/** Random sequences are answered alike by etcd 3.4 and muster. `DIFF_SEQUENCES` says how many, `DIFF_SEED` replays. */
+/** Random sequences are answered alike by etcd 3.4 and muster. `DIFF_SEQUENCES` says how many, `TEST_SEED` replays. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Uses } from './explained.ts'
 import { findDifference, searchFromEnvironment } from './find.ts'
@@ -33,7 +33,7 @@ describe.skipIf(missing !== undefined)(
       const found = await findDifference(pair, anySequence, search, uses)
       const each = ((performance.now() - startMs) / found.sequences).toFixed(1)
       console.log(
-        `${found.sequences} sequences, ${found.steps} steps, ${each} ms a sequence, DIFF_SEED=${search.seed}\n` +
+        `${found.sequences} sequences, ${found.steps} steps, ${each} ms a sequence, TEST_SEED=${search.seed}\n` +
           `explained:\n${uses}\nnot seen again: ${found.unsteady.length}\n${found.unsteady.join('\n')}`,
       )
       expect(found.difference).toBeUndefined()

@@ -1,21 +1,21 @@
 /**
  * Random things happen to a real etcd, and muster takes over: keys, indexes, events, members, users and roles must be equal.
  *
- * TAKEOVERS says how many. Their seeds count up from TAKEOVER_SEED.
+ * TAKEOVERS says how many. Their seeds count up from TEST_SEED.
  */
-import { randomInt } from 'node:crypto'
+
 import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import type { MemberJson } from '../../src/api.ts'
 import { type EmbeddedServer, startServer } from '../../src/entry/server.ts'
 import { isEtcdInstalled } from '../support/etcd.ts'
 import { eventually } from '../support/eventually.ts'
 import { scratchDir } from '../support/scratch.ts'
+import { cases, SEED } from '../support/search.ts'
 import { AS_ROOT, choosePlaces, EtcdLife, type EtcdMember, type Places } from './takeover-life.ts'
 import { planOf } from './takeover-plan.ts'
 
-const COUNT = Number(process.env['TAKEOVERS'] ?? 15)
-const FIRST_SEED = Number(process.env['TAKEOVER_SEED'] ?? randomInt(2 ** 30))
-const SEEDS = Array.from({ length: COUNT }, (_, at) => FIRST_SEED + at)
+const COUNT = Number(process.env['TAKEOVERS'] ?? cases(15))
+const SEEDS = Array.from({ length: COUNT }, (_, at) => SEED + at)
 const MS_MAX = 180_000
 /** Of the events, every so many is asked for. */
 const EVENT_STRIDE = 4
@@ -94,7 +94,7 @@ describe.skipIf(!isEtcdInstalled())('muster shows what etcd showed (skipped wher
 
   afterAll(() => {
     const lines = [...counts].sort().map(([what, times]) => `${what}: ${times}`)
-    console.log(`TAKEOVER_SEED=${FIRST_SEED} TAKEOVERS=${COUNT}\n${lines.join(', ')}`)
+    console.log(`TEST_SEED=${SEED} TAKEOVERS=${COUNT}\n${lines.join(', ')}`)
   })
 
   test.each(SEEDS)('seed %d', { timeout: MS_MAX }, async (seed) => {
@@ -104,7 +104,7 @@ describe.skipIf(!isEtcdInstalled())('muster shows what etcd showed (skipped wher
     onTestFailed(async () => {
       // A muster that still waits for others keeps its ports.
       places = await choosePlaces()
-      const replay = `TAKEOVER_SEED=${seed} TAKEOVERS=1 npm run test:diff -- takeover-random`
+      const replay = `TEST_SEED=${seed} TAKEOVERS=1 npm run test:diff -- takeover-random`
       console.error(`${replay}\n${JSON.stringify(plan).replaceAll('long ', '')}`)
     })
     await life.start()

@@ -3,6 +3,7 @@
  *
  * TAKEOVER_KEYS says how many keys there are.
  */
+
 import { cp } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -10,8 +11,9 @@ import { startServer } from '../../src/entry/server.ts'
 import { startEtcd } from '../support/etcd.ts'
 import { eventually } from '../support/eventually.ts'
 import { scratchDir } from '../support/scratch.ts'
+import { cases } from '../support/search.ts'
 
-const KEYS = Number(process.env['TAKEOVER_KEYS'] ?? 20_000)
+const KEYS = Number(process.env['TAKEOVER_KEYS'] ?? cases(20_000))
 const WRITERS = 32
 const ROOT = `Basic ${Buffer.from('root:secret').toString('base64')}`
 

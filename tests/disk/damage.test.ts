@@ -5,6 +5,7 @@
  * The cases take each kind of file with each harm in turn. `DAMAGE_CASES=1000` runs so many of stopped members, and as many of running
  * ones. `DAMAGE_SEED=n` runs one alone: a failure names it.
  */
+
 import { type ChildProcess, fork } from 'node:child_process'
 import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -25,10 +26,11 @@ import type { RunnerMessage } from '../support/damage-runner.ts'
 import { LoneMember } from '../support/data-damage.ts'
 import { filesOf, HARMS } from '../support/random-damage.ts'
 import { makeScratchDir } from '../support/scratch.ts'
+import { SEED, sized } from '../support/search.ts'
 
 const ONE = process.env['DAMAGE_SEED']
-const CASES = Number(process.env['DAMAGE_CASES'] ?? (ONE === undefined ? KINDS.length * HARMS.length : 1))
-const BASE = ONE === undefined ? Math.floor(Math.random() * 2 ** 31) : Number(ONE)
+const CASES = Number(process.env['DAMAGE_CASES'] ?? (ONE === undefined ? KINDS.length * sized(1, HARMS.length) : 1))
+const BASE = ONE === undefined ? SEED : Number(ONE)
 const TIMEOUT = { timeout: 60_000 + CASES * 5_000 }
 
 const scratch = await makeScratchDir()

@@ -1,10 +1,12 @@
 /** The data directory: what can be wrong with it, and the sentence for it. */
+
 import { chmod, mkdir, readdir, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { FORMAT_KEY } from '../../src/disk/data-directory.ts'
 import { Database } from '../../src/disk/database.ts'
+import { asPlainUser } from '../support/plain-user.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { command } from '../support/store-rig.ts'
 import { DiskRig } from './disk-rig.ts'
@@ -125,10 +127,12 @@ test('a path that is a file is refused', async () => {
   })
 })
 
-test.skipIf(process.getuid?.() === 0)('a directory that may not be written is refused', async () => {
+test('a directory that may not be written is refused', async () => {
   const directory = await scratchDir()
   await chmod(directory, 0o500)
-  await expect(Database.open(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DIR_UNUSABLE' })
+  await expect(asPlainUser(directory, () => Database.open(directory))).rejects.toMatchObject({
+    code: 'MUSTER_DATA_DIR_UNUSABLE',
+  })
 })
 
 test('a file in place of the database is named', async () => {
@@ -140,12 +144,12 @@ test('a file in place of the database is named', async () => {
   })
 })
 
-test.skipIf(process.getuid?.() === 0)('a file that belongs to somebody else is named, with the way out', async () => {
+test('a file that belongs to somebody else is named, with the way out', async () => {
   const directory = await scratchDir()
   await (await open(directory)).close()
   for (const name of ['CURRENT', 'LOCK']) {
     await chmod(join(directory, 'db', name), 0)
-    await expect(Database.open(directory)).rejects.toMatchObject({
+    await expect(asPlainUser(directory, () => Database.open(directory))).rejects.toMatchObject({
       code: 'MUSTER_DATA_DIR_UNUSABLE',
       message: expect.stringMatching(`this user may not use .*/${name}; start musterd as the user who owns`),
     })

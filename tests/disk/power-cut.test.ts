@@ -1,8 +1,9 @@
 /**
  * What a power cut may leave of real files is never taken for damage: the files as they were synced, and of the last write any sectors.
  *
- * `POWER_CUTS=1000` tries more of them than usual; a failure names its seed, `POWER_SEED=n` replays it.
+ * `POWER_CUTS=1000` tries more of them than usual; a failure names its seed, `TEST_SEED=n` replays it.
  */
+
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -10,12 +11,12 @@ import { Database } from '../../src/disk/database.ts'
 import { eventually } from '../support/eventually.ts'
 import type { Chance } from '../support/memory-files.ts'
 import { scratchDir } from '../support/scratch.ts'
+import { SEED, sized } from '../support/search.ts'
 import { command } from '../support/store-rig.ts'
 import { chanceOf } from './chance.ts'
 import { DiskRig, eventsOn } from './disk-rig.ts'
 
-const CUTS = Number(process.env['POWER_CUTS'] ?? 30)
-const SEED = Number(process.env['POWER_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
+const CUTS = Number(process.env['POWER_CUTS'] ?? sized(10, 100))
 /** Of one pair of copies. */
 const CUTS_OF_ONE_WRITE = 5
 const OPTIONS = { segmentBytes: 128 * 1024 }
@@ -99,7 +100,7 @@ test('a torn record or checkpoint is dropped, and everything before it is there'
         expect(await eventsOn(disk, 0)).toHaveLength(again.store.storeIndex)
         expect(await disk.verify(async () => {})).toEqual({ damage: undefined, lostTo: 0 })
       } catch (error) {
-        throw new Error(`POWER_SEED=${SEED}, cut ${cut}`, { cause: error })
+        throw new Error(`TEST_SEED=${SEED}, cut ${cut}`, { cause: error })
       } finally {
         await disk?.close()
       }

@@ -1,4 +1,5 @@
 /** Reading all rows from the files of a table shows what LevelDB itself would, whatever was written over, deleted and merged before. */
+
 import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -10,6 +11,7 @@ import { unsnap } from '../../src/disk/leveldb/snappy.ts'
 import { systemFiles } from '../../src/disk/system-files.ts'
 import type { Row } from '../../src/store/rows.ts'
 import { scratchDir } from '../support/scratch.ts'
+import { cases } from '../support/search.ts'
 
 type Entry = readonly [key: string, value: string]
 
@@ -79,7 +81,7 @@ test('a scan shows what LevelDB does', async () => {
       const { directory, files } = await written(batches)
       expect(await scanned(files)).toEqual(await viewed(directory))
     }),
-    { numRuns: 10 },
+    { numRuns: cases(10) },
   )
 })
 
@@ -119,6 +121,6 @@ test('what is no packed block is refused, and read no further than it goes', () 
         expect(error).toBeInstanceOf(FieldError)
       }
     }),
-    { numRuns: 5000 },
+    { numRuns: cases(5000) },
   )
 })

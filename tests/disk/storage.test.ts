@@ -1,8 +1,9 @@
 /**
  * A storage under random appends, checkpoints, trims and snapshots, whose power is cut at any step: each start finds what a model has.
  *
- * `STORAGE_RUNS=1000` tries more seeds than usual; a failure names its seed, `STORAGE_SEED=n STORAGE_RUNS=1` replays it.
+ * `STORAGE_RUNS=1000` tries more seeds than usual; a failure names its seed, `TEST_SEED=n STORAGE_RUNS=1` replays it.
  */
+
 import assert from 'node:assert'
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { expect, test } from 'vitest'
@@ -14,12 +15,12 @@ import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
 import { receiveState, sendState } from '../../src/store/snapshot.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { type Chance, MemoryFiles } from '../support/memory-files.ts'
+import { SEED, sized } from '../support/search.ts'
 import { command } from '../support/store-rig.ts'
 import { chanceOf } from './chance.ts'
 import { applyEntries, entryOf, eventsOn, loadOrFound, MEMBERSHIP, startAt } from './disk-rig.ts'
 
-const RUNS = Number(process.env['STORAGE_RUNS'] ?? 20)
-const SEED = Number(process.env['STORAGE_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
+const RUNS = Number(process.env['STORAGE_RUNS'] ?? sized(10, 100))
 const LIVES = 12
 const SEGMENT_BYTES = 4096
 const OPTIONS = { history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: 25, memoryEventsMax: 3 } }
@@ -231,12 +232,12 @@ test('after each power cut the state, the log and the history are those of the m
     const run = new Run(seed)
     for (let life = 0; life < LIVES; life += 1) {
       await run.live().catch((error: unknown) => {
-        throw new Error(`STORAGE_SEED=${seed}, life ${life}`, { cause: error })
+        throw new Error(`TEST_SEED=${seed}, life ${life}`, { cause: error })
       })
     }
     runs.push(run.seen)
   }
   for (const name of ['tornWrites', 'snapshots', 'segmentsOfHistory'] as const) {
-    expect(RUNS < 10 || runs.some((seen) => seen[name] > 0), `STORAGE_SEED=${SEED}: ${name}`).toBe(true)
+    expect(RUNS < 10 || runs.some((seen) => seen[name] > 0), `TEST_SEED=${SEED}: ${name}`).toBe(true)
   }
 })

@@ -1,6 +1,8 @@
 /** The checker finds an order where there is one, and says so where there is none. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { cases } from '../support/search.ts'
 import type { AnswerBody, Asked } from './ask.ts'
 import { KeyHistory, type Request } from './key-history.ts'
 import { checkLinearizable, type Operation, type State } from './linearizable.ts'
@@ -77,7 +79,7 @@ test('it agrees with a search through all orders', () => {
     fc.property(odd, (operations) => {
       expect(checkLinearizable(operations).is).toBe(hasOrder(operations, null) ? 'linearizable' : 'wrong')
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   )
 })
 

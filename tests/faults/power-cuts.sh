@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Cuts the power under a real member on a real ext4 (power-cuts.ts). Needs root, mkfs.ext4 and perl.
 #
-#     POWER_CUTS=100 POWER_SEED=1 bash tests/faults/power-cuts.sh
+#     POWER_CUTS=100 TEST_SEED=1 bash tests/faults/power-cuts.sh
 #
 # Owns: the private namespaces in which a run lives. When it ends, however that comes, the kernel ends the member and takes away the
 # mounts, the loop device and the image.

@@ -4,6 +4,7 @@
  * Owns: an ext4 in an image file, the writers and what they were told, and the cuts. A cut shuts the file system down without a flush,
  * so all that was not synced is lost. Leaves to others: clearing up (`power-cuts.sh`, which starts this).
  */
+
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -12,9 +13,9 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { KeysClient } from '../support/keys-client.ts'
 import { MemberProcess, type MemberSpec, planMembers } from '../support/member-process.ts'
+import { SEED } from '../support/search.ts'
 
 const CUTS = Number(process.env['POWER_CUTS'] ?? 10)
-const SEED = Number(process.env['POWER_SEED'] ?? Date.now() % 1_000_000)
 const WRITERS = 8
 const KEYS_PER_WRITER = 40
 /** Between two cuts. On average they fill a segment, and make three checkpoints. */
@@ -130,7 +131,7 @@ async function check(client: KeysClient): Promise<void> {
   assert.doesNotMatch(member.child.stdout + member.child.stderr, /damaged/)
 }
 
-console.log(`POWER_SEED=${SEED} POWER_CUTS=${CUTS}`)
+console.log(`TEST_SEED=${SEED} POWER_CUTS=${CUTS}`)
 await mkdir(mounted)
 await run('mkfs.ext4', ['-q', image, '2G'])
 await mount('first')
@@ -151,7 +152,7 @@ try {
     await cutPower((startMs * (50 + below(50, `start ${cut}`))) / 100, `start ${cut}`)
   }
 } catch (error) {
-  console.error(`POWER_SEED=${SEED} has failed. The member said:\n${member.output.split('\n').slice(-30).join('\n')}`)
+  console.error(`TEST_SEED=${SEED} has failed. The member said:\n${member.output.split('\n').slice(-30).join('\n')}`)
   throw error
 } finally {
   await member.kill()

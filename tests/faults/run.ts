@@ -17,7 +17,7 @@ import { Transfers } from './transfers.ts'
 import type { Workload } from './workload.ts'
 
 const SECONDS = Number(process.env['FAULTS_SECONDS'])
-const SEED = Number(process.env['FAULTS_SEED'])
+const SEED = Number(process.env['TEST_SEED'])
 /** A folder for everything that the members said. */
 const KEEP = process.env['FAULTS_KEEP']
 const FIVE_MEMBERS_CHANCE = 0.2

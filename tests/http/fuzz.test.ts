@@ -1,8 +1,9 @@
 /**
  * Bytes of all kinds on the port: the server never falls over, and answers or closes.
  *
- * A failure prints the seed and the bytes; `FUZZ_SEED=n` plays it again.
+ * A failure prints the seed and the bytes; `TEST_SEED=n` plays it again.
  */
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Prng } from '../sim/prng.ts'
 import { allRoutes } from '../support/all-routes.ts'
@@ -10,10 +11,10 @@ import { eventually } from '../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../support/http-member.ts'
 import { Nonsense } from '../support/nonsense.ts'
 import { exchange, parseAnswer, RawConnection } from '../support/raw-http.ts'
+import { cases, SEED } from '../support/search.ts'
 
-const SEED = Number(process.env['FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
-const ROUNDS = 3_000
-const JSON_ROUNDS = 150
+const ROUNDS = cases(3_000)
+const JSON_ROUNDS = cases(150)
 
 /** Who reads a body as JSON or as a form, besides the key space. */
 const READERS = [

@@ -2,12 +2,16 @@
  * Requests and full replies, as bytes: `transcripts/*.txt`. `UPDATE_SCRIPTS=1` rewrites the replies, for a human to read the
  * diff. Dates are masked; every line of a head is checked to end in CR LF, and shown without.
  */
+
 import { readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
+import { useCheapHashes } from '../support/builtins.ts'
 import { type HttpMember, requestText, startHttp } from '../support/http-member.ts'
 import { exchange } from '../support/raw-http.ts'
 import { runScript } from '../support/script.ts'
+
+useCheapHashes()
 
 const folder = fileURLToPath(new URL('transcripts/', import.meta.url))
 

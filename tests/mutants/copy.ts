@@ -24,6 +24,8 @@ export class Copy {
     process.on('exit', this.#remove)
     for (const name of COPIED) cpSync(join(ROOT, name), join(this.folder, name), { recursive: true })
     symlinkSync(join(ROOT, 'node_modules'), join(this.folder, 'node_modules'))
+    // No test that looks for a bug starts a command, so nothing has to be built here.
+    this.#write('tests/support/before-run.ts', 'export function setup() {}')
   }
 
   /** Puts `bugs` in, in place of those before. */

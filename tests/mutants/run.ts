@@ -21,7 +21,7 @@ Puts bugs into a copy of the sources, one at a time, and says who sees each.
 
   --only TEXT   only bugs whose name contains it; may be repeated
   --hidden      only bugs that the simulator should see and does not, if the table is right
-  --tenth       a tenth of them, chosen by the day, each first in the seed that the table names
+  --tenth       always the same tenth of them, each first in the seed that the table names
   --seeds N     how many seeds the simulator may take for each (2000)
   --workers N   how many to look for at the same time (one for each core)
   --report      print what the simulator says of each failed run
@@ -53,7 +53,7 @@ function chosen(sights: ReadonlyMap<string, Sight>): readonly Bug[] {
   }
   const isNamed = ({ name }: Bug): boolean => only?.some((text) => name.includes(text)) ?? true
   const bugs = BUGS.filter((bug) => isNamed(bug) && (!hidden || isHidden(bug)))
-  return tenth ? tenthOf(bugs, sights, new Date()) : bugs
+  return tenth ? tenthOf(bugs, sights) : bugs
 }
 
 function tell({ bug, by, seeds, report }: Found): void {

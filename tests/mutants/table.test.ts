@@ -28,15 +28,8 @@ test('a page without a place for the table is refused', () => {
   expect(() => readTable('nothing')).toThrow('has no place for the table')
 })
 
-test('ten days in a row see every bug once', () => {
+test('the gate takes every tenth bug, by how late it shows', () => {
   const bugs = Array.from({ length: 47 }, (_, i) => bug(`bug ${i}`))
-  const sights = new Map<string, Sight>(bugs.map(({ name }, i) => [name, { by: '*keys*', seeds: (i * 37) % 500 }]))
-  const days = Array.from({ length: 10 }, (_, i) => tenthOf(bugs, sights, new Date(Date.UTC(2027, 0, 28 + i))))
-  expect(
-    days
-      .flat()
-      .map(({ name }) => name)
-      .sort(),
-  ).toEqual(bugs.map(({ name }) => name).sort())
-  expect(days.map((day) => day.length).every((count) => count === 4 || count === 5)).toBe(true)
+  const sights = new Map<string, Sight>(bugs.map(({ name }, i) => [name, { by: '*keys*', seeds: i }]))
+  expect(tenthOf(bugs, sights).map(({ name }) => name)).toEqual(['bug 37', 'bug 27', 'bug 17', 'bug 7'])
 })

@@ -1,4 +1,5 @@
 /** What one member says is what the other understands; what makes no sense is refused, by the name of the field. */
+
 import { crc32 } from 'node:zlib'
 import fc from 'fast-check'
 import { Packr } from 'msgpackr'
@@ -15,6 +16,7 @@ import type { Message } from '../../src/raft/message.ts'
 import type { Proposal } from '../../src/raft/types.ts'
 import { append, entry } from '../support/peer-members.ts'
 import { FROM, snapshotMessage, streamMessage, TO } from '../support/peer-messages.ts'
+import { cases } from '../support/search.ts'
 
 const packr = new Packr({ useRecords: false })
 
@@ -68,7 +70,7 @@ describe('codec', () => {
         expect(frame.appends).toBe(messages.filter((message) => message.kind === 'append').length)
         expect(plain(decodeFrame(whole.subarray(4), FROM, TO))).toEqual(plain(messages))
       }),
-      { numRuns: 1_000 },
+      { numRuns: cases(1_000) },
     )
   })
 
@@ -169,7 +171,7 @@ describe('codec', () => {
         const decoded = decodeFrame(mutated, FROM, TO)
         expect(plain(decodeFrame(encode(decoded), FROM, TO))).toEqual(plain(decoded))
       }),
-      { numRuns: 3_000 },
+      { numRuns: cases(3_000) },
     )
   })
 
@@ -197,7 +199,7 @@ describe('codec', () => {
           expect(plain(decodeFrame(encode(decoded), FROM, TO))).toEqual(plain(decoded))
         },
       ),
-      { numRuns: 3_000 },
+      { numRuns: cases(3_000) },
     )
   })
 
@@ -208,7 +210,7 @@ describe('codec', () => {
         const withLength = Buffer.concat([Buffer.from([Math.min(bytes.length, 255), 0, 0, 0]), bytes])
         void refusedField(withLength)
       }),
-      { numRuns: 2_000 },
+      { numRuns: cases(2_000) },
     )
   })
 

@@ -1,7 +1,10 @@
 /** Frames survive any cutting of the stream; bytes at random never do more than end it. */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { FrameDecoder, KEEP_ALIVE_FRAME } from '../../src/peer/frame.ts'
+import { cpuMs } from '../support/cpu-time.ts'
+import { cases } from '../support/search.ts'
 
 const FRAME_BYTES_MAX = 1_000
 
@@ -39,7 +42,7 @@ describe('frame decoder', () => {
         const decoded = decode(cutAt(stream, places))
         expect(decoded.map((frame) => [...frame])).toEqual(frames.map((frame) => [...frame]))
       }),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     )
   })
 
@@ -67,7 +70,7 @@ describe('frame decoder', () => {
           expect(error).toMatchObject({ code: 'MUSTER_PEER_BAD_FRAME' })
         }
       }),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     )
   })
 
@@ -91,7 +94,7 @@ describe('frame decoder', () => {
     const decoder = new FrameDecoder(1_000_000)
     const stream = framed(Buffer.alloc(1_000_000, 5))
     let frame: Buffer | undefined
-    const startMs = performance.now()
+    const startMs = cpuMs()
     for (let at = 0; at < stream.length; at++) {
       decoder.push(stream.subarray(at, at + 1), (content) => {
         frame = content
@@ -100,6 +103,6 @@ describe('frame decoder', () => {
     }
     expect(frame?.equals(stream.subarray(4))).toBe(true)
     // A copy of all that was gathered so far, for every chunk, would be 500 GB: minutes. Once is well below a second.
-    expect(performance.now() - startMs).toBeLessThan(10_000)
+    expect(cpuMs() - startMs).toBeLessThan(10_000)
   })
 })

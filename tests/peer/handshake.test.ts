@@ -1,4 +1,5 @@
 /** Members of different minds refuse each other by the name of what differs. */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
@@ -11,6 +12,7 @@ import {
 } from '../../src/peer/handshake.ts'
 import type { PeerIdentity } from '../../src/peer/options.ts'
 import { memberId } from '../../src/raft/types.ts'
+import { cases } from '../support/search.ts'
 
 const a = memberId('a')
 const b = memberId('b')
@@ -97,7 +99,7 @@ describe('greeting', () => {
         expect(answer.status).toBeLessThan(500)
         expect(answer.message.length).toBeLessThan(400)
       }),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     )
   })
 })

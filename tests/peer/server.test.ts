@@ -1,4 +1,5 @@
 /** The peer listener: whom it refuses, what it shows, and that strangers do no harm. Real sockets on loopback. */
+
 import { connect, type Socket } from 'node:net'
 import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
@@ -6,7 +7,7 @@ import { FrameEncoder } from '../../src/peer/codec.ts'
 import { greetingHeaders } from '../../src/peer/handshake.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { eventually } from '../support/eventually.ts'
-import { append, entry, heartbeat, TestMember, type TestMemberOptions } from '../support/peer-members.ts'
+import { append, entry, heartbeat, NO_TIMEOUTS, TestMember, type TestMemberOptions } from '../support/peer-members.ts'
 
 const closers: (() => Promise<unknown>)[] = []
 afterEach(async () => {
@@ -327,13 +328,11 @@ describe('listening', () => {
     expect(b.server.addresses()).toHaveLength(1)
   })
 
-  test('closing ends every connection within a second, also those that said nothing', async () => {
-    const { a } = await pair()
+  test('closing ends every connection, also those that said nothing', async () => {
+    const { a } = await pair({ limits: NO_TIMEOUTS })
     const strangers = [new Stranger(a), new Stranger(a).say('GET / HT')]
     await eventually('they are connected', () => strangers.every(({ socket }) => socket.readyState === 'open'))
-    const startMs = performance.now()
     await a.server.close()
-    expect(performance.now() - startMs).toBeLessThan(1_000)
     await Promise.all(strangers.map((stranger) => stranger.closed()))
   })
 })

@@ -1,4 +1,5 @@
 /** Snapshots on a stream of their own: whole or not at all, at the pace of the slower end, one at a time. */
+
 import { connect } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import { encodeInstallSnapshot } from '../../src/peer/codec.ts'
@@ -11,6 +12,7 @@ import {
   collectingSink,
   heartbeat,
   installSnapshot,
+  NO_TIMEOUTS,
   TestMember,
   type TestMemberOptions,
 } from '../support/peer-members.ts'
@@ -420,12 +422,13 @@ describe('closing', () => {
   test('the sender that closes gives its snapshot up, and the view with it', async () => {
     const gated = gatedSink()
     const watched = watchedSource(Buffer.alloc(64 * 1024, 1), 100_000)
-    const { a, b } = await pair({ source: watched.source }, { sink: gated.sink })
+    const { a, b } = await pair(
+      { limits: NO_TIMEOUTS, source: watched.source },
+      { limits: NO_TIMEOUTS, sink: gated.sink },
+    )
     a.transport.sendSnapshot(b.id, MESSAGE)
     await eventually('the sink has begun', () => gated.hasBegun)
-    const startMs = performance.now()
     await a.transport.close()
-    expect(performance.now() - startMs).toBeLessThan(1_000)
     await eventually('the view is let go of', () => watched.isLetGo)
     expect(a.snapshots).toEqual([])
   })
@@ -460,12 +463,13 @@ describe('closing', () => {
 
   test('the receiver that closes breaks the snapshot, and does not wait for a sink that hangs', async () => {
     const gated = gatedSink()
-    const { a, b } = await pair({ source: chunkSource([Buffer.alloc(10)]) }, { sink: gated.sink })
+    const { a, b } = await pair(
+      { limits: NO_TIMEOUTS, source: chunkSource([Buffer.alloc(10)]) },
+      { limits: NO_TIMEOUTS, sink: gated.sink },
+    )
     a.transport.sendSnapshot(b.id, MESSAGE)
     await eventually('the sink has begun', () => gated.hasBegun)
-    const startMs = performance.now()
     await b.server.close()
-    expect(performance.now() - startMs).toBeLessThan(1_000)
     expect(await told(a)).toBe(false)
   })
 })

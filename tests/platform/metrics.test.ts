@@ -1,8 +1,11 @@
 /** The metrics of a member in Prometheus text form. */
-import { describe, expect, test } from 'vitest'
+
+import { describe, expect, test, vi } from 'vitest'
 import { Durations, Metrics, RequestMeter, ROUND_TRIP_BOUNDS_S } from '../../src/platform/metrics.ts'
 import { timedDisk } from '../../src/server/metrics/timed-disk.ts'
+import { loadOrFound } from '../disk/disk-rig.ts'
 import { startHttp } from '../support/http-member.ts'
+import { MemoryFiles } from '../support/memory-files.ts'
 
 describe('requests', () => {
   test('are counted by method, code and duration', () => {
@@ -34,25 +37,18 @@ describe('requests', () => {
 
 test('writes to the disk are counted by how long they took, and only those that were waited for', async () => {
   const metrics = new Metrics()
-  const calls: string[] = []
-  const disk = timedDisk(
-    {
-      write: async (rows, sync) => {
-        calls.push(`${rows.length} ${sync}`)
-        if (rows.length > 1) throw new Error('full')
-      },
-      clearRange: async () => {},
-      view: () => ({ entries: async () => [], close: async () => {} }),
-      get: async () => Buffer.from('x'),
-      close: async () => {},
-    },
-    (ms) => metrics.syncs.synced(ms + 5),
-  )
-  const row = { type: 'put', key: Buffer.from('k'), value: Buffer.from('v') } as const
-  await disk.write([row], true)
-  await disk.write([row], false)
-  await expect(disk.write([row, row], true)).rejects.toThrow('full')
-  expect(calls).toEqual(['1 true', '1 false', '2 true'])
+  const real = await new MemoryFiles().open()
+  await loadOrFound(real)
+  const disk = timedDisk(real, (ms) => metrics.syncs.synced(ms + 5))
+  const inTerm = (term: number) => ({ facts: { hardState: { term, vote: undefined, commitIndex: 0 } } })
+  const write = vi.spyOn(real, 'write')
+  await disk.write(inTerm(2), true)
+  await disk.write(inTerm(3), false)
+  write.mockRejectedValueOnce(new Error('full'))
+  await expect(disk.write(inTerm(4), true)).rejects.toThrow('full')
+  expect(write.mock.calls.map(([, sync]) => sync)).toEqual([true, false, true])
+  expect(disk.facts.hardState?.term).toBe(3)
+  await real.close()
   const lines = (await metrics.text()).split('\n')
   expect(lines).toContain('etcd_disk_wal_fsync_duration_seconds_count 1')
   expect(lines).toContain('etcd_disk_wal_fsync_duration_seconds_bucket{le="0.004"} 0')

@@ -1,10 +1,12 @@
 /** YAML within bounds: what is far beyond a file's purpose is refused before anybody works on it. */
+
 import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { readServices } from '../../src/agents/register/services-file.ts'
 import { readYaml } from '../../src/platform/yaml-text.ts'
 import { loadConfig } from '../../src/server/config/load.ts'
+import { cpuMs } from '../support/cpu-time.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 const many = (count: number, line: (at: number) => string): string =>
@@ -34,12 +36,12 @@ describe('in less than a second', () => {
     async (kind) => {
       const path = join(await scratchDir(), 'file.yaml')
       const refusal = async (): Promise<string> => {
-        const beganMs = performance.now()
+        const beganMs = cpuMs()
         const sentence =
           kind === 'services'
             ? await readServices(path, 30, 'h').then(() => '', String)
             : JSON.stringify(loadConfig(['--config-file', path], {}))
-        expect(performance.now() - beganMs).toBeLessThan(1_000)
+        expect(cpuMs() - beganMs).toBeLessThan(1_000)
         return sentence
       }
       await writeFile(path, `services:\n  - name: a\n    port: 1\n    attrs:\n${keys.replace(/^/gm, '      ')}`)

@@ -289,7 +289,6 @@ test('merging leaves what a naive log would hold', () => {
         log.check()
       }
     }),
-    { seed: 1 },
   )
 })
 

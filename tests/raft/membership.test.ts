@@ -38,7 +38,6 @@ test('the index that a majority has reached is what counting would find', () => 
       const index = majorityIndex([...values])
       expect([reached(index), reached(index + 1)]).toEqual([true, false])
     }),
-    { seed: 1 },
   )
 })
 
@@ -103,7 +102,6 @@ describe('one change', () => {
           expect(majority(before.voters.length) + majority(after.voters.length)).toBeGreaterThan(all)
         },
       ),
-      { seed: 1 },
     )
   })
 })

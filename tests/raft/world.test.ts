@@ -1,16 +1,18 @@
 /**
  * No schedule of faults breaks what the Raft paper promises in figure 3, and when they end the cluster goes on.
  *
- * `RAFT_SEED` and `RAFT_RUNS` in the environment choose another stretch of schedules; a failure prints the seed and the
+ * `TEST_SEED` and `RAFT_RUNS` in the environment choose another stretch of schedules; a failure prints the seed and the
  * shortest schedule that fast-check found.
  */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { SEED, sized } from '../support/search.ts'
 import type { Act } from './world.ts'
 import { World } from './world.ts'
 
-const seed = Number(process.env['RAFT_SEED'] ?? 1)
-const numRuns = Number(process.env['RAFT_RUNS'] ?? 60)
+const seed = SEED
+const numRuns = Number(process.env['RAFT_RUNS'] ?? sized(30, 300))
 
 /** How often each act comes, relative to the others. */
 type Odds = Partial<Record<Act, number>>

@@ -2,18 +2,20 @@
  * No message ends a healthy member, whatever the peer has lost or got wrong.
  *
  * Messages here have passed the checks of `peer/codec.ts`, and no others: their fields fit each other, and nothing else.
- * `RAFT_SEED` and `RAFT_RUNS` in the environment choose other runs.
+ * `TEST_SEED` and `RAFT_RUNS` in the environment choose other runs.
  */
+
 import fc from 'fast-check'
 import { test } from 'vitest'
 import type { Message } from '../../src/raft/message.ts'
 import type { Raft } from '../../src/raft/raft.ts'
 import type { Index, Term } from '../../src/raft/types.ts'
 import { memberId } from '../../src/raft/types.ts'
+import { cases, SEED } from '../support/search.ts'
 import { append, appendReply, CONFIG, heartbeat, make, makeEntry, makeProposal, makeRaft } from './builders.ts'
 
-const seed = Number(process.env['RAFT_SEED'] ?? 1)
-const numRuns = Number(process.env['RAFT_RUNS'] ?? 3000)
+const seed = SEED
+const numRuns = Number(process.env['RAFT_RUNS'] ?? cases(3000))
 
 const from = fc.constantFrom('2', '3', '4')
 /** Near the terms and indexes of the members below, so that most messages meet something. */

@@ -1,13 +1,14 @@
 /**
  * The line of waiting writes behaves as a Map does.
  *
- * `LINE_SEED=n` plays a failed run again.
+ * `TEST_SEED=n` plays a failed run again.
  */
+
 import { expect, test } from 'vitest'
 import { WriteQueue } from '../../src/replica/write-queue.ts'
 import { Prng } from '../sim/prng.ts'
+import { SEED } from '../support/search.ts'
 
-const SEED = Number(process.env['LINE_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
 const STEPS = 5000
 
 test(`writes come and go in any order as in a Map (seed ${SEED})`, () => {

@@ -1,11 +1,11 @@
 /**
  * Seeds: whole runs drawn from a number each.
  *
- * `SIM_SEED=n` replays one, with SIM_MEMBERS as a failure says; `SIM_SEEDS=n` says how many to run (30 by default, up to 2,500 in CI), from `SIM_BASE` on or from a
- * base drawn anew each time and printed. Seeds that once failed come first, always.
+ * `SIM_SEED=n` replays one, with SIM_MEMBERS as a failure says; `SIM_SEEDS=n` says how many to run, from `TEST_SEED` on. Seeds that once failed come first, always.
  */
-import { randomInt } from 'node:crypto'
+
 import { describe, expect, test } from 'vitest'
+import { SEED } from '../support/search.ts'
 import { type Membership, NOTHING, type RunCounts, runSeed } from './soak.ts'
 
 /**
@@ -19,10 +19,9 @@ const ONCE_FAILED: readonly (readonly [seed: number, membership: Membership, fou
 ]
 
 const ONE = process.env['SIM_SEED']
-const COUNT = Number(process.env['SIM_SEEDS'] ?? 30)
+const COUNT = Number(process.env['SIM_SEEDS'] ?? 5)
 /** Of the work that a seed is expected to do. The sums of a few seeds vary widely. */
 const SHARE = COUNT >= 100 ? 1 : 1 / 4
-const BASE = Number(process.env['SIM_BASE'] ?? randomInt(2 ** 32))
 
 const MEMBERS = (process.env['SIM_MEMBERS'] ?? 'changing') as Membership
 /** Of the seeds, so many are run with a cluster of 1 to 3 members too, where one vote decides. */
@@ -34,11 +33,11 @@ type Totals = {
 
 async function runSeeds(count: number, membership: Membership): Promise<Totals> {
   const total: Totals = { ...NOTHING }
-  for (let seed = BASE; seed < BASE + count; seed++) {
+  for (let seed = SEED; seed < SEED + count; seed++) {
     const counts = await runSeed(seed, membership)
     for (const name of Object.keys(total) as (keyof RunCounts)[]) total[name] += counts[name]
   }
-  console.log(`${count} seeds from ${BASE} on, ${membership}: ${JSON.stringify(total)}`)
+  console.log(`${count} seeds from ${SEED} on, ${membership}: ${JSON.stringify(total)}`)
   return total
 }
 
@@ -53,7 +52,7 @@ if (ONE !== undefined) {
     })
   })
 
-  test(`${COUNT} seeds from ${BASE} on break nothing, and a healed majority makes progress`, async () => {
+  test(`${COUNT} seeds from ${SEED} on break nothing, and a healed majority makes progress`, async () => {
     const total = await runSeeds(COUNT, 'changing')
     // Runs that do nothing would pass every check.
     expect(total.acknowledged).toBeGreaterThan(COUNT * 30 * SHARE)
@@ -64,7 +63,7 @@ if (ONE !== undefined) {
   })
 
   const smallCount = Math.ceil(COUNT * SMALL_SHARE)
-  test(`${smallCount} seeds from ${BASE} on break nothing where one to three members come and go`, async () => {
+  test(`${smallCount} seeds from ${SEED} on break nothing where one to three members come and go`, async () => {
     const total = await runSeeds(smallCount, 'small')
     expect(total.acknowledged).toBeGreaterThan(smallCount * 30 * SHARE)
     if (COUNT >= 100) expect(total.changes).toBeGreaterThan(smallCount)

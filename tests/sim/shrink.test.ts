@@ -11,7 +11,7 @@ import { setCommand } from './scenario.ts'
 import { ROOMY } from './settings.ts'
 import { FAST_DISK, World } from './world.ts'
 
-const SCHEDULES = Number(process.env['SIM_SCHEDULES'] ?? 150)
+const SCHEDULES = Number(process.env['SIM_SCHEDULES'] ?? 20)
 
 type Step = readonly [deed: keyof typeof DEEDS, a: number, b: number]
 

@@ -1,9 +1,11 @@
 /** Commands as bytes. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../src/api.ts'
 import type { Command } from '../../src/store/command.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
+import { cases } from '../support/search.ts'
 
 const path = fc.string({ unit: 'grapheme', maxLength: 12 }).map((text) => `/${text}`)
 const value = fc.string({ unit: 'grapheme', maxLength: 40 })
@@ -42,7 +44,7 @@ test('a command is what it was after encoding and decoding', () => {
     fc.property(anyCommand, (command) => {
       expect(decodeCommand(encodeCommand(command))).toEqual(command)
     }),
-    { numRuns: 500 },
+    { numRuns: cases(500) },
   )
 })
 

@@ -1,8 +1,10 @@
 /** Cuts and images: each shows one moment, and a cut has one change for each path. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Change } from '../../src/store/changed.ts'
 import { type Node, viewNode } from '../../src/store/node.ts'
+import { cases } from '../support/search.ts'
 import { anyCommand } from '../support/store-arbitraries.ts'
 import { command, StoreRig, ttl } from '../support/store-rig.ts'
 import { limits } from '../support/watch-rig.ts'
@@ -113,7 +115,7 @@ test.each(['cut', 'whole cut', 'image'])(
         if (kind !== 'image')
           expect(keep(rows, rig.store.cut().changes)).toEqual(keep(new Map(), rig.store.image().nodes))
       }),
-      { numRuns: 300 },
+      { numRuns: cases(300) },
     )
   },
 )

@@ -1,4 +1,5 @@
 /** One state, four ways: live, from its rows, from a snapshot of them, and from its last checkpoint plus the log. */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../../src/store/command.ts'
@@ -6,6 +7,7 @@ import type { Event } from '../../src/store/event.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../src/store/options.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { chunksOf, SavedStore } from '../support/saved-store.ts'
+import { cases } from '../support/search.ts'
 import { anyStep, type Step } from '../support/store-arbitraries.ts'
 import { command, StoreRig, ttl } from '../support/store-rig.ts'
 
@@ -97,7 +99,7 @@ test('a state from its rows, and one from a snapshot, are the live one', async (
       await expectSame(staged, elsewhere, rig.store, disk)
       await expectSame(await elsewhere.restore(options), elsewhere, rig.store, disk)
     }),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   )
 })
 
@@ -122,7 +124,7 @@ test('the last checkpoint, and the log after its applied index, make the same st
       rig.store.cut()
       expect(again.store.history.length).toBe(rig.store.history.length)
     }),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   )
 })
 

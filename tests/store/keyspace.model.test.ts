@@ -1,4 +1,5 @@
 /** Random commands: the store and a naive model of it answer alike, and hold the same afterwards. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Event } from '../../src/store/event.ts'
@@ -6,6 +7,7 @@ import { type Listing, sortListing, takeListing } from '../../src/store/listing.
 import { type Node, viewNode } from '../../src/store/node.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { NaiveStore } from '../support/naive-store.ts'
+import { cases } from '../support/search.ts'
 import { anyStep, type Step } from '../support/store-arbitraries.ts'
 import { StoreRig } from '../support/store-rig.ts'
 
@@ -75,6 +77,6 @@ test('every outcome, event, listing, index and deadline is what a naive model sa
       for (const next of steps) step(rig, naive, next)
       expectSame(rig, naive)
     }),
-    { numRuns: 150 },
+    { numRuns: cases(150) },
   )
 })

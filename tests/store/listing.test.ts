@@ -1,8 +1,10 @@
 /** What a GET of a directory shows. */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { compareUtf8, type Listing, sortListing, takeListing } from '../../src/store/listing.ts'
 import type { Node } from '../../src/store/node.ts'
+import { cases } from '../support/search.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
 
 function storeWith(...keys: string[]): StoreRig {
@@ -100,7 +102,7 @@ describe('order', () => {
       fc.property(text, text, (a, b) => {
         expect(Math.sign(compareUtf8(a, b))).toBe(Buffer.compare(Buffer.from(a), Buffer.from(b)))
       }),
-      { numRuns: 500 },
+      { numRuns: cases(500) },
     )
   })
 

@@ -16,6 +16,7 @@ import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, type Row } from '../../src
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { loneState } from '../support/saved-store.ts'
 import { scratchDir } from '../support/scratch.ts'
+import { cases } from '../support/search.ts'
 import { anyCommand, anyPath, anyStep } from '../support/store-arbitraries.ts'
 import { command, StoreRig, ttl } from '../support/store-rig.ts'
 
@@ -90,7 +91,7 @@ test('a packed store does what an unpacked one does, whatever is asked of it and
         expect(seen).toEqual(expected)
       },
     ),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   )
   expect(packed).toBeGreaterThan(0)
 })

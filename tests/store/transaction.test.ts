@@ -1,4 +1,5 @@
 /** A transaction does what its changes would do one after the other, or nothing. */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { Command, KeyCondition, TransactionChange } from '../../src/store/command.ts'
@@ -6,6 +7,7 @@ import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
 import { takeNodes } from '../../src/store/cut.ts'
 import { viewNode } from '../../src/store/node.ts'
 import { chunksOf, received, SavedStore } from '../support/saved-store.ts'
+import { cases } from '../support/search.ts'
 import { anyCommand } from '../support/store-arbitraries.ts'
 import { command, StoreRig, ttl } from '../support/store-rig.ts'
 
@@ -58,7 +60,7 @@ test('it ends as its changes would one after the other, or changes nothing and n
       }
     },
   )
-  fc.assert(property, { numRuns: 3000 })
+  fc.assert(property, { numRuns: cases(3000) })
   expect(fates.size).toBe(2)
 })
 
@@ -162,5 +164,5 @@ test('clients see the same tree and the same indexes at either level', () => {
     for (const one of commands) old.apply(one)
     expect(seen(upgraded(...commands))).toEqual(seen(old))
   })
-  fc.assert(property, { numRuns: 300 })
+  fc.assert(property, { numRuns: cases(300) })
 })

@@ -3,12 +3,14 @@
  *
  * The memory of the history is tiny here, so that watchers catch up from disk as well, and some ask for what is gone.
  */
+
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Watcher } from '../../src/store/watcher.ts'
 import { type NaiveEvent, NaiveStore } from '../support/naive-store.ts'
 import { SavedStore } from '../support/saved-store.ts'
+import { cases } from '../support/search.ts'
 import { anyPath, anyStep, type Step } from '../support/store-arbitraries.ts'
 import { StoreRig } from '../support/store-rig.ts'
 
@@ -176,6 +178,6 @@ test('every watcher sees every matching event once, in order, live and from memo
       await settled()
       world.check()
     }),
-    { numRuns: 250 },
+    { numRuns: cases(250) },
   )
 })

@@ -8,6 +8,11 @@ export function instanceKeys(name: string, id: string, more: Partial<ServiceInst
   return keysOf(instance, ['registrator'], { prefix: '/services', domain: '', exposedPort: 80 })
 }
 
+/** As a command of the store has it. */
+export function ttlOf(seconds: number) {
+  return { ms: seconds * 1000, expirationMs: Date.now() + seconds * 1000 }
+}
+
 /** The body is parsed if it is JSON. @param target What follows `/v1/`. */
 export async function askConsul(url: string, target: string, init: RequestInit = {}) {
   const response = await fetch(`${url}/v1/${target}`, init)

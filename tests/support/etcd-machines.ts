@@ -4,11 +4,13 @@
  * Owns: the folders that stand for machines, and what `systemctl` does with the services `etcd` and `musterd`, by their units and the
  * files that add to them. Asserts nothing.
  */
+
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { onTestFailed, onTestFinished } from 'vitest'
 import { type Child, NODE, ROOT } from './child.ts'
+import { commandFile } from './commands.ts'
 import { Places } from './page-blocks.ts'
 import { scratchDir, startChild } from './scratch.ts'
 
@@ -117,7 +119,7 @@ async function makeMachine(
     await writeFile(join(folder, `${service}.service`), await map(unit))
   }
   for (const program of ['musterd', 'muster']) {
-    await writeFile(join(programs, program), `#!/bin/sh\nexec ${NODE} ${join(ROOT, 'bin', `${program}.ts`)} "$@"\n`)
+    await writeFile(join(programs, program), `#!/bin/sh\nexec ${NODE} ${commandFile(program)} "$@"\n`)
     await chmod(join(programs, program), 0o755)
   }
   await writeFile(join(programs, 'systemctl'), SYSTEMCTL)

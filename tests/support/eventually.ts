@@ -5,7 +5,11 @@
  */
 import { setTimeout as wait } from 'node:timers/promises'
 
-const LOOK_MS = 10
+/** The pause between looks grows, because each look takes CPU from what it waits for. */
+const LOOK_MS = { min: 5, max: 50 }
+
+/** A timeout that outlasts every test. Code that wrongly waits for it fails its test, however fast or slow the machine is. */
+export const NEVER_MS = 3_600_000
 
 /**
  * Looks again and again until `look` gives something other than undefined or false, and returns that.
@@ -20,7 +24,7 @@ export async function eventually<T>(
 ): Promise<T> {
   const deadlineMs = performance.now() + msMax
   let last: unknown
-  while (true) {
+  for (let pauseMs = LOOK_MS.min; ; pauseMs = Math.min(pauseMs * 1.2, LOOK_MS.max)) {
     try {
       const seen = await look()
       if (seen !== undefined && seen !== false) return seen
@@ -29,6 +33,6 @@ export async function eventually<T>(
       last = error
     }
     if (performance.now() > deadlineMs) throw new Error(`waited ${msMax} ms for ${what}`, { cause: last })
-    await wait(LOOK_MS)
+    await wait(pauseMs)
   }
 }

@@ -4,9 +4,12 @@
  * Owns: the copy, in which addresses and ports are free ones of this machine and the package's names lead to the sources; starting
  * blocks. Everything ends with the test. Asserts nothing.
  */
+
 import { chmod, cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Child, NODE, ROOT } from './child.ts'
+import { commandFile } from './commands.ts'
+import { freePort } from './free-port.ts'
 import { commandBlocks, Places } from './page-blocks.ts'
 import { scratchDir, startChild } from './scratch.ts'
 
@@ -46,13 +49,15 @@ export async function openExample(name: string): Promise<Example> {
   const programs = join(scratch, 'bin')
   await mkdir(programs)
   for (const program of ['musterd', 'muster']) {
-    await writeFile(join(programs, program), `#!/bin/sh\nexec ${NODE} ${join(ROOT, 'bin', `${program}.ts`)} "$@"\n`)
+    await writeFile(join(programs, program), `#!/bin/sh\nexec ${NODE} ${commandFile(program)} "$@"\n`)
     await chmod(join(programs, program), 0o755)
   }
   const folder = join(copy, name)
   const env = {
     PATH: `${programs}:${dirname(NODE)}:${process.env['PATH']}:/usr/sbin`,
     MUSTER_RUNTIME_DIR: join(scratch, 'run'),
+    // For members whose command line leaves the peer port at its default.
+    MUSTER_LISTEN_PEER_URLS: `http://127.0.0.1:${await freePort()}`,
   }
   const start = (commands: string): Child => {
     return startChild('bash', ['-e', '-o', 'pipefail', '-c', commands], { cwd: folder, env, group: true })

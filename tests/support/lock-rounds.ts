@@ -3,8 +3,10 @@
  *
  * Owns: how many contend, which faults come and how often. Asserts nothing.
  */
+
 import { eventually } from './eventually.ts'
 import { type FenceRig, randomFrom, startFenceRig } from './fence-rig.ts'
+import { SEED } from './search.ts'
 
 /** Seconds. Short, so that sessions do end within the test. */
 const TTL_S = 2
@@ -13,8 +15,8 @@ const REST_MS = 1_500
 
 /** Lets 48 contenders in three processes take eight locks in turn until there were so many rounds. Prints the seed and what happened. */
 export async function runLockRounds(rounds: number, msMax: number): Promise<FenceRig> {
-  const seed = Number(process.env['LOCK_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
-  console.info(`LOCK_SEED=${seed} LOCK_ROUNDS=${rounds}`)
+  const seed = SEED
+  console.info(`TEST_SEED=${seed} LOCK_ROUNDS=${rounds}`)
   const rig = await startFenceRig({ mode: 'lock', processes: 3, contenders: 2, resources: 8, ttl: TTL_S })
   const { ledger } = rig
   const endMs = performance.now() + msMax

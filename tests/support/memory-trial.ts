@@ -1,7 +1,7 @@
 /**
  * The worst that can happen to the memory of three members: filled from all sides at once, then a snapshot onto a full store, then a restart.
  *
- * Owns: the steps and what they measure. A step that fails throws. `tests/e2e/memory.test.ts` runs it small, `bench/memory-limit.ts` at full size.
+ * Owns: the steps and what they measure. A step that fails throws. `tests/e2e/process/memory.test.ts` runs it small, `bench/memory-limit.ts` at full size.
  */
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'

@@ -4,10 +4,12 @@
  *
  * Owns: the folders that stand for machines, and their ends. Asserts nothing.
  */
+
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFailed, onTestFinished } from 'vitest'
-import { type Child, NODE, ROOT } from './child.ts'
+import { type Child, NODE } from './child.ts'
+import { MUSTER, MUSTERD } from './commands.ts'
 import { Places } from './page-blocks.ts'
 import { scratchDir, startChild } from './scratch.ts'
 
@@ -94,8 +96,8 @@ async function makeMachine(
     (await places.map(text)).replaceAll(/(?<![\w.])\/(etc\/default|var\/lib)\/musterd\b/g, `${folder}/$1/musterd`)
   await writeFile(join(folder, 'etc/default/musterd'), await map(settings))
   const commands = {
-    musterd: `#!/bin/sh\nexec ${NODE} ${join(ROOT, 'bin', 'musterd.ts')} "$@"\n`,
-    muster: `#!/bin/sh\nexec ${NODE} ${join(ROOT, 'bin', 'muster.ts')} "$@"\n`,
+    musterd: `#!/bin/sh\nexec ${NODE} ${MUSTERD} "$@"\n`,
+    muster: `#!/bin/sh\nexec ${NODE} ${MUSTER} "$@"\n`,
     systemctl: SYSTEMCTL,
   }
   for (const [program, text] of Object.entries(commands)) {

@@ -1,12 +1,14 @@
 /**
  * A page of docs/ as a new user follows it: a folder with the files that it shows, and a shell in which its commands run.
  *
- * Owns: `muster` and `musterd` on the PATH, from the sources; free ports and this machine in the place of the page's addresses.
+ * Owns: `muster` and `musterd` on the PATH; free ports and this machine in the place of the page's addresses.
  * Everything ends with the test. Asserts nothing but that the page has as many blocks of commands as the test runs.
  */
+
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { type Child, NODE, ROOT } from './child.ts'
+import { type Child, NODE } from './child.ts'
+import { commandFile } from './commands.ts'
 import { commandBlocks, fileBlocks, Places } from './page-blocks.ts'
 import { scratchDir, startChild } from './scratch.ts'
 
@@ -27,13 +29,13 @@ export interface PageShell extends Shell {
   addFile(path: string, text: string, mode?: number): Promise<void>
 }
 
-/** A folder to work in, and a shell in which the commands of this repository are those of its sources. */
+/** A folder to work in, and a shell in which `muster` and `musterd` are those of this repository. */
 export async function openShell(env: NodeJS.ProcessEnv = {}): Promise<Shell> {
   const folder = await scratchDir()
   const programs = join(await scratchDir(), 'bin')
   await mkdir(programs)
   for (const name of ['musterd', 'muster']) {
-    const script = `#!/bin/sh\nexec ${NODE} ${join(ROOT, 'bin', `${name}.ts`)} "$@"\n`
+    const script = `#!/bin/sh\nexec ${NODE} ${commandFile(name)} "$@"\n`
     await writeFile(join(programs, name), script, { mode: 0o755 })
   }
   const whole = { PATH: `${programs}:${process.env['PATH']}`, MUSTER_RUNTIME_DIR: join(programs, 'run'), ...env }

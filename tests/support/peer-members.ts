@@ -1,4 +1,5 @@
 /** Members that have only a peer layer: real sockets on loopback, recorded events. */
+
 import { crc32 } from 'node:zlib'
 import type { ComparisonPort } from '../../src/peer/comparison.ts'
 import {
@@ -15,6 +16,7 @@ import type { InstallSnapshot, Message, Propose } from '../../src/raft/message.t
 import type { Entry, MemberId } from '../../src/raft/types.ts'
 import { memberId } from '../../src/raft/types.ts'
 import type { Clock, Log } from '../../src/replica/ports.ts'
+import { NEVER_MS } from './eventually.ts'
 
 export const realClock: Clock = { monotonicMs: () => performance.now(), wallMs: () => Date.now() }
 
@@ -30,6 +32,9 @@ export const QUICK_LIMITS: PeerLimits = {
   requestHeadMs: 2_000,
   closeMs: 200,
 }
+
+/** For tests of closing: no timeout ends a connection in its place. */
+export const NO_TIMEOUTS = { keepAliveTimeoutMs: NEVER_MS, dialTimeoutMs: NEVER_MS, requestHeadMs: NEVER_MS }
 
 export interface LogLine {
   readonly level: string

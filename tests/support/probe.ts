@@ -1,29 +1,30 @@
 /**
  * Asks a member the same small question again and again, to see whether it ever stops answering.
  *
- * Owns: the asking and the times. Corrected for the delays of the asking process itself.
+ * Owns: the asking and how long the member computed while a question waited. That is CPU time, so a busy machine is not taken for a stall.
  */
+import { readFileSync } from 'node:fs'
 import { setTimeout as wait } from 'node:timers/promises'
 import { KeysClient } from './keys-client.ts'
-import { LoopLag } from './loop-lag.ts'
 
 const PACE_MS = 10
 
 export class Probe {
   readonly #client = new KeysClient(1)
-  readonly #lag = new LoopLag()
+  readonly #pid: number
   readonly #url: string
   readonly #key: string
   readonly #loop: Promise<void>
   #stopped = false
   /** Answers so far. */
   answers = 0
-  /** The longest wait for an answer less what this process itself was late, milliseconds. */
+  /** The most CPU time that the member's main thread took between a question and its answer. */
   worstMs = 0
   /** Answers other than 200, and errors. */
   readonly problems: string[] = []
 
-  constructor(url: string, key: string) {
+  constructor(url: string, key: string, pid: number) {
+    this.#pid = pid
     this.#url = url
     this.#key = key
     this.#loop = this.#run()
@@ -32,13 +33,12 @@ export class Probe {
   async stop(): Promise<void> {
     this.#stopped = true
     await this.#loop
-    this.#lag.stop()
     await this.#client.close()
   }
 
   async #run(): Promise<void> {
     while (!this.#stopped) {
-      const fromMs = performance.now()
+      const fromMs = mainThreadMs(this.#pid)
       try {
         const { status, body } = await this.#client.get(this.#url, this.#key)
         if (status !== 200) this.problems.push(`${status} ${JSON.stringify(body)}`)
@@ -46,9 +46,16 @@ export class Probe {
       } catch (error) {
         this.problems.push(String(error))
       }
-      const toMs = performance.now()
+      const toMs = mainThreadMs(this.#pid)
       await wait(PACE_MS)
-      this.worstMs = Math.max(this.worstMs, toMs - fromMs - this.#lag.worstBetween(fromMs, toMs))
+      this.worstMs = Math.max(this.worstMs, toMs - fromMs)
     }
   }
+}
+
+/** Linux only. It counts in hundredths of a second. */
+function mainThreadMs(pid: number): number {
+  const text = readFileSync(`/proc/${pid}/task/${pid}/stat`, 'utf8')
+  const fields = text.slice(text.lastIndexOf(')') + 2).split(' ')
+  return 10 * (Number(fields[11]) + Number(fields[12]))
 }

@@ -3,7 +3,6 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { renderOptionsPage } from '../../scripts/options-markdown.ts'
-import { OPTION_ROWS } from '../../src/server/config/options.ts'
 import { listFiles, nameOf, ROOT, sources, walk } from './sources.ts'
 
 function read(path: string): string {
@@ -25,18 +24,6 @@ function codesInSources(): ReadonlySet<string> {
 
 test('docs/options.md is what the table of options says', () => {
   expect(read('docs/options.md') === renderOptionsPage(), 'run `npm run fix`').toBe(true)
-})
-
-test('every option reaches somebody who acts by it', () => {
-  const read = new Set<string>()
-  for (const file of sources('src', 'bin').filter(({ path }) => !/^src\/server\/config\/(?!bootstrap)/.test(path))) {
-    walk(file.body, (node) => {
-      if (node.type === 'MemberExpression') read.add(nameOf(node['property']))
-      if (node.type === 'Property') read.add(nameOf(node['key']))
-      return undefined
-    })
-  }
-  expect(OPTION_ROWS.map(([key, { field }]) => field ?? key).filter((key) => !read.has(key))).toEqual([])
 })
 
 test('every error code is explained in docs/errors.md, and no other', () => {

@@ -1,4 +1,5 @@
 /** A file becomes one transaction of what differs; and an export, applied, changes nothing. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { apply, compare } from '../../../src/agents/config/apply.ts'
@@ -9,6 +10,7 @@ import { WRITTEN_FORMATS, writeKeys } from '../../../src/agents/config/write.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import type { Keys } from '../../../src/client/keys.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
+import { cases } from '../../support/search.ts'
 
 function wanted(text: string, format: Format = 'yaml', prefix = '/app') {
   const all = [...(readKeys(text, format) as Entries).all]
@@ -144,5 +146,5 @@ test('an export of any keys, in any format, changes nothing when it is applied',
       expect((await compare(client, wanted(file, format), true)).plan.changes).toEqual([])
     }
   })
-  await fc.assert(property, { numRuns: 100 })
+  await fc.assert(property, { numRuns: cases(100) })
 })

@@ -1,4 +1,5 @@
 /** What a resolver expects of packets: sizes, truncation, codes; and that nothing which arrives does any harm. */
+
 import { decode, encode } from 'dns-packet'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -10,6 +11,7 @@ import { Responder } from '../../../src/agents/dns/responder.ts'
 import type { Zone } from '../../../src/agents/dns/zone.ts'
 import { SILENT } from '../../../src/agents/log.ts'
 import { askUdp, overTcp, overUdp, questionPacket, startDnsRig } from '../../support/dns-rig.ts'
+import { cases } from '../../support/search.ts'
 
 /** A service with so many instances. */
 async function crowd(count: number) {
@@ -146,7 +148,7 @@ test('whatever arrives, there is no fault, and strangers get 512 bytes at most',
         decode(reply)
       },
     ),
-    { numRuns: 5_000 },
+    { numRuns: cases(5_000) },
   )
 })
 

@@ -1,14 +1,16 @@
 /** An engine, or a proxy before it, that says nonsense: whatever it is, it costs no more than the container that it is about. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { eventually } from '../../support/eventually.ts'
 import { followerRig, WEB } from '../../support/follower-rig.ts'
+import { cases } from '../../support/search.ts'
 
 const HEALTHY = '/services/web/h1:web:80'
 /** A round takes some 100 ms; one that fails must come to its end, and its seed, before the test's time is over. */
 const ROUND_MS_MAX = 5_000
-const ROUNDS = { numRuns: 60, endOnFailure: true } as const
+const ROUNDS = { numRuns: cases(60), endOnFailure: true } as const
 const TEST_MS = 60_000
 
 /** Follows a healthy container, `web`, and one of which nonsense is told, `odd`. */

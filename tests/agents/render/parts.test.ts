@@ -1,4 +1,5 @@
 /** The parts below the agent: pauses, patterns, names of hosts, bounds, files, whom to tell. */
+
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
@@ -14,6 +15,7 @@ import { signalReaders } from '../../../src/agents/render/reload.ts'
 import { parseConfdTemplate, type RenderSettings, renderText } from '../../../src/agents/render/render-text.ts'
 import { runCommand } from '../../../src/agents/render/shell.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { cases } from '../../support/search.ts'
 
 const QUIET: RenderSettings = {
   env: {},
@@ -188,7 +190,7 @@ describe('a template that goes on and on is ended', () => {
       fc.asyncProperty(fc.array(piece, { maxLength: 30 }), async (pieces) => {
         expect(await refused(pieces.join(''))).toMatch(/^(it was rendered$|template: t:\d+:)/)
       }),
-      { numRuns: 2_000 },
+      { numRuns: cases(2_000) },
     )
   })
 })
@@ -245,7 +247,7 @@ describe('patterns of keys', () => {
         const pattern = units.map((unit) => (unit === '*' ? unit : unit.glob)).join('')
         expect(globTest(pattern)(chars.join(''))).toBe(slow(units, chars.join('')))
       }),
-      { numRuns: 5_000 },
+      { numRuns: cases(5_000) },
     )
   })
 

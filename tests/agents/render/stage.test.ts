@@ -1,21 +1,21 @@
 /** The way of a file to its place: links, mounts, disks that refuse, and who hears of it. */
+
 import { spawnSync } from 'node:child_process'
-import { chmod, lstat, mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from 'node:fs/promises'
+import files, { chmod, lstat, mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { stageFile } from '../../../src/agents/render/stage.ts'
+import { replaceBuiltin } from '../../support/builtins.ts'
 import { NODE, ROOT } from '../../support/child.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 
 /** Files and folders that cannot be written to the disk; places that nothing can be renamed to. */
-const { broken, mounted } = vi.hoisted(() => ({ broken: new Set<string>(), mounted: new Set<string>() }))
+const [broken, mounted] = [new Set<string>(), new Set<string>()]
 
-vi.mock('node:fs/promises', async (original) => {
-  const real = await original<typeof import('node:fs/promises')>()
+replaceBuiltin(files, (real) => {
   return {
-    ...real,
     open: async (path: string, ...rest: never[]) => {
       // As for users other than root, as whom this may run.
       const isForbidden = (rest[0] as unknown) === 'r+' && ((await real.stat(path)).mode & 0o200) === 0

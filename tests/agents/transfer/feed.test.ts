@@ -1,4 +1,5 @@
 /** The feed brings every change once and in order, as fast as the history of an etcd needs it. */
+
 import fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
 import { EventQueue } from '../../../src/agents/transfer/event-queue.ts'
@@ -8,6 +9,7 @@ import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { EventJson } from '../../../src/client/node.ts'
 import type { Polled, PollOptions } from '../../../src/client/poll.ts'
 import { eventually } from '../../support/eventually.ts'
+import { cases } from '../../support/search.ts'
 
 /** The history and the watches of an etcd: a window of events, hidden keys only for those who look back. */
 class FakeEtcd implements FeedSource {
@@ -157,7 +159,7 @@ test('any mixture of changes, made while it reads, arrives whole', async () => {
       stop()
       expect(taken()).toEqual(expected)
     }),
-    { numRuns: 60 },
+    { numRuns: cases(60) },
   )
 })
 

@@ -1,9 +1,11 @@
 /** The table of fingerprints behaves as a map would, at a fraction of the memory. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isSamePrint, printOfNode, printOfPath, TreeDigest } from '../../../src/agents/transfer/fingerprint.ts'
 import { Mark, NodeTable } from '../../../src/agents/transfer/node-table.ts'
 import type { TreeNode } from '../../../src/agents/transfer/tree.ts'
+import { cases } from '../../support/search.ts'
 
 const file = (path: string, value: string, ttlSeconds?: number): TreeNode => ({ path, dir: false, value, ttlSeconds })
 
@@ -64,7 +66,7 @@ test('texts that differ in one character anywhere have prints that differ in eac
       const [one, other] = [printOfPath(text), printOfPath(changed)]
       return one.a !== other.a && one.b !== other.b
     }),
-    { numRuns: 2_000 },
+    { numRuns: cases(2_000) },
   )
 })
 

@@ -1,4 +1,6 @@
 /** A session is lost here before any server may remove its keys, and ends what it holds in the right order. Time is simulated. */
+
+import os from 'node:os'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { CoordinationError } from '../../../src/client/coordination/errors.ts'
 import { marginMs } from '../../../src/client/coordination/kept-key.ts'
@@ -6,11 +8,11 @@ import { openSession, type Session, type SessionClient } from '../../../src/clie
 import { wakingNowMs } from '../../../src/client/coordination/waking-clock.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { Found } from '../../../src/client/keys.ts'
+import { replaceBuiltin } from '../../support/builtins.ts'
 
 /** The machine sleeps: this clock went on by so much while the other stood still. Milliseconds. */
 let sleptMs = 0
-vi.mock('node:os', async (importOriginal) => ({
-  ...(await importOriginal<typeof import('node:os')>()),
+replaceBuiltin(os, () => ({
   uptime: () => (performance.now() + sleptMs) / 1000,
 }))
 

@@ -1,4 +1,5 @@
 /** What a snapshot claims is checked before memory is taken for it, and the largest rows that members write still pass. */
+
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import zlib from 'node:zlib'
@@ -9,6 +10,7 @@ import { Section } from '../../../src/store/rows.ts'
 import { receiveState } from '../../../src/store/snapshot.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { sized } from '../../support/search.ts'
 import { command } from '../../support/store-rig.ts'
 
 const MIB = 1024 * 1024
@@ -49,7 +51,7 @@ test('a row of more events than any member writes is refused before they are cou
 
 test('the largest value passes, also in an event with the previous one', async () => {
   // What a request leaves that has no byte of UTF-8.
-  const value = '\ufffd'.repeat(OPTIONS.maxRequestBytes.max)
+  const value = '\ufffd'.repeat(sized(Number(OPTIONS.maxRequestBytes.fallback), OPTIONS.maxRequestBytes.max))
   const { bytes } = await savedSnapshot((rig) => {
     rig.do(command.set('/a', value))
     rig.do(command.set('/a', value))

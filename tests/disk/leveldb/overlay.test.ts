@@ -9,6 +9,7 @@ import { namesIn, readCurrent, readManifestFile, runsOf } from '../../../src/dis
 import type { TakeRows } from '../../../src/store/row-block.ts'
 import type { Row } from '../../../src/store/rows.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { cases } from '../../support/search.ts'
 
 /** Few, and often the beginning of one another. */
 const KEY = fc.string({ unit: fc.constantFrom('a', 'b', 'é'), minLength: 1, maxLength: 3 })
@@ -58,6 +59,6 @@ test('later rows win, deletions hide, and keys stay in order', async () => {
       await scanTables(runs, take, { newer })
       expect(seen).toEqual(wantedOf(model))
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   )
 })

@@ -1,4 +1,5 @@
 /** What is read from the tables of a database is what LevelDB shows, whatever was written, deleted and merged until the process was killed. */
+
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import fc from 'fast-check'
@@ -7,6 +8,7 @@ import { readLevel } from '../../../src/disk/leveldb/read.ts'
 import { checkFiles, namesIn, readCurrent, readManifestFile, runsOf } from '../../../src/disk/leveldb/verify.ts'
 import { NODE } from '../../support/child.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
+import { sized } from '../../support/search.ts'
 import { openSmallLevel } from '../../support/small-level.ts'
 
 type Entry = readonly [key: Buffer, value: Buffer]
@@ -55,7 +57,7 @@ test('tables show what LevelDB does after each kill', async () => {
         mostTables = Math.max(mostTables, tables)
       }
     }),
-    { numRuns: 2, endOnFailure: true },
+    { numRuns: sized(1, 2), endOnFailure: true },
   )
   // Otherwise little was shown: several runs have to be merged, and some have several tables.
   expect(mostRuns).toBeGreaterThan(2)

@@ -1,4 +1,5 @@
 /** Who is asking: headers, certificates, nobody. */
+
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { connect as connectTls } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -6,11 +7,14 @@ import { putRole, putUser } from '../../../src/auth/records.ts'
 import { Guard } from '../../../src/http/access/guard.ts'
 import { HTTP_LIMITS } from '../../../src/http/limits.ts'
 import { HttpServer } from '../../../src/http/server.ts'
+import { useCheapHashes } from '../../support/builtins.ts'
 import { TestAuthority } from '../../support/certificates.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { requestText } from '../../support/http-member.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { openRig } from '../../support/tls-rig.ts'
+
+useCheapHashes()
 
 const log = { debug() {}, info() {}, warn() {}, error() {} }
 

@@ -1,8 +1,10 @@
 /** The history with its authors, and taking changes back. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { TxnChange } from '../../../src/client/changes.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
+import { cases } from '../../support/search.ts'
 
 test('the history tells time, author and note, newest first and page by page', async () => {
   const { client, member } = await startChanges()
@@ -88,7 +90,7 @@ test('whatever a transaction did, its values are back afterwards', async () => {
       expect(Object.keys(stored())).toEqual(expect.arrayContaining(directories))
     },
   )
-  await fc.assert(property, { numRuns: 300 })
+  await fc.assert(property, { numRuns: cases(300) })
   expect(taken).toBeGreaterThan(20)
 })
 

@@ -1,6 +1,7 @@
 /** Connections: how requests come, what bounds them, how they end. */
+
 import { createServer, type Server } from 'node:http'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { Listeners } from '../../../src/http/connections/listeners.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../../src/http/limits.ts'
 import { Metrics } from '../../../src/platform/metrics.ts'
@@ -164,11 +165,15 @@ describe('a limit', () => {
 
   test('of body bytes: the connection closes as soon as the rest has come', async () => {
     await restart({ bodyBytesMax: 1000 })
-    const startMs = performance.now()
     const connection = await http.connect()
-    connection.send(requestText('PUT', '/v2/keys/l', 'value='.padEnd(2000, 'x')))
-    await connection.untilClosed()
-    expect(performance.now() - startMs).toBeLessThan(4_000)
+    // So the timer that would close it later never fires.
+    vi.useFakeTimers({ toFake: ['setTimeout'] })
+    try {
+      connection.send(requestText('PUT', '/v2/keys/l', 'value='.padEnd(2000, 'x')))
+      await connection.untilClosed()
+    } finally {
+      vi.useRealTimers()
+    }
   })
 
   test('of all bodies at a time: more are refused, and room comes back', async () => {
@@ -353,9 +358,7 @@ describe('close', () => {
     const busy = await http.connect()
     busy.send(requestText('PUT', '/v2/keys/k', 'value=x'))
     await eventually('the write to wait', () => http.member.held.length === 1)
-    const startMs = performance.now()
     await http.server.close(50)
-    expect(performance.now() - startMs).toBeLessThan(5_000)
     await busy.untilClosed()
   })
 })

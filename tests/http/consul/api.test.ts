@@ -1,13 +1,17 @@
 /** Consul's API on one member: what it lists, what it refuses, when it answers, and to whom. */
+
 import { expect, onTestFinished, test } from 'vitest'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
 import type { HttpLimits } from '../../../src/http/limits.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
-import { askConsul, idsOf, instanceKeys } from '../../support/consul-rig.ts'
+import { useCheapHashes } from '../../support/builtins.ts'
+import { askConsul, idsOf, instanceKeys, ttlOf } from '../../support/consul-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { startHttp } from '../../support/http-member.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
+
+useCheapHashes()
 
 async function rig(limits: Partial<HttpLimits> = {}) {
   const member = new FakeMember()
@@ -19,7 +23,7 @@ async function rig(limits: Partial<HttpLimits> = {}) {
     get: (target: string, init?: RequestInit) => askConsul(`http://127.0.0.1:${http.port}`, target, init),
     announce: (name: string, id: string, more?: Partial<ServiceInstance>) => {
       for (const { path, value } of instanceKeys(name, id, more)) {
-        member.apply({ kind: 'set', path, value, dir: false, ttl: 30, refresh: false })
+        member.apply({ kind: 'set', path, value, dir: false, ttl: ttlOf(30), refresh: false })
       }
     },
     waiting: (count: number) => eventually(`${count} to wait`, () => http.server.watchers === count),
@@ -94,7 +98,8 @@ test('a query waits through heartbeats and changes of other services, and is ans
   await waiting(3)
   const all = get(`health/state/any?index=${index}`)
   await waiting(4)
-  member.apply({ kind: 'set', path: '/services/web/a', value: '', dir: false, ttl: 30, refresh: true })
+  member.apply({ kind: 'set', path: '/services/web/a', value: '', dir: false, ttl: ttlOf(60), refresh: true })
+  expect(member.store.tree.find('/services/web/a')?.deadlineMs).toBe(member.elapsedMs + 60_000)
   announce('web', 'a')
   announce('other', 'a')
   expect((await all).body).toHaveLength(2)

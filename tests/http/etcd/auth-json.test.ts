@@ -1,4 +1,5 @@
 /** Bodies of users and roles, as Go reads and writes them. */
+
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import {
@@ -12,6 +13,7 @@ import {
 } from '../../../src/http/etcd/auth-json.ts'
 import type { Pieces } from '../../../src/http/keys/pieces.ts'
 import { AuthRig, rights, roleInput, userInput } from '../../support/auth-rig.ts'
+import { cases } from '../../support/search.ts'
 
 function whole(pieces: Pieces): string {
   let text = ''
@@ -110,7 +112,7 @@ describe('a body', () => {
           true,
         )
       }),
-      { numRuns: 1000 },
+      { numRuns: cases(1000) },
     )
   })
 

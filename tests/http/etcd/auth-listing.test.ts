@@ -1,9 +1,13 @@
 /** Users and roles in full: long answers, made and sent a little at a time. */
+
 import { afterEach, expect, test } from 'vitest'
 import { putRole, putUser } from '../../../src/auth/records.ts'
+import { useCheapHashes } from '../../support/builtins.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer } from '../../support/raw-http.ts'
+
+useCheapHashes()
 
 const USERS = 1000
 const PATTERNS = 1000

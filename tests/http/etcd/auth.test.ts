@@ -1,11 +1,15 @@
 /** Auth on a server: what transcripts cannot show. */
+
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { hashPassword } from '../../../src/auth/password.ts'
 import { putRole, putUser } from '../../../src/auth/records.ts'
 import type { AuthPut } from '../../../src/store/command.ts'
+import { useCheapHashes } from '../../support/builtins.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
+
+useCheapHashes()
 
 let http: HttpMember
 let hashes: Readonly<Record<string, string>>

@@ -1,17 +1,18 @@
 /**
  * Plain requests are answered as `node:http` has them answered, byte for byte, and connections pass from one to the other at any point.
  *
- * `PLAIN_SEED=n` plays a failed run again.
+ * `TEST_SEED=n` plays a failed run again.
  */
+
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Prng } from '../../sim/prng.ts'
 import { comparable, drawRequest, NOT_PLAIN, startBothWays } from '../../support/both-ways.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer } from '../../support/raw-http.ts'
+import { cases, SEED } from '../../support/search.ts'
 
-const SEED = Number(process.env['PLAIN_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
-const ROUNDS = 500
+const ROUNDS = cases(500)
 
 let http: HttpMember
 let other: HttpMember
@@ -34,7 +35,7 @@ test(`${ROUNDS} requests from seed ${SEED} on have the same answers both ways`, 
     const [method, target, body] = drawRequest(random)
     const answer = await connection.send(requestText(method, target, body)).answer()
     const wanted = await control.send(requestText(method, target, body, NOT_PLAIN)).answer()
-    expect(comparable(answer), `PLAIN_SEED=${SEED}, request ${round}: ${method} ${target}`).toBe(comparable(wanted))
+    expect(comparable(answer), `TEST_SEED=${SEED}, request ${round}: ${method} ${target}`).toBe(comparable(wanted))
     // What was not plain stays with node:http.
     if (random.float() < 0.3) {
       connection.close()

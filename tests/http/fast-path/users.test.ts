@@ -1,8 +1,9 @@
 /**
  * The fast path with users on and over TLS: it serves those who are known and may, with the answers of `node:http`, and nobody else.
  *
- * `PLAIN_SEED=n` plays a failed run again.
+ * `TEST_SEED=n` plays a failed run again.
  */
+
 import { scryptSync } from 'node:crypto'
 import { once } from 'node:events'
 import { createConnection } from 'node:net'
@@ -22,12 +23,15 @@ import {
   startBothWays,
   type Transport,
 } from '../../support/both-ways.ts'
+import { useCheapHashes } from '../../support/builtins.ts'
 import { eventually } from '../../support/eventually.ts'
 import { requestText } from '../../support/http-member.ts'
 import { parseAnswer, type RawConnection } from '../../support/raw-http.ts'
+import { cases, SEED } from '../../support/search.ts'
 
-const SEED = Number(process.env['PLAIN_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
-const ROUNDS = 200
+useCheapHashes()
+
+const ROUNDS = cases(200)
 
 /** At the lowest cost, since wrong passwords are hashed each time. */
 function hashOf(password: string): string {
@@ -77,7 +81,7 @@ test.for<Transport>(['tcp', 'tls', 'certificates'])(
         const headers = pick(random, [[], login('al'), login('root'), login('root'), pick(random, odd)])
         const answer = await connection.send(requestText(method, target, body, headers)).answer()
         const wanted = await control.send(requestText(method, target, body, [...headers, ...NOT_PLAIN])).answer()
-        const note = `PLAIN_SEED=${SEED}, request ${round}: ${method} ${target} ${headers} as ${cn}`
+        const note = `TEST_SEED=${SEED}, request ${round}: ${method} ${target} ${headers} as ${cn}`
         expect(comparable(answer), note).toBe(comparable(wanted))
       }
     }

@@ -1,9 +1,11 @@
 /** When events go to the sockets of streams, by a clock that only writes move. */
+
 import type { ServerResponse } from 'node:http'
 import fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { FanOut, StreamSink } from '../../../src/http/keys/fan-out.ts'
 import { type Event, makeEvent } from '../../../src/store/event.ts'
+import { cases } from '../../support/search.ts'
 
 const NODE = { key: '/k', dir: false, expirationMs: undefined, ttlSeconds: 0, modifiedIndex: 1, createdIndex: 1 }
 
@@ -167,6 +169,6 @@ test('however slices, rests and watchers that catch up fall, each stream gets it
       expect(written.map((writes) => valuesOf(writes).join(''))).toEqual(wanted)
       expect([isIdle(), event.rendered]).toEqual([true, undefined])
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   )
 })

@@ -1,7 +1,9 @@
 /** Forms are decoded as if byte by byte, wherever an escape stands in a word of four. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { decodeFormText, decodeUtf8, unescapeBytes } from '../../../src/http/request/text.ts'
+import { cases } from '../../support/search.ts'
 
 const PIECES = [
   'a',
@@ -32,5 +34,5 @@ test('any text of a form reads as its bytes do, one at a time', () => {
     const bytes = unescapeBytes(text.replaceAll('+', ' '))
     expect(decodeFormText(text)).toEqual(typeof bytes === 'string' ? decodeUtf8(bytes) : unescapeBytes(text))
   })
-  fc.assert(property, { numRuns: 2000 })
+  fc.assert(property, { numRuns: cases(2000) })
 })

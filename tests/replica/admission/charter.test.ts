@@ -1,8 +1,10 @@
 /** Founders that see each other late, in part or not at all never choose two charters; once all see all, they choose one. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
 import { type Applicant, deliberate } from '../../../src/replica/admission/charter.ts'
+import { cases } from '../../support/search.ts'
 
 /** Who deliberates, and for each founder how old the pledge is that it sees; null: that one does not answer. */
 const step = fc.tuple(
@@ -41,5 +43,5 @@ test('one charter is chosen, whoever sees whom', () => {
       expect([chosen.size, knowing.size]).toEqual([1, size])
     },
   )
-  fc.assert(property, { numRuns: 1000 })
+  fc.assert(property, { numRuns: cases(1000) })
 })

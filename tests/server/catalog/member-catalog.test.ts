@@ -1,4 +1,5 @@
 /** A member's catalog is what the keys say, and its indexes never leave a client waiting with an old answer. */
+
 import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -8,7 +9,9 @@ import { isRoutable, type ServiceInstance } from '../../../src/catalog/record.ts
 import { GuestServices } from '../../../src/server/catalog/guest-services.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import type { Command } from '../../../src/store/command.ts'
+import { ttlOf } from '../../support/consul-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
+import { cases } from '../../support/search.ts'
 
 const NAMES = ['a', 'b', 'a/x']
 const IDS = ['1', '2', 'x']
@@ -88,7 +91,7 @@ test('whenever it is built or asked, it shows the keys, and nothing has changed 
         }
       }
     }),
-    { numRuns: 300 },
+    { numRuns: cases(300) },
   )
 })
 
@@ -98,7 +101,8 @@ test('heartbeats and other services do not move an index, and a catalog that is 
   await early.current()
   member.apply(set('/services/a/1', 'h:1'))
   const index = member.storeIndex
-  member.apply({ kind: 'set', path: '/services/a/1', value: '', dir: false, ttl: 30, refresh: true })
+  member.apply({ kind: 'set', path: '/services/a/1', value: '', dir: false, ttl: ttlOf(60), refresh: true })
+  expect(member.store.tree.find('/services/a/1')?.deadlineMs).toBe(member.elapsedMs + 60_000)
   member.apply(set('/services/a/1', 'h:1'))
   member.apply(set('/services/a/_drain/1', ''))
   member.apply(set('/services/b/1', 'h:1'))

@@ -1,4 +1,4 @@
-/** What public command lines and environments are understood as, without starting anything: see `tests/e2e/command-lines.test.ts` for that. */
+/** What public command lines and environments are understood as, without starting anything: see `tests/e2e/process/command-lines.test.ts` for that. */
 import { describe, expect, test } from 'vitest'
 import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import type { Config } from '../../../src/server/config/config.ts'

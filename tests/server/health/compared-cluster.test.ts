@@ -1,4 +1,5 @@
 /** Three whole members, with TLS between them, compare their data while clients write; one of them has its disk changed behind its back. */
+import { setTimeout as wait } from 'node:timers/promises'
 import pino from 'pino'
 import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
@@ -94,6 +95,7 @@ function writing(home: Home): () => Promise<void> {
   const over = (async () => {
     for (let count = 0; !isOver; count += 1) {
       await home.put(`/busy/${count % 40}`, { value: String(count), ...(count % 3 === 0 ? { ttl: '1' } : {}) })
+      await wait(PACE.lookMs)
     }
   })()
   return async () => {

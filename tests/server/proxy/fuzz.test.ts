@@ -1,17 +1,18 @@
 /**
  * Bytes of all kinds on a proxy's port: it never falls over, what it passes on is well formed, and it holds nothing afterwards.
  *
- * A failure prints the seed and the bytes; `FUZZ_SEED=n` plays it again.
+ * A failure prints the seed and the bytes; `TEST_SEED=n` plays it again.
  */
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ProxyServer } from '../../../src/server/proxy/proxy-server.ts'
 import { Prng } from '../../sim/prng.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, startHttp } from '../../support/http-member.ts'
 import { RawConnection } from '../../support/raw-http.ts'
+import { cases, SEED } from '../../support/search.ts'
 
-const SEED = Number(process.env['FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 31))
-const ROUNDS = 200
+const ROUNDS = cases(200)
 const PIECES_MAX = 12
 
 const PIECES = [

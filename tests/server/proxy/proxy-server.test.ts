@@ -1,11 +1,13 @@
 /** A proxy in front of servers of the test's own, or of a true key space: what passes through, and when another member is asked. */
+
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { type AddressInfo, createServer as createTcpServer } from 'node:net'
 import { setTimeout as wait } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ProxyServer, type ProxyServerOptions } from '../../../src/server/proxy/proxy-server.ts'
-import { eventually } from '../../support/eventually.ts'
+import { cpuMs } from '../../support/cpu-time.ts'
+import { eventually, NEVER_MS } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { startHttp } from '../../support/http-member.ts'
 import { RawConnection } from '../../support/raw-http.ts'
@@ -334,10 +336,10 @@ describe('what the proxy answers itself', () => {
 test('a target of nothing but question marks is told from a watch in no time', async () => {
   const member = await upstream((_request, response) => response.end('there'))
   const { url } = await proxyFor([member.url])
-  const began = performance.now()
+  const began = cpuMs()
   for (let round = 0; round < 6; round++)
     expect((await ask(`${url}/v2/keys/a${'?'.repeat(15_000)}`)).text).toBe('there')
-  expect(performance.now() - began).toBeLessThan(1500)
+  expect(cpuMs() - began).toBeLessThan(1500)
 })
 
 describe('a proxy that stops', () => {
@@ -349,10 +351,8 @@ describe('a proxy that stops', () => {
       const { url, proxy, lines } = await proxyFor([`http://127.0.0.1:${member.port}`])
       const watch = await fetch(`${url}/v2/keys/a?${query}`)
       const ended = expect(watch.text()).rejects.toThrow()
-      const before = performance.now()
-      await proxy.close(60_000)
+      await proxy.close(NEVER_MS)
       await ended
-      expect(performance.now() - before).toBeLessThan(10_000)
       expect(lines.filter((line) => line.includes('could not be reached'))).toEqual([])
     },
   )
@@ -363,7 +363,7 @@ describe('a proxy that stops', () => {
     const { url, proxy, lines } = await proxyFor([member.url])
     const answer = ask(`${url}/v2/keys/a?wait=false`)
     await eventually('it to arrive', () => held.length === 1)
-    const closed = proxy.close(60_000)
+    const closed = proxy.close(NEVER_MS)
     held[0]?.end('late')
     expect((await answer).text).toBe('late')
     await closed

@@ -1,4 +1,5 @@
 /** A member that is alone and finds damage: it stops, or goes on with what can be read, if its owner says so. */
+
 import { cp, mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -9,10 +10,10 @@ import { saveState } from '../../../src/replica/save-state.ts'
 import { randomFrom } from '../../support/fence-rig.ts'
 import { damageAtRandom, fingerprint, flipIn } from '../../support/random-damage.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { SEED } from '../../support/search.ts'
 
 const KEYS = 200
 const SEEDS = 12
-const FIRST_SEED = Number(process.env['DAMAGE_SEED'] ?? Math.floor(Math.random() * 1e9))
 
 interface Killed {
   readonly dataDir: string
@@ -118,9 +119,9 @@ test('one of several is not made a cluster of its own by this, but by --force-ne
   expect(await server.client().members.list()).toHaveLength(1)
 })
 
-test(`random damage, ${SEEDS} times from DAMAGE_SEED=${FIRST_SEED}: all is there, or it says that something is missing; and nothing wrong is served`, async () => {
+test(`random damage, ${SEEDS} times from TEST_SEED=${SEED}: all is there, or it says that something is missing; and nothing wrong is served`, async () => {
   const { dataDir } = await killed()
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+  for (let seed = SEED; seed < SEED + SEEDS; seed++) {
     const copy = `${dataDir}-${seed}`
     await cp(dataDir, copy, { recursive: true })
     const what = await damageAtRandom(copy, randomFrom(seed))

@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { expect, test, vi } from 'vitest'
 import { readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
-import { writeNote } from '../../../src/disk/etcd/takeover-file.ts'
+import * as takeoverFile from '../../../src/disk/etcd/takeover-file.ts'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
 import { askFounding, FoundingServer } from '../../../src/peer/founding.ts'
 import { memberId } from '../../../src/raft/types.ts'
@@ -12,8 +12,6 @@ import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { RecordedLog } from '../../support/peer-members.ts'
 
-vi.mock(import('../../../src/disk/etcd/takeover-file.ts'), { spy: true })
-
 test('a promise that is being written when the port closes is waited for: the caller writes the same file next', async () => {
   const dataDir = await dataDirOf([add(SELF), version('3.4.0')])
   const alone = await readEtcd(dataDir)
@@ -22,7 +20,7 @@ test('a promise that is being written when the port closes is waited for: the ca
   const [log, over] = [new RecordedLog(), new AbortController()]
   const config = serverConfig({}, dataDir, { peer, client: 1 })
   const disk = Promise.withResolvers<void>()
-  vi.mocked(writeNote).mockReturnValueOnce(disk.promise)
+  const writeNote = vi.spyOn(takeoverFile, 'writeNote').mockReturnValueOnce(disk.promise)
   const close = vi.spyOn(FoundingServer.prototype, 'close')
   const ended = vi.fn()
   const waiting = placeOf({ data, config, tls: undefined, log, signal: over.signal }).catch(ended)
@@ -32,7 +30,7 @@ test('a promise that is being written when the port closes is waited for: the ca
     askFounding(`http://127.0.0.1:${peer}`, request, undefined, 15_000).catch(() => undefined)
   await eventually('it listens', async () => (await ask()) !== undefined)
   const asking = ask({ ballot })
-  await eventually('it writes its promise', () => vi.mocked(writeNote).mock.calls.length === 1)
+  await eventually('it writes its promise', () => writeNote.mock.calls.length === 1)
   over.abort()
   await asking
   await close.mock.results[0]?.value

@@ -1,4 +1,5 @@
 /** What is wrong with a file of certificates is said in one sentence that names it. */
+
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
@@ -7,6 +8,7 @@ import type { TlsConfig } from '../../../src/server/config/config.ts'
 import { readMaterial, stampOf } from '../../../src/server/tls/certificates.ts'
 import { TlsError } from '../../../src/server/tls/settings.ts'
 import { encryptedKey, TestAuthority, writePair } from '../../support/certificates.ts'
+import { asPlainUser } from '../../support/plain-user.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { NO_TLS } from '../../support/tls-rig.ts'
 
@@ -209,11 +211,13 @@ describe('one sentence names the file, the flag and the reason when', () => {
     expect(await refusal(settings)).toMatch(/is larger than 16777216 bytes$/)
   })
 
-  test.skipIf(process.getuid?.() === 0)('this user may not read it (skipped for root, who may)', async () => {
+  test('this user may not read it', async () => {
     const folder = await scratchDir()
     const settings = await settingsIn(folder)
     await chmod(settings.keyFile, 0)
-    expect(await refusal(settings)).toBe(`${settings.keyFile} (--key-file) may not be read by this user`)
+    expect(await asPlainUser(folder, () => refusal(settings))).toBe(
+      `${settings.keyFile} (--key-file) may not be read by this user`,
+    )
   })
 
   test('a peer flag is meant', async () => {

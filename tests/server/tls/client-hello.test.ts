@@ -1,7 +1,10 @@
 /** Where the first message of a TLS client ends. */
+
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { isFirstMessage } from '../../../src/server/tls/client-hello.ts'
+import { cpuMs } from '../../support/cpu-time.ts'
+import { cases } from '../../support/search.ts'
 
 /** A message of so many bytes, cut into records of at most so many. */
 function records(bytes: number, piece: number): Buffer {
@@ -22,7 +25,7 @@ test('it is whole at its last byte and not before, in however many records', () 
       expect(isFirstMessage(all)).toBe(true)
       for (let end = 0; end < all.length; end++) expect(isFirstMessage(all.subarray(0, end))).toBe(false)
     }),
-    { numRuns: 100 },
+    { numRuns: cases(100) },
   )
 })
 
@@ -38,7 +41,7 @@ test('what is none is not waited for', () => {
 
 test('however small its records are, a look at them is cheap: who sends them may ask for thousands', () => {
   const all = records(2720, 1)
-  const began = performance.now()
+  const began = cpuMs()
   for (let end = 6; end < all.length; end += 6) expect(isFirstMessage(all.subarray(0, end))).toBe(false)
-  expect(performance.now() - began).toBeLessThan(1000)
+  expect(cpuMs() - began).toBeLessThan(1000)
 })

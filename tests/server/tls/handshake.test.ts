@@ -60,7 +60,7 @@ async function clientHello(): Promise<Buffer> {
 }
 
 async function lastReason({ log }: Rig): Promise<unknown> {
-  await eventually('a line', () => log.reasons('warn').length > 0, 5_000)
+  await eventually('a line', () => log.reasons('warn').length > 0)
   return log.reasons('warn').at(-1)
 }
 

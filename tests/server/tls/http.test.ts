@@ -1,4 +1,5 @@
 /** The client API over TLS: the same server, http and https side by side. */
+
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls, type TLSSocket } from 'node:tls'
@@ -7,7 +8,7 @@ import { LoadingServer } from '../../../src/http/loading-server.ts'
 import { HttpServer, type HttpServerOptions } from '../../../src/http/server.ts'
 import type { TlsConfig } from '../../../src/server/config/config.ts'
 import { TestAuthority } from '../../support/certificates.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually, NEVER_MS } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { freePort } from '../../support/free-port.ts'
 import { requestText } from '../../support/http-member.ts'
@@ -30,7 +31,7 @@ async function startApi(
   port = 0,
 ): Promise<Api> {
   const { certFile, keyFile } = await authority.writeSide(await scratchDir())
-  const { side } = await openRig({ certFile, keyFile, ...settings })
+  const { side } = await openRig({ certFile, keyFile, ...settings }, { limits: { handshakeMsMax: NEVER_MS } })
   const member = new FakeMember()
   const server = new HttpServer({ member, log, makeSecureServer: side.createServer, ...options })
   onTestFinished(() => server.close(0))
@@ -148,9 +149,7 @@ test('closing waits neither for handshakes nor for idle connections', async () =
   await idle.ask(requestText('GET', '/version'), /\r\n\r\n/)
   const silent = new Talk(connect({ port: httpsPort, host: '127.0.0.1' }))
   await once(silent.socket, 'connect')
-  const startedMs = performance.now()
-  await server.close(5_000)
-  expect(performance.now() - startedMs).toBeLessThan(4_000)
+  await server.close(NEVER_MS)
 })
 
 describe('one port for http and https', () => {
@@ -227,7 +226,7 @@ describe('one port for http and https', () => {
       await talk.ask(requestText('PUT', '/v2/keys/a', 'value=1'), /^HTTP\/1\.1 20/)
     }
     await asks.ask(requestText('GET', '/v2/keys/a'), /"errorCode":301/)
-    await server.close(5_000)
+    await server.close(NEVER_MS)
     await eventually('the end of the silent', () => silent.socket.closed)
   })
 
@@ -237,8 +236,6 @@ describe('one port for http and https', () => {
     await idle.ask(requestText('GET', '/version'), /etcdserver/)
     const silent = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
     await once(silent.socket, 'connect')
-    const startedMs = performance.now()
-    await server.close(5_000)
-    expect(performance.now() - startedMs).toBeLessThan(4_000)
+    await server.close(NEVER_MS)
   })
 })

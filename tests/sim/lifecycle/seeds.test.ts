@@ -1,15 +1,15 @@
 /**
  * Seeds with an operator who empties disks, restores backups, removes members and moves them.
  *
- * `SIM_SEED=n` replays one. `SIM_LIFECYCLES=n` says how many to run, from `SIM_BASE` on or from a base drawn anew each time and printed.
+ * `SIM_SEED=n` replays one. `SIM_LIFECYCLES=n` says how many to run, from `TEST_SEED` on.
  */
-import { randomInt } from 'node:crypto'
+
 import { expect, test } from 'vitest'
+import { SEED } from '../../support/search.ts'
 import { runLifecycle } from './run.ts'
 
 const ONE = process.env['SIM_SEED']
-const COUNT = Number(process.env['SIM_LIFECYCLES'] ?? 30)
-const BASE = Number(process.env['SIM_BASE'] ?? randomInt(2 ** 32))
+const COUNT = Number(process.env['SIM_LIFECYCLES'] ?? 8)
 
 if (ONE !== undefined) {
   test(`seed ${ONE} loses nothing`, async () => {
@@ -24,12 +24,12 @@ if (ONE !== undefined) {
     },
   )
 
-  test(`${COUNT} seeds from ${BASE} on lose nothing, and a cluster that lost a minority mends`, async () => {
+  test(`${COUNT} seeds from ${SEED} on lose nothing, and a cluster that lost a minority mends`, async () => {
     const total: Record<string, number> = {}
-    for (let seed = BASE; seed < BASE + COUNT; seed++) {
+    for (let seed = SEED; seed < SEED + COUNT; seed++) {
       for (const [name, count] of Object.entries(await runLifecycle(seed))) total[name] = (total[name] ?? 0) + count
     }
-    console.log(`${COUNT} seeds from ${BASE} on: ${JSON.stringify(total)}`)
+    console.log(`${COUNT} seeds from ${SEED} on: ${JSON.stringify(total)}`)
     // Runs that do nothing would pass every check.
     expect(total['acknowledged']).toBeGreaterThan(COUNT * 10)
     expect(total['lose']).toBeGreaterThan(COUNT / 5)

@@ -1,0 +1,32 @@
+/** The largest transaction. Each member applies it in one step, which has to end within the election timeout. */
+import { expect, test } from 'vitest'
+import { MusterClient } from '../../../src/client/client.ts'
+import { planThree, REJOIN, wipe } from '../../support/comebacks.ts'
+
+test('10,000 changes go through a follower without an election, are taken back, and reach a new disk with their author', async () => {
+  const { cluster, members, start } = await planThree({ args: [REJOIN] })
+  await start()
+  const [follower = members[0]] = await cluster.followers()
+  await using client = new MusterClient({ endpoints: [follower.url] })
+  const { raftTerm } = await client.set('/first', 'x')
+  const changes = Array.from(
+    { length: 10_000 },
+    (_, at) => ({ action: 'set', key: `/big/${at % 100}/${at}`, value: 'v'.repeat(900) }) as const,
+  )
+  const { index, events } = await client.txn({
+    changes,
+    conditions: changes.map(({ key }) => ({ key, prevExist: false })),
+    note: 'big',
+  })
+  expect(events).toHaveLength(10_000)
+  await client.revert(index)
+  const root = await client.get('/')
+  expect([root.node.nodes?.map(({ key }) => key), root.raftTerm]).toEqual([['/first'], raftTerm])
+  await wipe(follower)
+  await follower.start()
+  await cluster.untilEqual()
+  expect((await client.history('/big/7/7')).events.at(-1)).toMatchObject({
+    author: '127.0.0.1',
+    transaction: { note: 'big' },
+  })
+})

@@ -1,0 +1,140 @@
+/**
+ * docs/openapi.yaml has the routes, methods, parameters and error codes that a member has, and no others. The tables of the API pages
+ * have them too. That real answers fit its schemas is tested with the pages (`api-pages.test.ts`).
+ */
+import { readdirSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ERRORS, TRANSACTION_LIMITS } from '../../../src/api.ts'
+import { type EmbeddedServer, startServer } from '../../../src/entry/server.ts'
+import { CLUSTER_ANSWERS } from '../../../src/http/consul/cluster.ts'
+import { LISTINGS } from '../../../src/http/consul/listings.ts'
+import { emptyForm } from '../../../src/http/request/form.ts'
+import { allRoutes } from '../../support/all-routes.ts'
+import { ROOT } from '../../support/child.ts'
+import { OPERATIONS, SCHEMAS } from '../../support/openapi.ts'
+
+let server: EmbeddedServer
+beforeAll(async () => {
+  server = await startServer({ legacyEndpoints: true })
+})
+afterAll(() => server.stop())
+
+const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8')
+const sorted = (names: Iterable<string>): readonly string[] => [...new Set(names)].sort()
+const found = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([, name = '']) => name)
+const queryOf = (path: string) => sorted(OPERATIONS.flatMap((each) => (each.path === path ? each.query : [])))
+/** As `allRoutes` spells a parameter. */
+const filled = (path: string): string => path.replace(/\{\w+\}|\*/, 'x')
+
+/** Routes that the document has under another path. */
+const SPELLINGS: Readonly<Record<string, string>> = {
+  '/v2/keys': '/v2/keys/x',
+  '/v2/keys/a': '/v2/keys/x',
+  '/v2/members/': '/v2/members',
+}
+/** One handler serves these, so its `Allow` has the methods of all three. */
+const MEMBERS = /^\/v2\/members/
+
+test('it has every route but the files of the console, and no other', async () => {
+  const served = [...(await allRoutes()), ...Object.keys({ ...LISTINGS, ...CLUSTER_ANSWERS }), '/v2/members/leader']
+  const api = served.filter((path) => path !== '/' && !path.startsWith('/muster/console'))
+  expect(sorted(OPERATIONS.map(({ path }) => filled(path)))).toEqual(
+    sorted(api.map((path) => SPELLINGS[path] ?? filled(path))),
+  )
+})
+
+test('each route has the methods that a member allows there', async () => {
+  // It answers every method alike.
+  for (const path of sorted(OPERATIONS.map((each) => each.path)).filter((each) => each !== '/metrics')) {
+    const answer = await fetch(server.url + filled(path), { method: 'PATCH' })
+    await answer.text()
+    const same = OPERATIONS.filter((each) => (MEMBERS.test(path) ? MEMBERS.test(each.path) : each.path === path))
+    // HEAD is a GET without the body. Only for keys is it worth an operation of its own.
+    const allowed = answer.headers.get('Allow')?.split(',') ?? []
+    const meant = allowed.filter((method) => method !== 'HEAD' || path.startsWith('/v2/keys'))
+    expect.soft(sorted(same.map(({ method }) => method)), path).toEqual(sorted(meant))
+  }
+})
+
+test('the parameters of /v2/keys are those that a member reads, in the document and on the page', () => {
+  const known = sorted(Object.keys(emptyForm()))
+  expect(queryOf('/v2/keys/{key}')).toEqual(known)
+  expect(sorted(found(read('docs/api-v2.md'), /^\| `(\w+)` \| (?:GET|PUT|POST|DELETE)\b/gm))).toEqual(known)
+})
+
+test('no operation offers a body that a generated client could send as JSON by mistake', () => {
+  const types = OPERATIONS.flatMap(({ requestBody }) => Object.keys(requestBody?.content ?? {}))
+  expect([...new Set(types)]).toEqual(['application/json'])
+  expect(OPERATIONS.filter(({ path, requestBody }) => path.endsWith('/{key}') && requestBody)).toEqual([])
+})
+
+/** A member names the fields that it knows when it gets another. */
+async function expected(target: string, body?: object): Promise<readonly string[]> {
+  const answer = await fetch(server.url + target, body && { method: 'POST', body: JSON.stringify(body) })
+  const { cause } = (await answer.json()) as { readonly cause: string }
+  return sorted(/; expected (.*)$/.exec(cause)?.[1]?.split(', ') ?? [cause])
+}
+
+function notOnPage(names: readonly string[]): readonly string[] {
+  const page = read('docs/api-muster.md')
+  return names.filter((name) => !new RegExp(`[\`"?]${name}[\`"=]`).test(page))
+}
+
+test.each(['events', 'history'])('/muster/v1/%s has the parameters that a member knows', async (name) => {
+  const known = await expected(`/muster/v1/${name}?odd=1`)
+  expect(queryOf(`/muster/v1/${name}`)).toEqual(known)
+  expect(notOnPage(known)).toEqual([])
+})
+
+test.each([
+  ['Transaction', 'txn', { odd: 1 }],
+  ['Condition', 'txn', { conditions: [{ odd: 1 }] }],
+  ['SetChange', 'txn', { changes: [{ action: 'set', odd: 1 }] }],
+  ['DeleteChange', 'txn', { changes: [{ action: 'delete', odd: 1 }] }],
+  ['Revert', 'revert', { odd: 1 }],
+])('%s has the fields that a member knows', async (schema, name, body) => {
+  const known = await expected(`/muster/v1/${name}`, body)
+  expect(sorted(Object.keys(SCHEMAS[schema]?.properties ?? {}))).toEqual(known)
+  expect(notOnPage(known)).toEqual([])
+})
+
+test('the other routes under /muster/v1 have the parameters that their sources read', () => {
+  const texts = readdirSync(join(ROOT, 'src/http/muster')).map((name) => read(`src/http/muster/${name}`))
+  const routes = texts.flatMap((text) => {
+    const names = sorted(found(text, /searchParams\.get\('(\w+)'\)/g))
+    return found(text, /route\(app, '(\/muster\/v1\/\w+)'/g).map((path) => ({ path, names }))
+  })
+  expect(routes.length).toBeGreaterThanOrEqual(5)
+  expect(routes.map(({ path }) => ({ path, names: queryOf(path) }))).toEqual(routes)
+  expect(notOnPage(routes.flatMap(({ names }) => names))).toEqual([])
+})
+
+test("Consul's listings have the parameters that their sources know", () => {
+  const [list = ''] = found(read('src/http/consul/query.ts'), /^const EVERYWHERE = \[(.*)\]/gm)
+  for (const [route, listingOf] of Object.entries(LISTINGS)) {
+    const { path = route } = OPERATIONS.find((each) => filled(each.path) === filled(route)) ?? {}
+    expect(queryOf(path), route).toEqual(sorted([...found(list, /'(\w+)'/g), ...listingOf('any').filters]))
+  }
+})
+
+test('the document and the page have every error code, the page with its status and message', () => {
+  expect(SCHEMAS['KeyError']?.properties?.['errorCode']?.enum).toEqual(Object.keys(ERRORS).map(Number))
+  const [, section = ''] = read('docs/api-v2.md').split('\n## Error codes\n')
+  expect(found(section, /^\| (\d+ \| \d+ \| [^|]+) \| \S/gm)).toEqual(
+    Object.entries(ERRORS).map(([code, { status, message }]) => `${code} | ${status} | ${message}`),
+  )
+})
+
+test('the document and the page have the limits of a transaction', () => {
+  const { changesMax, conditionsMax, unchangedMax, directoriesMax, noteCharsMax } = TRANSACTION_LIMITS
+  expect(SCHEMAS['Transaction']?.properties).toMatchObject({
+    changes: { maxItems: changesMax },
+    conditions: { maxItems: conditionsMax },
+    note: { maxLength: noteCharsMax },
+  })
+  const [row = ''] = found(read('docs/limits.md'), /^\| A \[transaction\][^|]+\|([^|]+)\|/gm)
+  expect(found(row, /(\d+(?:,\d{3})*)/g)).toEqual(
+    [changesMax, directoriesMax, conditionsMax, unchangedMax, noteCharsMax].map((each) => each.toLocaleString('en')),
+  )
+})

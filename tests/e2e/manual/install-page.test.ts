@@ -1,0 +1,23 @@
+/** The commands of `docs/install.md` move Debian's etcd to the service `musterd`, with its data and its name. */
+import { existsSync } from 'node:fs'
+import { hostname } from 'node:os'
+import { expect, test } from 'vitest'
+import { isEtcdInstalled } from '../../support/etcd.ts'
+import { ETCD_UNIT, startEtcdMachine } from '../../support/etcd-machines.ts'
+import { eventually } from '../../support/eventually.ts'
+import { commandBlocks } from '../../support/page-blocks.ts'
+
+test.skipIf(!isEtcdInstalled() || !existsSync(ETCD_UNIT))(
+  "the service musterd takes over from Debian's etcd (skipped where that is not installed)",
+  async () => {
+    const recipe = commandBlocks('docs/install.md').find(({ commands }) => commands.includes('/etc/default/etcd'))
+    const { url, run, log } = await startEtcdMachine()
+    const get = async (path: string): Promise<unknown> => (await fetch(`${url}/v2${path}`)).json()
+    await eventually('etcd to take a key', async () => (await fetch(`${url}/v2/keys/k?value=1`, { method: 'PUT' })).ok)
+    const before = [await get('/keys/k'), await get('/members')]
+    expect(before[1]).toMatchObject({ members: [{ name: hostname() }] })
+    await run(recipe?.commands ?? 'false')
+    await eventually('musterd to serve', async () => (await log()).includes('musterd is ready'))
+    expect([await get('/keys/k'), await get('/members')]).toEqual(before)
+  },
+)

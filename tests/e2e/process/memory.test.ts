@@ -1,0 +1,17 @@
+/** Members whose heap is really small. Without the limit on the store each of these runs ends with V8's "heap out of memory". */
+import { expect, test } from 'vitest'
+import { runMemoryTrial, SHAPES } from '../../support/memory-trial.ts'
+import { scratchDir } from '../../support/scratch.ts'
+
+const MEMORY_BYTES = 200 * 2 ** 20
+
+test.for(['100 KB', 'deep'] as const)(
+  'members that are flooded with keys (%s) warn, refuse, take a snapshot, restart, and go on after a delete',
+  { timeout: 300_000 },
+  async (shape) => {
+    const { storeBytes, limitBytes, outputs } = await runMemoryTrial(await scratchDir(), MEMORY_BYTES, SHAPES[shape])
+    expect(storeBytes / limitBytes).toBeGreaterThanOrEqual(1)
+    expect(storeBytes / limitBytes).toBeLessThan(1.2)
+    for (const output of outputs) expect(output).toMatch(/MUSTER_LOW_MEMORY.*MUSTER_NO_SPACE/s)
+  },
+)

@@ -1,0 +1,168 @@
+/** Members that come back with an empty disk, from a backup or at another address lose nothing, and destroy nothing. */
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { Child, NODE } from '../../support/child.ts'
+import { planThree, REJOIN, type Three, wipe } from '../../support/comebacks.ts'
+import { MUSTER } from '../../support/commands.ts'
+import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
+import type { MemberProcess } from '../../support/member-process.ts'
+
+async function muster({ url }: MemberProcess, ...args: string[]): Promise<string> {
+  const child = new Child(NODE, [MUSTER, '--endpoints', url, ...args])
+  expect((await child.exited).code, child.stderr).toBe(0)
+  return child.stdout
+}
+
+const peerUrl = ({ spec }: MemberProcess): string => `http://127.0.0.1:${spec.peerPort}`
+
+test('an emptied member that starts first does not elect one that lags', async () => {
+  const { members, start, put, has, listed } = await planThree({ args: [REJOIN] })
+  const [a, b, c] = members
+  await start()
+  const before = await listed(a)
+  await c.terminate()
+  await put(a, '/precious')
+  await Promise.all([wipe(a), b.kill()])
+  a.spawn()
+  await a.child.untilOutput(/waits until it can reach a majority/)
+  c.spawn()
+  await a.child.untilOutput(/waits to rejoin .*not a majority/)
+  b.spawn()
+  await Promise.all(members.map((member) => member.untilReady()))
+  for (const member of members) expect(await has(member, '/precious'), member.name).toBe(true)
+  expect((await listed(b)).map(({ id }) => id)).not.toContain(before.find(({ name }) => name === 'a')?.id)
+})
+
+test('two emptied members found another cluster, which the survivor refuses; the manual leads back to its data', async () => {
+  const { cluster, members, again, start, put, has } = await planThree({ args: [REJOIN, '--snapshot-count=10'] })
+  const [a, b, c] = members
+  await start()
+  await put(a, '/only-copy')
+  await Promise.all(members.map((member) => member.terminate()))
+  await Promise.all([wipe(b), wipe(c)])
+  await Promise.all([b.start(), c.start()])
+  for (let write = 0; write < 60; write++) await put(b, '/beat')
+  a.spawn()
+  await a.child.untilOutput(/holds the data of another cluster, which was founded with the same flags/)
+  await eventually('the warning of the others', async () => {
+    const health = (await cluster.client.json(b.url, '/health')) as { reason?: string }
+    return health.reason === 'WARNING MUSTER_FOREIGN_DATA'
+  })
+  await Promise.all(members.map((member) => member.kill()))
+  const alone = again(a, { args: ['--force-new-cluster'] })
+  await alone.start()
+  expect([await has(alone, '/only-copy'), await has(alone, '/beat')]).toEqual([true, false])
+})
+
+test.each([
+  ['its database', 'db'],
+  ['its directory', '.'],
+])('a member that lost %s and was removed stays removed, however often it starts', async (_, gone) => {
+  const { members, start, listed } = await planThree({ args: [REJOIN] })
+  const [a, , c] = members
+  await start()
+  const id = (await listed(a)).find(({ name }) => name === 'c')?.id ?? ''
+  await c.terminate()
+  await rm(join(c.spec.dataDir, gone), { recursive: true })
+  await muster(a, 'member', 'remove', '--wait', '1m', id)
+  for (let starts = 0; starts < 3; starts++) {
+    c.spawn()
+    expect((await c.child.exited).code).toBe(1)
+    expect(c.child.stderr).toMatch(/MUSTER_MEMBER_REMOVED/)
+  }
+  expect(await listed(a)).toHaveLength(2)
+})
+
+test('in a restored cluster an emptied member rejoins, and one that is restored again alone is refused', async () => {
+  const { cluster, members, start, put, has } = await planThree({ args: [REJOIN] })
+  const [a, , c] = members
+  await start()
+  await put(a, '/saved')
+  const file = join(cluster.folder, 'backup.snap')
+  await muster(a, 'snapshot', 'save', file)
+  const restore = async (member: MemberProcess): Promise<void> => {
+    const { name, dataDir, initialCluster = '' } = member.spec
+    await wipe(member)
+    const where = ['--initial-advertise-peer-urls', peerUrl(member), '--initial-cluster', initialCluster]
+    await muster(member, 'snapshot', 'restore', file, '--name', name, '--data-dir', dataDir, ...where)
+  }
+  await Promise.all(members.map(restore))
+  await start()
+  await put(a, '/later')
+
+  await restore(c)
+  c.spawn()
+  expect((await c.child.exited).code).toBe(1)
+  expect(c.child.stderr).toMatch(/MUSTER_RESTORED_ALONE/)
+  await wipe(c)
+  await c.start()
+  expect([await has(c, '/saved'), await has(c, '/later')]).toEqual([true, true])
+})
+
+test('a founder that starts late keeps the id that its flags give', async () => {
+  const { members, listed, put, has } = await planThree()
+  const [a, b, c] = members
+  await Promise.all([a.start(), b.start()])
+  await put(a, '/early')
+  const ids = (await listed(a)).map(({ id }) => id)
+  await c.start()
+  expect(await has(c, '/early')).toBe(true)
+  expect((await listed(c)).map(({ id }) => id)).toEqual(ids)
+})
+
+test('a member that comes back at another peer URL serves, and names the command that updates the list', async () => {
+  const { members, again, start, put, listed } = await planThree()
+  const [a, , c] = members
+  await start()
+  await c.terminate()
+  const moved = again(c, { peerPort: await freePort() })
+  await moved.start()
+  await put(moved, '/k')
+  const [, command = ''] = /lists this member at .* run: muster (member update \S+ \S+)/.exec(moved.output) ?? []
+  expect(moved.output).toContain(peerUrl(c))
+  await muster(a, ...command.split(' '))
+  expect((await listed(a)).find(({ name }) => name === 'c')?.peerURLs).toEqual([peerUrl(moved)])
+})
+
+test('all members move at once, as docs/members.md says', async () => {
+  const { cluster, members, again, start, put, has, listed } = await planThree()
+  await start()
+  await put(members[0], '/k')
+  await Promise.all(members.map((member) => member.terminate()))
+  const ports = [await freePort(), await freePort(), await freePort()]
+  const initialCluster = members.map(({ name }, at) => `${name}=http://127.0.0.1:${ports[at]}`).join(',')
+  const moved = members.map((member, at) => again(member, { peerPort: ports[at] ?? 0, initialCluster })) as Three
+  await cluster.start()
+  const [a] = moved
+  expect(await has(a, '/k')).toBe(true)
+  for (const { id, name } of await listed(a)) {
+    await muster(a, 'member', 'update', id, peerUrl(moved.find((member) => member.name === name) ?? a))
+  }
+  expect((await listed(a)).flatMap(({ peerURLs }) => peerURLs).sort()).toEqual(moved.map(peerUrl).sort())
+})
+
+test('a survivor that was restarted says how far it is, and can be saved, but serves no keys', async () => {
+  const { cluster, members, start, put } = await planThree()
+  const [a] = members
+  await start()
+  await put(a, '/kept')
+  const before = (await cluster.client.json(a.url, '/muster/v1/status')) as { raftIndex: number; member: object }
+  await a.terminate()
+  await Promise.all(cluster.running.map((member) => member.kill()))
+  a.spawn()
+  // A slow start opens the port earlier, while it still loads and knows no index.
+  const status = await eventually('a status with its index', async () => {
+    const answer = await fetch(`${a.url}/muster/v1/status`)
+    return (await answer.clone().text()).includes('"raftIndex"') && answer
+  })
+  expect(status.status).toBe(503)
+  const { raftIndex, member } = (await status.json()) as typeof before
+  expect(raftIndex).toBeGreaterThanOrEqual(before.raftIndex)
+  expect(member).toEqual(before.member)
+  expect((await fetch(`${a.url}/v2/keys/kept`)).status).toBe(500)
+  const file = join(cluster.folder, 'last.snap')
+  await muster(a, 'snapshot', 'save', '--local', file)
+  expect(await muster(a, 'snapshot', 'show', file, '/')).toContain('/kept')
+})
