@@ -3,7 +3,7 @@
  *
  * Owns: what stands where. Leaves to others: what is done at installation and removal (`debian/`, scripts as dpkg runs them).
  */
-import { chmodSync, cpSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, mkdirSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ARCHITECTURES, type Architecture, makeReadableForAll, ROOT, run } from './platform.ts'
 
@@ -29,6 +29,9 @@ export function makeDebianPackage({ folder, arch, version, file, root }: DebianP
     cpSync(from, join(root, to), { recursive: true, verbatimSymlinks: true })
   }
   for (const name of ['app', 'bin', 'lib']) put(join(folder, name), `usr/lib/musterd/${name}`)
+  // Debian's sh drops variables with a dot or a dash in their names, which `muster env` must pass on. An archive cannot count on bash.
+  const tool = join(root, 'usr/lib/musterd/bin/muster')
+  writeFileSync(tool, readFileSync(tool, 'utf8').replace('#!/bin/sh', '#!/bin/bash -p'))
   put(join(folder, 'doc'), 'usr/share/doc/musterd')
   put(join(folder, 'doc', 'LICENSE'), 'usr/share/doc/musterd/copyright')
   put(join(UNIT, 'musterd.service'), 'usr/lib/systemd/system/musterd.service')

@@ -7,9 +7,11 @@
  * The folder `db` is itself a LevelDB, as it was in every release. Now it holds one row, the number of the format. So all releases take the
  * same lock, and an older one says that a newer one wrote the data. The storage is the folder `store` in it.
  */
+
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { refusePlugNPlay } from '../platform/plug-n-play.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
 import { StoreError } from '../store/errors.ts'
 import { ANY_KEY, dataDamaged, fileUnreadable, isDamage, isLocked, openFailed } from './errors.ts'
@@ -43,6 +45,7 @@ export type MakeStore = (folder: string, old: OldDatabase | undefined) => Promis
  * @throws StoreError with one sentence for the user; see `Database.open`.
  */
 export async function lockDirectory(directory: string, makeStore: MakeStore): Promise<LevelDb> {
+  refusePlugNPlay()
   await prepareDirectory(directory)
   const place = { directory, folder: FOLDER }
   try {

@@ -4,7 +4,7 @@
 #
 # `RUNNER… musterd ARGUMENT…` runs a command of the artifact as its user, who sees the empty FOLDER under the same path. Call this as root,
 # in a network of its own. The runner must end in an exec, so that signals and systemd's messages can be checked. If it cannot, as with
-# `docker run` and `yarn`, set INDIRECT=yes.
+# `docker run`, set INDIRECT=yes.
 set -Eeuo pipefail
 repository=$(realpath "$(dirname "$0")/../..") work=$1 runner=("${@:2}") pids=()
 export MUSTER_RUNTIME_DIR=$work/run MUSTER_ENDPOINTS=http://127.0.0.2:2379,http://127.0.0.3:2379
@@ -80,8 +80,8 @@ eventually holds config/greeting '"value":"hi"'
 status=0 && muster get /missing || status=$?
 [ $status = 4 ]
 [ "$(muster env --onetime /config -- sh -c 'echo $GREETING')" = hi ]
-# Debian's sh drops such a variable, so no launcher may run on it.
-! is_direct || [ "$(env a.b=kept "${runner[@]}" muster env --onetime /config -- printenv a.b)" = kept ]
+# Debian's sh drops such a variable, and the archive has no other shell to start from.
+! is_direct || [ -n "${STARTS_FROM_SH:-}" ] || [ "$(env a.b=kept "${runner[@]}" muster env --onetime /config -- printenv a.b)" = kept ]
 
 echo 'a sidecar'
 "${runner[@]}" muster register db --id a --host 10.0.0.7 --port 5432 --ttl 3600 -- sleep 600 >"$work/register.log" 2>&1 &

@@ -139,8 +139,15 @@ pnpm_works() {
 
 yarn_works() {
   local -x YARN_NPM_REGISTRY_SERVER=$npm_config_registry YARN_GLOBAL_FOLDER=$PWD/yarn YARN_ENABLE_TELEMETRY=0
+  # Yarn would refuse to write its lock file where CI is set.
+  local -x YARN_ENABLE_IMMUTABLE_INSTALLS=false
+  local said
   : >yarn.lock
-  with_packed_file yarn && [ -e .pnp.cjs ] && library_serves yarn node && chown -R nobody . && INDIRECT=yes accepted env HOME="$PWD" yarn
+  with_packed_file yarn && [ -e .pnp.cjs ] && yarn muster --version && yarn node --eval "import('musterd/client')" || return 1
+  # A member refuses Plug'n'Play, and the command in its message works.
+  said=$(timeout 60 unshare --net yarn musterd 2>&1) && return 1
+  echo "$said"
+  bash -exc "$(sed -n 's/.*`\(.*\)` (MUSTER_YARN_PNP)/\1/p' <<<"$said")" && library_serves yarn node && PATH=$PWD/node_modules/.bin:$PATH accepted
 }
 
 # From a clone that only its owner may read: the modes in a release must not depend on that.
@@ -167,7 +174,8 @@ accepted_in_debian() { unshare --net "$tests/acceptance.sh" "$(mktemp -d)" chroo
 
 archive_works() {
   tar -xzf "$clone"/release/musterd-*-linux-"$arch".tar.gz -C "$root/opt" && mv "$root"/opt/musterd-* "$root/opt/musterd" || return 1
-  chroot "$root" /opt/musterd/bin/etcdctl --version && accepted_in_debian nobody:nogroup /opt/musterd/bin && rm -r "$root/opt/musterd"
+  chroot "$root" /opt/musterd/bin/etcdctl --version &&
+    STARTS_FROM_SH=yes accepted_in_debian nobody:nogroup /opt/musterd/bin && rm -r "$root/opt/musterd"
 }
 
 debian_package_serves() {

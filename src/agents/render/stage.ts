@@ -3,6 +3,7 @@
  *
  * Owns: the file beside the file, mode and owner, comparing, replacing, the backup. Leaves to others: the text, who is told.
  */
+
 import { randomBytes } from 'node:crypto'
 import {
   chmod,
@@ -19,6 +20,7 @@ import {
 } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import process from 'node:process'
+import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import { RenderError, reasonOf } from './errors.ts'
 
 const MODE_DEFAULT = 0o644
@@ -68,6 +70,7 @@ interface Owner {
 export async function stageFile(rule: FileRule, text: string | Buffer): Promise<StagedFile> {
   const suffix = randomBytes(6).toString('hex')
   try {
+    refusePlugNPlay()
     return await stage(rule, typeof text === 'string' ? Buffer.from(text) : text, suffix)
   } catch (error) {
     // Without what is another each time, so that the same trouble reads the same.

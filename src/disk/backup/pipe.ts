@@ -4,9 +4,11 @@
  * Owns: that the reader gets the last bytes only after all were checked as a restore checks them. So
  * what a failed save leaves downstream never passes for a snapshot. Leaves to others: which places these are (`streams.ts`), files (`save.ts`).
  */
+
 import { fstatSync, fsyncSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import process from 'node:process'
+import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import { type Contents, rebuildContents } from './contents.ts'
 import { isStandardOutput } from './streams.ts'
 
@@ -23,6 +25,7 @@ export interface Outlet {
 /** Opens a place of which `isStream` holds. For a named pipe that waits until it has a reader. */
 export async function openOutlet(place: string): Promise<Outlet> {
   if (isStandardOutput(place)) return standardOutput()
+  refusePlugNPlay()
   const out = await open(place, 'w', 0o600)
   return {
     write: (piece) => out.writeFile(piece),

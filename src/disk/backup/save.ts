@@ -7,6 +7,7 @@
 
 import { open, rename, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import { syncFolder } from '../../platform/sync-folder.ts'
 import { type Contents, readContents } from './contents.ts'
 
@@ -23,6 +24,7 @@ export interface Saving {
 
 /** @throws BackupError; what `bytes` throws; what the file system throws; the signal's reason. Nothing is left behind then. */
 export async function saveTo({ file, bytes, signal, onBytes }: Saving): Promise<Contents> {
+  refusePlugNPlay()
   const part = `${file}${UNFINISHED}`
   // Everything is in it, hashes of passwords too.
   const out = await open(part, 'w', 0o600)

@@ -3,9 +3,11 @@
  *
  * Owns: from settings to the proxy's options, where it learns of the first members, and its TLS.
  */
+
 import { join, resolve } from 'node:path'
 import type { Logger } from 'pino'
 import { fetchListing } from '../../peer/listing.ts'
+import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import { StoreError } from '../../store/errors.ts'
 import { resolvePeers } from '../bootstrap/initial-cluster.ts'
 import type { Config, InitialMember } from '../config/config.ts'
@@ -33,6 +35,7 @@ const LIST_MS_MAX = 5000
  * @throws DiscoveryError, StoreError or TlsError with one sentence for the user.
  */
 export async function startProxy(config: Config, log: Logger, members?: readonly InitialMember[]): Promise<Running> {
+  refusePlugNPlay()
   if (config.listenDns !== '') log.warn('--listen-dns is ignored: this is a proxy. "muster dns" answers beside it')
   const dataDir = resolve(config.dataDir)
   const given = members?.flatMap(({ peerUrls }) => peerUrls.map(({ href }) => href))

@@ -4,7 +4,9 @@
  * Owns: loading the rest of the program meanwhile, and closing what a failed start has opened. Leaves to others: the data
  * (`open-data.ts`), everything that runs (`member.ts`).
  */
+
 import type { Logger } from 'pino'
+import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import type { Config } from '../config/config.ts'
 import type { Member, MemberHome } from '../running.ts'
 import { type MemberTls, openTls } from '../tls/member-tls.ts'
@@ -19,6 +21,7 @@ import { shareOf } from './open-files.ts'
  * port is taken, the name is missing in the initial cluster.
  */
 export async function startMember(config: Config, log: Logger, home: MemberHome = {}): Promise<Member> {
+  refusePlugNPlay()
   const share = shareOf(config)
   let opening: Promise<MemberTls> | undefined
   const tls = (): Promise<MemberTls> => {

@@ -1,0 +1,13 @@
+/** Yarn's Plug'n'Play replaces the file functions of Node.js with its own, which have no fsync. Whoever needs that asks here first. */
+import process from 'node:process'
+import { CodedError } from './coded-error.ts'
+
+class PlugNPlayError extends CodedError<'MUSTER_YARN_PNP'> {}
+
+export function refusePlugNPlay(): void {
+  if (process.versions['pnp'] === undefined) return
+  throw new PlugNPlayError(
+    'MUSTER_YARN_PNP',
+    "Yarn's Plug'n'Play cannot sync files to disk: run `yarn config set nodeLinker node-modules && yarn install`",
+  )
+}
