@@ -1,7 +1,9 @@
 /**
  * Which tests run when. A file's folder and name decide; CONTRIBUTING.md has the table.
  */
+
 import { defineConfig } from 'vitest/config'
+import { sized } from './tests/support/search.ts'
 
 /** Tests of real processes, of other programs and of the tree itself. */
 const GATE_FOLDERS = 'tests/{clients,console,diff,e2e,examples,monitoring,tidy}/**'
@@ -30,7 +32,7 @@ export default defineConfig({
           exclude: [`${GATE_FOLDERS}/!(*.quick).test.ts`, LONG],
           // Loading the sources for each file would take longer than most tests.
           isolate: false,
-          testTimeout: 60_000,
+          testTimeout: sized(60_000, 600_000),
           // Many of these wait for a socket or a timer, and few start a process.
           maxWorkers: 4,
           sequence: { groupOrder: 0 },
@@ -42,7 +44,7 @@ export default defineConfig({
           name: 'gate',
           include: [`${GATE_FOLDERS}/*.test.ts`],
           exclude: [QUICK, LONG],
-          testTimeout: 300_000,
+          testTimeout: sized(300_000, 3_600_000),
           // A file may run three members or more. With more of them on two cores, leaders miss their heartbeats.
           maxWorkers: 2,
           sequence: { groupOrder: 1 },

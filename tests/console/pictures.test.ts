@@ -1,7 +1,7 @@
 /**
  * Every page with a cluster at work, on a desktop, a tablet and a phone, and the pictures of `docs/console.md`.
  *
- * `UPDATE_PICTURES=yes npm run test:console -- pictures` takes those anew, which needs five minutes for the charts.
+ * `UPDATE_PICTURES=yes npx vitest run console/pictures` takes those anew, which needs five minutes for the charts.
  * `PICTURES_DIR=FOLDER` writes every page at every width there, to be looked at.
  */
 import { readFileSync } from 'node:fs'

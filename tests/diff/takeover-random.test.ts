@@ -104,7 +104,7 @@ describe.skipIf(!isEtcdInstalled())('muster shows what etcd showed (skipped wher
     onTestFailed(async () => {
       // A muster that still waits for others keeps its ports.
       places = await choosePlaces()
-      const replay = `TEST_SEED=${seed} TAKEOVERS=1 npm run test:diff -- takeover-random`
+      const replay = `TEST_SEED=${seed} TAKEOVERS=1 npx vitest run takeover-random`
       console.error(`${replay}\n${JSON.stringify(plan).replaceAll('long ', '')}`)
     })
     await life.start()

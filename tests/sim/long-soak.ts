@@ -1,5 +1,5 @@
 /**
- * `npm run soak -- FROM TO`: many seeds on one core, and a report of what happened in them. Give each core a range of its own.
+ * `npm run seeds -- FROM TO`: many seeds on one core, and a report of what happened in them. Give each core a range of its own.
  *
  * Owns: the sums. It goes on after a seed that fails, and after Ctrl-C it reports how far it came.
  */
@@ -11,7 +11,7 @@ const PROGRESS_EVERY = 1000
 
 const [from = Number.NaN, to = Number.NaN] = process.argv.slice(2).map(Number)
 if (!Number.isInteger(from) || !Number.isInteger(to) || from > to) {
-  console.error('name the first and the last seed: npm run soak -- 1 10000')
+  console.error('name the first and the last seed: npm run seeds -- 1 10000')
   process.exit(2)
 }
 let isInterrupted = false

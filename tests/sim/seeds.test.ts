@@ -4,7 +4,7 @@
  * `SIM_SEED=n` replays one, with SIM_MEMBERS as a failure says; `SIM_SEEDS=n` says how many to run, from `TEST_SEED` on. Seeds that once failed come first, always.
  */
 
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { SEED } from '../support/search.ts'
 import { type Membership, NOTHING, type RunCounts, runSeed } from './soak.ts'
 
@@ -20,6 +20,7 @@ const ONCE_FAILED: readonly (readonly [seed: number, membership: Membership, fou
 
 const ONE = process.env['SIM_SEED']
 const COUNT = Number(process.env['SIM_SEEDS'] ?? 5)
+vi.setConfig({ testTimeout: 120_000 + COUNT * 5_000 })
 /** Of the work that a seed is expected to do. The sums of a few seeds vary widely. */
 const SHARE = COUNT >= 100 ? 1 : 1 / 4
 

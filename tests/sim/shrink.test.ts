@@ -3,8 +3,9 @@
  *
  * `SIM_SCHEDULES=n` says how many to try. Numbers in a step are read modulo what exists, so that every list means something.
  */
+
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { asFailure } from './failure.ts'
 import { mustSettle } from './progress.ts'
 import { setCommand } from './scenario.ts'
@@ -12,6 +13,7 @@ import { ROOMY } from './settings.ts'
 import { FAST_DISK, World } from './world.ts'
 
 const SCHEDULES = Number(process.env['SIM_SCHEDULES'] ?? 20)
+vi.setConfig({ testTimeout: 120_000 + SCHEDULES * 5_000 })
 
 type Step = readonly [deed: keyof typeof DEEDS, a: number, b: number]
 

@@ -34,7 +34,12 @@ export const QUICK_LIMITS: PeerLimits = {
 }
 
 /** For tests of closing: no timeout ends a connection in its place. */
-export const NO_TIMEOUTS = { keepAliveTimeoutMs: NEVER_MS, dialTimeoutMs: NEVER_MS, requestHeadMs: NEVER_MS }
+export const NO_TIMEOUTS = {
+  keepAliveTimeoutMs: NEVER_MS,
+  dialTimeoutMs: NEVER_MS,
+  requestHeadMs: NEVER_MS,
+  snapshotIdleMs: NEVER_MS,
+}
 
 export interface LogLine {
   readonly level: string

@@ -98,6 +98,15 @@ test('no test waits for a fixed time', () => {
   expect(sleeps, 'wait for a condition with a deadline; see tests/support/').toEqual([])
 })
 
+test('no test bounds the wall time, or draws a seed of its own', () => {
+  const unsteady = /expect\((performance|Date)\.now\(\) - .*toBeLess|\b(seed|\w*SEED) = .*(random|Date\.now)/
+  const found = sources('tests').filter(({ text }) => unsteady.test(text))
+  expect(
+    found.map(({ path }) => path),
+    'measure speed in bench/, and take seeds from support/search.ts',
+  ).toEqual([])
+})
+
 /** `setTimeout(…, 100)` and, from timers/promises, `setTimeout(100)`. */
 function isSleep(node: AstNode): boolean {
   if (node.type !== 'CallExpression' || !/^(setTimeout|sleep|delay)$/.test(nameOf(node['callee']))) return false

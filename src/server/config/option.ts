@@ -42,8 +42,6 @@ export interface Option {
   readonly unit?: 'milliseconds' | 'entries' | 'events' | 'bytes' | 'connections' | 'watchers' | 'requests'
   /** Empty: not set. */
   readonly fallback: string
-  /** The name that it has in `Config`, where that is not the row's key: TLS rows lie one level deeper. */
-  readonly field?: string
   /** Shown instead of `fallback` where the default follows from other options. */
   readonly fallbackNote?: string
   /** Bounds of a number, both allowed. */

@@ -225,7 +225,11 @@ describe('muster render', () => {
       { words: ['-interval', '1'], code: 0 },
       { words: ['-watch'], code: 0 },
     ].map(async ({ words, code }) => {
-      const folder = await confd(prefix, '{{getv "/n"}}', 'check_cmd = "echo $$ >{{.dest}}.pid; sleep 600"')
+      const folder = await confd(
+        prefix,
+        '{{getv "/n"}}',
+        'check_cmd = "echo $$ >{{.dest}}.pid; sleep 600"\ncommand_timeout = "1h"',
+      )
       const toml = await readFile(join(folder, 'conf.d/a.toml'), 'utf8')
       await writeFile(join(folder, 'conf.d/b.toml'), toml.replace('/out"', '/other"').replace(/check_cmd.*/, ''))
       const child = muster(['render', '-confdir', folder, ...words])

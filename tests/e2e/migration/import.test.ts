@@ -2,7 +2,7 @@
  * `muster import` and `muster export` with real servers: an etcd 3.4 that is left while it is written to, and all that may go wrong.
  *
  * Trees are compared with plain recursive GETs, by nothing that the commands use. `IMPORT_KEYS` sets the size of the
- * large one: 100,000 in CI.
+ * large one.
  */
 
 import { readFile, truncate, writeFile } from 'node:fs/promises'

@@ -1,7 +1,7 @@
 /**
  * Three real processes under a load of writes through all three: kill -9 of the leader, of a follower, of all at once.
  *
- * `E2E_ROUNDS` says how often (1 by default, up to 10 in CI). What is checked after each round: every acknowledged write is
+ * `E2E_ROUNDS` says how often. What is checked after each round: every acknowledged write is
  * there, with the index that it was acknowledged with; no write is there twice; all members agree; every watcher that
  * resumed by `waitIndex` saw every event once, in order.
  */

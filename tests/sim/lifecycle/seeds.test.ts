@@ -4,12 +4,13 @@
  * `SIM_SEED=n` replays one. `SIM_LIFECYCLES=n` says how many to run, from `TEST_SEED` on.
  */
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { SEED } from '../../support/search.ts'
 import { runLifecycle } from './run.ts'
 
 const ONE = process.env['SIM_SEED']
 const COUNT = Number(process.env['SIM_LIFECYCLES'] ?? 8)
+vi.setConfig({ testTimeout: 120_000 + COUNT * 5_000 })
 
 if (ONE !== undefined) {
   test(`seed ${ONE} loses nothing`, async () => {

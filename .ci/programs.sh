@@ -1,0 +1,39 @@
+# shellcheck shell=bash
+# The programs of others that tests need.
+
+install_packages() {
+  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish git haproxy iproute2 iptables ldnsutils libatomic1 libfaketime nginx-light openssl patchelf patroni postgresql procps prometheus python3-etcd systemd unbound wrk zsh' policy=
+  # A machine with Google's tools has it from there, and the two packages do not go together.
+  command -v kubectl >/dev/null || wanted="$wanted kubernetes-client"
+  # Their services are not wanted, only their programs.
+  if [ ! -e /usr/sbin/policy-rc.d ]; then
+    policy=/usr/sbin/policy-rc.d
+    printf '#!/bin/sh\nexit 101\n' >$policy && chmod +x $policy
+  fi
+  # shellcheck disable=SC2086
+  apt-get update -qq && apt-get install -qq --yes --no-install-recommends $wanted >/dev/null
+  local status=$?
+  [ -z "$policy" ] || rm -f $policy
+  return $status
+}
+
+programs_present() {
+  local program missing=
+  for program in caddy chromium curl debootstrap dig dnsmasq dockerd docker-compose etcd etcdctl ethtool fish git haproxy ip kubectl ldns-keygen mkfs.ext4 nginx openssl patchelf patroni perl prometheus promtool psql python3 setpriv systemd-analyze unbound wrk zsh; do
+    command -v $program >/dev/null || missing="$missing $program"
+  done
+  ls /usr/lib/postgresql/*/bin/initdb >/dev/null 2>&1 || missing="$missing postgresql-server"
+  unshare -n ip link set lo up || missing="$missing namespaces"
+  unshare -rn ip link set lo up || missing="$missing network-namespaces"
+  unshare -rnm ip link set lo up || missing="$missing mount-namespaces"
+  /usr/bin/python3 -c 'import etcd' || missing="$missing python3-etcd"
+  [ -z "$missing" ] || { echo "missing:$missing"; return 1; }
+}
+
+# Debian has no Consul, CoreDNS or Traefik, and builds its Prometheus without the reader for Consul.
+install_from_forge() {
+  micromamba create --yes --quiet --prefix "$1" --channel conda-forge consul=1.7.3 coredns=1.8.4 prometheus=2.34.0 traefik=3.7.1 &&
+    ls "$1"/bin/{consul,coredns,traefik} && grep -q sd_consul_rpc_failures "$1/bin/prometheus"
+}
+
+export -f install_packages programs_present install_from_forge
