@@ -32,6 +32,8 @@ export default defineConfig({
           exclude: [`${GATE_FOLDERS}/!(*.quick).test.ts`, LONG],
           // Loading the sources for each file would take longer than most tests.
           isolate: false,
+          // V8's last compiler costs more CPU than such short tests get back.
+          execArgv: sized(['--max-opt=2'], []),
           testTimeout: sized(60_000, 600_000),
           // Many of these wait for a socket or a timer, and few start a process.
           maxWorkers: 4,

@@ -92,7 +92,7 @@ stage_programs() {
 stage_processes() {
   local -x CLIENT_RESULTS=$reports/clients PATH=$reports/forge/bin:$PATH
   mkdir -p "$CLIENT_RESULTS"
-  vitest --project gate --exclude 'tests/tidy/**'
+  vitest --project gate $(ls -d tests/*/ | grep -v tidy)
   step 'the matrix of clients in COMPATIBILITY.md is what ran' node_modules/.bin/node scripts/clients-matrix.ts check "$CLIENT_RESULTS"
 }
 

@@ -2,9 +2,11 @@
  * etcdctl 3.4 in its v2 form, as Debian has it (etcd-client): each command is given to a real etcd and to muster, and what it
  * prints and how it ends are compared. It is also the test of the Go client.
  */
+
 import { describe, expect, test } from 'vitest'
 import { eventually } from '../support/eventually.ts'
 import { startChild } from '../support/scratch.ts'
+import { sized } from '../support/search.ts'
 import { etcdctlVersion, startEtcdLike } from './etcd-servers.ts'
 import {
   AUTH_COMMANDS,
@@ -53,7 +55,9 @@ describe.skipIf(version === undefined)('etcdctl prints and ends alike on etcd an
 function listsOf(setup: Setup): readonly (readonly Command[])[] {
   const auth = [USER_COMMANDS, AUTH_COMMANDS]
   if (setup === 'auth') return auth
-  const common = [KEY_COMMANDS, WATCH_COMMANDS, CLUSTER_COMMANDS]
+  // What a key command prints does not depend on the setup, so the gate compares those once.
+  const keys = setup === 'one' ? [KEY_COMMANDS] : sized([], [KEY_COMMANDS])
+  const common = [...keys, WATCH_COMMANDS, CLUSTER_COMMANDS]
   if (setup === 'tls') return [...common, ...auth]
   return setup === 'three' ? [...common, MEMBER_COMMANDS] : common
 }

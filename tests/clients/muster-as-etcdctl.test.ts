@@ -2,8 +2,10 @@
  * `muster` with etcdctl's arguments, for whoever has `alias etcdctl=muster`: each command line is given to etcdctl and to muster, each
  * with a server of its own, of the same kind: etcd 3.4, and a member of muster. What they print and how they end is compared.
  */
+
 import { describe, expect, test } from 'vitest'
 import { printable } from '../../src/platform/printable.ts'
+import { sized } from '../support/search.ts'
 import { etcdctlVersion, startEtcdLike } from './etcd-servers.ts'
 import {
   AUTH_COMMANDS,
@@ -29,7 +31,7 @@ const LISTS: Readonly<Record<string, readonly Command[]>> = {
 
 // Skipped where Debian's etcd-client and etcd-server 3.4 are not installed.
 describe.skipIf(etcdctlVersion() === undefined)('muster prints and ends as etcdctl', () => {
-  describe.each(['etcd', 'muster'])('against %s', (kind) => {
+  describe.each(sized(['muster'], ['etcd', 'muster']))('against %s', (kind) => {
     test.each(Object.keys(LISTS))(
       '%s',
       async (list) => {

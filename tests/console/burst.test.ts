@@ -1,8 +1,10 @@
-/** Each page that follows changes is right after a burst of 100,000, by one stream. */
+/** Each page that follows changes is right after a burst of them, by one stream. */
+
 import { expect, test } from 'vitest'
 import { MusterClient } from '../../src/entry/client.ts'
 import { openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
+import { cases } from '../support/search.ts'
 
 const INSTANCES = 10_000
 
@@ -24,7 +26,7 @@ test.for(['#/keys/services/a-mark', '#/services', '#/live'])('%s', async (addres
   page.on('request', (request) => {
     if (/v1\/events|wait=true/.test(request.url())) streams.push(request.url())
   })
-  for (let round = 0; round < 10; round += 1) {
+  for (let round = 0; round < cases(10); round += 1) {
     const changes = Array.from({ length: INSTANCES }, (_, at) => {
       const key = `/services/s${Math.floor(at / 10)}/${at}`
       return { action: 'set', key, value: `10.${round}.${at >> 8}.${at & 255}:80` } as const

@@ -1,7 +1,8 @@
 /** The tree of the page Keys: by mouse and keyboard, with very many keys, and with changes that others make. */
+
 import type { Locator, Page } from 'playwright-core'
-import { Agent, request } from 'undici'
 import { expect, test } from 'vitest'
+import { MusterClient } from '../../src/entry/client.ts'
 import { openConsole } from '../support/browser.ts'
 import { clusterOfFile, startCluster } from '../support/cluster.ts'
 
@@ -161,18 +162,13 @@ test('after more changes than the server remembers the tree is right again', asy
 
 test('100,000 children of one directory open, scroll and change', async () => {
   const [url = ''] = cluster().urls
-  const dispatcher = new Agent({ connections: 8, pipelining: 64 })
-  const numbers = Array.from({ length: 100_000 }, (_, at) => at).values()
-  const write = async (): Promise<void> => {
-    for (const at of numbers) {
-      const path = `/v2/keys/many/${`${at}`.padStart(6, '0')}?value=${at}`
-      const { statusCode, body } = await request(url + path, { method: 'PUT', dispatcher })
-      expect(statusCode).toBe(201)
-      await body.dump()
-    }
+  await using writer = new MusterClient({ endpoints: [url], timeoutMs: 60_000 })
+  for (let from = 0; from < 100_000; from += 10_000) {
+    const values = Array.from({ length: 10_000 }, (_, at) => `${from + at}`)
+    await writer.txn({
+      changes: values.map((value) => ({ action: 'set', key: `/many/${value.padStart(6, '0')}`, value })),
+    })
   }
-  await Promise.all(Array.from({ length: 512 }, write))
-  await dispatcher.close()
   const page = await openKeys('/many')
   await page.getByText('100,000 entries').waitFor()
   const table = page.getByRole('table').locator('tbody tr')

@@ -5,7 +5,6 @@ import { expect, test } from 'vitest'
 import { type Role, reasonOfGuest, reasonOfUser } from '../../console/pages/users/rights.ts'
 import { mayGuest, mayUser } from '../../src/auth/access.ts'
 import { AuthRecords, GUEST, ROOT } from '../../src/auth/records.ts'
-import { cases } from '../support/search.ts'
 
 const path = fc.stringMatching(/^(\/[ab]{1,2}){0,3}\/?$/)
 const pattern = fc.oneof(
@@ -41,7 +40,7 @@ test('the reason that is named is there exactly when the member allows it', () =
       expect(reasonOfGuest(guest, asked) !== undefined).toBe(mayGuest(records, asked))
       seen[reason === undefined ? 'refused' : 'allowed'] += 1
     }),
-    { numRuns: cases(5000) },
+    { numRuns: 5000 },
   )
   expect(Math.min(seen.allowed, seen.refused)).toBeGreaterThan(500)
 })

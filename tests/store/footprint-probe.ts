@@ -1,11 +1,11 @@
-/** Fills a tree with keys of one shape, and prints what they are counted as and what the heap grew by. Needs `--expose-gc`. */
+/** Fills a tree with keys of one shape, and prints what they are counted as and what the heap grew by. Takes the MiB to fill, and needs `--expose-gc`. */
 import { getHeapSpaceStatistics, getHeapStatistics } from 'node:v8'
 import type { SetCommand } from '../../src/store/command.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
 import { Keyspace } from '../../src/store/keyspace.ts'
 import { set } from '../../src/store/writes.ts'
 
-const COUNTED_BYTES = 24 * 1024 * 1024
+const COUNTED_BYTES = Number(process.argv[2]) * 1024 * 1024
 
 const SHAPES: Readonly<Record<string, (n: number) => Partial<SetCommand>>> = {
   'empty values': (n) => ({ path: `/k/${n}` }),

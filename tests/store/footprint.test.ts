@@ -1,4 +1,5 @@
 /** The count of a tree's memory: close to the real heap, and the same however the tree came to be. */
+
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -10,6 +11,7 @@ import type { StateMachine } from '../../src/store/state-machine.ts'
 import { NODE, ROOT } from '../support/child.ts'
 import { chunksOf, received, SavedStore } from '../support/saved-store.ts'
 import { startChild } from '../support/scratch.ts'
+import { sized } from '../support/search.ts'
 import { anyCommand } from '../support/store-arbitraries.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
 
@@ -26,7 +28,7 @@ function filled(): StoreRig {
 }
 
 test('keys of every shape take about the memory that they are counted as', { timeout: 120_000 }, async () => {
-  const child = startChild(NODE, ['--expose-gc', join(ROOT, 'tests/store/footprint-probe.ts')])
+  const child = startChild(NODE, ['--expose-gc', join(ROOT, 'tests/store/footprint-probe.ts'), sized('12', '24')])
   expect({ code: (await child.exited).code, stderr: child.stderr }).toEqual({ code: 0, stderr: '' })
   const ratios = Object.entries(JSON.parse(child.stdout) as Record<string, number>)
   expect(ratios.length).toBeGreaterThan(5)

@@ -15,8 +15,7 @@ const REST_MS = 1_500
 
 /** Lets 48 contenders in three processes take eight locks in turn until there were so many rounds. Prints the seed and what happened. */
 export async function runLockRounds(rounds: number, msMax: number): Promise<FenceRig> {
-  const seed = SEED
-  console.info(`TEST_SEED=${seed} LOCK_ROUNDS=${rounds}`)
+  console.info(`TEST_SEED=${SEED} LOCK_ROUNDS=${rounds}`)
   const rig = await startFenceRig({ mode: 'lock', processes: 3, contenders: 2, resources: 8, ttl: TTL_S })
   const { ledger } = rig
   const endMs = performance.now() + msMax
@@ -30,7 +29,7 @@ export async function runLockRounds(rounds: number, msMax: number): Promise<Fenc
     'pause contender',
     'kill contender',
   ] as const
-  await rig.torment(faults, REST_MS, randomFrom(seed), () => ledger.rounds >= rounds || performance.now() > endMs)
+  await rig.torment(faults, REST_MS, randomFrom(SEED), () => ledger.rounds >= rounds || performance.now() > endMs)
   const { refusals, overlaps } = ledger
   console.info(`${ledger.rounds} rounds, ${refusals} refusals, ${overlaps} overlaps`, Object.fromEntries(rig.done))
   // Whole again, every lock goes round.

@@ -1,20 +1,16 @@
 /** A session is lost here before any server may remove its keys, and ends what it holds in the right order. Time is simulated. */
 
-import os from 'node:os'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { CoordinationError } from '../../../src/client/coordination/errors.ts'
 import { marginMs } from '../../../src/client/coordination/kept-key.ts'
 import { openSession, type Session, type SessionClient } from '../../../src/client/coordination/session.ts'
-import { wakingNowMs } from '../../../src/client/coordination/waking-clock.ts'
+import { WakingClock, wakingNowMs } from '../../../src/client/coordination/waking-clock.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { Found } from '../../../src/client/keys.ts'
-import { replaceBuiltin } from '../../support/builtins.ts'
 
 /** The machine sleeps: this clock went on by so much while the other stood still. Milliseconds. */
 let sleptMs = 0
-replaceBuiltin(os, () => ({
-  uptime: () => (performance.now() + sleptMs) / 1000,
-}))
+vi.spyOn(WakingClock.prototype, 'nowMs').mockImplementation(() => performance.now() + sleptMs)
 
 const DONE = { node: {} } as Found
 

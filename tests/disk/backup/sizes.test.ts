@@ -49,9 +49,9 @@ test('a row of more events than any member writes is refused before they are cou
   await expect(receiveState(stream, NOWHERE)).rejects.toThrow('impossible number of events')
 })
 
-test('the largest value passes, also in an event with the previous one', async () => {
+test('a large value passes (in the search, the largest), also in an event with the previous one', async () => {
   // What a request leaves that has no byte of UTF-8.
-  const value = '\ufffd'.repeat(sized(Number(OPTIONS.maxRequestBytes.fallback), OPTIONS.maxRequestBytes.max))
+  const value = '\ufffd'.repeat(sized(2 * MIB, OPTIONS.maxRequestBytes.max))
   const { bytes } = await savedSnapshot((rig) => {
     rig.do(command.set('/a', value))
     rig.do(command.set('/a', value))

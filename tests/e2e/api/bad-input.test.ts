@@ -15,14 +15,14 @@ import { INSPECTED, liveBytesOf } from '../../support/live-bytes.ts'
 import type { MemberProcess } from '../../support/member-process.ts'
 import { Nonsense } from '../../support/nonsense.ts'
 import { Probe } from '../../support/probe.ts'
-import { SEED } from '../../support/search.ts'
+import { SEED, sized } from '../../support/search.ts'
 
 /** The default election timeout: a leader that is away for so long is deposed. `bench/stalls.ts` measures shorter stalls. */
 const STALL_MS_MAX = 1_000
 const BODY_BYTES_MAX = 10 * 1024 * 1024
 const MIB = 1024 * 1024
 /** The same mischief is done so often before its memory is measured, and again before it is measured once more. */
-const ROUNDS = 10
+const ROUNDS = sized(4, 10)
 /** What a member may have more in use then: measured, some 100 KiB of history and code. A leak of 200 bytes a request is more. */
 const LIVE_BYTES_MAX = 2 * MIB
 /** The same of all its memory, also what is not the collector's: measured, 0 to 8 MiB. */

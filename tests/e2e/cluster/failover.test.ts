@@ -5,7 +5,7 @@
  * connection is closed. The rows `kill9` and `sigterm` of the benchmark measure the milliseconds.
  */
 import { setTimeout as wait } from 'node:timers/promises'
-import { describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { type Cluster, clusterOfFile } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { putOnce, type Write, WriteLoad } from '../../support/write-load.ts'
@@ -17,7 +17,18 @@ const PACE_MS = 10
 /** Acknowledged writes before and after the event. */
 const WRITES_AROUND = 200
 
-const clusterOf = clusterOfFile({ args: ['--election-timeout', String(ELECTION_TIMEOUT_MS)] })
+const env: NodeJS.ProcessEnv = {}
+const clusterOf = clusterOfFile({ env })
+
+// Only now, by a rolling restart: the first election would wait for that timeout.
+beforeAll(async () => {
+  env['MUSTER_ELECTION_TIMEOUT'] = String(ELECTION_TIMEOUT_MS)
+  for (const member of [...(await clusterOf().followers()), await clusterOf().leader()]) {
+    await member.terminate()
+    await member.start()
+    await clusterOf().leader()
+  }
+})
 
 /** Begins writes at a steady pace without waiting for answers, until told to stop. */
 class SteadyWrites {

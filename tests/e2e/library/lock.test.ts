@@ -6,12 +6,12 @@ import type { Child } from '../../support/child.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type FenceRig, randomFrom, startFenceRig } from '../../support/fence-rig.ts'
 import { runLockRounds } from '../../support/lock-rounds.ts'
-import { cases, SEED } from '../../support/search.ts'
+import { SEED, sized } from '../../support/search.ts'
 
-/** Short form; `lock.long.test.ts` does 10,000. */
-const ROUNDS = cases(300)
+/** Short form; `lock.long.test.ts` does thousands. */
+const ROUNDS = 300
 /** In the test of elections; each may cost a TTL. */
-const FAULTS = 8
+const FAULTS = sized(4, 8)
 const ELECTION = '/contended/election-0'
 
 test(`the fencing token strictly increases across holders in ${ROUNDS} contended rounds with faults`, {
@@ -31,15 +31,13 @@ describe('elected callbacks', () => {
   }
 
   test('never overlap while no process is paused, whatever else fails', async () => {
-    const seed = SEED
-    console.info(`TEST_SEED=${seed}`)
     const rig = await startElection()
     const { ledger } = rig
     const faultsDone = (): number => [...rig.done.values()].reduce((sum, count) => sum + count, 0)
     await rig.torment(
       ['isolate', 'kill leader', 'cut', 'stall', 'kill contender'],
       500,
-      randomFrom(seed),
+      randomFrom(SEED),
       () => faultsDone() >= FAULTS,
     )
     console.info(`${ledger.rounds} terms`, Object.fromEntries(rig.done))

@@ -5,7 +5,7 @@ import { scratchDir } from '../../support/scratch.ts'
 
 const MEMORY_BYTES = 200 * 2 ** 20
 
-test.for(['100 KB', 'deep'] as const)(
+test.for(sized<(keyof typeof SHAPES)[]>(['deep'], ['100 KB', 'deep']))(
   'members that are flooded with keys (%s) warn, refuse, take a snapshot, restart, and go on after a delete',
   { timeout: 300_000 },
   async (shape) => {

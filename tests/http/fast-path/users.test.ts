@@ -23,15 +23,12 @@ import {
   startBothWays,
   type Transport,
 } from '../../support/both-ways.ts'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { eventually } from '../../support/eventually.ts'
 import { requestText } from '../../support/http-member.ts'
 import { parseAnswer, type RawConnection } from '../../support/raw-http.ts'
-import { cases, SEED } from '../../support/search.ts'
+import { SEED } from '../../support/search.ts'
 
-useCheapHashes()
-
-const ROUNDS = cases(200)
+const ROUNDS = 200
 
 /** At the lowest cost, since wrong passwords are hashed each time. */
 function hashOf(password: string): string {
