@@ -10,6 +10,9 @@ import { Endpoints } from '../../src/client/endpoints.ts'
 import { startDns } from '../support/dns-server.ts'
 import { scratchDir } from '../support/scratch.ts'
 
+// Hints depend on how this process has connected so far, also in earlier files.
+vi.hoisted(() => vi.resetModules())
+
 beforeEach(() => {
   for (const name of Object.keys(process.env)) if (/^(MUSTER|ETCD)/.test(name)) vi.stubEnv(name, undefined)
   return () => {

@@ -45,7 +45,7 @@ with_new_node() { PATH="$repository/node_modules/node/bin:$PATH" "$@"; }
 documented() {
   local commands
   commands=$(grep --fixed-strings "| [$1]" "$repository/docs/install.md" | grep -o '`npm [^`]*`' | tr -d '`') &&
-    bash -exc "${commands//URL/file://$repository}"
+    bash -exc "${commands//URL/file://$clone}"
 }
 
 accepted() { unshare --net "$tests/acceptance.sh" "$(mktemp -d)" "${AS_NOBODY[@]}" "$@"; }
@@ -73,7 +73,7 @@ packed_file_works() {
 
 git_url_works() { documented 'npm, global' && first_run && accepted; }
 
-git_url_asks_for_links() { [[ $(npm install --global --allow-git=all "git+file://$repository" 2>&1) == *'add --install-links'* ]]; }
+git_url_asks_for_links() { [[ $(npm install --global --allow-git=all "git+file://$clone" 2>&1) == *'add --install-links'* ]]; }
 
 library_serves() {
   cat >serve.js <<'JS'

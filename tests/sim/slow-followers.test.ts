@@ -1,5 +1,7 @@
 /** Followers that are slow or were away, while the others go on writing: they get to follow, and cost the others nothing. */
+
 import { describe, expect, test } from 'vitest'
+import { sized } from '../support/search.ts'
 import type { SimMember } from './member.ts'
 import { CALM_NETWORK } from './network.ts'
 import { calmWorld, end, fill, load, roles, SOON_MS, setCommand, tally } from './scenario.ts'
@@ -33,7 +35,7 @@ describe('a follower that needs a snapshot follows, though the others go on writ
     // What is written during the transfer is twice as much as the log keeps for nobody in particular.
     ['bytes', { logBytesMax: 16 * 1024 }],
   ])('where the log is bounded by %s', async (_bound, settings) => {
-    for (const seed of [1, 2]) {
+    for (const seed of sized([1], [1, 2])) {
       const { world, leader, behind, stop } = await comeBack(seed, settings)
       const { snapshots } = world
       const follows = await world.until(

@@ -1,16 +1,22 @@
 /** From formats 1 and 2 to the present one: whole, from wherever a crash ended it, or not at all. */
+
 import { cpSync, existsSync, readdirSync, statSync } from 'node:fs'
-import { cp, open, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { appendFile, cp, open, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { zstdCompressSync } from 'node:zlib'
 import { ClassicLevel } from 'classic-level'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { FORMAT_KEY } from '../../../src/disk/data-directory.ts'
 import { Database } from '../../../src/disk/database.ts'
+import { readOldRemains } from '../../../src/disk/formats/old-remains.ts'
 import { COUNT_KEY, countIn, FORMAT_SECTION, MIGRATED_KEY } from '../../../src/disk/formats/old-rows.ts'
 import { readSectors } from '../../../src/disk/formats/ring.ts'
 import { type LevelDb, levelAt } from '../../../src/disk/leveldb/level-table.ts'
+import { mergeRemains } from '../../../src/disk/salvage/merge.ts'
+import { EntryKind } from '../../../src/raft/types.ts'
+import { decodeCommand } from '../../../src/store/command-codec.ts'
 import { Section } from '../../../src/store/rows.ts'
+import { valuesOf } from '../../support/data-damage.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { eventsOn } from '../disk-rig.ts'
 import { BLOCK_BYTES, SECTOR_BYTES, sealed, writeBatch } from './old-writer.ts'
@@ -85,6 +91,33 @@ async function crashesOf(directory: string): Promise<string[]> {
 }
 
 describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
+  test('a lost CURRENT, or a MANIFEST whose last record is torn, costs nothing', async () => {
+    const [intact, unnamed, torn] = [await copyOf(fixture), await copyOf(fixture), await copyOf(fixture)]
+    await rm(join(unnamed, 'db/CURRENT'))
+    const manifest = join(torn, 'db', (await readFile(join(torn, 'db/CURRENT'), 'utf8')).trim())
+    await appendFile(manifest, (await readFile(manifest)).subarray(0, 12))
+    const expected = await found(intact)
+    expect([(await found(unnamed)) === expected, (await found(torn)) === expected]).toEqual([true, true])
+  })
+
+  test('without any MANIFEST it is refused, and salvage finds every key', async () => {
+    const directory = await copyOf(fixture)
+    await rm(join(directory, 'db', (await readFile(join(directory, 'db/CURRENT'), 'utf8')).trim()))
+    await expect(Database.open(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
+    const salvaged = mergeRemains(await readOldRemains(join(directory, 'db')), 0)
+    const disk = await Database.open(await copyOf(fixture))
+    const { store, raft } = (await disk.load()) ?? expect.fail('there is no state')
+    await disk.close()
+    const [expected, kept] = [{ store, entries: raft.entries }, salvaged].map(({ store, entries }) => {
+      for (const entry of entries.filter(({ index }) => index > store.appliedIndex)) {
+        store.apply(entry, entry.kind === EntryKind.command ? decodeCommand(entry.data) : undefined)
+      }
+      return valuesOf(store)
+    })
+    expect(expected.size).toBeGreaterThan(3)
+    expect(kept).toEqual(expected)
+  })
+
   test('a migration that ends at any step is whole after the next start', { timeout: 120_000 }, async () => {
     const directory = await copyOf(fixture)
     const crashes = await crashesOf(directory)

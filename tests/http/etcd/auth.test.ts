@@ -9,7 +9,7 @@ import { FakeMember } from '../../support/fake-member.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
 
-const hashes = useCheapHashes()
+const hashing = useCheapHashes()
 
 let http: HttpMember
 let hashes: Readonly<Record<string, string>>
@@ -73,7 +73,7 @@ describe('a watch', () => {
   })
 
   test('whose login is checked while the server begins to end is ended with it', { timeout: 60_000 }, async () => {
-    hashes.slowDown()
+    hashing.slowDown()
     const others = await Promise.all(Array.from({ length: 4 }, () => http.connect()))
     for (const [at, other] of others.entries()) {
       other.send(requestText('GET', '/v2/keys/al', undefined, [basic('al', `guess ${at}`)]))
@@ -202,7 +202,7 @@ describe('bounds', () => {
   })
 
   test('a login too many is told so: 300 for keys, 503 for administration', async () => {
-    hashes.slowDown()
+    hashing.slowDown()
     await http.close()
     http = await startHttp({ limits: { passwordsWaitingMax: 0 } })
     setUp()
