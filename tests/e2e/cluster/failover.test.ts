@@ -4,9 +4,11 @@
  * If it is killed, the others elect a leader without waiting for the election timeout. If it is told to stop, a write fails only when its
  * connection is closed. The rows `kill9` and `sigterm` of the benchmark measure the milliseconds.
  */
+
 import { setTimeout as wait } from 'node:timers/promises'
-import { beforeAll, describe, expect, test } from 'vitest'
-import { type Cluster, clusterOfFile } from '../../support/cluster.ts'
+import { describe, expect, test } from 'vitest'
+import { ChangingCluster } from '../../support/changing-cluster.ts'
+import { type Cluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { putOnce, type Write, WriteLoad } from '../../support/write-load.ts'
 
@@ -17,18 +19,18 @@ const PACE_MS = 10
 /** Acknowledged writes before and after the event. */
 const WRITES_AROUND = 200
 
-const env: NodeJS.ProcessEnv = {}
-const clusterOf = clusterOfFile({ env })
-
-// Only now, by a rolling restart: the first election would wait for that timeout.
-beforeAll(async () => {
-  env['MUSTER_ELECTION_TIMEOUT'] = String(ELECTION_TIMEOUT_MS)
-  for (const member of [...(await clusterOf().followers()), await clusterOf().leader()]) {
-    await member.terminate()
-    await member.start()
-    await clusterOf().leader()
+/** One founds it and two join, because three founders would wait for the timeout before their first election. */
+async function startPatientCluster(): Promise<Cluster> {
+  const args = ['--election-timeout', String(ELECTION_TIMEOUT_MS)]
+  const cluster = await ChangingCluster.start(['m1'], args)
+  const founder = await cluster.leader()
+  for (const name of ['m2', 'm3']) await (await cluster.add(name, founder, args)).start()
+  for (const { url } of cluster.members) {
+    const status = () => cluster.client.json(url, '/muster/v1/status')
+    await expect.poll(status).toMatchObject({ learners: [] })
   }
-})
+  return cluster
+}
 
 /** Begins writes at a steady pace without waiting for answers, until told to stop. */
 class SteadyWrites {
@@ -72,18 +74,17 @@ async function crashLeader(cluster: Cluster) {
   const before = acknowledged()
   await eventually('writes after', () => acknowledged() >= before + WRITES_AROUND)
   await steady.stop()
-  return { leader, failed: steady.writes.filter(({ fate }) => fate !== 'acknowledged') }
+  return steady.writes.filter(({ fate }) => fate !== 'acknowledged')
 }
 
 describe('losing the leader', () => {
   test('kill -9 costs no election timeout, and no write through a survivor fails', async () => {
-    const { leader, failed } = await crashLeader(clusterOf())
-    await leader.start()
+    const failed = await crashLeader(await startPatientCluster())
     expect(failed).toEqual([])
   })
 
   test('SIGTERM under load ends in order, and fails no write but those whose connection it closed', async () => {
-    const cluster = clusterOf()
+    const cluster = await startPatientCluster()
     const leader = await cluster.leader()
     const { client, urls } = cluster
     const load = new WriteLoad({ client, urls, directory: '/load', writersPerMember: 10, keysPerWriter: 10, paceMs: 1 })
