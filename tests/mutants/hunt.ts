@@ -36,7 +36,9 @@ interface Ended {
 
 /** Runs a program of this Node.js in the copy until it ends, or says nothing for too long. */
 function run(copy: Copy, args: readonly string[]): Promise<Ended> {
-  const child = spawn(process.execPath, args, { cwd: copy.folder, stdio: ['ignore', 'pipe', 'pipe'] })
+  // The table says which test sees a bug, which must not depend on the caller's seed.
+  const env = { ...process.env, TEST_SEED: '1', TEST_SIZE: 'full' }
+  const child = spawn(process.execPath, args, { cwd: copy.folder, env, stdio: ['ignore', 'pipe', 'pipe'] })
   const kill = (): void => void child.kill('SIGKILL')
   process.on('exit', kill)
   let output = ''

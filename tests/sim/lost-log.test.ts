@@ -1,12 +1,14 @@
 /** A disk loses the latest writes of its member, which starts as if nothing were wrong: the others do not lose them with it. */
+
 import { expect, test } from 'vitest'
 import { MemoryFiles } from '../support/memory-files.ts'
+import { cases } from '../support/search.ts'
 import type { SimMember } from './member.ts'
 import { CALM_NETWORK } from './network.ts'
 import { calmWorld, end, fill, mustAgree, readQuorum, roles } from './scenario.ts'
 
 test('writes that one intact member still has survive a disk that lost them and a member that was down', async () => {
-  for (let seed = 1; seed <= 20; seed++) {
+  for (let seed = 1; seed <= cases(20); seed++) {
     const world = await calmWorld(seed)
     const { leader, followers } = roles(world)
     const [damaged, away] = followers as [SimMember, SimMember]

@@ -1,5 +1,7 @@
 /** Named scenarios: what can go wrong, one story each. Every one ends with a healed cluster and all checkers. */
+
 import { describe, expect, test } from 'vitest'
+import { cases } from '../support/search.ts'
 import type { SimMember } from './member.ts'
 import {
   calmWorld,
@@ -177,7 +179,7 @@ describe('writes', () => {
   })
 
   test('a proposal that arrives in a later term is not taken: its origin has proposed it again', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed, 3, { requestMsMax: 5000 })
       const { leader, followers } = roles(world)
       const [origin, other] = followers
@@ -294,7 +296,7 @@ describe('snapshots', () => {
   })
 
   test('a crash right after a snapshot was installed keeps it or what was there before, whole', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed, 3, { logEntriesMax: 20, checkpointEntries: 1 })
       const { leader, followers } = roles(world)
       const [behind] = followers
@@ -348,7 +350,7 @@ describe('snapshots', () => {
 
 describe('crashes', () => {
   test('a crash between a turn and its rows leaves tree and log in agreement, whatever landed', async () => {
-    for (let seed = 1; seed <= 20; seed++) {
+    for (let seed = 1; seed <= cases(20); seed++) {
       const world = await calmWorld(seed, 3, { checkpointEntries: 3 })
       const { leader, followers } = roles(world)
       const victim = seed % 2 === 0 ? leader : (followers[0] ?? leader)
@@ -365,7 +367,7 @@ describe('crashes', () => {
   })
 
   test('what followers acknowledged is on their disks: they keep it without the leader', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed)
       const { leader, followers } = roles(world)
       for (const follower of followers) world.diskSpeeds[world.members.indexOf(follower)] = { msMin: 10, msMax: 30 }
@@ -379,7 +381,7 @@ describe('crashes', () => {
   })
 
   test('all crash at once, in the middle of writes: what was acknowledged is there', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed, seed % 2 === 0 ? 3 : 5, { checkpointEntries: 7 })
       world.diskSpeeds.fill({ msMin: 2, msMax: 10 })
       const { writes, stop } = load(world, world.members, 1)
@@ -392,7 +394,7 @@ describe('crashes', () => {
   })
 
   test('a member alone loses nothing that it acknowledged', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed, 1, { checkpointEntries: 3 })
       const member = world.member(0)
       const { writes, stop } = load(world, world.members, 1)
@@ -499,7 +501,7 @@ describe('time', () => {
   })
 
   test('a leader that comes back goes on from the clock of the one between', async () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= cases(10); seed++) {
       const world = await calmWorld(seed)
       const { leader, followers } = roles(world)
       // The next leader hears little of this one's clock.

@@ -26,9 +26,9 @@ import {
 import { eventually } from '../../support/eventually.ts'
 import { requestText } from '../../support/http-member.ts'
 import { parseAnswer, type RawConnection } from '../../support/raw-http.ts'
-import { SEED } from '../../support/search.ts'
+import { cases, SEED } from '../../support/search.ts'
 
-const ROUNDS = 200
+const ROUNDS = cases(200)
 
 /** At the lowest cost, since wrong passwords are hashed each time. */
 function hashOf(password: string): string {
