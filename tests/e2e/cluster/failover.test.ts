@@ -8,7 +8,7 @@
 import { setTimeout as wait } from 'node:timers/promises'
 import { describe, expect, test } from 'vitest'
 import { ChangingCluster } from '../../support/changing-cluster.ts'
-import { type Cluster } from '../../support/cluster.ts'
+import type { Cluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { putOnce, type Write, WriteLoad } from '../../support/write-load.ts'
 
