@@ -55,7 +55,8 @@ counted() {
   read -r ok bad < <(node -e '
     const counts = [0, 0]
     for (const file of JSON.parse(fs.readFileSync(process.argv[1], "utf8")).testResults) {
-      for (const { status, fullName, failureMessages } of file.assertionResults) {
+      const unloaded = file.status === "failed" ? [{ status: "failed", fullName: "it did not load" }] : []
+      for (const { status, fullName, failureMessages } of file.assertionResults.length > 0 ? file.assertionResults : unloaded) {
         counts[status === "passed" ? 0 : 1] += 1
         const why = (failureMessages?.join("\n") || file.message || status).slice(0, 700)
         if (status !== "passed") fs.appendFileSync(process.argv[2], `FAIL ${path.relative(".", file.name)}: ${fullName}\n${why}\n`)
@@ -64,7 +65,7 @@ counted() {
     console.log(counts.join(" "))
   ' "$report" "$reports/failures")
   echo "${ok:-0} ${bad:-0}" >>"$reports/counts"
-  # A file that did not load, or a run that did not end.
+  # An error outside any test, or a run that did not end.
   if [ "${bad:-0}" = 0 ] && [[ $status != 0 || ${ok:-0} = 0 ]]; then fail "$* (status $status)"; fi
 }
 

@@ -1,7 +1,9 @@
 /** Members whose heap is really small. Without the limit on the store each of these runs ends with V8's "heap out of memory". */
+
 import { expect, test } from 'vitest'
 import { runMemoryTrial, SHAPES } from '../../support/memory-trial.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { sized } from '../../support/search.ts'
 
 const MEMORY_BYTES = 200 * 2 ** 20
 
