@@ -1,10 +1,12 @@
 /** The log in memory: marks, merging, cutting off, compaction, limits in bytes. */
-import { queryObjects } from 'node:v8'
+
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { entryBytes, RaftLog } from '../../src/raft/log.ts'
 import type { Term } from '../../src/raft/types.ts'
 import { EntryKind } from '../../src/raft/types.ts'
+import { liveBytes } from '../support/live-bytes.ts'
 import { makeEntry, membership, proposalBytes } from './builders.ts'
 
 const NOTHING_BEFORE = { index: 0, term: 0, stampMs: 0, membership: membership('1') }
@@ -292,12 +294,19 @@ test('merging leaves what a naive log would hold', () => {
   )
 })
 
-test('a compacted entry is let go at once, however few there are', () => {
-  class Counted {}
-  const counted = () => entries(1, 1, 1, 1).map((entry) => Object.assign(new Counted(), entry))
+test('a compacted entry is let go at once, however few there are', async () => {
+  let refs: WeakRef<object>[] = []
+  const counted = () => {
+    const made = entries(1, 1, 1, 1)
+    refs = made.map((entry) => new WeakRef(entry))
+    return made
+  }
   // In a call of its own, so that this frame keeps no entry alive.
   const log = (() => new RaftLog({ snapshot: NOTHING_BEFORE, entries: counted(), commitIndex: 3, appliedIndex: 3 }))()
   log.compact(2)
-  expect(queryObjects(Counted, { format: 'count' })).toBe(1)
+  // A WeakRef holds its target until the end of the turn.
+  await nextTurn()
+  await liveBytes()
+  expect(refs.map((ref) => ref.deref() !== undefined)).toEqual([false, false, true])
   expect(log.lastIndex).toBe(3)
 })
