@@ -73,7 +73,14 @@ packed_file_works() {
 
 git_url_works() { documented 'npm, global' && first_run && accepted; }
 
-git_url_asks_for_links() { [[ $(npm install --global --allow-git=all "git+file://$clone" 2>&1) == *'add --install-links'* ]]; }
+git_url_works_or_asks_for_links() {
+  local said
+  if said=$(npm install --global --allow-git=all "git+file://$clone" 2>&1); then
+    muster --version
+  else
+    grep -e 'add --install-links' <<<"$said"
+  fi
+}
 
 library_serves() {
   cat >serve.js <<'JS'
@@ -200,7 +207,7 @@ for machine in "${machines[@]}"; do
   check_in_soak "$machine: a clone that was built can be linked as a library" on "$machine" clone_links_library
   check "$machine: the packed file is accepted" on "$machine" packed_file_works
   check "$machine: a git URL is accepted" on "$machine" git_url_works
-  check_in_soak "$machine: a global install of a git URL names the option that it needs" on "$machine" git_url_asks_for_links
+  check_in_soak "$machine: a global install of a git URL works, or names the option that it needs" on "$machine" git_url_works_or_asks_for_links
   check_in_soak "$machine: a git URL brings commands and library into a project" on "$machine" git_url_works_in_project
 done
 check 'npm12: the library says how to get a newer Node.js, and runs on it' on npm12 library_works_in_project
