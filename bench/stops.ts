@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
+import { discoverNow } from '../src/catalog/discover.ts'
 import { startServer } from '../src/entry/server.ts'
 import { eventually } from '../tests/support/eventually.ts'
 import { ROOT } from './contenders.ts'
@@ -17,7 +18,7 @@ const workspace = new Workspace()
 const folder = workspace.folder('agent')
 
 async function registered(): Promise<number> {
-  return (await client.peek('/services/web'))?.node.nodes?.length ?? 0
+  return (await discoverNow(client, 'web')).instances.length
 }
 
 async function stopMs(count: number): Promise<number> {
