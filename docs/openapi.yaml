@@ -437,251 +437,427 @@ paths:
         "204": { description: Set. }
         "400": { $ref: "#/components/responses/Refusal" }
 
+  # Begin of generated paths. Change the schema of the route, and run `npm run fix`.
   /muster/v1/txn:
     post:
-      tags: [changes]
+      tags:
+        - changes
       operationId: transact
       summary: Make several changes, or none
       requestBody:
         required: true
-        content: { application/json: { schema: { $ref: "#/components/schemas/Transaction" } } }
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Transaction"
       responses:
         "200":
           description: All changes were made.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Committed"
           headers:
-            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
-            X-Etcd-Index: { $ref: "#/components/headers/Index" }
-            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
-            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
-          content: { application/json: { schema: { $ref: "#/components/schemas/Committed" } } }
-        "400": { $ref: "#/components/responses/KeyError" }
-        "401": { $ref: "#/components/responses/KeyError" }
-        "403": { $ref: "#/components/responses/KeyError" }
-        "404": { $ref: "#/components/responses/KeyError" }
-        "409": { $ref: "#/components/responses/KeyError" }
-        "412": { $ref: "#/components/responses/KeyError" }
-        "413": { $ref: "#/components/responses/KeyError" }
-        "500": { $ref: "#/components/responses/KeyError" }
+            X-Etcd-Cluster-Id:
+              $ref: "#/components/headers/ClusterId"
+            X-Etcd-Index:
+              $ref: "#/components/headers/Index"
+            X-Raft-Index:
+              $ref: "#/components/headers/RaftIndex"
+            X-Raft-Term:
+              $ref: "#/components/headers/RaftTerm"
+        "400":
+          $ref: "#/components/responses/KeyError"
+        "401":
+          $ref: "#/components/responses/KeyError"
+        "403":
+          $ref: "#/components/responses/KeyError"
+        "404":
+          $ref: "#/components/responses/KeyError"
+        "409":
+          $ref: "#/components/responses/KeyError"
+        "412":
+          $ref: "#/components/responses/KeyError"
+        "413":
+          $ref: "#/components/responses/KeyError"
+        "500":
+          $ref: "#/components/responses/KeyError"
   /muster/v1/events:
     get:
-      tags: [changes]
+      tags:
+        - changes
       operationId: streamEvents
       summary: Stream the changes of many keys
       parameters:
         - name: key
           in: query
-          description: What to watch. Repeat it for several keys.
-          schema: { type: array, items: { type: string }, maxItems: 1000, default: [/] }
-        - { $ref: "#/components/parameters/recursive" }
-        - { $ref: "#/components/parameters/waitIndex" }
+          description: What to watch. Repeat it for up to 1000 keys.
+          schema:
+            type: array
+            items:
+              type: string
+            default:
+              - /
+        - name: recursive
+          in: query
+          description: Include everything below the key.
+          schema:
+            type: boolean
+        - name: waitIndex
+          in: query
+          description: The first index of interest. From now on by default.
+          schema:
+            type: integer
+            minimum: 0
         - name: heartbeatMs
           in: query
-          description: A quiet stream sends a line without events this often.
-          schema: { type: integer, minimum: 100, maximum: 60000, default: 5000 }
+          description: A quiet stream sends a line this often.
+          schema:
+            type: integer
+            minimum: 100
+            maximum: 60000
+            default: 5000
       responses:
         "200":
-          description: Lines of JSON, for as long as you read. The schema is that of one line.
+          description: Lines of JSON, each with this schema.
+          content:
+            application/x-ndjson:
+              schema:
+                $ref: "#/components/schemas/EventBatch"
           headers:
-            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
-            X-Etcd-Index: { $ref: "#/components/headers/Index" }
-            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
-            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
-          content: { application/x-ndjson: { schema: { $ref: "#/components/schemas/EventBatch" } } }
-        "400": { $ref: "#/components/responses/KeyError" }
-        "401": { $ref: "#/components/responses/KeyError" }
-        "500": { $ref: "#/components/responses/KeyError" }
+            X-Etcd-Cluster-Id:
+              $ref: "#/components/headers/ClusterId"
+            X-Etcd-Index:
+              $ref: "#/components/headers/Index"
+            X-Raft-Index:
+              $ref: "#/components/headers/RaftIndex"
+            X-Raft-Term:
+              $ref: "#/components/headers/RaftTerm"
+        "400":
+          $ref: "#/components/responses/KeyError"
+        "401":
+          $ref: "#/components/responses/KeyError"
+        "500":
+          $ref: "#/components/responses/KeyError"
   /muster/v1/history:
     get:
-      tags: [changes]
+      tags:
+        - changes
       operationId: getHistory
       summary: List the changes of a key and below it, newest first
       parameters:
-        - { name: key, in: query, description: The key or directory., schema: { type: string, default: / } }
-        - {
-            name: before,
-            in: query,
-            description: Only events with a lower index.,
-            schema: { type: integer, minimum: 1 },
-          }
+        - name: key
+          in: query
+          description: The key or directory.
+          schema:
+            type: string
+            default: /
+        - name: before
+          in: query
+          description: Only events with a lower index.
+          schema:
+            type: integer
+            minimum: 1
         - name: limit
           in: query
           description: Events on a page.
-          schema: { type: integer, minimum: 1, maximum: 10000, default: 100 }
-        - { $ref: "#/components/parameters/quorum" }
+          schema:
+            type: integer
+            minimum: 1
+            maximum: 10000
+            default: 100
+        - name: quorum
+          in: query
+          description: Include every write that was acknowledged before.
+          schema:
+            type: boolean
       responses:
         "200":
           description: One page.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/HistoryPage"
           headers:
-            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
-            X-Etcd-Index: { $ref: "#/components/headers/Index" }
-            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
-            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
-          content: { application/json: { schema: { $ref: "#/components/schemas/HistoryPage" } } }
-        "400": { $ref: "#/components/responses/KeyError" }
-        "401": { $ref: "#/components/responses/KeyError" }
-        "500": { $ref: "#/components/responses/KeyError" }
+            X-Etcd-Cluster-Id:
+              $ref: "#/components/headers/ClusterId"
+            X-Etcd-Index:
+              $ref: "#/components/headers/Index"
+            X-Raft-Index:
+              $ref: "#/components/headers/RaftIndex"
+            X-Raft-Term:
+              $ref: "#/components/headers/RaftTerm"
+        "400":
+          $ref: "#/components/responses/KeyError"
+        "401":
+          $ref: "#/components/responses/KeyError"
+        "500":
+          $ref: "#/components/responses/KeyError"
   /muster/v1/revert:
     post:
-      tags: [changes]
+      tags:
+        - changes
       operationId: revert
       summary: Take back a change or a transaction
       requestBody:
         required: true
-        content: { application/json: { schema: { $ref: "#/components/schemas/Revert" } } }
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Revert"
       responses:
         "200":
           description: The new transaction. With `dryRun`, what it would change.
-          headers:
-            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
-            X-Etcd-Index: { $ref: "#/components/headers/Index" }
-            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
-            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
           content:
             application/json:
               schema:
-                oneOf:
-                  - { $ref: "#/components/schemas/Committed" }
-                  - { $ref: "#/components/schemas/RevertPlan" }
-        "400": { $ref: "#/components/responses/KeyError" }
-        "401": { $ref: "#/components/responses/KeyError" }
-        "403": { $ref: "#/components/responses/KeyError" }
-        "404": { $ref: "#/components/responses/KeyError" }
-        "409": { $ref: "#/components/responses/KeyError" }
-        "412": { $ref: "#/components/responses/KeyError" }
-        "413": { $ref: "#/components/responses/KeyError" }
-        "500": { $ref: "#/components/responses/KeyError" }
+                anyOf:
+                  - $ref: "#/components/schemas/Committed"
+                  - $ref: "#/components/schemas/RevertPlan"
+          headers:
+            X-Etcd-Cluster-Id:
+              $ref: "#/components/headers/ClusterId"
+            X-Etcd-Index:
+              $ref: "#/components/headers/Index"
+            X-Raft-Index:
+              $ref: "#/components/headers/RaftIndex"
+            X-Raft-Term:
+              $ref: "#/components/headers/RaftTerm"
+        "400":
+          $ref: "#/components/responses/KeyError"
+        "401":
+          $ref: "#/components/responses/KeyError"
+        "403":
+          $ref: "#/components/responses/KeyError"
+        "404":
+          $ref: "#/components/responses/KeyError"
+        "409":
+          $ref: "#/components/responses/KeyError"
+        "412":
+          $ref: "#/components/responses/KeyError"
+        "413":
+          $ref: "#/components/responses/KeyError"
+        "500":
+          $ref: "#/components/responses/KeyError"
   /muster/v1/status:
     get:
-      tags: [monitoring]
+      tags:
+        - monitoring
       operationId: getStatus
       summary: Describe this member
       parameters:
-        - { name: digest, in: query, description: Add a hash of all keys., schema: { type: boolean } }
+        - name: digest
+          in: query
+          description: Add a hash of all keys.
+          schema:
+            type: boolean
       responses:
         "200":
           description: Its status.
-          content: { application/json: { schema: { $ref: "#/components/schemas/Status" } } }
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Status"
         "503":
           description: The member is loading, or too many requests wait for a digest.
           content:
             application/json:
               schema:
-                oneOf:
-                  - { $ref: "#/components/schemas/LoadingStatus" }
-                  - { $ref: "#/components/schemas/Message" }
+                anyOf:
+                  - $ref: "#/components/schemas/LoadingStatus"
+                  - $ref: "#/components/schemas/Message"
   /muster/v1/cluster:
     get:
-      tags: [monitoring]
+      tags:
+        - monitoring
       operationId: getCluster
       summary: Describe all members
       parameters:
-        - {
-            name: since,
-            in: query,
-            description: "Add the metrics sampled after this time, in milliseconds since 1970.",
-            schema: { type: number },
-          }
+        - name: since
+          in: query
+          description: Add the metrics sampled after this time, in milliseconds since 1970.
+          schema:
+            type: number
       responses:
         "200":
           description: The cluster as this member sees it.
-          content: { application/json: { schema: { $ref: "#/components/schemas/Cluster" } } }
-        "400": { $ref: "#/components/responses/Refusal" }
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Cluster"
+        "400":
+          $ref: "#/components/responses/Refusal"
   /muster/v1/leader:
     post:
-      tags: [members]
+      tags:
+        - members
       operationId: transferLeadership
       summary: Make another member the leader
       requestBody:
         required: true
-        content: { application/json: { schema: { $ref: "#/components/schemas/LeaderTransfer" } } }
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/LeaderTransfer"
       responses:
         "200":
           description: Another member leads now.
-          content: { application/json: { schema: { $ref: "#/components/schemas/NewLeader" } } }
-        "400": { $ref: "#/components/responses/Refusal" }
-        "401": { $ref: "#/components/responses/Refusal" }
-        "409": { $ref: "#/components/responses/Refusal" }
-        "413": { $ref: "#/components/responses/Refusal" }
-        "415": { $ref: "#/components/responses/Refusal" }
-        "501": { $ref: "#/components/responses/Refusal" }
-        "503": { $ref: "#/components/responses/Refusal" }
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/NewLeader"
+        "400":
+          $ref: "#/components/responses/Refusal"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "409":
+          $ref: "#/components/responses/Refusal"
+        "413":
+          $ref: "#/components/responses/Refusal"
+        "415":
+          $ref: "#/components/responses/Refusal"
+        "501":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
   /muster/v1/export:
     get:
-      tags: [backup]
+      tags:
+        - backup
       operationId: exportKeys
       summary: List keys recursively, hidden ones too
       parameters:
-        - { name: path, in: query, description: The key or directory., schema: { type: string, default: / } }
+        - name: path
+          in: query
+          description: The key or directory.
+          schema:
+            type: string
+            default: /
       responses:
-        "200": { $ref: "#/components/responses/Event" }
-        "400": { $ref: "#/components/responses/KeyError" }
-        "404": { $ref: "#/components/responses/KeyError" }
-        "401": { $ref: "#/components/responses/Refusal" }
-        "503": { $ref: "#/components/responses/Refusal" }
+        "200":
+          description: As a recursive GET.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Event"
+          headers:
+            X-Etcd-Cluster-Id:
+              $ref: "#/components/headers/ClusterId"
+            X-Etcd-Index:
+              $ref: "#/components/headers/Index"
+            X-Raft-Index:
+              $ref: "#/components/headers/RaftIndex"
+            X-Raft-Term:
+              $ref: "#/components/headers/RaftTerm"
+        "400":
+          $ref: "#/components/responses/KeyError"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "404":
+          $ref: "#/components/responses/KeyError"
+        "503":
+          $ref: "#/components/responses/Refusal"
   /muster/v1/snapshot:
     get:
-      tags: [backup]
+      tags:
+        - backup
       operationId: getSnapshot
       summary: Download a backup
       parameters:
         - name: quorum
           in: query
           description: With `false`, save what this member has, also without a majority.
-          schema: { type: boolean, default: true }
+          schema:
+            type: boolean
+            default: true
       responses:
         "200":
           description: The file that `muster snapshot restore` reads.
+          content:
+            application/octet-stream:
+              schema:
+                $ref: "#/components/schemas/Bytes"
           headers:
-            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
-            X-Etcd-Index: { $ref: "#/components/headers/Index" }
-            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
-            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
-          content: { application/octet-stream: { schema: { type: string, format: binary } } }
-        "401": { $ref: "#/components/responses/Refusal" }
-        "503": { $ref: "#/components/responses/Refusal" }
+            X-Etcd-Cluster-Id:
+              $ref: "#/components/headers/ClusterId"
+            X-Etcd-Index:
+              $ref: "#/components/headers/Index"
+            X-Raft-Index:
+              $ref: "#/components/headers/RaftIndex"
+            X-Raft-Term:
+              $ref: "#/components/headers/RaftTerm"
+        "401":
+          $ref: "#/components/responses/Refusal"
         "500":
           description: No majority answers (error 300), or the data cannot be read.
           content:
             application/json:
               schema:
                 anyOf:
-                  - { $ref: "#/components/schemas/KeyError" }
-                  - { $ref: "#/components/schemas/Message" }
+                  - $ref: "#/components/schemas/KeyError"
+                  - $ref: "#/components/schemas/Message"
+        "503":
+          $ref: "#/components/responses/Refusal"
   /muster/v1/index:
     post:
-      tags: [backup]
+      tags:
+        - backup
       operationId: raiseIndex
       summary: Raise the index of the keys
       requestBody:
         required: true
-        content: { application/json: { schema: { $ref: "#/components/schemas/IndexChange" } } }
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/IndexChange"
       responses:
         "200":
           description: Where the index stands now.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/NewIndex"
           headers:
-            X-Etcd-Cluster-Id: { $ref: "#/components/headers/ClusterId" }
-            X-Etcd-Index: { $ref: "#/components/headers/Index" }
-            X-Raft-Index: { $ref: "#/components/headers/RaftIndex" }
-            X-Raft-Term: { $ref: "#/components/headers/RaftTerm" }
-          content: { application/json: { schema: { $ref: "#/components/schemas/NewIndex" } } }
-        "400": { $ref: "#/components/responses/Refusal" }
-        "401": { $ref: "#/components/responses/Refusal" }
-        "409": { $ref: "#/components/responses/Refusal" }
-        "413": { $ref: "#/components/responses/Refusal" }
-        "415": { $ref: "#/components/responses/Refusal" }
-        "503": { $ref: "#/components/responses/Refusal" }
-        "500": { $ref: "#/components/responses/KeyError" }
+            X-Etcd-Cluster-Id:
+              $ref: "#/components/headers/ClusterId"
+            X-Etcd-Index:
+              $ref: "#/components/headers/Index"
+            X-Raft-Index:
+              $ref: "#/components/headers/RaftIndex"
+            X-Raft-Term:
+              $ref: "#/components/headers/RaftTerm"
+        "400":
+          $ref: "#/components/responses/Refusal"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "409":
+          $ref: "#/components/responses/Refusal"
+        "413":
+          $ref: "#/components/responses/Refusal"
+        "415":
+          $ref: "#/components/responses/Refusal"
+        "500":
+          $ref: "#/components/responses/KeyError"
+        "503":
+          $ref: "#/components/responses/Refusal"
   /muster/v1/user:
     get:
-      tags: [auth]
+      tags:
+        - auth
       operationId: getCurrentUser
       summary: Show who you are logged in as
       responses:
         "200":
           description: Your user and its roles.
-          content: { application/json: { schema: { $ref: "#/components/schemas/CurrentUser" } } }
-        "401": { $ref: "#/components/responses/Refusal" }
-        "503": { $ref: "#/components/responses/Refusal" }
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/CurrentUser"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
+  # End of generated paths.
 
   /v1/catalog/services:
     get:
@@ -696,6 +872,9 @@ paths:
         - { $ref: "#/components/parameters/consistent" }
         - { $ref: "#/components/parameters/max_stale" }
         - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/filter" }
+        - { $ref: "#/components/parameters/near" }
+        - { $ref: "#/components/parameters/token" }
         - { $ref: "#/components/parameters/dc" }
         - { $ref: "#/components/parameters/pretty" }
       responses:
@@ -727,6 +906,9 @@ paths:
         - { $ref: "#/components/parameters/consistent" }
         - { $ref: "#/components/parameters/max_stale" }
         - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/filter" }
+        - { $ref: "#/components/parameters/near" }
+        - { $ref: "#/components/parameters/token" }
         - { $ref: "#/components/parameters/dc" }
         - { $ref: "#/components/parameters/pretty" }
       responses:
@@ -756,6 +938,9 @@ paths:
         - { $ref: "#/components/parameters/consistent" }
         - { $ref: "#/components/parameters/max_stale" }
         - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/filter" }
+        - { $ref: "#/components/parameters/near" }
+        - { $ref: "#/components/parameters/token" }
         - { $ref: "#/components/parameters/dc" }
         - { $ref: "#/components/parameters/pretty" }
       responses:
@@ -789,6 +974,9 @@ paths:
         - { $ref: "#/components/parameters/consistent" }
         - { $ref: "#/components/parameters/max_stale" }
         - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/filter" }
+        - { $ref: "#/components/parameters/near" }
+        - { $ref: "#/components/parameters/token" }
         - { $ref: "#/components/parameters/dc" }
         - { $ref: "#/components/parameters/pretty" }
       responses:
@@ -818,6 +1006,9 @@ paths:
         - { $ref: "#/components/parameters/consistent" }
         - { $ref: "#/components/parameters/max_stale" }
         - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/filter" }
+        - { $ref: "#/components/parameters/near" }
+        - { $ref: "#/components/parameters/token" }
         - { $ref: "#/components/parameters/dc" }
         - { $ref: "#/components/parameters/pretty" }
       responses:
@@ -847,6 +1038,9 @@ paths:
         - { $ref: "#/components/parameters/consistent" }
         - { $ref: "#/components/parameters/max_stale" }
         - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/filter" }
+        - { $ref: "#/components/parameters/near" }
+        - { $ref: "#/components/parameters/token" }
         - { $ref: "#/components/parameters/dc" }
         - { $ref: "#/components/parameters/pretty" }
       responses:
@@ -1139,6 +1333,9 @@ components:
     max_stale:
       { name: max_stale, in: query, description: Any duration above 0 acts as `consistent`., schema: { type: string } }
     cached: { name: cached, in: query, description: "Accepted, and without effect.", schema: { type: boolean } }
+    filter: { name: filter, in: query, description: "An expression on names, tags and metadata.", schema: { type: string } }
+    near: { name: near, in: query, description: "Accepted, and without effect.", schema: { type: string } }
+    token: { name: token, in: query, description: "`USER:PASSWORD`. Prefer the header.", schema: { type: string } }
     dc: { name: dc, in: query, description: Must be the name of this datacenter., schema: { type: string } }
     pretty:
       { name: pretty, in: query, description: Indent the JSON if this parameter is present., schema: { type: boolean } }
@@ -1180,6 +1377,7 @@ components:
   schemas:
     Index: { type: integer, format: int64, minimum: 0, description: A value of the counter that every change raises. }
     Id: { type: string, pattern: "^[0-9a-f]{1,16}$" }
+    Bytes: { type: string, format: binary }
     Time: { type: string, format: date-time }
     Names: { type: array, items: { type: string } }
     Labels: { type: object, additionalProperties: { type: string } }
@@ -1260,54 +1458,6 @@ components:
         index: { $ref: "#/components/schemas/Index" }
         author: { type: string }
         time: { $ref: "#/components/schemas/Time" }
-    Transaction:
-      type: object
-      required: [changes]
-      properties:
-        conditions: { type: array, maxItems: 10000, items: { $ref: "#/components/schemas/Condition" } }
-        changes:
-          { type: array, minItems: 1, maxItems: 10000, items: { $ref: "#/components/schemas/TransactionChange" } }
-        note: { type: string, maxLength: 1024 }
-    Condition:
-      type: object
-      description: It needs at least one field beside `key`.
-      required: [key]
-      properties:
-        key: { type: string }
-        prevExist: { type: boolean }
-        prevIndex: { type: integer, minimum: 1 }
-        prevValue: { type: string }
-        unchangedSince:
-          { type: integer, description: "The key exists, and nothing at it or below it has changed after this index." }
-    TransactionChange:
-      oneOf:
-        - { $ref: "#/components/schemas/SetChange" }
-        - { $ref: "#/components/schemas/DeleteChange" }
-    SetChange:
-      type: object
-      description: As a PUT. It needs `value`, except with `dir` or `refresh`.
-      required: [action, key]
-      properties:
-        action: { type: string, const: set }
-        key: { type: string }
-        value: { type: string }
-        dir: { type: boolean }
-        ttl: { type: integer, minimum: 0, maximum: 4000000000 }
-        refresh: { type: boolean }
-        prevExist: { type: boolean }
-        prevIndex: { type: integer, minimum: 1 }
-        prevValue: { type: string, minLength: 1 }
-    DeleteChange:
-      type: object
-      description: As a DELETE.
-      required: [action, key]
-      properties:
-        action: { type: string, const: delete }
-        key: { type: string }
-        dir: { type: boolean }
-        recursive: { type: boolean }
-        prevIndex: { type: integer, minimum: 1 }
-        prevValue: { type: string, minLength: 1 }
     Committed:
       type: object
       required: [index, events]
@@ -1346,13 +1496,6 @@ components:
         index: { $ref: "#/components/schemas/Index" }
         more: { type: boolean, description: There are older events. }
         events: { type: array, items: { $ref: "#/components/schemas/Change" } }
-    Revert:
-      type: object
-      required: [index]
-      properties:
-        index: { type: integer, minimum: 1, description: "The change, or any change of the transaction." }
-        note: { type: string, maxLength: 1024 }
-        dryRun: { type: boolean }
     RevertPlan:
       type: object
       required: [index, changes]
@@ -1368,18 +1511,6 @@ components:
         value: { type: string }
         dir: { type: boolean }
         prevValue: { type: string, description: What the key holds now. }
-    IndexChange:
-      type: object
-      description: Give one of the two.
-      properties:
-        to:
-          {
-            type: integer,
-            minimum: 0,
-            maximum: 4503599627370496,
-            description: No watch can start at an older index afterwards.,
-          }
-        skipTo: { type: integer, minimum: 0, maximum: 4503599627370496, description: Watches can still look back. }
     NewIndex:
       type: object
       required: [index]
@@ -1403,10 +1534,6 @@ components:
       required: [peerURLs]
       properties:
         peerURLs: { type: array, minItems: 1, maxItems: 64, items: { type: string, maxLength: 2048 } }
-    LeaderTransfer:
-      type: object
-      properties:
-        from: { type: string, description: Only if the member with this id leads now. }
     NewLeader:
       type: object
       required: [leader]
@@ -1773,3 +1900,146 @@ components:
         state: { type: string, enum: [leader, follower] }
         clientURL: { type: string }
         peerURL: { type: string }
+    # Begin of generated schemas.
+    Condition:
+      description: It needs at least one field beside `key`.
+      type: object
+      additionalProperties: false
+      required:
+        - key
+      properties:
+        key:
+          type: string
+        prevExist:
+          type: boolean
+        prevIndex:
+          type: integer
+          minimum: 1
+        prevValue:
+          type: string
+        unchangedSince:
+          type: integer
+          minimum: 0
+          description: The key exists, and nothing at it or below it has changed after this index.
+    SetChange:
+      description: As a PUT. It needs `value`, except with `dir` or `refresh`.
+      type: object
+      additionalProperties: false
+      required:
+        - action
+        - key
+      properties:
+        action:
+          type: string
+          const: set
+        key:
+          type: string
+        value:
+          type: string
+        dir:
+          type: boolean
+        ttl:
+          type: integer
+          minimum: 0
+          maximum: 4000000000
+        refresh:
+          type: boolean
+        prevExist:
+          type: boolean
+        prevIndex:
+          type: integer
+          minimum: 1
+        prevValue:
+          type: string
+          minLength: 1
+    DeleteChange:
+      description: As a DELETE.
+      type: object
+      additionalProperties: false
+      required:
+        - action
+        - key
+      properties:
+        action:
+          type: string
+          const: delete
+        key:
+          type: string
+        dir:
+          type: boolean
+        recursive:
+          type: boolean
+        prevIndex:
+          type: integer
+          minimum: 1
+        prevValue:
+          type: string
+          minLength: 1
+    TransactionChange:
+      type: object
+      oneOf:
+        - $ref: "#/components/schemas/SetChange"
+        - $ref: "#/components/schemas/DeleteChange"
+    Transaction:
+      type: object
+      additionalProperties: false
+      required:
+        - changes
+      properties:
+        conditions:
+          type:
+            - array
+            - "null"
+          maxItems: 10000
+          items:
+            $ref: "#/components/schemas/Condition"
+        changes:
+          type: array
+          minItems: 1
+          maxItems: 10000
+          items:
+            $ref: "#/components/schemas/TransactionChange"
+        note:
+          type: string
+          maxLength: 1024
+    Revert:
+      type: object
+      additionalProperties: false
+      required:
+        - index
+      properties:
+        index:
+          type: integer
+          minimum: 1
+          description: The change, or any change of the transaction.
+        note:
+          type: string
+          maxLength: 1024
+        dryRun:
+          type: boolean
+    LeaderTransfer:
+      type: object
+      additionalProperties: false
+      properties:
+        from:
+          type: string
+          description: Only if the member with this id leads now.
+    IndexChange:
+      type: object
+      description: Give one of the two.
+      properties:
+        to:
+          type:
+            - integer
+            - "null"
+          minimum: 0
+          maximum: 4503599627370496
+          description: No watch can start at an older index afterwards.
+        skipTo:
+          type:
+            - integer
+            - "null"
+          minimum: 0
+          maximum: 4503599627370496
+          description: The history is kept.
+    # End of generated schemas.

@@ -38,3 +38,9 @@ export function mayGuest(records: AuthRecords, { key, write }: KeyQuestion): boo
 export function isRoot(user: User): boolean {
   return user.roles?.includes(ROOT) === true
 }
+
+/** Whether any role of a user, or else that of guests, has a pattern for writing. */
+export function mayWriteAnything(records: AuthRecords, user: User | undefined): boolean {
+  const roles = user === undefined ? [GUEST] : (user.roles ?? [])
+  return roles.some((name) => name === ROOT || (records.role(name)?.permissions.kv.write?.length ?? 0) > 0)
+}

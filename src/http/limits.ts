@@ -4,11 +4,11 @@
  * Owns: names, units and defaults. Who enforces a limit is named beside it; those of `node:http` are set in `server.ts`.
  */
 export interface HttpLimits {
-  /** Bytes of a form. One more: error 210 `http: POST too large`, and the rest is thrown away. `keys/body.ts`. */
+  /** Bytes of a form. One more: error 210 `http: POST too large`, and the rest is thrown away. `request/body.ts`. */
   readonly bodyBytesMax: number
   /** Bytes of a value in UTF-8; 0: as many as a form has room for. More: error 209. `keys/key-limits.ts`. */
   readonly valueBytesMax: number
-  /** Bytes of all forms that are being received or wait for their turn, small ones aside. More: error 300. `keys/body.ts`. */
+  /** Bytes of all forms that are being received or wait for their turn, small ones aside. More: error 300. `request/body.ts`. */
   readonly bodiesBytesMax: number
   /** Bytes of large forms whose writes are carried out at a time; a longer one is alone. More wait. `keys/large-work.ts`. */
   readonly largeBytesMax: number
@@ -36,7 +36,7 @@ export interface HttpLimits {
   readonly pipelinedMax: number
   /** Watches waiting or streaming. One more: error 300. `keys/watch.ts`. And blocking queries; one more: 429. `consul/waiters.ts`. */
   readonly watchersMax: number
-  /** Writes and quorum reads waiting for their answer. One more: error 300. `keys/routes.ts`. */
+  /** Writes and quorum reads waiting for their answer. One more: error 300. `keys/handler.ts`. */
   readonly inFlightMax: number
   /**
    * Requests waiting for locks of 0.4. One more: error 300. Each that waits writes twice in its TTL, but no more than twice a second.
@@ -44,7 +44,7 @@ export interface HttpLimits {
    */
   readonly locksMax: number
   /**
-   * Listings being rendered at a time. One more: error 300. `keys/routes.ts`. And requests that wait for a digest; one more:
+   * Listings being rendered at a time. One more: error 300. `keys/handler.ts`. And requests that wait for a digest; one more:
    * 503. `muster/status.ts`.
    */
   readonly listingsMax: number

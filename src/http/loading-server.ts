@@ -67,7 +67,7 @@ export class LoadingServer {
         return
       }
       const { status, pairs, body } = answerTo(request.url ?? '/', options)
-      sendEarly(response, status, [], pairs, request.method === 'HEAD' ? '' : body)
+      sendEarly(response, status, pairs, request.method === 'HEAD' ? '' : body)
     }
     const { log, makeSecureServer } = options
     const parts = {

@@ -1,33 +1,35 @@
 /**
  * The server of one member's clients.
  *
- * Owns: putting its parts together, and in which order they end. Leaves to others: listening (listeners), requests (front,
- * keys/, app).
+ * Owns: putting its parts together, and in which order they end. Leaves to others: listening (listeners), requests (routing/).
  */
+
 import type { Duplex } from 'node:stream'
+import type { FastifyInstance } from 'fastify'
 import { type Metrics, RequestMeter } from '../platform/metrics.ts'
 import { Cors, type CorsOption } from './access/cors.ts'
 import { Guard } from './access/guard.ts'
 import { bindsEveryClient, onlyHosts } from './access/host-whitelist.ts'
 import { EventStreams } from './changes/event-streams.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
-import type { CatalogPort } from './consul/ports.ts'
 import { Waiters } from './consul/waiters.ts'
-import type { LocalLogLevel } from './etcd/log-level.ts'
 import { registerMemberMetrics } from './etcd/metrics.ts'
-import { PlainKeys } from './fast-path/keys.ts'
-import { KeysRoutes } from './keys/routes.ts'
+import { plainHandler } from './fast-path/keys.ts'
+import { ConcurrencyLimit } from './keys/concurrency-limit.ts'
+import { KeysHandler } from './keys/handler.ts'
+import { LargeWork } from './keys/large-work.ts'
 import { Slices } from './keys/slices.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import type { LoadingServer } from './loading-server.ts'
-import type { ClusterPort } from './muster/cluster-report.ts'
-import type { ConsoleMode } from './muster/console.ts'
 import type { HttpLog, MemberPort } from './ports.ts'
+import { BodyBudget } from './request/body.ts'
 import { sendNotFound } from './response/send.ts'
-import { LazyApp } from './routing/lazy-app.ts'
+import type { OptionalResources } from './routing/app.ts'
+import { buildApp } from './routing/app.ts'
+import type { RouteContext } from './routing/context.ts'
 import { type Listener, requestListener } from './routing/request-listener.ts'
 
-export interface HttpServerOptions {
+export interface HttpServerOptions extends OptionalResources {
   readonly member: MemberPort
   readonly log: HttpLog
   /** Those not given are `HTTP_LIMITS`. */
@@ -36,16 +38,6 @@ export interface HttpServerOptions {
   readonly cors?: CorsOption
   /** The member's metrics: requests are counted there, and what the port tells is registered. */
   readonly metrics?: Metrics
-  /** Changes the level of the log: what `/config/local/log` asks for. Undefined: nobody listens. */
-  readonly setLogLevel?: (level: LocalLogLevel) => void
-  /** Whether the endpoints of etcd 0.4 are served that 2.0 dropped. */
-  readonly legacyEndpoints?: boolean
-  /** The web console, and where its files are. Missing: there is none. */
-  readonly console?: { readonly mode: ConsoleMode; readonly folder: string }
-  /** Tells of all members. Missing: this one tells of itself alone. */
-  readonly cluster?: ClusterPort
-  /** What Consul's API is answered from. Missing: it is not. */
-  readonly consul?: { readonly catalog: CatalogPort; readonly datacenter: string }
   /** muster's own version, shown at `/muster/v1/status`. */
   readonly version?: string
   /** Makes the server behind an https URL, told what `node:http` is told. Missing: https URLs cannot be listened at. */
@@ -62,11 +54,10 @@ export interface HttpServerOptions {
 export class HttpServer {
   /** Answers a request that came in at another server's port. */
   readonly answer: Listener
-  readonly #limits: HttpLimits
-  readonly #keys: KeysRoutes
+  readonly app: FastifyInstance
+  readonly #keys: KeysHandler
   readonly #streams: EventStreams
   readonly #waiters: Waiters
-  readonly #app: LazyApp
   readonly #listeners: Listeners
   /** Where only metrics and health are served. */
   readonly #metricsListeners: Listeners
@@ -76,47 +67,35 @@ export class HttpServer {
 
   constructor(options: HttpServerOptions) {
     const { member, log } = options
-    this.#limits = { ...HTTP_LIMITS, ...options.limits }
+    const limits = { ...HTTP_LIMITS, ...options.limits }
     const cors = new Cors(options.cors)
-    const slices = new Slices(this.#limits.sliceMsMax)
-    const guard = new Guard({ member, log, limits: this.#limits, clientCertAuth: options.clientCertAuth ?? false })
-    const meter = options.metrics?.requests ?? new RequestMeter()
-    this.#keys = new KeysRoutes(member, this.#limits, meter, slices, guard)
-    this.#streams = new EventStreams(member, this.#limits, slices)
-    this.#waiters = new Waiters(this.#limits.watchersMax)
-    if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.watchers)
-    this.#app = new LazyApp({
+    const budget = new BodyBudget(limits.bodiesBytesMax)
+    const context: RouteContext = {
       member,
-      cors,
-      guard,
       log,
+      limits,
+      budget,
+      guard: new Guard({ member, log, limits, clientCertAuth: options.clientCertAuth ?? false }),
+      meter: options.metrics?.requests ?? new RequestMeter(),
       version: options.version ?? '0.0.0',
-      slices,
-      limits: this.#limits,
-      setLogLevel: options.setLogLevel ?? (() => {}),
-      cluster: options.cluster,
-      consul: options.consul && { ...options.consul, waiters: this.#waiters },
-      console: options.console ?? { mode: 'off', folder: '' },
-      legacyEndpoints: options.legacyEndpoints ?? false,
-      shared: {
-        streams: this.#streams,
-        inFlight: this.#keys.inFlight,
-        budget: this.#keys.budget,
-        large: this.#keys.large,
-      },
+      slices: new Slices(limits.sliceMsMax),
+      inFlight: new ConcurrencyLimit(limits.inFlightMax),
+      large: new LargeWork(limits, budget),
       closing: this.#end.signal,
-      digestsMax: this.#limits.listingsMax,
-    })
-    const front = requestListener(this.#keys, cors, this.#app.serve, () => this.#closing !== undefined)
-    this.answer = front
+    }
+    this.#keys = new KeysHandler(context)
+    this.#streams = new EventStreams(member, limits, context.slices)
+    this.#waiters = new Waiters(limits.watchersMax)
+    if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.watchers)
+    this.app = buildApp(context, { ...options, keys: this.#keys, streams: this.#streams, waiters: this.#waiters })
+    const front = requestListener(cors, this.app.routing, () => this.#closing !== undefined)
+    this.answer = (request, response) => void this.app.ready().then(() => front(request, response))
     const hosts = options.hostWhitelist ?? []
     const listener = onlyHosts(hosts, front, { ownNames: options.ownNames, cors })
-    const limits = this.#limits
     const parts = { limits, log, makeSecureServer: options.makeSecureServer, answersHalfClosed: true }
     // Others are told apart by headers that a plain request has no use for.
     const isPlain = !bindsEveryClient(hosts) && (options.cors === undefined || options.cors.length === 0)
-    const plain = new PlainKeys({ member, limits, meter, guard, inFlight: this.#keys.inFlight })
-    const servePlain = isPlain ? plain.serve.bind(plain) : undefined
+    const servePlain = isPlain ? plainHandler(this.#keys, context) : undefined
     this.#listeners = new Listeners({ ...parts, listener, servePlain })
     this.#metricsListeners = new Listeners({
       ...parts,
@@ -132,19 +111,19 @@ export class HttpServer {
    * @param urls `http:`, and `https:` where `makeSecureServer` was given; port 0 takes any free port.
    */
   async listen(urls: readonly URL[]): Promise<void> {
-    this.#app.buildSoon()
+    await this.app.ready()
     await this.#listeners.listen(urls)
   }
 
   /** Listens like `listen`, for nothing but `/metrics` and `/health`. */
   async listenForMetrics(urls: readonly URL[]): Promise<void> {
-    this.#app.buildSoon()
+    await this.app.ready()
     await this.#metricsListeners.listen(urls)
   }
 
   /** Goes on at the addresses where `early` has served so far. */
   async takeOver(early: LoadingServer): Promise<void> {
-    this.#app.buildSoon()
+    await this.app.ready()
     await this.#metricsListeners.takeOver(early.metrics)
     await this.#listeners.takeOver(early.clients)
   }
@@ -161,7 +140,7 @@ export class HttpServer {
 
   /** Watches that wait or stream. */
   get watchers(): number {
-    return this.#keys.watchCount + this.#streams.count + this.#waiters.count
+    return this.#keys.watches.count + this.#streams.count + this.#waiters.count
   }
 
   /** One more connection for clients, from within this process. @returns the client's end. @throws Error when nobody is served. */
@@ -180,12 +159,11 @@ export class HttpServer {
 
   async #close(graceMs: number): Promise<void> {
     const closed = [this.#listeners.close(graceMs), this.#metricsListeners.close(graceMs)]
-    this.#keys.end()
+    this.#keys.watches.closeAll()
     this.#streams.end()
     this.#waiters.end()
     this.#end.abort()
     await Promise.all(closed)
-    await this.#app.close()
   }
 }
 
@@ -194,6 +172,6 @@ function metricsOnly(listener: Listener): Listener {
   return (request, response) => {
     const [path] = (request.url ?? '').split('?', 1)
     if (path === '/metrics' || path === '/health') listener(request, response)
-    else sendNotFound(response, [])
+    else sendNotFound(response)
   }
 }

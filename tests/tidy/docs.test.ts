@@ -1,7 +1,10 @@
 /** What users look up is written down: every option and every error code. */
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { parse } from 'yaml'
+import { renderOpenApi } from '../../scripts/openapi.ts'
 import { renderOptionsPage } from '../../scripts/options-markdown.ts'
 import { listFiles, nameOf, ROOT, sources, walk } from './sources.ts'
 
@@ -24,6 +27,10 @@ function codesInSources(): ReadonlySet<string> {
 
 test('docs/options.md is what the table of options says', () => {
   expect(read('docs/options.md') === renderOptionsPage(), 'run `npm run fix`').toBe(true)
+})
+
+test('docs/openapi.yaml is what the schemas of the routes say', async () => {
+  expect(parse(read('docs/openapi.yaml')), 'run `npm run fix`').toEqual(parse(await renderOpenApi()))
 })
 
 test('every error code is explained in docs/errors.md, and no other', () => {

@@ -89,7 +89,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/api.ts', 'src/platform/', 'src/auth/'],
     types: ['src/store/', 'src/catalog/record.ts'],
     node: 'any',
-    packages: ['fastify'],
+    packages: ['ajv', 'fastify'],
     says: 'http/ imports auth/, and types of store/ and of an instance; never raft/, replica/, disk/ or peer/',
   },
   {

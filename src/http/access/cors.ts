@@ -1,7 +1,7 @@
 /**
  * Which origins browsers may come from.
  *
- * Owns: the three headers of section 2.3 of the API page. Leaves to others: sending them.
+ * Owns: the three headers that etcd sends. Leaves to others: sending them.
  */
 import type { IncomingMessage } from 'node:http'
 

@@ -5,16 +5,16 @@
  * CVE-2018-5702); such a page cannot have a certificate for the name, so TLS needs no list. Leaves to others: which requests are a
  * browser's (`browsers.ts`).
  */
+
 import type { IncomingMessage } from 'node:http'
 import { isIP } from 'node:net'
 import { hostname } from 'node:os'
 import type { TLSSocket } from 'node:tls'
-import { send } from '../response/send.ts'
+import { send, TEXT_PAIRS } from '../response/send.ts'
 import type { Listener } from '../routing/request-listener.ts'
 import { isOfBrowser } from './browsers.ts'
 import type { Cors } from './cors.ts'
 
-const TYPE = ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']
 const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/
 
 /** What lets a browser in where there is no list. */
@@ -39,7 +39,7 @@ export function onlyHosts(hosts: readonly string[], listener: Listener, forBrows
     if (refusal === undefined) listener(request, response)
     else {
       request.resume()
-      send(response, 421, [], TYPE, refusal)
+      send(response, 421, TEXT_PAIRS, refusal)
     }
   }
 }

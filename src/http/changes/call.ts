@@ -1,97 +1,37 @@
 /**
  * One request of this folder, as steps that can be awaited. None of them is on the path of a plain read or write.
  *
- * Owns: its body, who asks, its place among the requests in flight, and its answer. A step never ends if the client goes away before it.
+ * Owns: its place among the requests in flight, and its answer.
  */
-import type { ServerResponse } from 'node:http'
+
+import type { FastifyReply } from 'fastify'
 import { ErrorCode } from '../../api.ts'
 import type { Command } from '../../store/command.ts'
 import type { Outcome } from '../../store/outcome.ts'
-import type { HeaderPairs } from '../access/cors.ts'
-import type { Guard } from '../access/guard.ts'
-import { type BodyBudget, type BodyFault, readBody } from '../keys/body.ts'
-import type { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
-import type { LargeWork } from '../keys/large-work.ts'
+import { cleanPath } from '../../store/path.ts'
+import { Rights } from '../access/rights.ts'
+import { exceededKeyLimit } from '../keys/key-limits.ts'
 import { type Pieces, sendPieces } from '../keys/pieces.ts'
-import { causeOf, errorPairs, successPairs } from '../keys/reply.ts'
-import type { Slices } from '../keys/slices.ts'
+import { invalidField, overloaded, Refused } from '../keys/refused.ts'
+import { causeOf, successPairs } from '../keys/reply.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort, Refusal, WriteAnswer } from '../ports.ts'
-import { hasBody } from '../request/has-body.ts'
-import { failRequest } from '../response/internal-errors.ts'
-import { send, sendEarly } from '../response/send.ts'
-import { overloaded, Refused, unauthorized } from './refused.ts'
-import { Rights } from './rights.ts'
-
-export interface CallParts {
-  readonly member: MemberPort
-  readonly guard: Guard
-  readonly limits: HttpLimits
-  readonly slices: Slices
-  readonly inFlight: ConcurrencyLimit
-  readonly budget: BodyBudget
-  readonly large: LargeWork
-}
-
-/** Drops a byte order mark, which editors on Windows put in front of a file. */
-const UTF8 = new TextDecoder('utf-8', { fatal: true })
+import type { RouteContext } from '../routing/context.ts'
+import { stream } from '../routing/reply.ts'
 
 export class Call {
   readonly member: MemberPort
   readonly limits: HttpLimits
-  readonly response: ServerResponse
-  readonly cors: HeaderPairs
-  readonly #parts: CallParts
-  #isBodyRead = false
+  readonly reply: FastifyReply
+  readonly rights: Rights
+  readonly #context: RouteContext
 
-  constructor(parts: CallParts, response: ServerResponse, cors: HeaderPairs) {
-    this.member = parts.member
-    this.limits = parts.limits
-    this.response = response
-    this.cors = cors
-    this.#parts = parts
-  }
-
-  /** Serves it, and answers with what `serve` throws. */
-  run(serve: (call: Call) => Promise<void>): void {
-    serve(this).catch((error: unknown) => {
-      if (error instanceof Refused) this.#refuse(error)
-      else failRequest(this.response, error)
-    })
-  }
-
-  get query(): URLSearchParams {
-    return new URL(this.response.req.url ?? '/', 'http://member').searchParams
-  }
-
-  /** Whatever its type says, so that `curl -d` will do: `access/csrf.ts` has kept pages of other sites out. A large one waits its turn. */
-  async json(): Promise<unknown> {
-    const { budget, large } = this.#parts
-    const { bodyBytesMax } = this.limits
-    const body = await new Promise<string | BodyFault>((done) => readBody(this.response, bodyBytesMax, budget, done))
-    if (typeof body !== 'string') {
-      if (body.limit === 'bodiesBytesMax') throw overloaded(body.limit)
-      throw new Refused(ErrorCode.invalidForm, `the body is too large: at most ${bodyBytesMax} bytes`, { status: 413 })
-    }
-    this.#isBodyRead = true
-    await new Promise<void>((begin, fail) => {
-      large.add(this.response, body.length, begin, (limit) => fail(overloaded(limit)))
-    })
-    try {
-      return JSON.parse(UTF8.decode(Buffer.from(body, 'latin1')))
-    } catch (error) {
-      throw new Refused(ErrorCode.invalidForm, `the body is not JSON in UTF-8: ${(error as Error).message}`)
-    }
-  }
-
-  rights(): Promise<Rights> {
-    return new Promise((done, fail) => {
-      this.#parts.guard.identify(this.response.req, (asker) => {
-        if (asker === 'busy') fail(overloaded('passwordsWaitingMax'))
-        else if (asker === 'refused') fail(unauthorized())
-        else done(new Rights(asker))
-      })
-    })
+  constructor(context: RouteContext, reply: FastifyReply) {
+    this.member = context.member
+    this.limits = context.limits
+    this.reply = reply
+    this.rights = new Rights(reply.request.caller)
+    this.#context = context
   }
 
   /** Resolves when this member has all that was acknowledged before. */
@@ -102,20 +42,20 @@ export class Call {
 
   async write(command: Command, author: string): Promise<Outcome> {
     const answer = await this.#inFlight<WriteAnswer>((done) => this.member.write(command, done, author))
-    this.#parts.large.decided(this.response)
+    this.#context.large.decided(this.reply.raw)
     if ('condition' in answer) throw new Refused(ErrorCode.raftInternal, causeOf(answer))
     return answer
   }
 
   /** @param index The store index that it speaks of. */
-  answer(index: number, pieces: Pieces): Promise<void> {
-    const { cors, member, limits } = this
-    const options = { cors, pairs: successPairs(member, index), slices: this.#parts.slices, isSmall: true }
-    return new Promise((done) => sendPieces(this.response, pieces, { ...options, stallMsMax: limits.stallMsMax }, done))
+  answer(index: number, pieces: Pieces): void {
+    const { member, slices, limits } = this.#context
+    const options = { pairs: successPairs(member, index), slices, stallMsMax: limits.stallMsMax, isSmall: true }
+    stream(this.reply, (response) => sendPieces(response, pieces, options, () => {}))
   }
 
   async #inFlight<T>(begin: (done: (result: T) => void) => void): Promise<T> {
-    const { inFlight } = this.#parts
+    const { inFlight } = this.#context
     if (!inFlight.take()) throw overloaded('inFlightMax')
     try {
       return await new Promise<T>(begin)
@@ -123,10 +63,13 @@ export class Call {
       inFlight.leave()
     }
   }
+}
 
-  #refuse({ status, index, body }: Refused): void {
-    const { response, cors, member } = this
-    const reply = !this.#isBodyRead && hasBody(response.req) ? sendEarly : send
-    reply(response, status, cors, errorPairs(member, index), body)
-  }
+/** The canonical path of a key. @param where Names its place in errors: `changes[2]`. @throws Refused */
+export function pathOf(key: string, where: string, limits: HttpLimits): string {
+  if (key === '') throw invalidField(`${where}: "key" is missing`)
+  const path = cleanPath(key)
+  const refusal = exceededKeyLimit('PUT', path, limits)
+  if (refusal !== undefined) throw invalidField(`${where}: ${refusal.cause}`)
+  return path
 }

@@ -6,8 +6,8 @@
 import { setImmediate as nextPass } from 'node:timers/promises'
 import type { Event } from '../../store/event.ts'
 import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
+import { overloaded } from '../keys/refused.ts'
 import type { MemberPort } from '../ports.ts'
-import { overloaded } from './refused.ts'
 
 export class Past {
   readonly #member: Pick<MemberPort, 'readPast'>

@@ -3,29 +3,24 @@
  *
  * Owns: finding its events, rights, and saying who has changed a key since. Leaves to others: the way back (`revert-plan.ts`).
  */
+
 import { ErrorCode } from '../../api.ts'
 import type { TransactionChange } from '../../store/command.ts'
 import { type Event, isRemoval, matchesPast } from '../../store/event.ts'
 import type { Keyspace } from '../../store/keyspace.ts'
 import type { Node } from '../../store/node.ts'
+import type { Rights } from '../access/rights.ts'
 import { jsonTime } from '../keys/json.ts'
 import type { Pieces } from '../keys/pieces.ts'
+import { Refused, unauthorized } from '../keys/refused.ts'
 import type { Call } from './call.ts'
-import { Fields } from './fields.ts'
 import type { Past } from './past.ts'
-import { Refused, unauthorized } from './refused.ts'
 import { changedKey, planRevert, storiesOf } from './revert-plan.ts'
-import type { Rights } from './rights.ts'
+import type { RevertBody } from './schemas.ts'
 import { commit } from './transaction.ts'
-import { readNote } from './transaction-body.ts'
 
-export async function serveRevert(call: Call, past: Past): Promise<void> {
-  const fields = new Fields(await call.json(), 'the body', ['index', 'note', 'dryRun'])
-  const index = fields.whole('index', 1)
-  if (index === undefined) throw fields.wrong('"index" is missing')
-  const isDry = fields.flag('dryRun') ?? false
-  const given = readNote(fields)
-  const rights = await call.rights()
+export async function serveRevert(call: Call, { index, note: given, dryRun }: RevertBody, past: Past): Promise<void> {
+  const { rights } = call
   await call.quorumRead()
   const events = await eventsOf(index, past, rights)
   const stories = storiesOf(events)
@@ -45,7 +40,7 @@ export async function serveRevert(call: Call, past: Past): Promise<void> {
   if (chars > call.limits.bodyBytesMax) throw cannot(index, 'the old values are more than one transaction may hold')
 
   const note = given || `revert of ${firstIndex === lastIndex ? index : `${firstIndex} to ${lastIndex}`}`
-  if (isDry) await call.answer(storeIndex, planAnswer(storeIndex, plan.changes, tree))
+  if (dryRun) call.answer(storeIndex, planAnswer(storeIndex, plan.changes, tree))
   else await commit(call, { kind: 'transaction', ...plan, note }, rights.author)
 }
 

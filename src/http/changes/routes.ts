@@ -3,35 +3,40 @@
  *
  * Owns: the four paths. Leaves to others: each of them.
  */
+
 import type { FastifyInstance } from 'fastify'
-import type { Cors } from '../access/cors.ts'
-import { route } from '../routing/route.ts'
-import { Call, type CallParts } from './call.ts'
+import { asKeyError } from '../keys/refused.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { rewordRejections } from '../routing/errors.ts'
+import { Call } from './call.ts'
 import type { EventStreams } from './event-streams.ts'
 import { serveHistory } from './history.ts'
 import { Past } from './past.ts'
 import { serveRevert } from './revert.ts'
+import type { EventsQuery, HistoryQuery, RevertBody, TransactionBody } from './schemas.ts'
+import { EVENTS, HISTORY, REVERT, TRANSACTION } from './schemas.ts'
 import { serveTransaction } from './transaction.ts'
 
-/** Bounds and streams that count together with those of `/v2/keys`. */
-export interface SharedParts extends Pick<CallParts, 'inFlight' | 'budget' | 'large'> {
-  readonly streams: EventStreams
-}
+export async function changeRoutes(
+  app: FastifyInstance,
+  context: RouteContext & { readonly streams: EventStreams },
+): Promise<void> {
+  const past = new Past(context.member, context.limits.historyReadsMax)
+  const reads = { access: 'reader', bodyBytesMax: 0 } as const
+  // A body is JSON whatever its type says, so that `curl -d` will do: `access/csrf.ts` has kept pages of other sites out.
+  const writes = { access: 'writer', bodyBytesMax: context.limits.bodyBytesMax } as const
+  rewordRejections(app, asKeyError)
 
-export interface ChangeRoutesOptions extends CallParts, SharedParts {
-  readonly cors: Cors
-}
-
-/** Registers the routes. */
-export async function changeRoutes(app: FastifyInstance, options: ChangeRoutesOptions): Promise<void> {
-  const past = new Past(options.member, options.limits.historyReadsMax)
-  const add = (name: string, method: string, serve: (call: Call) => Promise<void>): void => {
-    route(app, `/muster/v1/${name}`, method, options.cors, (response, cors) => {
-      new Call(options, response, cors).run(serve)
-    })
-  }
-  add('txn', 'POST', serveTransaction)
-  add('events', 'GET', (call) => options.streams.serve(call))
-  add('history', 'GET', (call) => serveHistory(call, past))
-  add('revert', 'POST', (call) => serveRevert(call, past))
+  app.post<{ Body: TransactionBody }>('/muster/v1/txn', { schema: TRANSACTION, config: writes }, ({ body }, reply) =>
+    serveTransaction(new Call(context, reply), body),
+  )
+  app.get<{ Querystring: EventsQuery }>('/muster/v1/events', { schema: EVENTS, config: reads }, ({ query }, reply) =>
+    context.streams.serve(new Call(context, reply), query),
+  )
+  app.get<{ Querystring: HistoryQuery }>('/muster/v1/history', { schema: HISTORY, config: reads }, ({ query }, reply) =>
+    serveHistory(new Call(context, reply), query, past),
+  )
+  app.post<{ Body: RevertBody }>('/muster/v1/revert', { schema: REVERT, config: writes }, ({ body }, reply) =>
+    serveRevert(new Call(context, reply), body, past),
+  )
 }

@@ -4,24 +4,26 @@
  * Owns: rights for every key, the refusal while a member does not know transactions, and the answers. Leaves to others: the body
  * (`transaction-body.ts`), what a transaction does (the store).
  */
+
 import { setTimeout as rest } from 'node:timers/promises'
 import { ErrorCode } from '../../api.ts'
 import type { TransactionCommand } from '../../store/command.ts'
 import type { Event } from '../../store/event.ts'
 import type { Failure } from '../../store/outcome.ts'
+import { Refused } from '../keys/refused.ts'
 import type { HoldingBack } from '../ports.ts'
 import type { Call } from './call.ts'
 import { eventsAnswer } from './event-json.ts'
-import { Refused } from './refused.ts'
+import type { TransactionBody } from './schemas.ts'
 import { readTransaction } from './transaction-body.ts'
 
 /** A cluster whose members have just met raises its level within a turn or two. So often, and so far apart, that is looked for. */
 const LEVEL_LOOKS_MAX = 20
 const LEVEL_LOOK_MS = 50
 
-export async function serveTransaction(call: Call): Promise<void> {
-  const command = readTransaction(await call.json(), call.limits, call.member.wallNowMs())
-  const rights = await call.rights()
+export async function serveTransaction(call: Call, body: TransactionBody): Promise<void> {
+  const command = readTransaction(body, call.limits, call.member.wallNowMs())
+  const { rights } = call
   for (const { path, unchangedSince } of command.conditions) rights.demand('read', path, unchangedSince !== undefined)
   for (const change of command.changes) rights.demandChange(change)
   await commit(call, command, rights.author)
@@ -33,7 +35,7 @@ export async function commit(call: Call, command: TransactionCommand, author: st
   const outcome = await call.write(command, author)
   if (!outcome.ok) throw refusalOf(command, outcome)
   const { index } = outcome.event
-  await call.answer(index, eventsAnswer({ index }, outcome.events as readonly Event[]))
+  call.answer(index, eventsAnswer({ index }, outcome.events as readonly Event[]))
 }
 
 async function demandLevel(call: Call): Promise<void> {

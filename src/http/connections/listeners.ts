@@ -4,14 +4,17 @@
  * Owns: listening, what `node:http` is told about limits, shutting down. Leaves to others: requests, and bytes that are none
  * (parser-fallback).
  */
+
 import assert from 'node:assert'
 import { once } from 'node:events'
+import type { ServerResponse } from 'node:http'
 import { createServer, type Server, type ServerOptions } from 'node:http'
 import { type AddressInfo, Socket } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
 import { PlainConnections, type PlainHandler, type Successor } from '../fast-path/connections.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { HttpLog } from '../ports.ts'
+import { EtcdResponse } from '../response/etcd-response.ts'
 import { logFailures } from '../response/internal-errors.ts'
 import type { Listener } from '../routing/request-listener.ts'
 import { ConnectionLimit } from './connection-limit.ts'
@@ -167,6 +170,7 @@ export class Listeners {
   #makeServer(protocols: ReadonlySet<string>): Server {
     const limits = this.#limits
     const options: ServerOptions = {
+      ServerResponse: EtcdResponse as typeof ServerResponse,
       noDelay: true,
       // Requests without a body, most of all, then carry no stream that has to be wound down.
       optimizeEmptyRequests: true,

@@ -4,15 +4,18 @@
  * Owns: how fresh the answer is, when it is due, and its index. `X-Consul-Index` is a store index since which the answer has not changed.
  * Store indexes are the same on all members, so a client may take it to any of them.
  */
+
+import type { FastifyReply } from 'fastify'
 import type { Guard } from '../access/guard.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import type { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
 import type { MemberPort } from '../ports.ts'
+import { HttpError } from '../routing/errors.ts'
 import type { Listing } from './listings.ts'
 import type { CatalogPort, ListedService } from './ports.ts'
-import { type ConsulQuery, ConsulRefusal } from './query.ts'
+import type { ConsulQuery } from './query.ts'
 import { type Reader, readerOf } from './reader.ts'
-import type { Receiver, SharedBodies } from './shared-bodies.ts'
+import type { SharedBodies } from './shared-bodies.ts'
 import type { Waiters } from './waiters.ts'
 
 /** As in Consul, a wait is longer by up to this share, so that clients that began together do not come back together. */
@@ -28,18 +31,18 @@ export interface QueryParts {
   readonly inFlight: ConcurrencyLimit
 }
 
-/** @param path Of the request. @throws ConsulRefusal */
+/** @param path Of the request. @throws HttpError */
 export async function answerListing(
   parts: QueryParts,
   { path, listing, query }: { readonly path: string; readonly listing: Listing; readonly query: ConsulQuery },
-  receiver: Omit<Receiver, 'pairs'>,
+  reply: FastifyReply,
 ): Promise<void> {
   const { member, guard, catalog, datacenter } = parts
-  const { response } = receiver
+  const { raw: response, request } = reply
   const { name } = listing
   const { store } = member
   const judgedAt = store.auth.index
-  let reader = await readerOf(response.req, guard, catalog.directory)
+  let reader = readerOf(request.caller, catalog.directory)
   const isFresh = await catchUp(parts, query)
   await catalog.current()
 
@@ -56,7 +59,10 @@ export async function answerListing(
     await parts.waiters.wait(catalog, name, { response, ms: query.waitMs * (1 + JITTER * Math.random()), isDue })
     await catalog.current()
   }
-  if (store.auth.index !== judgedAt) reader = await readerOf(response.req, guard, catalog.directory)
+  if (store.auth.index !== judgedAt) {
+    await guard.admitAgain(request, 'reader')
+    reader = readerOf(request.caller, catalog.directory)
+  }
 
   const changedAt = indexNow()
   // Another member may have told a later index for the same answer. Clients start over when theirs goes back.
@@ -68,9 +74,17 @@ export async function answerListing(
     ...['X-Consul-Knownleader', `${member.leader() !== undefined}`, 'X-Consul-Lastcontact', '0'],
   ]
   const audience = name === undefined ? reader.key : reader.mayRead(name)
-  const key = JSON.stringify([path, changedAt, audience, query.tags, query.isPassingOnly, query.isPretty])
+  const key = JSON.stringify([
+    path,
+    changedAt,
+    audience,
+    query.tags,
+    query.filter?.text,
+    query.isPassingOnly,
+    query.isPretty,
+  ])
   const render = (): Iterable<string> => listing.render({ services: visible(catalog, name, reader), query, datacenter })
-  parts.bodies.send(key, render, { ...receiver, pairs })
+  await new Promise<void>((sent, fail) => parts.bodies.send(key, render, { reply, pairs, sent, fail }))
 }
 
 /**
@@ -81,11 +95,11 @@ export async function answerListing(
  */
 async function catchUp({ member, inFlight }: QueryParts, { consistency, index }: ConsulQuery): Promise<boolean> {
   if (consistency === 'stale' && index <= member.store.storeIndex) return false
-  if (!inFlight.take()) throw new ConsulRefusal(429, 'too many requests are in flight at this member: retry later')
+  if (!inFlight.take()) throw new HttpError(429, 'too many requests are in flight at this member: retry later')
   try {
     if (consistency !== 'consistent') return await new Promise((done) => member.healthy(done))
     if ((await new Promise((done) => member.quorumRead(done))) === undefined) return true
-    throw new ConsulRefusal(500, 'No cluster leader: retry, or leave out consistent and max_stale')
+    throw new HttpError(500, 'No cluster leader: retry, or leave out consistent and max_stale')
   } finally {
     inFlight.leave()
   }

@@ -13,12 +13,12 @@ export interface ClusterFacts {
   readonly version: string
 }
 
-/** By path. */
+/** By path below `/v1`. */
 export const CLUSTER_ANSWERS: Readonly<Record<string, (facts: ClusterFacts) => unknown>> = {
-  '/v1/agent/self': self,
-  '/v1/catalog/datacenters': ({ datacenter }) => [datacenter],
-  '/v1/status/leader': ({ member }) => peerAddress(member.members().find(({ id }) => id === member.leader())),
-  '/v1/status/peers': ({ member }) => member.members().map(peerAddress),
+  '/agent/self': self,
+  '/catalog/datacenters': ({ datacenter }) => [datacenter],
+  '/status/leader': ({ member }) => peerAddress(member.members().find(({ id }) => id === member.leader())),
+  '/status/peers': ({ member }) => member.members().map(peerAddress),
 }
 
 /** Prometheus takes the datacenter from here. Go's client wants an object under every name. */

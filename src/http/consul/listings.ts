@@ -3,8 +3,11 @@
  *
  * Owns: which instances each path shows. Leaves to others: their fields (`shapes.ts`), waiting and sending (`blocking-query.ts`).
  */
+
+import { HttpError } from '../routing/errors.ts'
+import type { InstanceFilter } from './filter.ts'
 import type { ListedInstance, ListedService } from './ports.ts'
-import { type ConsulQuery, ConsulRefusal, type Filter } from './query.ts'
+import type { ConsulQuery, Filter } from './query.ts'
 import { catalogEntry, checkEntry, consulStatus, healthEntry, nodeEntry, nodeName, type Shown } from './shapes.ts'
 
 /** What a listing is made of: the services that were asked for and may be read. */
@@ -24,22 +27,22 @@ export interface Listing {
 
 const STATES = ['any', 'passing', 'warning', 'critical']
 
-/** By path. A star at its end stands for `rest`. Each may throw a ConsulRefusal. */
+/** By path below `/v1`. A star at its end stands for `rest`. Each may throw an HttpError. */
 export const LISTINGS: Readonly<Record<string, (rest: string) => Listing>> = {
-  '/v1/catalog/services': () => ({ name: undefined, filters: [], render: serviceTags }),
-  '/v1/catalog/nodes': () => ({ name: undefined, filters: [], render: nodes }),
-  '/v1/catalog/service/*': (name) => ofService(name, ['tag'], catalogEntry),
-  '/v1/health/service/*': (name) => ofService(name, ['tag', 'passing'], healthEntry),
-  '/v1/health/checks/*': (name) => ofService(name, [], checkEntry),
-  '/v1/health/state/*': (state) => {
-    if (!STATES.includes(state)) throw new ConsulRefusal(400, `the state must be one of ${STATES.join(', ')}`)
+  '/catalog/services': () => ({ name: undefined, filters: ['filter'], render: serviceTags }),
+  '/catalog/nodes': () => ({ name: undefined, filters: ['filter'], render: nodes }),
+  '/catalog/service/*': (name) => ofService(name, ['tag'], catalogEntry),
+  '/health/service/*': (name) => ofService(name, ['tag', 'passing'], healthEntry),
+  '/health/checks/*': (name) => ofService(name, [], checkEntry),
+  '/health/state/*': (state) => {
+    if (!STATES.includes(state)) throw new HttpError(400, `the state must be one of ${STATES.join(', ')}`)
     const isMeant = (listed: ListedInstance): boolean => state === 'any' || consulStatus(listed) === state
-    return { name: undefined, filters: [], render: (selection) => array(selection, isMeant, checkEntry) }
+    return { name: undefined, filters: ['filter'], render: (selection) => array(selection, isMeant, checkEntry) }
   },
 }
 
 function ofService(name: string, filters: readonly Filter[], entry: (shown: Shown) => object): Listing {
-  if (name === '') throw new ConsulRefusal(400, 'the name of the service is missing at the end of the path')
+  if (name === '') throw new HttpError(400, 'the name of the service is missing at the end of the path')
   const render = (selection: Selection): Iterable<string> => {
     const { tags, isPassingOnly } = selection.query
     const hasTags = ({ instance }: Shown): boolean =>
@@ -47,7 +50,7 @@ function ofService(name: string, filters: readonly Filter[], entry: (shown: Show
     const isMeant = ({ status }: ListedInstance): boolean => !isPassingOnly || status === 'passing'
     return array(selection, isMeant, (shown) => (hasTags(shown) ? entry(shown) : undefined))
   }
-  return { name, filters, render }
+  return { name, filters: [...filters, 'filter'], render }
 }
 
 function nodes(selection: Selection): Iterable<string> {
@@ -71,7 +74,9 @@ function* array(
   yield '['
   for (const service of services) {
     for (const listed of service.instances) {
-      const item = isMeant(listed) ? entry({ listed, instance: listed.read(), datacenter }) : undefined
+      const instance = isMeant(listed) ? listed.read() : undefined
+      const item =
+        instance && (query.filter?.matches(instance) ?? true) ? entry({ listed, instance, datacenter }) : undefined
       yield item === undefined ? '' : comma + jsonText(item, query)
       if (item !== undefined) comma = ','
     }
@@ -84,11 +89,28 @@ function* serviceTags({ services, query }: Selection): Generator<string, void, v
   let comma = ''
   yield '{'
   for (const service of services) {
-    if (service.instances.length === 0) continue
-    yield `${comma}${JSON.stringify(service.name)}:${jsonText(service.tags, query)}`
+    const tags = query.filter === undefined ? service.tags : yield* matchingTags(service, query.filter)
+    if (service.instances.length === 0 || tags === undefined) continue
+    yield `${comma}${JSON.stringify(service.name)}:${jsonText(tags, query)}`
     comma = ','
   }
   yield '}\n'
+}
+
+/** The tags of the instances that match; undefined if none does. */
+function* matchingTags(
+  { instances }: ListedService,
+  filter: InstanceFilter,
+): Generator<string, string[] | undefined, void> {
+  let tags: Set<string> | undefined
+  for (const listed of instances) {
+    const instance = listed.read()
+    yield ''
+    if (!filter.matches(instance)) continue
+    tags ??= new Set()
+    for (const tag of instance.tags) tags.add(tag)
+  }
+  return tags && [...tags]
 }
 
 export function jsonText(value: unknown, { isPretty }: ConsulQuery): string {

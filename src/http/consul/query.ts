@@ -4,22 +4,17 @@
  * Owns: which are known, and refusing every other one: a filter that is ignored would send traffic to instances that it should keep out.
  */
 
-/** A request that is answered by a sentence, as Consul answers errors. */
-export class ConsulRefusal extends Error {
-  readonly status: number
+import { HttpError } from '../routing/errors.ts'
+import type { InstanceFilter } from './filter.ts'
+import { parseFilters } from './filter.ts'
 
-  constructor(status: number, sentence: string) {
-    super(sentence)
-    this.status = status
-  }
-}
-
-export type Filter = 'tag' | 'passing'
+export type Filter = 'tag' | 'passing' | 'filter'
 
 export interface ConsulQuery {
   /** In lower case. An instance needs all of them. */
   readonly tags: readonly string[]
   readonly isPassingOnly: boolean
+  readonly filter: InstanceFilter | undefined
   /** The answer waits for a change after this index; 0: it does not wait. */
   readonly index: number
   readonly waitMs: number
@@ -33,23 +28,21 @@ const UNIT_MS: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-
 const SPAN = /(\d+(?:\.\d*)?)(ns|us|µs|ms|s|m|h)/gy
 const SAID_CHARS_MAX = 40
 
-/** `cached` allows an old answer, and does not ask for one. */
-const EVERYWHERE = ['index', 'wait', 'stale', 'max_stale', 'consistent', 'cached', 'pretty', 'dc']
+/** `cached` allows an old answer, and does not ask for one. `near` only sorts, and here all instances are equally near. */
+const EVERYWHERE = ['index', 'wait', 'stale', 'max_stale', 'consistent', 'cached', 'pretty', 'dc', 'near', 'token']
 
 /** What to do instead. Clients send some of these empty, which asks for nothing. */
 const INSTEAD: Readonly<Record<string, string>> = {
-  filter: 'select instances with tag and passing, or filter in the client',
+  filter: 'it selects instances at /v1/catalog and /v1/health',
   'node-meta': 'nodes have no metadata here; select instances with tag',
-  near: 'muster does not measure distances',
   ns: 'muster has no namespaces',
   partition: 'muster has no partitions',
   peer: 'muster has no peered clusters',
-  token: 'send the token in the header X-Consul-Token, which stays out of logs',
   tag: 'it selects instances at /v1/health/service/NAME and /v1/catalog/service/NAME',
   passing: 'it selects instances at /v1/health/service/NAME',
 }
 
-/** @param filters Those that this path has. @throws ConsulRefusal */
+/** @param filters Those that this path has. @throws HttpError */
 export function readQuery(params: URLSearchParams, filters: readonly Filter[], datacenter: string): ConsulQuery {
   for (const [name, value] of params) {
     if (!EVERYWHERE.includes(name) && !filters.includes(name as Filter)) refuseUnlessIdle(name, value)
@@ -63,6 +56,7 @@ export function readQuery(params: URLSearchParams, filters: readonly Filter[], d
   return {
     tags: params.getAll('tag').flatMap((tag) => (tag === '' ? [] : [tag.toLowerCase()])),
     isPassingOnly: isOn(params, 'passing'),
+    filter: parseFilters(params.getAll('filter')),
     index: Number(index),
     waitMs: Math.min(WAIT_MS.max, spanMs(params, 'wait') || WAIT_MS.fallback),
     consistency: consistencyOf(params),
@@ -107,6 +101,6 @@ function said(text: string): string {
   return JSON.stringify(text.slice(0, SAID_CHARS_MAX))
 }
 
-function bad(sentence: string): ConsulRefusal {
-  return new ConsulRefusal(400, sentence)
+function bad(sentence: string): HttpError {
+  return new HttpError(400, sentence)
 }

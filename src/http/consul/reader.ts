@@ -3,10 +3,9 @@
  *
  * Owns: the token, which is `USER:PASSWORD`, and the right that a service takes.
  */
-import type { IncomingMessage } from 'node:http'
-import type { Guard } from '../access/guard.ts'
-import { Rights } from '../changes/rights.ts'
-import { ConsulRefusal } from './query.ts'
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { Caller } from '../access/caller.ts'
+import { Rights } from '../access/rights.ts'
 
 export interface Reader {
   /** Equal for two readers only if they see the same. */
@@ -16,29 +15,25 @@ export interface Reader {
 
 const ANYBODY: Reader = { key: '', mayRead: () => true }
 
-/** Never settles if the client goes away before. @param directory Of all services. @throws ConsulRefusal */
-export function readerOf(request: IncomingMessage, guard: Guard, directory: string): Promise<Reader> {
-  if (!guard.enabled) return Promise.resolve(ANYBODY)
-  const login = loginOf(request)
-  return new Promise((done, fail) => {
-    const found: Parameters<Guard['identify']>[1] = (asker) => {
-      if (asker === 'busy') return fail(new ConsulRefusal(429, 'too many logins are queued: retry later'))
-      if (asker === 'refused') {
-        return fail(new ConsulRefusal(403, 'Permission denied: wrong user or password. A token is USER:PASSWORD'))
-      }
-      const rights = new Rights(asker)
-      // A guest may be allowed to list a directory and not its hidden records, which these answers show.
-      const mayRead = (name: string): boolean =>
-        rights.may('read', `${directory}/${name}`, true) && rights.may('read', `${directory}/${name}/_meta`, true)
-      done({ key: `${login}\n${asker.author}`, mayRead })
-    }
-    guard.identify(request, found, login)
-  })
+/** @param directory Of all services. */
+export function readerOf(caller: Caller, directory: string): Reader {
+  if (caller.identity === 'unchecked') return ANYBODY
+  const rights = new Rights(caller)
+  // A guest may be allowed to list a directory and not its hidden records, which these answers show.
+  const mayRead = (name: string): boolean =>
+    rights.may('read', `${directory}/${name}`, true) && rights.may('read', `${directory}/${name}/_meta`, true)
+  return { key: caller.user === undefined ? 'guest' : `user ${caller.user.user}`, mayRead }
 }
 
-/** As the header `Authorization` would have it; empty: there is none. */
-function loginOf({ headers }: IncomingMessage): string {
-  const { authorization = '' } = headers
-  const token = String(headers['x-consul-token'] ?? '') || /^bearer (.+)$/i.exec(authorization)?.[1]
-  return token === undefined ? authorization : `Basic ${Buffer.from(token, 'latin1').toString('base64')}`
+/** A hook that turns a token into the Basic login that the guard knows. As in Consul, the parameter comes before the headers. */
+export function tokenAsLogin(
+  { raw: { headers }, query }: FastifyRequest,
+  _reply: FastifyReply,
+  done: () => void,
+): void {
+  const [parameter] = [(query as { readonly token?: string | string[] }).token].flat()
+  const header = String(headers['x-consul-token'] ?? '') || /^bearer (.+)$/i.exec(headers.authorization ?? '')?.[1]
+  const token = parameter ? Buffer.from(parameter) : header && Buffer.from(header, 'latin1')
+  if (token) headers.authorization = `Basic ${token.toString('base64')}`
+  done()
 }

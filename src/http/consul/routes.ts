@@ -3,31 +3,22 @@
  *
  * Owns: the paths, errors as plain sentences, and what is said of the rest of Consul. Leaves to others: each answer.
  */
-import type { ServerResponse } from 'node:http'
-import type { FastifyInstance } from 'fastify'
-import type { Cors, HeaderPairs } from '../access/cors.ts'
-import type { Slices } from '../keys/slices.ts'
-import type { HttpLimits } from '../limits.ts'
-import { hasBody } from '../request/has-body.ts'
-import { failRequest } from '../response/internal-errors.ts'
-import { send, sendEarly } from '../response/send.ts'
-import { route } from '../routing/route.ts'
+
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { JSON_TYPE, TEXT_PAIRS } from '../response/send.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { FOR_ANYONE, queryOf, wildcardOf } from '../routing/declarations.ts'
+import { HttpError, Rejection } from '../routing/errors.ts'
+import { replyNotFound, replyWithError } from '../routing/reply.ts'
 import { answerListing, type QueryParts } from './blocking-query.ts'
 import { CLUSTER_ANSWERS } from './cluster.ts'
 import { jsonText, LISTINGS } from './listings.ts'
-import { ConsulRefusal, readQuery } from './query.ts'
+import type { ConsulQuery, Filter } from './query.ts'
+import { readQuery } from './query.ts'
+import { tokenAsLogin } from './reader.ts'
 import { SharedBodies } from './shared-bodies.ts'
 
-export type ConsulSources = Pick<QueryParts, 'catalog' | 'datacenter' | 'waiters'>
-
-export interface ConsulRoutesOptions extends Omit<QueryParts, 'bodies'> {
-  readonly cors: Cors
-  readonly slices: Slices
-  readonly limits: HttpLimits
-  readonly version: string
-}
-
-const TEXT: HeaderPairs = ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']
+type ConsulContext = RouteContext & Pick<QueryParts, 'catalog' | 'datacenter' | 'waiters'>
 
 const REGISTER = 'use "muster register" and "muster drain"'
 const READ = 'read /v1/health/service/NAME instead'
@@ -51,48 +42,38 @@ const INSTEAD: Readonly<Record<string, string>> = {
   ...Object.fromEntries(['agent/', 'catalog/', 'health/', 'connect/', 'coordinate/', 'query'].map((at) => [at, READ])),
 }
 
-/** Registers the routes. */
-export async function consulRoutes(app: FastifyInstance, options: ConsulRoutesOptions): Promise<void> {
-  const parts = { ...options, bodies: new SharedBodies(options.slices, options.limits) }
-  const add = (path: string, allow: string, serve: (call: ConsulCall) => Promise<void>): void => {
-    route(app, path, allow, options.cors, (response, cors, request) => {
-      const fail = (error: unknown): void => refuse(response, cors, error)
-      const { '*': rest = '' } = request.params as { readonly '*'?: string }
-      const params = new URL(request.url, 'http://member').searchParams
-      serve({ response, cors, fail, rest, params }).catch(fail)
-    })
-  }
+const LOGIN_ERRORS: Readonly<Record<string, { readonly status: number; readonly message: string }>> = {
+  unauthorized: { status: 403, message: 'Permission denied: wrong user or password. A token is USER:PASSWORD' },
+  passwordsWaitingMax: { status: 429, message: 'too many logins are queued: retry later' },
+}
+
+/** Register it with the prefix `/v1`. */
+export async function consulRoutes(app: FastifyInstance, context: ConsulContext): Promise<void> {
+  const parts = { ...context, bodies: new SharedBodies(context.slices, context.limits) }
+  const read = (request: FastifyRequest, filters: readonly Filter[]): ConsulQuery =>
+    readQuery(new URLSearchParams(queryOf(request)), filters, context.datacenter)
+
+  app.addHook('onRequest', tokenAsLogin)
+  app.setErrorHandler((error, _request, reply) => {
+    if (!(error instanceof HttpError)) throw error
+    const { status, message } = (error instanceof Rejection && LOGIN_ERRORS[error.reason]) || error
+    replyWithError(reply, { status, pairs: TEXT_PAIRS, body: `${message}.\n` })
+  })
+  app.setNotFoundHandler(({ url }, reply) => {
+    const [, instead] = Object.entries(INSTEAD).find(([start]) => url.startsWith(`/v1/${start}`)) ?? []
+    if (instead !== undefined) throw new HttpError(501, `This is muster, not Consul: ${instead}`)
+    replyNotFound(reply)
+  })
   for (const [path, listingOf] of Object.entries(LISTINGS)) {
-    add(path, 'GET', async ({ rest, params, ...receiver }) => {
+    app.get(path, { config: { access: 'reader', bodyBytesMax: 0 } }, (request, reply) => {
+      const rest = wildcardOf(request) ?? ''
       const listing = listingOf(rest)
-      const query = readQuery(params, listing.filters, options.datacenter)
-      return answerListing(parts, { path: path + rest, listing, query }, receiver)
+      return answerListing(parts, { path: path + rest, listing, query: read(request, listing.filters) }, reply)
     })
   }
   for (const [path, answerOf] of Object.entries(CLUSTER_ANSWERS)) {
-    add(path, 'GET', async ({ response, cors, params }) => {
-      const text = jsonText(answerOf(options), readQuery(params, [], options.datacenter))
-      send(response, 200, cors, ['Content-Type', 'application/json'], `${text}\n`)
+    app.get(path, FOR_ANYONE, (request, reply) => {
+      reply.type(JSON_TYPE).send(`${jsonText(answerOf(context), read(request, []))}\n`)
     })
   }
-  for (const [start, instead] of Object.entries(INSTEAD)) {
-    add(`/v1/${start}*`, '*', async () => {
-      throw new ConsulRefusal(501, `This is muster, not Consul: ${instead}`)
-    })
-  }
-}
-
-interface ConsulCall {
-  readonly response: ServerResponse
-  readonly cors: HeaderPairs
-  fail(error: unknown): void
-  /** What the star of the path stands for. */
-  readonly rest: string
-  readonly params: URLSearchParams
-}
-
-function refuse(response: ServerResponse, cors: HeaderPairs, error: unknown): void {
-  if (!(error instanceof ConsulRefusal)) return failRequest(response, error)
-  const reply = hasBody(response.req) ? sendEarly : send
-  reply(response, error.status, cors, TEXT, `${error.message}.\n`)
 }

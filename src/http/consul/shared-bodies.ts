@@ -4,20 +4,21 @@
  * Owns: rendering each once and sending the same bytes to all, in slices of the loop; the bound of those bytes. A body is kept only while
  * somebody is receiving it.
  */
-import type { ServerResponse } from 'node:http'
+
+import type { FastifyReply } from 'fastify'
 import type { HeaderPairs } from '../access/cors.ts'
 import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
 import { closeIfUnread, sendHead } from '../response/send.ts'
-import { ConsulRefusal } from './query.ts'
+import { HttpError } from '../routing/errors.ts'
 
 /** Characters that are gathered before they become bytes. */
 const CHUNK_CHARS = 256 * 1024
 
 export interface Receiver {
-  readonly response: ServerResponse
-  readonly cors: HeaderPairs
+  readonly reply: FastifyReply
   readonly pairs: HeaderPairs
+  sent(): void
   /** Answers with an error instead. */
   fail(error: unknown): void
 }
@@ -47,11 +48,11 @@ export class SharedBodies {
 
   /** @param key Equal for equal bodies only. */
   send(key: string, render: () => Iterable<string>, receiver: Receiver): void {
-    if (receiver.response.destroyed) return
+    if (receiver.reply.raw.destroyed) return
     const body = this.#bodies.get(key) ?? newBody(render())
     this.#bodies.set(key, body)
     body.users += 1
-    receiver.response.on('close', () => {
+    receiver.reply.raw.on('close', () => {
       body.users -= 1
       if (body.users === 0) this.#forget(key, body)
     })
@@ -91,13 +92,15 @@ export class SharedBodies {
     body.bytes += chunk.length
     this.#bytes += chunk.length
     if (this.#bytes > this.#limits.catalogBytesMax) {
-      throw new ConsulRefusal(503, 'this member has no memory for the answer now: retry, or ask for fewer instances')
+      throw new HttpError(503, 'this member has no memory for the answer now: retry, or ask for fewer instances')
     }
   }
 
-  #write({ chunks, bytes }: Body, { response, cors, pairs }: Receiver): void {
+  #write({ chunks, bytes }: Body, { reply, pairs, sent }: Receiver): void {
+    const response = reply.hijack().raw
+    sent()
     if (response.destroyed) return
-    sendHead(response, 200, cors, [...pairs, 'Content-Length', `${bytes}`])
+    sendHead(response, 200, [...pairs, 'Content-Length', `${bytes}`])
     for (const chunk of chunks.slice(0, -1)) response.write(chunk)
     response.end(chunks.at(-1))
     closeIfUnread(response, this.#limits.stallMsMax)

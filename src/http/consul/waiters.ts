@@ -3,9 +3,10 @@
  *
  * Owns: who is woken by which change, their number, their end. They are filed by service, so a change costs only those who wait for it.
  */
+
 import type { ServerResponse } from 'node:http'
+import { HttpError } from '../routing/errors.ts'
 import type { CatalogPort } from './ports.ts'
-import { ConsulRefusal } from './query.ts'
 
 export class Waiters {
   readonly #countMax: number
@@ -33,7 +34,7 @@ export class Waiters {
    * Waits until `isDue` says so, the time is over, the client goes away or the server ends.
    *
    * @param isDue Asked whenever the service, or with undefined any service, may have changed.
-   * @throws ConsulRefusal
+   * @throws HttpError
    */
   wait(
     catalog: CatalogPort,
@@ -42,7 +43,7 @@ export class Waiters {
   ): Promise<void> {
     if (this.#isEnded || response.destroyed) return Promise.resolve()
     if (this.#count >= this.#countMax) {
-      throw new ConsulRefusal(429, 'too many queries wait at this member: ask another one, or raise --max-watchers')
+      throw new HttpError(429, 'too many queries wait at this member: ask another one, or raise --max-watchers')
     }
     const { promise, resolve } = Promise.withResolvers<void>()
     const waiting = this.#byName.get(name) ?? new Set()

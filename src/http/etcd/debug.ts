@@ -3,13 +3,13 @@
  *
  * Owns: the form. Values that only a Go program has are left out; those that are left mean what their names say.
  */
+
 import { readFileSync } from 'node:fs'
 import type { FastifyInstance } from 'fastify'
-import type { Cors } from '../access/cors.ts'
 import { jsonString } from '../keys/json.ts'
 import type { MemberPort, RaftView } from '../ports.ts'
-import { send } from '../response/send.ts'
-import { route } from '../routing/route.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { FOR_ANYONE } from '../routing/declarations.ts'
 
 const PROGRESS_STATES = {
   probe: 'StateProbe',
@@ -20,23 +20,16 @@ const PROGRESS_STATES = {
 /** What etcd writes where there is no member. */
 const NOBODY = '0'
 
-export interface DebugRoutesOptions {
-  readonly member: MemberPort
-  readonly cors: Cors
-}
-
-/** Registers the route. */
-export async function debugRoutes(app: FastifyInstance, { member, cors }: DebugRoutesOptions): Promise<void> {
+export async function debugRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
   const limit = fileDescriptorLimit()
-  route(app, '/debug/vars', 'GET', cors, (response, pairs) => {
+  app.get('/debug/vars', FOR_ANYONE, (_, reply) => {
     const fields = [
       `"cmdline": [${process.argv.map(jsonString).join(',')}]`,
       ...(limit === undefined ? [] : [`"file_descriptor_limit": ${limit}`]),
       `"memstats": ${JSON.stringify(memoryStats())}`,
       `"raft.status": ${JSON.stringify(raftStatus(member))}`,
     ]
-    const type = ['Content-Type', 'application/json; charset=utf-8']
-    send(response, 200, pairs, type, `{\n${fields.join(',\n')}\n}\n`)
+    reply.type('application/json; charset=utf-8').send(`{\n${fields.join(',\n')}\n}\n`)
   })
 }
 

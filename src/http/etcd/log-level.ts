@@ -3,21 +3,17 @@
  *
  * Owns: the words of etcd for levels, and which of ours each means. Leaves to others: the log itself (`server/clients/http-server.ts`).
  */
+
 import type { FastifyInstance } from 'fastify'
-import type { Cors } from '../access/cors.ts'
-import { BodyBudget, readBody } from '../keys/body.ts'
-import { jsonString } from '../keys/json.ts'
 import { decodeUtf8 } from '../request/text.ts'
-import { send } from '../response/send.ts'
-import { route } from '../routing/route.ts'
+import { bodyOf } from '../routing/declarations.ts'
+import { HttpError, Rejection, rewordRejections } from '../routing/errors.ts'
 
 /** A level of our log. */
 export type LocalLogLevel = 'fatal' | 'error' | 'warn' | 'info' | 'debug' | 'trace'
 
 /** Bytes of a body. A longer one is no level, and answered as one that is no JSON. */
 const BODY_BYTES_MAX = 4096
-/** Bytes of all such bodies being received at a time. */
-const BODIES_BYTES_MAX = 1024 * 1024
 
 const LEVELS: ReadonlyMap<string, LocalLogLevel> = new Map([
   ['CRITICAL', 'fatal'],
@@ -42,34 +38,18 @@ const LEVELS: ReadonlyMap<string, LocalLogLevel> = new Map([
   ['5', 'trace'],
 ])
 
-export interface LogLevelRoutesOptions {
-  readonly cors: Cors
-  /** Changes the level from now on. */
-  readonly setLogLevel: (level: LocalLogLevel) => void
-}
-
-/** Registers the route. */
-export async function logLevelRoutes(app: FastifyInstance, options: LogLevelRoutesOptions): Promise<void> {
-  const { cors, setLogLevel } = options
-  const budget = new BodyBudget(BODIES_BYTES_MAX)
-  route(app, '/config/local/log', 'PUT', cors, (response, pairs) => {
-    const refuse = (message: string): void => {
-      send(response, 400, pairs, ['Content-Type', 'application/json'], `{"message":${jsonString(message)}}`)
-    }
-    readBody(response, BODY_BYTES_MAX, budget, (body) => {
-      const name = typeof body === 'string' ? readLevelName(decodeUtf8(body)) : undefined
-      if (name === undefined) {
-        refuse('Invalid json body')
-        return
-      }
-      const level = LEVELS.get(name.toUpperCase())
-      if (level === undefined) {
-        refuse(`Invalid log level ${name}`)
-        return
-      }
-      setLogLevel(level)
-      send(response, 204, pairs, [], '')
-    })
+export async function logLevelRoutes(
+  app: FastifyInstance,
+  options: { setLogLevel(level: LocalLogLevel): void },
+): Promise<void> {
+  rewordRejections(app, () => new HttpError(400, 'Invalid json body'))
+  app.put('/config/local/log', { config: { access: 'anyone', bodyBytesMax: BODY_BYTES_MAX } }, (request, reply) => {
+    const name = readLevelName(decodeUtf8(bodyOf(request)))
+    if (name === undefined) throw new Rejection('malformed')
+    const level = LEVELS.get(name.toUpperCase())
+    if (level === undefined) throw new HttpError(400, `Invalid log level ${name}`)
+    options.setLogLevel(level)
+    reply.code(204).send()
   })
 }
 

@@ -1,33 +1,25 @@
 /**
  * `/v2/stats/self`, `/v2/stats/leader`, `/v2/stats/store` (API page, 8).
  */
+
 import type { FastifyInstance } from 'fastify'
-import type { Cors } from '../access/cors.ts'
 import { jsonString, jsonTime } from '../keys/json.ts'
-import type { FollowerStats, MemberPort, SelfStats } from '../ports.ts'
-import { send, sendMessage } from '../response/send.ts'
-import { route } from '../routing/route.ts'
+import type { FollowerStats, SelfStats } from '../ports.ts'
+import { JSON_TYPE } from '../response/send.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { FOR_ANYONE } from '../routing/declarations.ts'
+import { HttpError } from '../routing/errors.ts'
 
-const JSON_PAIRS = ['Content-Type', 'application/json']
-
-export interface StatsRoutesOptions {
-  readonly member: MemberPort
-  readonly cors: Cors
-}
-
-/** Registers the routes. */
-export async function statsRoutes(app: FastifyInstance, { member, cors }: StatsRoutesOptions): Promise<void> {
-  route(app, '/v2/stats/self', 'GET', cors, (response, pairs) => {
-    send(response, 200, pairs, JSON_PAIRS, renderSelf(member.selfStats(), member.wallNowMs()))
-  })
-  route(app, '/v2/stats/leader', 'GET', cors, (response, pairs) => {
+export async function statsRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
+  // As text, because etcd ends these without a line feed.
+  app.addHook('onRequest', async (_, reply) => void reply.type(JSON_TYPE))
+  app.get('/v2/stats/self', FOR_ANYONE, () => renderSelf(member.selfStats(), member.wallNowMs()))
+  app.get('/v2/stats/leader', FOR_ANYONE, () => {
     const followers = member.leaderStats()
-    if (followers === undefined) sendMessage(response, 403, pairs, [], 'not current leader')
-    else send(response, 200, pairs, JSON_PAIRS, renderLeader(member.memberId, followers))
+    if (followers === undefined) throw new HttpError(403, 'not current leader')
+    return renderLeader(member.memberId, followers)
   })
-  route(app, '/v2/stats/store', 'GET', cors, (response, pairs) => {
-    send(response, 200, pairs, JSON_PAIRS, JSON.stringify(member.storeStats()))
-  })
+  app.get('/v2/stats/store', FOR_ANYONE, () => JSON.stringify(member.storeStats()))
 }
 
 function renderSelf(stats: SelfStats, wallMs: number): string {

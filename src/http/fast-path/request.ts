@@ -4,21 +4,17 @@
  * Owns: what clients of the key space send all day: a known method, a clean target, headers that are known, the whole body and nothing
  * behind it. Leaves to `node:http` everything else. What is not recognised beyond doubt was not touched.
  */
+
 import { ownString } from '../../store/path.ts'
 import { isBrowserAgent } from '../access/browsers.ts'
-import { SMALL_BYTES_MAX } from '../keys/body.ts'
+import type { KeysInput } from '../keys/handler.ts'
+import { SMALL_BYTES_MAX } from '../request/body.ts'
 import { FORM } from '../request/media-type.ts'
 import { HOST } from '../request/protocol-checks.ts'
 import { keyIn, parseTarget } from '../request/target.ts'
 
-export interface PlainRequest {
+export interface PlainRequest extends KeysInput {
   readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
-  /** What follows `/v2/keys`, decoded and clean: empty, or begins with `/`; one trailing slash may be there. */
-  readonly path: string
-  /** Raw, without `?`. */
-  readonly query: string
-  /** A form as Latin-1 text; empty where there is none. */
-  readonly body: string
   /** The header; empty where there is none. */
   readonly authorization: string
   /** It says `Connection: close`. */

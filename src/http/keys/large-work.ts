@@ -7,8 +7,8 @@
  */
 import type { ServerResponse } from 'node:http'
 import type { HttpLimits } from '../limits.ts'
+import { type BodyBudget, SMALL_BYTES_MAX } from '../request/body.ts'
 import { guarded } from '../response/internal-errors.ts'
-import { type BodyBudget, SMALL_BYTES_MAX } from './body.ts'
 
 export type LargeWorkLimits = Pick<HttpLimits, 'largeBytesMax' | 'largeWaitMsMax'>
 
@@ -42,7 +42,12 @@ export class LargeWork {
    * Calls `begin` when a request with a body of so many bytes may be carried out, which lasts until its answer is given: at once for
    * small ones. Or `refuse`, when a limit is reached. Neither when the client has gone away.
    */
-  add(response: ServerResponse, bytes: number, begin: () => void, refuse: (limit: keyof HttpLimits) => void): void {
+  add(
+    response: ServerResponse,
+    bytes: number,
+    begin: () => void,
+    refuse: (limit: 'bodiesBytesMax' | 'largeWaitMsMax') => void,
+  ): void {
     if (bytes <= SMALL_BYTES_MAX) {
       begin()
       return

@@ -28,7 +28,6 @@ export interface ListingRequest {
   readonly hidden?: boolean
   /** The replicated clock, for remaining ttls. Milliseconds. */
   readonly clockMs: number
-  readonly cors: HeaderPairs
   readonly pairs: HeaderPairs
 }
 
@@ -50,10 +49,10 @@ export function sendListing(
   stallMsMax: number,
   done: () => void,
 ): void {
-  const { recursive, hidden = false, directory, cors, pairs } = request
+  const { recursive, hidden = false, directory, pairs } = request
   const listing = takeListing(directory, { recursive, hidden })
   const isSmall = isSmallListing(directory, recursive)
-  sendPieces(response, renderListing(request, listing), { cors, pairs, slices, stallMsMax, isSmall }, done)
+  sendPieces(response, renderListing(request, listing), { pairs, slices, stallMsMax, isSmall }, done)
 }
 
 function* renderListing(request: ListingRequest, listing: Listing): Pieces {

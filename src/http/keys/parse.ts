@@ -5,7 +5,7 @@
  * (4.4), what a ttl means (4.10). Leaves to others: doing it (routes), what the store answers.
  */
 import { ErrorCode } from '../../api.ts'
-import type { Command, PrevIndex, Ttl } from '../../store/command.ts'
+import type { KeyCommand, PrevIndex, Ttl } from '../../store/command.ts'
 import { ownString } from '../../store/path.ts'
 import { emptyForm, type Form, readPairs } from '../request/form.ts'
 
@@ -29,7 +29,7 @@ export interface WatchKeyRequest {
 export interface WriteRequest {
   readonly kind: 'write'
   /** Its strings may be slices of the request. The tree keeps none of them, since members apply what they decode from the log. */
-  readonly command: Command
+  readonly command: KeyCommand
   /** As the request said; `command` holds it where it means something. Who may write is judged by it. */
   readonly recursive: boolean
   /** Answer with the action only. */
@@ -129,7 +129,13 @@ export function invalid(code: ErrorCode, cause: string): Invalid {
   return { kind: 'invalid', code, cause }
 }
 
-function putCommand(path: string, form: Form, prevIndex: PrevIndex, ttl: Ttl | undefined, refresh: boolean): Command {
+function putCommand(
+  path: string,
+  form: Form,
+  prevIndex: PrevIndex,
+  ttl: Ttl | undefined,
+  refresh: boolean,
+): KeyCommand {
   const prevExist = parseBool(form.prevExist)
   const compares = (prevIndex !== 0 || form.prevValue !== undefined) && prevExist !== false
   const value = form.value ?? ''
@@ -142,12 +148,12 @@ function putCommand(path: string, form: Form, prevIndex: PrevIndex, ttl: Ttl | u
   return { kind: 'set', path, value, dir: parseBool(form.dir) === true, ttl, refresh }
 }
 
-function createCommand(path: string, form: Form, ttl: Ttl | undefined, inOrder: boolean): Command {
+function createCommand(path: string, form: Form, ttl: Ttl | undefined, inOrder: boolean): KeyCommand {
   const value = form.value ?? ''
   return { kind: 'create', path, value, dir: parseBool(form.dir) === true, ttl, inOrder }
 }
 
-function deleteCommand(path: string, form: Form, prevIndex: PrevIndex): Command {
+function deleteCommand(path: string, form: Form, prevIndex: PrevIndex): KeyCommand {
   if (prevIndex !== 0 || form.prevValue !== undefined) {
     return { kind: 'compareAndDelete', path, prevIndex, prevValue: form.prevValue ?? '' }
   }

@@ -19,7 +19,6 @@ export type Pieces = Generator<string, string, void>
 export interface PiecesOptions {
   /** Missing: 200. */
   readonly status?: number
-  readonly cors: HeaderPairs
   readonly pairs: HeaderPairs
   readonly slices: Slices
   /** For how long the client may leave what it got unread. Milliseconds. */
@@ -30,7 +29,7 @@ export interface PiecesOptions {
 
 /** Answers. `done` is called once, when nothing is left to do. */
 export function sendPieces(response: ServerResponse, pieces: Pieces, options: PiecesOptions, done: () => void): void {
-  const { status = 200, cors, pairs, slices, stallMsMax, isSmall } = options
+  const { status = 200, pairs, slices, stallMsMax, isSmall } = options
   const isHead = response.req.method === 'HEAD'
   let started = false
   let waiting = false
@@ -41,15 +40,15 @@ export function sendPieces(response: ServerResponse, pieces: Pieces, options: Pi
     const piece = text
     text = ''
     if (!started && (last || isHead)) {
-      if (last) send(response, status, cors, pairs, piece, [], stallMsMax)
+      if (last) send(response, status, pairs, piece, stallMsMax)
       else {
-        sendHead(response, status, cors, pairs)
+        sendHead(response, status, pairs)
         response.end()
       }
       started = true
       return true
     }
-    if (!started) sendHead(response, status, cors, pairs)
+    if (!started) sendHead(response, status, pairs)
     started = true
     const drained = response.write(Buffer.from(piece))
     if (last) {

@@ -1,17 +1,19 @@
 /**
  * The answers of `/v2/keys`: status, `X-` headers, body.
  *
- * Owns: which index stands in which header (API page, 2.1), conditions as error 300 (6.3). Leaves to others: JSON of
+ * Owns: which index stands in which header, conditions as error 300. Leaves to others: JSON of
  * nodes and events (json), bytes on the wire (send).
  */
+
 import type { ServerResponse } from 'node:http'
 import { ERRORS, ErrorCode } from '../../api.ts'
 import type { Event } from '../../store/event.ts'
 import type { Node } from '../../store/node.ts'
 import type { Failure } from '../../store/outcome.ts'
+import type { Caller } from '../access/caller.ts'
 import type { HeaderPairs } from '../access/cors.ts'
 import type { MemberPort, Refusal } from '../ports.ts'
-import { send, sendEarly } from '../response/send.ts'
+import { send } from '../response/send.ts'
 import { isShort, renderError, renderEvent, renderNode } from './json.ts'
 
 /** What clients of etcd read as the cause of error 300. They are told that the fate of a write is unknown by "timed out". */
@@ -68,62 +70,34 @@ export function eventAnswer(member: MemberPort, event: Event, hasNoValue: boolea
 }
 
 /** An error of the key space. */
-function errorAnswer(member: MemberPort, code: ErrorCode, cause: string, index: number): Answer {
+export function errorAnswer(member: MemberPort, code: ErrorCode, cause: string, index = 0): Answer {
   const { status, message } = ERRORS[code]
   return { status, pairs: errorPairs(member, index), body: renderError(code, message, cause, index) }
 }
 
-/** What the store said no with, or a condition of the world. */
+/** A store error, or a cluster failure such as a timeout. */
 export function refusedAnswer(member: MemberPort, refused: Failure | Refusal): Answer {
   if ('condition' in refused) return errorAnswer(member, ErrorCode.raftInternal, causeOf(refused), 0)
   return errorAnswer(member, refused.code, refused.cause, refused.storeIndex)
 }
 
-export function sendAnswer(response: ServerResponse, cors: HeaderPairs, { status, pairs, body }: Answer): void {
-  send(response, status, cors, pairs, body)
+/** A limit of this member is reached; nothing was done. @param limit Its name, for the operator. */
+export function overloadAnswer(member: MemberPort, limit: string): Answer {
+  return errorAnswer(member, ErrorCode.raftInternal, overloadCause(limit))
 }
 
-/** Answers with an error of the key space. */
-export function sendError(
-  response: ServerResponse,
-  member: MemberPort,
-  cors: HeaderPairs,
-  code: ErrorCode,
-  cause: string,
-  index: number,
-): void {
-  sendAnswer(response, cors, errorAnswer(member, code, cause, index))
+/** To a caller who may not have the key. */
+export function deniedAnswer(member: MemberPort, { identity }: Caller): Answer {
+  if (identity === 'busy') return overloadAnswer(member, 'passwordsWaitingMax')
+  return errorAnswer(member, ErrorCode.unauthorized, 'Insufficient credentials')
 }
 
-/** The same while the body of the request is still arriving. */
-export function sendErrorEarly(
-  response: ServerResponse,
-  member: MemberPort,
-  cors: HeaderPairs,
-  code: ErrorCode,
-  cause: string,
-): void {
-  const { status, message } = ERRORS[code]
-  sendEarly(response, status, cors, errorPairs(member, 0), renderError(code, message, cause, 0))
+export function sendAnswer(response: ServerResponse, { status, pairs, body }: Answer): void {
+  send(response, status, pairs, body)
 }
 
 export function errorPairs(member: MemberPort, index: number): HeaderPairs {
   return ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', member.clusterId, 'X-Etcd-Index', `${index}`]
-}
-
-/** Answers with what the store said no with. */
-export function sendFailure(response: ServerResponse, member: MemberPort, cors: HeaderPairs, failure: Failure): void {
-  sendError(response, member, cors, failure.code, failure.cause, failure.storeIndex)
-}
-
-/** Answers with a condition of the world. */
-export function sendRefusal(response: ServerResponse, member: MemberPort, cors: HeaderPairs, refusal: Refusal): void {
-  sendError(response, member, cors, ErrorCode.raftInternal, causeOf(refusal), 0)
-}
-
-/** Answers that a limit of this member is reached; nothing was done. @param limit Its name, for the operator. */
-export function sendOverloaded(response: ServerResponse, member: MemberPort, cors: HeaderPairs, limit: string): void {
-  sendError(response, member, cors, ErrorCode.raftInternal, overloadCause(limit), 0)
 }
 
 export function causeOf({ condition, limit }: Refusal): string {

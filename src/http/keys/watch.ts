@@ -4,10 +4,10 @@
  * Owns: what a watch answers and when, ends from either side, the number of watches. Leaves to others: looking back and
  * matching (store), bytes (fan-out).
  */
+
 import type { ServerResponse } from 'node:http'
 import { ErrorCode } from '../../api.ts'
 import type { Watcher } from '../../store/watcher.ts'
-import type { HeaderPairs } from '../access/cors.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
@@ -16,7 +16,7 @@ import { sendHead } from '../response/send.ts'
 import { FanOut, StreamSink } from './fan-out.ts'
 import { renderEvent } from './json.ts'
 import type { WatchKeyRequest } from './parse.ts'
-import { sendError, sendOverloaded, successPairs } from './reply.ts'
+import { errorAnswer, overloadAnswer, sendAnswer, successPairs } from './reply.ts'
 
 /** The watches of one server. */
 export class Watches {
@@ -37,10 +37,10 @@ export class Watches {
   }
 
   /** Answers a watch: at once with an error or a past event, else with headers now and events as they come. */
-  start(response: ServerResponse, cors: HeaderPairs, request: WatchKeyRequest): void {
+  start(response: ServerResponse, request: WatchKeyRequest): void {
     const member = this.#member
     if (this.#open.size >= this.#watchersMax) {
-      sendOverloaded(response, member, cors, 'watchersMax')
+      sendAnswer(response, overloadAnswer(member, 'watchersMax'))
       return
     }
     const sink = new StreamSink(response)
@@ -64,18 +64,18 @@ export class Watches {
     switch (answer.kind) {
       case 'cleared': {
         const cause = `the requested history has been cleared [${answer.oldest}/${answer.requested}]`
-        sendError(response, member, cors, ErrorCode.eventIndexCleared, cause, answer.storeIndex)
+        sendAnswer(response, errorAnswer(member, ErrorCode.eventIndexCleared, cause, answer.storeIndex))
         return
       }
       case 'full':
-        sendOverloaded(response, member, cors, 'watchersMax')
+        sendAnswer(response, overloadAnswer(member, 'watchersMax'))
         return
       case 'found':
-        sendHead(response, 200, cors, successPairs(member, answer.index))
+        sendHead(response, 200, successPairs(member, answer.index))
         response.end(renderEvent(answer.event))
         return
       case 'registered':
-        sendHead(response, 200, cors, successPairs(member, answer.index))
+        sendHead(response, 200, successPairs(member, answer.index))
         response.flushHeaders()
         this.#attend(response, answer.watcher)
     }

@@ -1,19 +1,12 @@
 /**
  * `/muster/v1/cluster` and `/muster/v1/leader`: how all members are, asked of one, and handing leadership over. Ours; etcd v2 has nothing like it.
- *
- * `GET /muster/v1/cluster` is for everybody, as `/v2/members` is; with `?since=MS` it has each member's metrics after that wall time.
- * `POST /muster/v1/leader` with `{}`, or `{"from":"ID"}` for "only if that one leads", is for root, as changes of the members are.
- *
- * Owns: what a body may say, statuses. Leaves to others: who may (`root-command.ts`), asking the members (`ClusterPort`).
  */
-import type { ServerResponse } from 'node:http'
+
 import type { FastifyInstance } from 'fastify'
-import type { Cors, HeaderPairs } from '../access/cors.ts'
-import type { Guard } from '../access/guard.ts'
-import { failRequest, guarded } from '../response/internal-errors.ts'
-import { send, sendMessage } from '../response/send.ts'
-import { route } from '../routing/route.ts'
-import { routeForRoot } from './root-command.ts'
+import { FOR_ANYONE } from '../routing/declarations.ts'
+import { HttpError } from '../routing/errors.ts'
+import { closedObject, errorResponses, responseOf } from '../routing/schema.ts'
+import { rootCommand } from './root-command.ts'
 
 /** What came of a hand-over. `moved`: somebody else leads already. `older`: the leader's release cannot be asked. */
 export type HandOverAnswer =
@@ -38,46 +31,50 @@ export interface ClusterPort {
   handOver(from: string | undefined): Promise<HandOverAnswer>
 }
 
-export interface ClusterReportOptions {
-  readonly cluster: ClusterPort
-  readonly cors: Cors
-  readonly guard: Guard
+const CLUSTER = {
+  tags: ['monitoring'],
+  operationId: 'getCluster',
+  summary: 'Describe all members',
+  querystring: {
+    type: 'object',
+    properties: {
+      since: { type: 'number', description: 'Add the metrics sampled after this time, in milliseconds since 1970.' },
+    },
+  },
+  response: { 200: responseOf('The cluster as this member sees it.', ['Cluster']), ...errorResponses('Refusal', 400) },
 }
 
-/** Registers the routes. */
-export async function clusterReportRoutes(app: FastifyInstance, options: ClusterReportOptions): Promise<void> {
-  const { cluster, cors, guard } = options
-  route(app, '/muster/v1/cluster', 'GET', cors, (response, pairs, request) => {
-    const since = new URL(request.url, 'http://member').searchParams.get('since')
-    const sinceMs = since === null ? Number.POSITIVE_INFINITY : Number(since)
-    if (Number.isNaN(sinceMs)) {
-      sendMessage(response, 400, pairs, [], 'since is a time in milliseconds since 1970')
-      return
-    }
-    const told = guarded(response, (report: object) => {
-      send(response, 200, pairs, ['Content-Type', 'application/json'], `${JSON.stringify(report)}\n`)
-    })
-    cluster.look(sinceMs).then(told, (error: unknown) => failRequest(response, error))
-  })
-
-  const handOver = (response: ServerResponse, pairs: HeaderPairs, from: string | undefined): void => {
-    const told = guarded(response, (answer: HandOverAnswer) => {
-      if (answer.ok) send(response, 200, pairs, ['Content-Type', 'application/json'], `{"leader":"${answer.leader}"}\n`)
-      else sendMessage(response, REFUSALS[answer.reason][0], pairs, [], REFUSALS[answer.reason][1])
-    })
-    cluster.handOver(from).then(told, (error: unknown) => failRequest(response, error))
-  }
-  routeForRoot(app, '/muster/v1/leader', {
-    ...{ cors, guard, read: readWish },
-    wanted: 'the body must be {}, or have the id of the member that leads in from',
-    run: ({ from }, response, pairs) => handOver(response, pairs, from),
-  })
+const LEADER = {
+  tags: ['members'],
+  operationId: 'transferLeadership',
+  summary: 'Make another member the leader',
+  body: {
+    title: 'LeaderTransfer',
+    ...closedObject({ from: { type: 'string', description: 'Only if the member with this id leads now.' } }),
+  },
+  response: {
+    200: responseOf('Another member leads now.', ['NewLeader']),
+    ...errorResponses('Refusal', 400, 401, 409, 413, 415, 501, 503),
+  },
 }
 
-/** Undefined when the body makes no sense. */
-function readWish(body: unknown): { readonly from: string | undefined } | undefined {
-  if (typeof body !== 'object' || body === null || Array.isArray(body)) return undefined
-  const { from, ...rest } = body as Record<string, unknown>
-  const isWish = Object.keys(rest).length === 0 && (from === undefined || typeof from === 'string')
-  return isWish ? { from } : undefined
+export async function clusterReportRoutes(
+  app: FastifyInstance,
+  { cluster }: { readonly cluster: ClusterPort },
+): Promise<void> {
+  // An empty `since` has always meant 0.
+  const lenient = { ...FOR_ANYONE, schema: CLUSTER, attachValidation: true }
+  app.get<{ Querystring: { since?: unknown } }>('/muster/v1/cluster', lenient, ({ query }) => {
+    const sinceMs = Number(query.since ?? Number.POSITIVE_INFINITY)
+    if (Number.isNaN(sinceMs)) throw new HttpError(400, 'since is a time in milliseconds since 1970')
+    return cluster.look(sinceMs)
+  })
+
+  const wanted = 'the body must be {}, or have the id of the member that leads in from'
+  app.post<{ Body: { from?: string } }>('/muster/v1/leader', rootCommand(LEADER, wanted), async ({ body }) => {
+    const answer = await cluster.handOver(body.from)
+    if (answer.ok) return { leader: answer.leader }
+    const [status, message] = REFUSALS[answer.reason]
+    throw new HttpError(status, message)
+  })
 }

@@ -4,19 +4,19 @@
  * Owns: which headers they have, and that a member which nobody looks at reads none of them. Leaves to others: everything that the pages
  * ask for, which is the public API and nothing else.
  */
+
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { extname, join } from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import type { FastifyInstance } from 'fastify'
-import type { Cors, HeaderPairs } from '../access/cors.ts'
-import { send, sendHead, sendNotFound } from '../response/send.ts'
-import { route } from '../routing/route.ts'
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import { JSON_TYPE } from '../response/send.ts'
+import { FOR_ANYONE, wildcardOf } from '../routing/declarations.ts'
+import { replyNotFound } from '../routing/reply.ts'
 
 /** Whether it is served, and whether its pages offer changes. */
 export type ConsoleMode = 'on' | 'read-only' | 'off'
 
 export interface ConsoleRoutesOptions {
-  readonly cors: Cors
   readonly mode: ConsoleMode
   /** Where `npm run build` puts it. */
   readonly folder: string
@@ -32,55 +32,45 @@ const TYPES: Readonly<Record<string, string>> = {
   '.svg': 'image/svg+xml',
 }
 /** Nothing from anywhere else, no markup that runs, no frame around it. */
-const SAFETY: HeaderPairs = [
-  'Content-Security-Policy',
-  "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-  'X-Content-Type-Options',
-  'nosniff',
-  'Referrer-Policy',
-  'no-referrer',
-]
+const SAFETY = {
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'x-content-type-options': 'nosniff',
+  'referrer-policy': 'no-referrer',
+}
 /** Their names change with their text. */
-const KEPT: HeaderPairs = ['Cache-Control', 'public, max-age=31536000, immutable']
-const ASKED_ANEW: HeaderPairs = ['Cache-Control', 'no-cache']
+const KEPT = 'public, max-age=31536000, immutable'
 
 /** Registers the routes, unless the console is off. */
 export async function consoleRoutes(app: FastifyInstance, options: ConsoleRoutesOptions): Promise<void> {
-  const { cors, mode, folder, clusters } = options
+  const { mode, folder, clusters } = options
   if (mode === 'off') return
   let files: ReadonlyMap<string, Buffer> | undefined
-  route(app, '/', '*', cors, (response, pairs, request) => {
+  app.all('/', FOR_ANYONE, ({ method, headers }, reply) => {
     // Whoever asks for anything gets what etcd says; browsers ask for a page.
-    const isBrowser = request.method === 'GET' && request.headers.accept?.includes('text/html') === true
-    if (isBrowser) send(response, 302, pairs, ['Location', PATH.slice(1), 'Vary', 'Accept'], '')
-    else sendNotFound(response, pairs)
+    if (method === 'GET' && headers.accept?.includes('text/html'))
+      reply.header('vary', 'Accept').redirect(PATH.slice(1))
+    else replyNotFound(reply)
   })
-  route(app, PATH.slice(0, -1), 'GET', cors, (response, pairs) =>
-    send(response, 302, pairs, ['Location', 'console/'], ''),
-  )
-  route(app, `${PATH}settings.json`, 'GET', cors, (response, pairs) => {
-    send(response, 200, pairs, ['Content-Type', 'application/json', ...ASKED_ANEW], JSON.stringify({ mode, clusters }))
+  app.get(PATH.slice(0, -1), FOR_ANYONE, (_, reply) => reply.redirect('console/'))
+  app.get(`${PATH}settings.json`, FOR_ANYONE, (_, reply) => {
+    reply.type(JSON_TYPE).header('cache-control', 'no-cache').send(JSON.stringify({ mode, clusters }))
   })
-  route(app, `${PATH}*`, 'GET,HEAD', cors, (response, pairs, request) => {
+  const handler = (request: FastifyRequest, reply: FastifyReply): unknown => {
     files ??= readFiles(folder)
-    const [path = ''] = request.url.slice(PATH.length).split('?', 1)
-    const name = path === '' ? 'index.html' : path
+    if (files.size === 0)
+      return reply.code(404).type('text/plain').send('the console was not built: npm run build does it\n')
+    const name = wildcardOf(request) || 'index.html'
     const zipped = files.get(name)
-    if (zipped === undefined) {
-      if (files.size > 0) sendNotFound(response, pairs)
-      else
-        send(response, 404, pairs, ['Content-Type', 'text/plain'], 'the console was not built: npm run build does it\n')
-      return
-    }
+    if (zipped === undefined) return replyNotFound(reply)
     const takesZipped = /\bgzip\b/.test(String(request.headers['accept-encoding']))
     const body = takesZipped ? zipped : gunzipSync(zipped)
-    const type = ['Content-Type', TYPES[extname(name)] ?? 'application/octet-stream']
-    const encoding = takesZipped ? ['Content-Encoding', 'gzip'] : []
-    const kept = name.startsWith('parts/') ? KEPT : ASKED_ANEW
-    const length = ['Vary', 'Accept-Encoding', 'Content-Length', `${body.length}`]
-    sendHead(response, 200, pairs, [...type, ...SAFETY, ...kept, ...encoding, ...length])
-    response.end(body)
-  })
+    if (takesZipped) reply.header('content-encoding', 'gzip')
+    reply.headers({ ...SAFETY, vary: 'Accept-Encoding', 'content-length': body.length })
+    reply.header('cache-control', name.startsWith('parts/') ? KEPT : 'no-cache')
+    return reply.type(TYPES[extname(name)] ?? 'application/octet-stream').send(body)
+  }
+  app.route({ method: ['GET', 'HEAD'], url: `${PATH}*`, ...FOR_ANYONE, handler })
 }
 
 /** By name, compressed as they are on disk. Empty where nobody built them. */

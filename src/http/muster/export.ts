@@ -4,75 +4,58 @@
  * Owns: who may (root, where authentication is enabled), how many at a time. The body is that of a recursive GET, so that one reader serves
  * for both. Leaves to others: rendering (keys/listing).
  */
+
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import { cleanPath, ROOT } from '../../store/path.ts'
-import type { Cors, HeaderPairs } from '../access/cors.ts'
-import type { Guard } from '../access/guard.ts'
+import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
 import { renderNode } from '../keys/json.ts'
 import { sendListing } from '../keys/listing.ts'
-import { sendFailure, successPairs } from '../keys/reply.ts'
-import type { Slices } from '../keys/slices.ts'
-import type { HttpLimits } from '../limits.ts'
-import type { MemberPort } from '../ports.ts'
-import { guarded } from '../response/internal-errors.ts'
-import { send, sendMessage } from '../response/send.ts'
-import { route } from '../routing/route.ts'
+import { refusedAnswer, sendAnswer, successPairs } from '../keys/reply.ts'
+import { send } from '../response/send.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { FOR_ROOT } from '../routing/declarations.ts'
+import { HttpError } from '../routing/errors.ts'
+import { stream } from '../routing/reply.ts'
+import { errorResponses, indexedResponseOf } from '../routing/schema.ts'
 
-export interface ExportRoutesOptions {
-  readonly member: MemberPort
-  readonly cors: Cors
-  readonly guard: Guard
-  readonly slices: Slices
-  readonly limits: HttpLimits
+const schema = {
+  tags: ['backup'],
+  operationId: 'exportKeys',
+  summary: 'List keys recursively, hidden ones too',
+  querystring: {
+    type: 'object',
+    properties: { path: { type: 'string', default: '/', description: 'The key or directory.' } },
+  },
+  response: {
+    200: indexedResponseOf('As a recursive GET.', ['Event']),
+    ...errorResponses('KeyError', 400, 404),
+    ...errorResponses('Refusal', 401, 503),
+  },
 }
 
-/** Registers the route. */
-export async function exportRoutes(app: FastifyInstance, options: ExportRoutesOptions): Promise<void> {
-  const { member, cors, guard, slices, limits } = options
-  let exports = 0
-  const begin = (response: ServerResponse, pairs: HeaderPairs, path: string): void => {
-    if (exports >= limits.exportsMax) {
-      sendMessage(response, 503, pairs, [], 'too many exports (exportsMax reached)')
-      return
+export async function exportRoutes(app: FastifyInstance, { member, slices, limits }: RouteContext): Promise<void> {
+  const running = new ConcurrencyLimit(limits.exportsMax)
+  const render = (response: ServerResponse, path: string): void => {
+    if (response.destroyed) return running.leave()
+    const found = member.store.tree.get(path)
+    const pairs = successPairs(member, member.store.storeIndex)
+    const clockMs = member.clockNowMs()
+    if ('ok' in found || !found.dir) {
+      running.leave()
+      if ('ok' in found) return sendAnswer(response, refusedAnswer(member, found))
+      return send(response, 200, pairs, `{"action":"get","node":${renderNode(found, clockMs)}}\n`)
     }
-    exports += 1
-    const end = (): void => {
-      exports -= 1
-    }
-    const render = guarded(response, () => {
-      const found = response.destroyed ? undefined : member.store.tree.get(path)
-      if (found === undefined || 'ok' in found || !found.dir) {
-        end()
-        if (found === undefined) return
-        if ('ok' in found) {
-          sendFailure(response, member, pairs, found)
-          return
-        }
-        const text = `{"action":"get","node":${renderNode(found, member.clockNowMs())}}\n`
-        send(response, 200, pairs, successPairs(member, member.store.storeIndex), text)
-        return
-      }
-      // A part of the keys is no copy of them.
-      if (path === ROOT && response.req.method === 'GET') response.on('finish', () => member.exported())
-      const listing = {
-        directory: found,
-        recursive: true,
-        sorted: false,
-        hidden: true,
-        clockMs: member.clockNowMs(),
-        cors: pairs,
-        pairs: successPairs(member, member.store.storeIndex),
-      }
-      sendListing(response, listing, slices, limits.stallMsMax, end)
-    })
+    // A part of the keys is no copy of them.
+    if (path === ROOT) response.on('finish', () => member.exported())
+    const listing = { directory: found, recursive: true, sorted: false, hidden: true, clockMs, pairs }
+    sendListing(response, listing, slices, limits.stallMsMax, () => running.leave())
+  }
+  app.get<{ Querystring: { path: string } }>('/muster/v1/export', { ...FOR_ROOT, schema }, ({ query }, reply) => {
+    if (!running.take()) throw new HttpError(503, 'too many exports (exportsMax reached)')
     slices.add(() => {
-      render()
+      stream(reply, (response) => render(response, cleanPath(`/${query.path}`)))
       return true
     })
-  }
-  route(app, '/muster/v1/export', 'GET', cors, (response, pairs, request) => {
-    const path = cleanPath(`/${new URL(request.url, 'http://member').searchParams.get('path') ?? ''}`)
-    guard.admitRoot(request.raw, response, pairs, () => begin(response, pairs, path))
   })
 }

@@ -4,64 +4,68 @@
  * Owns: who may (root, where authentication is enabled), how many at a time, that it lacks nothing that was acknowledged before it was asked for, and
  * the pace: no faster than the client reads. Leaves to others: the file (`server/clients/backup-stream.ts`).
  */
+
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import type { Cors, HeaderPairs } from '../access/cors.ts'
-import type { Guard } from '../access/guard.ts'
-import { sendRefusal, successPairs } from '../keys/reply.ts'
-import type { HttpLimits } from '../limits.ts'
-import type { HttpLog, MemberPort, Refusal, SavedState } from '../ports.ts'
-import { guarded } from '../response/internal-errors.ts'
+import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
+import { refusedAnswer, successPairs } from '../keys/reply.ts'
+import type { Refusal, SavedState } from '../ports.ts'
 import { closeIfUnread, sendHead, sendMessage } from '../response/send.ts'
-import { route } from '../routing/route.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { FOR_ROOT } from '../routing/declarations.ts'
+import { HttpError } from '../routing/errors.ts'
+import { replyWith } from '../routing/reply.ts'
+import { errorResponses, FLAG, indexedResponseOf, responseOf } from '../routing/schema.ts'
 
-export interface SnapshotRoutesOptions {
-  readonly member: MemberPort
-  readonly cors: Cors
-  readonly guard: Guard
-  readonly limits: HttpLimits
-  readonly log: HttpLog
+const schema = {
+  tags: ['backup'],
+  operationId: 'getSnapshot',
+  summary: 'Download a backup',
+  querystring: {
+    type: 'object',
+    properties: {
+      quorum: {
+        ...FLAG,
+        default: true,
+        description: 'With `false`, save what this member has, also without a majority.',
+      },
+    },
+  },
+  response: {
+    200: indexedResponseOf('The file that `muster snapshot restore` reads.', ['Bytes'], 'application/octet-stream'),
+    500: responseOf('No majority answers (error 300), or the data cannot be read.', ['KeyError', 'Message']),
+    ...errorResponses('Refusal', 401, 503),
+  },
 }
 
-/** Registers the route. */
-export async function snapshotRoutes(app: FastifyInstance, options: SnapshotRoutesOptions): Promise<void> {
-  const { member, cors, guard, limits, log } = options
-  let sending = 0
-  const begin = (response: ServerResponse, pairs: HeaderPairs): void => {
-    if (sending >= limits.exportsMax) {
-      sendMessage(response, 503, pairs, [], 'too many snapshots (exportsMax reached)')
-      return
+export async function snapshotRoutes(
+  app: FastifyInstance,
+  { member, guard, limits, log }: RouteContext,
+): Promise<void> {
+  const sending = new ConcurrencyLimit(limits.exportsMax)
+  // Any other word than `false` has always asked for a quorum.
+  const lenient = { ...FOR_ROOT, schema, attachValidation: true }
+  app.get<{ Querystring: { quorum: unknown } }>('/muster/v1/snapshot', lenient, async (request, reply) => {
+    if (request.query.quorum !== false) {
+      const refusal = await new Promise<Refusal | undefined>((done) => member.quorumRead(done))
+      if (refusal !== undefined) return replyWith(reply, refusedAnswer(member, refusal))
+      await guard.admitAgain(request, 'root')
     }
-    sending += 1
-    const opened = ({ index }: SavedState): void => {
-      const [, , ...head] = successPairs(member, index)
-      sendHead(response, 200, pairs, ['Content-Type', 'application/octet-stream', ...head])
+    if (!sending.take()) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
+    const response = reply.hijack().raw
+    const opened = ({ index }: SavedState): void =>
+      sendHead(response, 200, successPairs(member, index).with(1, 'application/octet-stream'))
+    try {
+      await send(response, member.openSavedState(), opened, limits.stallMsMax)
+    } catch (error) {
+      log.error({ err: error }, 'a snapshot could not be sent to its end')
+      // What was cut off has no digest, so nobody takes it for whole.
+      if (response.headersSent) response.destroy()
+      else sendMessage(response, 500, [], 'Internal Server Error')
+    } finally {
+      sending.leave()
     }
-    send(response, member.openSavedState(), opened, limits.stallMsMax)
-      .catch((error: unknown) => {
-        log.error({ err: error }, 'a snapshot could not be sent to its end')
-        // What was cut off has no digest, so nobody takes it for whole.
-        if (response.headersSent) response.destroy()
-        else sendMessage(response, 500, pairs, [], 'Internal Server Error')
-      })
-      .finally(() => {
-        sending -= 1
-      })
-  }
-  route(app, '/muster/v1/snapshot', 'GET', cors, (response, pairs, { raw, url }) => {
-    guard.admitRoot(raw, response, pairs, (user) => {
-      const isLocal = new URL(url, 'http://member').searchParams.get('quorum') === 'false'
-      if (isLocal) {
-        begin(response, pairs)
-        return
-      }
-      const settled = guarded(response, (refusal: Refusal | undefined) => {
-        if (refusal !== undefined) sendRefusal(response, member, pairs, refusal)
-        else guard.confirmRoot(user, raw, response, pairs, () => begin(response, pairs))
-      })
-      member.quorumRead(settled)
-    })
   })
 }
 

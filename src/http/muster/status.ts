@@ -1,12 +1,14 @@
 /**
  * `/muster/v1/status`: what this member is and how far it is. Ours; etcd has nothing like it.
  */
+
 import type { FastifyInstance } from 'fastify'
-import type { Cors } from '../access/cors.ts'
-import type { Slices } from '../keys/slices.ts'
 import type { MemberPort, SelfStats } from '../ports.ts'
-import { send, sendMessage } from '../response/send.ts'
-import { route } from '../routing/route.ts'
+import { JSON_TYPE } from '../response/send.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { FOR_ANYONE } from '../routing/declarations.ts'
+import { HttpError } from '../routing/errors.ts'
+import { FLAG, responseOf } from '../routing/schema.ts'
 import { SingleFlight } from './single-flight.ts'
 
 const ROLES = {
@@ -16,31 +18,31 @@ const ROLES = {
   StatePreCandidate: 'preCandidate',
 } as const satisfies Record<SelfStats['state'], string>
 
-export interface StatusRoutesOptions {
-  readonly member: MemberPort
-  readonly cors: Cors
-  readonly version: string
-  /** Where digests are made. */
-  readonly slices: Slices
-  /** How many may wait for a digest. */
-  readonly digestsMax: number
+const schema = {
+  tags: ['monitoring'],
+  operationId: 'getStatus',
+  summary: 'Describe this member',
+  querystring: { type: 'object', properties: { digest: { ...FLAG, description: 'Add a hash of all keys.' } } },
+  response: {
+    200: responseOf('Its status.', ['Status']),
+    503: responseOf('The member is loading, or too many requests wait for a digest.', ['LoadingStatus', 'Message']),
+  },
 }
 
-/** Registers the route. */
-export async function statusRoutes(app: FastifyInstance, options: StatusRoutesOptions): Promise<void> {
-  const { member, cors, version, slices, digestsMax } = options
-  const type = ['Content-Type', 'application/json', 'X-Muster-Version', version]
-  const withDigest = new SingleFlight(slices, digestsMax, () => {
-    const status = statusOf(member, version)
-    return renderWithDigest(status, member.store.digestSteps())
-  })
-  route(app, '/muster/v1/status', 'GET', cors, (response, pairs, request) => {
-    const { searchParams } = new URL(request.url, 'http://member')
-    if (searchParams.get('digest') !== 'true') {
-      send(response, 200, pairs, type, `${JSON.stringify(statusOf(member, version))}\n`)
-    } else if (!withDigest.ask(response, (text) => send(response, 200, pairs, type, text))) {
-      sendMessage(response, 503, pairs, [], 'too many requests are waiting for a digest')
-    }
+export async function statusRoutes(
+  app: FastifyInstance,
+  { member, version, slices, limits }: RouteContext,
+): Promise<void> {
+  const withDigest = new SingleFlight(slices, limits.listingsMax, () =>
+    renderWithDigest(statusOf(member, version), member.store.digestSteps()),
+  )
+  // Any other word than `true` has always meant no digest.
+  const lenient = { ...FOR_ANYONE, schema, attachValidation: true }
+  app.get<{ Querystring: { digest?: unknown } }>('/muster/v1/status', lenient, ({ query }, reply) => {
+    reply.type(JSON_TYPE).header('x-muster-version', version)
+    if (query.digest !== true) reply.send(statusOf(member, version))
+    else if (!withDigest.ask(reply.raw, (text) => reply.send(text)))
+      throw new HttpError(503, 'too many requests are waiting for a digest')
   })
 }
 

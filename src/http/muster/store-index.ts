@@ -4,54 +4,52 @@
  *
  * Owns: what a body may say, the answer. Leaves to others: who may (`root-command.ts`), what it means (the store).
  */
-import type { ServerResponse } from 'node:http'
+
 import type { FastifyInstance } from 'fastify'
 import { ADVANCED_INDEX_MAX } from '../../api.ts'
-import type { AdvanceIndexCommand, SkipIndexCommand } from '../../store/command.ts'
-import type { Cors, HeaderPairs } from '../access/cors.ts'
-import type { Guard } from '../access/guard.ts'
-import { sendFailure, sendRefusal, successPairs } from '../keys/reply.ts'
-import type { MemberPort, WriteAnswer } from '../ports.ts'
-import { guarded } from '../response/internal-errors.ts'
-import { send, sendMessage } from '../response/send.ts'
-import { routeForRoot } from './root-command.ts'
+import { refusedAnswer, successPairs } from '../keys/reply.ts'
+import type { WriteAnswer } from '../ports.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { HttpError } from '../routing/errors.ts'
+import { replyWith } from '../routing/reply.ts'
+import { errorResponses, indexedResponseOf, integer } from '../routing/schema.ts'
+import { rootCommand } from './root-command.ts'
 
-type IndexCommand = AdvanceIndexCommand | SkipIndexCommand
+const INDEX = { ...integer(0, ADVANCED_INDEX_MAX), type: ['integer', 'null'] }
+const WANTED = `to must be a whole number up to ${ADVANCED_INDEX_MAX}`
 
-export interface StoreIndexRoutesOptions {
-  readonly member: MemberPort
-  readonly cors: Cors
-  readonly guard: Guard
+const schema = {
+  tags: ['backup'],
+  operationId: 'raiseIndex',
+  summary: 'Raise the index of the keys',
+  body: {
+    title: 'IndexChange',
+    type: 'object',
+    description: 'Give one of the two.',
+    properties: {
+      to: { ...INDEX, description: 'No watch can start at an older index afterwards.' },
+      skipTo: { ...INDEX, description: 'The history is kept.' },
+    },
+  },
+  response: {
+    200: indexedResponseOf('Where the index stands now.', ['NewIndex']),
+    ...errorResponses('Refusal', 400, 401, 409, 413, 415, 503),
+    ...errorResponses('KeyError', 500),
+  },
 }
 
-/** Registers the route. */
-export async function storeIndexRoutes(app: FastifyInstance, options: StoreIndexRoutesOptions): Promise<void> {
-  const { member, cors, guard } = options
-  const advance = (response: ServerResponse, pairs: HeaderPairs, command: IndexCommand): void => {
-    if (command.kind === 'skipIndex' && member.holdingBack() !== undefined) {
-      sendMessage(response, 409, pairs, [], 'skipTo needs every member to run release 1.1.0 or newer')
-      return
+export async function storeIndexRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
+  type Body = { readonly to?: number | null; readonly skipTo?: number | null }
+  app.post<{ Body: Body }>('/muster/v1/index', rootCommand(schema, WANTED), async ({ body }, reply) => {
+    const to = body.to ?? body.skipTo
+    if (typeof to !== 'number') throw new HttpError(400, WANTED)
+    const kind = to === body.to ? 'advanceIndex' : 'skipIndex'
+    if (kind === 'skipIndex' && member.holdingBack() !== undefined) {
+      throw new HttpError(409, 'skipTo needs every member to run release 1.1.0 or newer')
     }
-    const told = guarded(response, (answer: WriteAnswer) => {
-      if (answer.ok) {
-        const { index } = answer.event
-        send(response, 200, pairs, successPairs(member, index), `{"index":${index}}\n`)
-      } else if ('condition' in answer) sendRefusal(response, member, pairs, answer)
-      else sendFailure(response, member, pairs, answer)
-    })
-    member.write(command, told)
-  }
-  routeForRoot(app, '/muster/v1/index', {
-    ...{ cors, guard, read: readIndex },
-    wanted: `to must be a whole number up to ${ADVANCED_INDEX_MAX}`,
-    run: (command, response, pairs) => advance(response, pairs, command),
+    const answer = await new Promise<WriteAnswer>((done) => member.write({ kind, to }, done))
+    if (!answer.ok) return replyWith(reply, refusedAnswer(member, answer))
+    const { index } = answer.event
+    replyWith(reply, { status: 200, pairs: successPairs(member, index), body: `{"index":${index}}\n` })
   })
-}
-
-/** Undefined when it has no index that may be asked for. */
-function readIndex(body: unknown): IndexCommand | undefined {
-  const { to: cleared, skipTo } = (body ?? {}) as { readonly to?: unknown; readonly skipTo?: unknown }
-  const to = cleared ?? skipTo
-  const isIndex = typeof to === 'number' && Number.isSafeInteger(to) && to >= 0 && to <= ADVANCED_INDEX_MAX
-  return isIndex ? { kind: to === cleared ? 'advanceIndex' : 'skipIndex', to } : undefined
 }

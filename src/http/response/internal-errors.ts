@@ -25,14 +25,16 @@ export function logFailures(server: Server, log: HttpLog): void {
  */
 export function failRequest(response: ServerResponse, error: unknown): void {
   if (error instanceof AssertionError) throw error
-  const { socket, method, url } = response.req
+  const { socket, method } = response.req
+  // A query may hold a token or a value.
+  const url = response.req.url?.split('?', 1)[0]
   const { server } = socket as { readonly server?: object }
   if (server !== undefined) logs.get(server)?.error({ err: error, method, url }, 'a request failed')
   if (response.headersSent || response.destroyed) response.destroy()
   else {
     // What is left of its body is of no interest.
     response.shouldKeepAlive = false
-    sendMessage(response, 500, [], [], 'Internal Server Error')
+    sendMessage(response, 500, [], 'Internal Server Error')
   }
 }
 

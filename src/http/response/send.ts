@@ -1,8 +1,7 @@
 /**
- * Writes answers to the raw response: one `writeHead` with a flat list of headers, one `end`.
+ * Writes to the raw response: for streams, and for what is answered before any route is asked.
  *
- * Owns: what all answers share: CORS headers first, names in the case and order that etcd sends, the date before the
- * length, length or chunks, no keep-alive headers. Leaves to others: what is answered.
+ * As in etcd, CORS headers go first, the date stands before the length, and a long body is chunked.
  */
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
@@ -18,33 +17,29 @@ export const LARGE_BYTES = 64 * 1024
 /** For how long the rest of a refused body is received. Milliseconds. */
 const LINGER_MS = 5_000
 
+export const JSON_TYPE = 'application/json'
+export const TEXT_TYPE = 'text/plain; charset=utf-8'
+/** Of an error in plain text. */
+export const TEXT_PAIRS: HeaderPairs = ['Content-Type', TEXT_TYPE, 'X-Content-Type-Options', 'nosniff']
+export const NOT_FOUND = '404 page not found\n'
+
 /**
- * Answers with a whole body.
- *
- * @param cors Flat pairs that go first.
- * @param pairs Flat pairs that go next; without date, length and connection.
- * @param body Text; UTF-8 on the wire. Not sent on HEAD, but measured.
- * @param tail Flat pairs that go after the length: where etcd lets its library guess the type, it stands there.
- * @param stallMsMax For how long the client may leave a large body unread. Milliseconds.
+ * @param pairs Without date, length and connection.
+ * @param body Not sent on HEAD, but measured.
+ * @param stallMsMax For how long the client may leave a large body unread.
  */
 export function send(
   response: ServerResponse,
   status: number,
-  cors: HeaderPairs,
   pairs: HeaderPairs,
   body: string,
-  tail: HeaderPairs = [],
   stallMsMax = HTTP_LIMITS.stallMsMax,
 ): void {
   if (response.destroyed) return
   const bytes = Buffer.byteLength(body)
-  const headers: string[] = cors.length === 0 ? [] : [...cors]
-  for (const text of pairs) headers.push(text)
-  headers.push('Date', httpDate())
-  if (bytes <= LENGTH_BYTES_MAX && status !== 204) headers.push('Content-Length', `${bytes}`)
-  for (const text of tail) headers.push(text)
-  beforeHead(response)
-  response.writeHead(status, headers)
+  const head = prepareHead(response, pairs)
+  if (bytes <= LENGTH_BYTES_MAX && status !== 204) head.push('Content-Length', `${bytes}`)
+  response.writeHead(status, head)
   response.end(body, bytes === body.length ? 'latin1' : 'utf8')
   if (bytes > LARGE_BYTES) closeIfUnread(response, stallMsMax)
 }
@@ -56,7 +51,8 @@ export function closeIfUnread({ socket }: ServerResponse, stallMsMax: number): v
 
 /** The same for an answer that was written to the socket itself. */
 export function closeSocketIfUnread(socket: Socket, stallMsMax: number): void {
-  if (socket.writableLength === 0) return
+  // Not by its length: over TLS a few bytes wait after every write, and no `drain` follows them.
+  if (!socket.writableNeedDrain) return
   const timer = setTimeout(() => socket.destroy(), stallMsMax)
   const settle = (): void => {
     clearTimeout(timer)
@@ -71,17 +67,10 @@ export function closeSocketIfUnread(socket: Socket, stallMsMax: number): void {
  * Answers before the request's body has arrived. The connection closes after it, but what is still being sent is received for
  * a while and thrown away: closing at once would make the kernel reset the connection, and the client lose the answer.
  */
-export function sendEarly(
-  response: ServerResponse,
-  status: number,
-  cors: HeaderPairs,
-  pairs: HeaderPairs,
-  body: string,
-): void {
-  const length = ['Date', httpDate(), 'Content-Length', `${Buffer.byteLength(body)}`, 'Connection', 'close']
-  beforeHead(response)
-  response.writeHead(status, [...cors, ...pairs, ...length])
-  if (!hasBody(response.req)) {
+export function sendEarly(response: ServerResponse, status: number, pairs: HeaderPairs, body: string): void {
+  const length = ['Content-Length', `${Buffer.byteLength(body)}`, 'Connection', 'close']
+  response.writeHead(status, [...prepareHead(response, pairs), ...length])
+  if (!hasBody(response.req) || response.req.readableEnded) {
     response.end(body)
     return
   }
@@ -96,45 +85,22 @@ export function sendEarly(
 }
 
 /** Starts an answer whose length is not known yet. */
-export function sendHead(response: ServerResponse, status: number, cors: HeaderPairs, pairs: HeaderPairs): void {
-  beforeHead(response)
-  response.writeHead(status, [...cors, ...pairs, 'Date', httpDate()])
+export function sendHead(response: ServerResponse, status: number, pairs: HeaderPairs): void {
+  response.writeHead(status, prepareHead(response, pairs))
 }
 
-/**
- * `Connection` and `Keep-Alive` are only sent where they say something (etcd never sends them on a connection that goes on),
- * and the date is sent by us, in its place.
- */
-function beforeHead(response: ServerResponse): void {
+/** The headers up to the date. etcd sends neither `Connection` nor `Keep-Alive` on a connection that goes on. */
+export function prepareHead(response: ServerResponse & { readonly cors?: HeaderPairs }, pairs: HeaderPairs): string[] {
   response.sendDate = false
   if (response.shouldKeepAlive && response.req.httpVersionMinor === 1) response.removeHeader('Connection')
+  return [...(response.cors ?? []), ...pairs, 'Date', httpDate()]
 }
 
-const TEXT_PAIRS: HeaderPairs = ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']
-
-/** A path that nobody serves. */
-export function sendNotFound(response: ServerResponse, cors: HeaderPairs): void {
-  send(response, 404, cors, TEXT_PAIRS, '404 page not found\n')
+export function sendNotFound(response: ServerResponse): void {
+  send(response, 404, TEXT_PAIRS, NOT_FOUND)
 }
 
-/** A method that the path does not know. `allow` is the list as sent; empty: no such header. */
-export function sendNotAllowed(
-  response: ServerResponse,
-  cors: HeaderPairs,
-  allow: string,
-  pairs: HeaderPairs = [],
-): void {
-  const allowed = allow === '' ? [] : ['Allow', allow]
-  send(response, 405, cors, [...allowed, ...TEXT_PAIRS, ...pairs], 'Method Not Allowed\n')
-}
-
-/** An error outside the key space: `{"message":…}` without a line feed. `message` must need no escapes. */
-export function sendMessage(
-  response: ServerResponse,
-  status: number,
-  cors: HeaderPairs,
-  pairs: HeaderPairs,
-  message: string,
-): void {
-  send(response, status, cors, ['Content-Type', 'application/json', ...pairs], `{"message":"${message}"}`)
+/** An error outside the key space. */
+export function sendMessage(response: ServerResponse, status: number, pairs: HeaderPairs, message: string): void {
+  send(response, status, [...pairs, 'Content-Type', JSON_TYPE], JSON.stringify({ message }))
 }

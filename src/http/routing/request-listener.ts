@@ -1,26 +1,24 @@
 /**
  * The request listener: what every request meets first.
  *
- * Owns: OPTIONS, odd paths (400 and 301), telling the key space from the rest. `/v2/keys` is served right here; fastify gets
- * everything else, on the same raw request and response.
+ * Owns: the rules of HTTP, CORS, OPTIONS, odd paths (400 and 301). fastify gets the rest, with a clean path.
  */
-import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Cors, HeaderPairs } from '../access/cors.ts'
-import { isFromAnotherSite } from '../access/csrf.ts'
-import type { KeysRoutes } from '../keys/routes.ts'
-import { BAD_REQUEST, type ProtocolError, protocolErrorOf } from '../request/protocol-checks.ts'
-import { keyIn, parseTarget } from '../request/target.ts'
-import { httpDate } from '../response/date.ts'
-import { failRequest } from '../response/internal-errors.ts'
-import { send, sendEarly, sendHead } from '../response/send.ts'
 
-const TEXT: HeaderPairs = ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { Cors } from '../access/cors.ts'
+import { isFromAnotherSite } from '../access/csrf.ts'
+import { BAD_REQUEST, type ProtocolError, protocolErrorOf } from '../request/protocol-checks.ts'
+import { parseTarget } from '../request/target.ts'
+import { httpDate } from '../response/date.ts'
+import { EtcdResponse } from '../response/etcd-response.ts'
+import { failRequest } from '../response/internal-errors.ts'
+import { send, sendEarly, sendHead, TEXT_PAIRS } from '../response/send.ts'
 
 /** Serves one request, or hands it on. */
 export type Listener = (request: IncomingMessage, response: ServerResponse) => void
 
 /** Builds the listener. @param rest fastify's handler. @param isClosing Whether connections shall end after their answer. */
-export function requestListener(keys: KeysRoutes, cors: Cors, rest: Listener, isClosing: () => boolean): Listener {
+export function requestListener(cors: Cors, rest: Listener, isClosing: () => boolean): Listener {
   const serve: Listener = (request, response) => {
     if (isClosing()) response.shouldKeepAlive = false
     const breach = protocolErrorOf(request)
@@ -29,8 +27,9 @@ export function requestListener(keys: KeysRoutes, cors: Cors, rest: Listener, is
       return
     }
     const pairs = cors.pairs(request)
+    if (response instanceof EtcdResponse) response.cors = pairs
     if (isFromAnotherSite(request, pairs.length > 0)) {
-      sendEarly(response, 403, pairs, TEXT, 'a page of another site may change nothing here: see --cors\n')
+      sendEarly(response, 403, TEXT_PAIRS, 'a page of another site may change nothing here: see --cors\n')
       return
     }
     const url = request.url ?? '/'
@@ -40,7 +39,7 @@ export function requestListener(keys: KeysRoutes, cors: Cors, rest: Listener, is
     }
     const target = parseTarget(url)
     if (request.method === 'OPTIONS' && target.kind !== 'bad') {
-      send(response, 200, pairs, [], '')
+      send(response, 200, [], '')
       request.resume()
       return
     }
@@ -49,16 +48,11 @@ export function requestListener(keys: KeysRoutes, cors: Cors, rest: Listener, is
         sendRefused(response, BAD_REQUEST)
         return
       case 'moved':
-        sendMoved(request, response, pairs, target.location, target.html)
+        sendMoved(request, response, target.location, target.html)
         return
       case 'path': {
         const { path, query } = target
-        const key = keyIn(path)
-        if (key !== undefined) {
-          keys.handle(request, response, { path: key, query }, pairs)
-          return
-        }
-        if (url.charCodeAt(0) !== 47 || url.includes('%')) request.url = routed(path, query)
+        if (url.charCodeAt(0) !== 47 || /[%#]/.test(url)) request.url = routed(path, query)
         rest(request, response)
       }
     }
@@ -101,24 +95,18 @@ function sendStar(response: ServerResponse, isOptions: boolean): void {
   response.end()
 }
 
-function sendMoved(
-  request: IncomingMessage,
-  response: ServerResponse,
-  cors: HeaderPairs,
-  location: string,
-  html: string,
-): void {
+function sendMoved(request: IncomingMessage, response: ServerResponse, location: string, html: string): void {
   request.resume()
   const isGet = request.method === 'GET'
   if (!isGet && request.method !== 'HEAD') {
-    send(response, 301, cors, ['Location', location], '')
+    send(response, 301, ['Location', location], '')
     return
   }
   const pairs = ['Content-Type', 'text/html; charset=utf-8', 'Location', location]
   if (isGet) {
-    send(response, 301, cors, pairs, `<a href="${html}">Moved Permanently</a>.\n\n`)
+    send(response, 301, pairs, `<a href="${html}">Moved Permanently</a>.\n\n`)
     return
   }
-  sendHead(response, 301, cors, pairs)
+  sendHead(response, 301, pairs)
   response.end()
 }

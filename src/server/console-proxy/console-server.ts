@@ -4,27 +4,24 @@
  * Owns: which requests it takes, and from whom. Leaves to others: the pages (`http/muster/console.ts`), one request on its way to a member
  * (`upstream-cluster.ts`), who may do what: that is for the clusters to say.
  */
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hostname, networkInterfaces } from 'node:os'
-import type { FastifyInstance } from 'fastify'
-import { Cors } from '../../http/access/cors.ts'
 import { consoleHostOf } from '../../http/access/csrf.ts'
 import { onlyHosts } from '../../http/access/host-whitelist.ts'
 import { Listeners } from '../../http/connections/listeners.ts'
-import { BodyBudget } from '../../http/keys/body.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import { consoleRoutes } from '../../http/muster/console.ts'
 import type { HttpLog } from '../../http/ports.ts'
-import { send, sendEarly, sendNotFound } from '../../http/response/send.ts'
-import { pathRouter } from '../../http/routing/path-router.ts'
-import type { Listener } from '../../http/routing/request-listener.ts'
+import { BodyBudget } from '../../http/request/body.ts'
+import { send, sendEarly, sendNotFound, TEXT_PAIRS } from '../../http/response/send.ts'
+import { baseApp } from '../../http/routing/base-app.ts'
 import { collectBody } from '../proxy/body.ts'
 import { UpstreamCluster, type UpstreamTlsTexts } from './upstream-cluster.ts'
 
 /** People look at it, and each tab has a few watches. */
 const LIMITS = { ...HTTP_LIMITS, connectionsMax: 1_000 }
 const CLUSTERS = '/clusters/'
-const TEXT = ['Content-Type', 'text/plain; charset=utf-8', 'X-Content-Type-Options', 'nosniff']
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 export interface ConsoleCluster {
@@ -47,8 +44,7 @@ export class ConsoleServer {
   readonly #clusters: ReadonlyMap<string, UpstreamCluster>
   readonly #held = new BodyBudget(LIMITS.bodiesBytesMax)
   readonly #log: HttpLog
-  readonly #app: FastifyInstance
-  #pages: Listener = (_, response) => sendNotFound(response, [])
+  readonly #app = baseApp()
   #listeners: Listeners | undefined
 
   constructor({ clusters, folder, tls, log }: ConsoleServerOptions) {
@@ -56,16 +52,7 @@ export class ConsoleServer {
     this.#clusters = new Map(
       clusters.map(({ name, endpoints }) => [encodeURIComponent(name), new UpstreamCluster(endpoints, tls, log)]),
     )
-    this.#app = pathRouter((handler) => {
-      this.#pages = handler
-      return createServer()
-    })
-    this.#app.setNotFoundHandler((_, reply) => {
-      reply.hijack()
-      sendNotFound(reply.raw, [])
-    })
     this.#app.register(consoleRoutes, {
-      cors: new Cors(undefined),
       mode: 'on',
       folder,
       // As the pages see it from `/muster/console/`, also behind a proxy that puts a path in front.
@@ -97,17 +84,17 @@ export class ConsoleServer {
   #serve(request: IncomingMessage, response: ServerResponse, hosts: readonly string[]): void {
     const [, name, rest] = /^\/clusters\/([^/?]+)(\/.*)$/s.exec(request.url ?? '') ?? []
     if (name === undefined || rest === undefined) {
-      this.#pages(request, response)
+      this.#app.routing(request, response)
       return
     }
     if (!isOfOurPages(request, hosts)) {
-      sendEarly(response, 403, [], TEXT, 'only pages of this console may ask for this\n')
+      sendEarly(response, 403, TEXT_PAIRS, 'only pages of this console may ask for this\n')
       return
     }
     const cluster = this.#clusters.get(name)
     if (cluster === undefined) {
       request.resume()
-      sendNotFound(response, [])
+      sendNotFound(response)
       return
     }
     request.url = rest
@@ -121,7 +108,7 @@ export class ConsoleServer {
           answer.fault === 'too large'
             ? [413, `the body of this request is too large: at most ${LIMITS.bodyBytesMax} bytes are allowed`]
             : [503, 'too many request bodies at a time (bodiesBytesMax reached): try again shortly']
-        send(response, status, [], TEXT, `${why}\n`)
+        send(response, status, TEXT_PAIRS, `${why}\n`)
         return
       }
       const { body } = answer

@@ -5,7 +5,7 @@
  * Owns: the bounds, of one body and of all that are held.
  */
 import type { IncomingMessage } from 'node:http'
-import type { BodyBudget } from '../../http/keys/body.ts'
+import type { BodyBudget } from '../../http/request/body.ts'
 import { hasBody } from '../../http/request/has-body.ts'
 
 /** `too large`: longer than one may be. `too many`: all together are as large as they may be. */

@@ -78,7 +78,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
       return
     }
     this.#end('no_endpoint')
-    sendMessage(this.#response, 503, [], [], 'httpproxy: zero endpoints currently available')
+    sendMessage(this.#response, 503, [], 'httpproxy: zero endpoints currently available')
   }
 
   /** The member on which `leave` would end its wait; undefined: none. */
@@ -136,13 +136,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
     if (this.#isOver) return
     if ((error as NodeJS.ErrnoException).code === 'UND_ERR_INVALID_ARG') {
       this.#end('broken_off')
-      send(
-        this.#response,
-        400,
-        [],
-        ['Content-Type', 'text/plain; charset=utf-8', 'Connection', 'close'],
-        '400 Bad Request',
-      )
+      send(this.#response, 400, ['Content-Type', 'text/plain; charset=utf-8', 'Connection', 'close'], '400 Bad Request')
       return
     }
     this.#port.failed(this.#urls[this.#at] as string, error)
@@ -154,7 +148,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
     } else {
       this.#end('unreachable')
       const message = `httpproxy: unable to get response from ${this.#at + 1} endpoint(s)`
-      sendMessage(this.#response, 502, [], [], message)
+      sendMessage(this.#response, 502, [], message)
     }
   }
 

@@ -4,15 +4,16 @@
  * Owns: what the proxy answers itself, its bounds, and putting its parts together. Leaves to others: one request
  * (`exchange.ts`), who the members are (`membership.ts`), leaving one that hangs (`failover.ts`), listening (`http/connections/listeners.ts`).
  */
+
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Cors, type CorsOption } from '../../http/access/cors.ts'
 import { onlyHosts } from '../../http/access/host-whitelist.ts'
 import { Listeners, type MakeSecureServer } from '../../http/connections/listeners.ts'
-import { BodyBudget } from '../../http/keys/body.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../http/limits.ts'
 import type { HttpLog } from '../../http/ports.ts'
-import { send, sendEarly, sendNotAllowed } from '../../http/response/send.ts'
+import { BodyBudget } from '../../http/request/body.ts'
+import { send, sendEarly, TEXT_PAIRS, TEXT_TYPE } from '../../http/response/send.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
 import { Endpoints } from './endpoints.ts'
@@ -163,16 +164,16 @@ export class ProxyServer {
     if (path === SELF) {
       request.resume()
       const body = `${JSON.stringify({ endpoints: this.#endpoints.available() })}\n`
-      if (method === 'GET') send(response, 200, [], [], body, ['Content-Type', 'text/plain; charset=utf-8'])
-      else sendNotAllowed(response, [], 'GET')
+      if (method === 'GET') send(response, 200, ['Content-Type', TEXT_TYPE], body)
+      else send(response, 405, ['Allow', 'GET', ...TEXT_PAIRS], 'Method Not Allowed\n')
     } else if (path === '/metrics') {
       request.resume()
       void this.#metrics.text().then((text) => {
-        send(response, 200, [], ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8'], text)
+        send(response, 200, ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8'], text)
       })
     } else if (this.#options.isReadonly && method !== 'GET') {
       request.resume()
-      send(response, 501, [], [], '')
+      send(response, 501, [], '')
     } else this.#pass(method, request, response)
   }
 
@@ -202,7 +203,7 @@ export class ProxyServer {
       if ('fault' in answer) {
         const [status, text] = answer.fault === 'too large' ? [413, 'body too large'] : [503, 'too many bodies']
         const type = ['Content-Type', 'application/json']
-        sendEarly(response, status as number, [], type, `{"message":"httpproxy: failed to read request body: ${text}"}`)
+        sendEarly(response, status as number, type, `{"message":"httpproxy: failed to read request body: ${text}"}`)
         return
       }
       bytes = answer.body?.length ?? 0

@@ -2,12 +2,11 @@
  * docs/openapi.yaml has the routes, methods, parameters and error codes that a member has, and no others. The tables of the API pages
  * have them too. That real answers fit its schemas is tested with the pages (`api-pages.test.ts`).
  */
-import { readdirSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ERRORS, TRANSACTION_LIMITS } from '../../../src/api.ts'
 import { type EmbeddedServer, startServer } from '../../../src/entry/server.ts'
-import { CLUSTER_ANSWERS } from '../../../src/http/consul/cluster.ts'
 import { LISTINGS } from '../../../src/http/consul/listings.ts'
 import { emptyForm } from '../../../src/http/request/form.ts'
 import { allRoutes } from '../../support/all-routes.ts'
@@ -30,15 +29,13 @@ const filled = (path: string): string => path.replace(/\{\w+\}|\*/, 'x')
 /** Routes that the document has under another path. */
 const SPELLINGS: Readonly<Record<string, string>> = {
   '/v2/keys': '/v2/keys/x',
-  '/v2/keys/a': '/v2/keys/x',
-  '/v2/members/': '/v2/members',
 }
 /** One handler serves these, so its `Allow` has the methods of all three. */
 const MEMBERS = /^\/v2\/members/
 
 test('it has every route but the files of the console, and no other', async () => {
-  const served = [...(await allRoutes()), ...Object.keys({ ...LISTINGS, ...CLUSTER_ANSWERS }), '/v2/members/leader']
-  const api = served.filter((path) => path !== '/' && !path.startsWith('/muster/console'))
+  const served = [...(await allRoutes()), '/v2/members/leader']
+  const api = served.filter((path) => !path.endsWith('/') && !path.startsWith('/muster/console'))
   expect(sorted(OPERATIONS.map(({ path }) => filled(path)))).toEqual(
     sorted(api.map((path) => SPELLINGS[path] ?? filled(path))),
   )
@@ -89,7 +86,7 @@ test.each(['events', 'history'])('/muster/v1/%s has the parameters that a member
 
 test.each([
   ['Transaction', 'txn', { odd: 1 }],
-  ['Condition', 'txn', { conditions: [{ odd: 1 }] }],
+  ['Condition', 'txn', { conditions: [{ odd: 1 }], changes: [] }],
   ['SetChange', 'txn', { changes: [{ action: 'set', odd: 1 }] }],
   ['DeleteChange', 'txn', { changes: [{ action: 'delete', odd: 1 }] }],
   ['Revert', 'revert', { odd: 1 }],
@@ -99,21 +96,16 @@ test.each([
   expect(notOnPage(known)).toEqual([])
 })
 
-test('the other routes under /muster/v1 have the parameters that their sources read', () => {
-  const texts = readdirSync(join(ROOT, 'src/http/muster')).map((name) => read(`src/http/muster/${name}`))
-  const routes = texts.flatMap((text) => {
-    const names = sorted(found(text, /searchParams\.get\('(\w+)'\)/g))
-    return found(text, /route\(app, '(\/muster\/v1\/\w+)'/g).map((path) => ({ path, names }))
-  })
-  expect(routes.length).toBeGreaterThanOrEqual(5)
-  expect(routes.map(({ path }) => ({ path, names: queryOf(path) }))).toEqual(routes)
-  expect(notOnPage(routes.flatMap(({ names }) => names))).toEqual([])
+test('the page has every parameter of the routes under /muster/v1', () => {
+  const names = OPERATIONS.flatMap(({ path, query }) => (path.startsWith('/muster/v1/') ? query : []))
+  expect(names).toContain('digest')
+  expect(notOnPage(names)).toEqual([])
 })
 
 test("Consul's listings have the parameters that their sources know", () => {
   const [list = ''] = found(read('src/http/consul/query.ts'), /^const EVERYWHERE = \[(.*)\]/gm)
   for (const [route, listingOf] of Object.entries(LISTINGS)) {
-    const { path = route } = OPERATIONS.find((each) => filled(each.path) === filled(route)) ?? {}
+    const { path = route } = OPERATIONS.find((each) => filled(each.path) === filled(`/v1${route}`)) ?? {}
     expect(queryOf(path), route).toEqual(sorted([...found(list, /'(\w+)'/g), ...listingOf('any').filters]))
   }
 })

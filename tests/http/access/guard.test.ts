@@ -1,6 +1,6 @@
 /** Who is asking: headers, certificates, nobody. */
 
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { IncomingMessage } from 'node:http'
 import { connect as connectTls } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { putRole, putUser } from '../../../src/auth/records.ts'
@@ -62,8 +62,8 @@ function makeGuard(clientCertAuth = true) {
 
 function judge(guard: Guard, request: IncomingMessage, key: string): string | undefined {
   let verdict: string | undefined
-  guard.judgeKey(request, { key, write: false, recursive: false }, (given) => {
-    verdict = given
+  guard.identify(request, (caller) => {
+    verdict = caller.may({ key, write: false, recursive: false }) ? 'granted' : 'refused'
   })
   return verdict
 }
@@ -119,9 +119,11 @@ test('credentials come before the certificate, also when they are none', () => {
 test('administration is for the users of certificates too, and never for guests', () => {
   const guard = makeGuard()
   const admitted: (string | undefined)[] = []
-  const response = { destroyed: true } as ServerResponse
   for (const cn of ['root', 'al', 'stranger', undefined]) {
-    guard.admitRoot(makeRequest({ cn }).request, response, [], (user) => admitted.push(user?.user))
+    guard.identify(
+      makeRequest({ cn }).request,
+      (caller) => caller.rejection('root') ?? admitted.push(caller.user?.user),
+    )
   }
   expect(admitted).toEqual(['root'])
 })

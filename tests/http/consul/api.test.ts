@@ -5,6 +5,7 @@ import type { ServiceInstance } from '../../../src/catalog/record.ts'
 import type { HttpLimits } from '../../../src/http/limits.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { useCheapHashes } from '../../support/builtins.ts'
+import { FILTERED, FILTERS } from '../../support/consul-filters.ts'
 import { askConsul, idsOf, instanceKeys, ttlOf } from '../../support/consul-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
@@ -45,7 +46,14 @@ test('tags, attributes, weights, states and reasons stand where Consul has them,
     { Checks: [{ Status: 'critical', Name: 'GET /health', Output: 'status 503', Notes: 'critical since noon' }] },
     { Checks: [{ Status: 'critical', CheckID: '_service_maintenance:d', Notes: 'new kernel' }] },
   ])
-  const filtered = ['passing', 'passing=false', 'tag=v2', 'tag=v2&tag=eu', 'tag=v3', 'tag=&filter=&ns=default&pretty']
+  const filtered = [
+    'passing',
+    'passing=false',
+    'tag=v2',
+    'tag=v2&tag=eu',
+    'tag=v3',
+    'tag=&filter=&ns=default&pretty&near=_agent',
+  ]
   const ids = await Promise.all(filtered.map((query) => get(`health/service/web?${query}`).then(idsOf)))
   expect(ids).toEqual(['a', 'a b c d', 'a b', 'a', '', 'a b c d'])
   expect((await get('catalog/service/web?tag=eu')).body).toMatchObject([
@@ -61,8 +69,7 @@ test('tags, attributes, weights, states and reasons stand where Consul has them,
 test('what is not supported gets a sentence, and is never ignored', async () => {
   const { get } = await rig()
   for (const [target, status, sentence] of [
-    ['health/service/web?filter=Service.Port==1', 400, /"filter".*tag and passing/],
-    ['health/service/web?near=_agent', 400, /"near"/],
+    ['health/service/web?filter=Service.Port==1', 400, /"filter".*ServiceTags.*Service.Port/],
     ['health/service/web?node-meta=a:b', 400, /"node-meta"/],
     ['health/service/web?constructor', 400, /"constructor".*leave it out/],
     ['health/service/web?dc=dc2', 400, /no datacenter "dc2"/],
@@ -148,6 +155,8 @@ test('a login or a token shows the services that its user may read, and a query 
   for (const name of ['web', 'secret']) await root.set(`/services/${name}/a`, '10.0.0.5:80')
   const get = (target: string, headers: Record<string, string> = {}) => askConsul(url, target, { headers })
   const token = { 'X-Consul-Token': 'al:a' }
+  expect((await get('catalog/services?token=al%3Aa')).body).toEqual({ web: [] })
+  expect((await get('catalog/services?token=al:wrong', token)).status).toBe(403)
   for (const headers of [token, { Authorization: 'Bearer al:a' }, { Authorization: `Basic ${btoa('al:a')}` }]) {
     expect((await get('catalog/services', headers)).body).toEqual({ web: [] })
   }
@@ -169,4 +178,29 @@ test('a login or a token shows the services that its user may read, and a query 
   }
   expect(await answerAfter('roles/part')).toMatchObject({ status: 200, body: [] })
   expect(await answerAfter('users/al')).toMatchObject({ status: 403 })
+})
+
+test('a filter selects by names, tags and metadata, on every listing', async () => {
+  const { get, announce } = await rig()
+  for (const [id, more] of Object.entries(FILTERED)) announce('web', id, more)
+  announce('db', 'x')
+  const ask = (path: string, filter: string) => get(`${path}?filter=${encodeURIComponent(filter)}`)
+  // At once: equal queries share a body, and these must not.
+  const answers = await Promise.all(FILTERS.map(([filter]) => ask('health/service/web', filter)))
+  expect(answers.map((answer, at) => [FILTERS[at][0], answer.status === 400 ? 'error' : idsOf(answer)])).toEqual(
+    FILTERS,
+  )
+  expect((await ask('catalog/services', 'ServiceMeta.team == ads')).body).toEqual({ web: ['v2'] })
+  for (const path of ['catalog/service/web', 'health/checks/web', 'health/state/any']) {
+    expect((await ask(path, 'eu in ServiceTags')).body).toMatchObject([{ ServiceID: 'a' }])
+  }
+  expect((await ask('catalog/nodes', 'Node == other')).body).toEqual([])
+  for (const filter of [
+    'ServiceName matches "w.*"',
+    'ServiceTags is empty',
+    '('.repeat(4000),
+    `Node == ${'x'.repeat(5000)}`,
+  ]) {
+    expect((await ask('catalog/services', filter)).status).toBe(400)
+  }
 })

@@ -3,62 +3,52 @@
  *
  * Owns: those forms, and that a machine is removed by its name. Leaves to others: removing it (the member behind the port).
  */
-import type { FastifyInstance } from 'fastify'
-import { ErrorCode, type MemberJson } from '../../../api.ts'
-import type { Cors } from '../../access/cors.ts'
-import type { Guard } from '../../access/guard.ts'
-import { jsonString } from '../../keys/json.ts'
-import { sendError } from '../../keys/reply.ts'
-import type { MemberChangeAnswer, MemberPort } from '../../ports.ts'
-import { guarded } from '../../response/internal-errors.ts'
-import { send, sendMessage, sendNotFound } from '../../response/send.ts'
-import { route } from '../../routing/route.ts'
 
-const TEXT = ['Content-Type', 'text/plain; charset=utf-8']
-const JSON_TYPE = ['Content-Type', 'application/json']
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { ErrorCode, type MemberJson } from '../../../api.ts'
+import { jsonString } from '../../keys/json.ts'
+import { errorAnswer } from '../../keys/reply.ts'
+import type { MemberChangeAnswer } from '../../ports.ts'
+import { JSON_TYPE } from '../../response/send.ts'
+import type { RouteContext } from '../../routing/context.ts'
+import { FOR_ANYONE, FOR_ROOT } from '../../routing/declarations.ts'
+import { HttpError } from '../../routing/errors.ts'
+import { replyNotFound, replyWith } from '../../routing/reply.ts'
+
 /** 0.4's defaults. Nothing here takes members out of a cluster by itself. */
 const CONFIG = '{"activeSize":9,"removeDelay":1800,"syncInterval":5}'
 
-export interface LegacyClusterRoutesOptions {
-  readonly member: MemberPort
-  readonly cors: Cors
-  /** Only administrators remove machines. */
-  readonly guard: Guard
-}
+export async function legacyClusterRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
+  const isLeader = ({ id }: MemberJson): boolean => id === member.leader()
+  const named = ({ params }: FastifyRequest): MemberJson | undefined =>
+    member.members().find(({ name }) => name === (params as { readonly name: string }).name)
 
-/** Registers the routes. */
-export async function legacyClusterRoutes(app: FastifyInstance, options: LegacyClusterRoutesOptions): Promise<void> {
-  const { member, cors, guard } = options
-  route(app, '/v2/leader', 'GET,HEAD', cors, (response, pairs) => {
-    const leader = member.members().find(({ id }) => id === member.leader())
-    if (leader === undefined) {
-      sendError(response, member, pairs, ErrorCode.leaderElection, '', member.store.storeIndex)
-    } else send(response, 200, pairs, [], leader.peerURLs[0] ?? '', TEXT)
+  app.get('/v2/leader', { ...FOR_ANYONE, exposeHeadRoute: true }, (_, reply) => {
+    const leader = member.members().find(isLeader)
+    if (leader === undefined)
+      replyWith(reply, errorAnswer(member, ErrorCode.leaderElection, '', member.store.storeIndex))
+    else reply.send(leader.peerURLs[0] ?? '')
   })
-  route(app, '/v2/peers', 'GET,HEAD', cors, (response, pairs) => {
-    const isLeader = ({ id }: MemberJson): boolean => id === member.leader()
+  app.get('/v2/peers', { ...FOR_ANYONE, exposeHeadRoute: true }, () => {
     const members = member.members().toSorted((a, b) => Number(isLeader(b)) - Number(isLeader(a)))
-    send(response, 200, pairs, [], members.flatMap(({ clientURLs }) => clientURLs).join(', '), TEXT)
+    return members.flatMap(({ clientURLs }) => clientURLs).join(', ')
   })
-  route(app, '/v2/admin/config', 'GET', cors, (response, pairs) => send(response, 200, pairs, JSON_TYPE, CONFIG))
-  route(app, '/v2/admin/machines', 'GET', cors, (response, pairs) => {
+  app.get('/v2/admin/config', FOR_ANYONE, (_, reply) => reply.type(JSON_TYPE).send(CONFIG))
+  app.get('/v2/admin/machines', FOR_ANYONE, (_, reply) => {
     const machines = member.members().map((each) => renderMachine(each, member.leader()))
-    send(response, 200, pairs, JSON_TYPE, `[${machines.join(',')}]`)
+    reply.type(JSON_TYPE).send(`[${machines.join(',')}]`)
   })
-  route(app, '/v2/admin/machines/:name', 'GET,DELETE', cors, (response, pairs, { params, raw }) => {
-    const { name } = params as { readonly name: string }
-    const found = member.members().find((each) => each.name === name)
-    if (found === undefined) sendNotFound(response, pairs)
-    else if (raw.method === 'GET') send(response, 200, pairs, JSON_TYPE, renderMachine(found, member.leader()))
-    else {
-      guard.admitRoot(raw, response, pairs, () => {
-        const told = guarded(response, ({ ok }: MemberChangeAnswer) => {
-          if (ok) send(response, 200, pairs, [], '', TEXT)
-          else sendMessage(response, 500, pairs, [], 'Internal Server Error')
-        })
-        member.memberChanges.remove(found.id, told)
-      })
-    }
+  app.get('/v2/admin/machines/:name', FOR_ANYONE, (request, reply) => {
+    const found = named(request)
+    if (found === undefined) replyNotFound(reply)
+    else reply.type(JSON_TYPE).send(renderMachine(found, member.leader()))
+  })
+  app.delete('/v2/admin/machines/:name', FOR_ROOT, async (request, reply) => {
+    const found = named(request)
+    if (found === undefined) return replyNotFound(reply)
+    const { ok } = await new Promise<MemberChangeAnswer>((done) => member.memberChanges.remove(found.id, done))
+    if (!ok) throw new HttpError(500, 'Internal Server Error')
+    return ''
   })
 }
 

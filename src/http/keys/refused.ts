@@ -1,7 +1,10 @@
-/** A request of this folder that is answered with an error, in the shape of those of `/v2/keys`. Thrown, and caught in `call.ts`. */
+/** Thrown by a route, and answered in the shape of the errors of `/v2/keys`. */
+
+import type { FastifyRequest } from 'fastify'
 import { ERRORS, ErrorCode } from '../../api.ts'
-import { overloadCause } from '../keys/reply.ts'
 import type { HttpLimits } from '../limits.ts'
+import type { Rejection } from '../routing/errors.ts'
+import { overloadCause } from './reply.ts'
 
 export interface RefusalDetails {
   /** Instead of the code's own. */
@@ -36,4 +39,14 @@ export function overloaded(limit: keyof HttpLimits): Refused {
 /** The cause begins as that of `/v2/keys` does. */
 export function unauthorized(what?: string): Refused {
   return new Refused(ErrorCode.unauthorized, `Insufficient credentials${what === undefined ? '' : ` to ${what}`}`)
+}
+
+/** A rejection in that shape. */
+export function asKeyError({ reason, message }: Rejection, request: FastifyRequest): Refused {
+  if (reason === 'unauthorized') return unauthorized()
+  if (reason === 'invalid') return invalidField(message)
+  if (reason === 'malformed') return new Refused(ErrorCode.invalidForm, message)
+  if (reason !== 'bodyBytesMax') return overloaded(reason)
+  const { bodyBytesMax } = request.routeOptions.config
+  return new Refused(ErrorCode.invalidForm, `the body is too large: at most ${bodyBytesMax} bytes`, { status: 413 })
 }

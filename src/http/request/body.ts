@@ -1,12 +1,5 @@
-/**
- * Reads the body of a request, if anybody wants it, within bounds.
- *
- * Owns: what is kept and what is thrown away unread, the limit of one body, and of all bodies being received at a time.
- * Leaves to others: what the body says (form, parse).
- */
-import type { ServerResponse } from 'node:http'
-import { hasBody } from '../request/has-body.ts'
-import { failRequest, guarded } from '../response/internal-errors.ts'
+import type { IncomingMessage } from 'node:http'
+import { hasBody } from './has-body.ts'
 
 /** Bodies up to this are not counted against the total, and their requests wait for no others (large-work). Bytes. */
 export const SMALL_BYTES_MAX = 16 * 1024
@@ -42,19 +35,18 @@ const TOO_LARGE: BodyFault = { limit: 'bodyBytesMax' }
 const OVER_BUDGET: BodyFault = { limit: 'bodiesBytesMax' }
 
 /**
- * Reads the whole body of the request that `response` answers, as Latin-1 text.
+ * Reads the whole body of a request, as Latin-1 text.
  *
  * @param bytesMax the longest body that is accepted.
  * @param done called once with the text or a fault; never when the client goes away before the end. After a fault the rest
- *   of the body goes on to be received and thrown away, as long as the connection lasts. What it throws ends the request.
+ *   of the body goes on to be received and thrown away, as long as the connection lasts.
  */
 export function readBody(
-  response: ServerResponse,
+  request: IncomingMessage,
   bytesMax: number,
   budget: BodyBudget,
   done: (body: string | BodyFault) => void,
 ): void {
-  const request = response.req
   const announced = request.headers['content-length']
   const length = announced === undefined ? -1 : Number(announced)
   let text = ''
@@ -69,11 +61,7 @@ export function readBody(
     over = true
     text = ''
     giveBack()
-    try {
-      done(result)
-    } catch (error) {
-      failRequest(response, error)
-    }
+    done(result)
   }
   if (!hasBody(request)) {
     done('')
@@ -109,12 +97,11 @@ export function readBody(
 }
 
 /** Receives a body, if there is one, throws it away, and calls `done` at its end: half a request is no request. */
-export function discardBody(response: ServerResponse, done: () => void): void {
-  const request = response.req
+export function discardBody(request: IncomingMessage, done: () => void): void {
   if (!hasBody(request)) {
     done()
     return
   }
-  request.on('end', guarded(response, done))
+  request.on('end', done)
   request.resume()
 }

@@ -4,25 +4,26 @@
  * Owns: asking as `/v2/keys` would for the same key. There `/app/` is another question than `/app`, and only it is covered by `/app/*`. Both
  * name the same node, so either will do here.
  */
+
 import type { KeyCommand } from '../../store/command.ts'
-import type { Asker } from '../access/guard.ts'
-import { unauthorized } from './refused.ts'
+import { unauthorized } from '../keys/refused.ts'
+import type { Caller } from './caller.ts'
 
 export class Rights {
-  readonly #asker: Asker
+  readonly #caller: Caller
 
-  constructor(asker: Asker) {
-    this.#asker = asker
+  constructor(caller: Caller) {
+    this.#caller = caller
   }
 
   get author(): string {
-    return this.#asker.author
+    return this.#caller.author
   }
 
   may(verb: 'read' | 'write', path: string, recursive = false): boolean {
     const write = verb === 'write'
-    if (this.#asker.may({ key: path, write, recursive })) return true
-    return path !== '/' && this.#asker.may({ key: `${path}/`, write, recursive })
+    if (this.#caller.may({ key: path, write, recursive })) return true
+    return path !== '/' && this.#caller.may({ key: `${path}/`, write, recursive })
   }
 
   /** @throws Refused */

@@ -1,0 +1,65 @@
+/** Whoever makes a request, and what they may do. */
+
+import type { Socket } from 'node:net'
+import type { KeyQuestion } from '../../auth/access.ts'
+import { isRoot, mayGuest, mayUser, mayWriteAnything } from '../../auth/access.ts'
+import type { AuthRecords, User } from '../../auth/records.ts'
+import { Rejection } from '../routing/errors.ts'
+import { verifiedCommonName } from './client-certificate.ts'
+
+/**
+ * - `reader`: a user or a guest. The route then asks for each key.
+ * - `writer`: the same, if they may write any key at all.
+ * - `user`: anybody but a guest.
+ * - `root`: a user with the role root.
+ */
+export type Access = 'reader' | 'writer' | 'user' | 'root'
+
+/** `unchecked`: authentication is disabled. `busy`: so many logins wait to be checked that this one was not. */
+export type Identity = User | 'guest' | 'unchecked' | 'wrong' | 'busy'
+
+export class Caller {
+  readonly identity: Identity
+  readonly #socket: Socket
+  readonly #records: AuthRecords
+
+  constructor(identity: Identity, socket: Socket, records: AuthRecords) {
+    this.identity = identity
+    this.#socket = socket
+    this.#records = records
+  }
+
+  get user(): User | undefined {
+    return typeof this.identity === 'string' ? undefined : this.identity
+  }
+
+  /** For the history: the user, or the name in the certificate, or else the address. */
+  get author(): string {
+    return this.user?.user ?? verifiedCommonName(this.#socket) ?? addressOf(this.#socket)
+  }
+
+  may(question: KeyQuestion): boolean {
+    const { identity } = this
+    if (identity === 'guest') return mayGuest(this.#records, question)
+    return typeof identity === 'string' ? identity === 'unchecked' : mayUser(this.#records, identity, question)
+  }
+
+  /** Undefined: they have that access. */
+  rejection(access: Access): Rejection | undefined {
+    if (this.identity === 'busy') return new Rejection('passwordsWaitingMax')
+    return this.identity === 'unchecked' || (this.identity !== 'wrong' && this.#has(access))
+      ? undefined
+      : new Rejection('unauthorized')
+  }
+
+  #has(access: Access): boolean {
+    const { user } = this
+    if (access === 'writer') return mayWriteAnything(this.#records, user)
+    return access === 'reader' || (user !== undefined && (access === 'user' || isRoot(user)))
+  }
+}
+
+/** Without the prefix that a socket for both families gives to IPv4. A client within this process has none. */
+function addressOf({ remoteAddress = 'local' }: Socket): string {
+  return remoteAddress.startsWith('::ffff:') ? remoteAddress.slice('::ffff:'.length) : remoteAddress
+}

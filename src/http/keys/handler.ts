@@ -1,0 +1,229 @@
+/**
+ * Carries out a request to `/v2/keys`, whether it came through its route or through the fast path.
+ *
+ * Errors come in etcd's order: the parameters, the login, the store. This is the hot path, so it makes no promise.
+ */
+
+import type { ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Node } from '../../store/node.ts'
+import { cleanPath } from '../../store/path.ts'
+import type { Caller } from '../access/caller.ts'
+import type { Refusal, WriteAnswer } from '../ports.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { ConcurrencyLimit } from './concurrency-limit.ts'
+import { isShort, renderEvent, renderEventInPieces, renderFileInPieces } from './json.ts'
+import { exceededKeyLimit, withinValueLimit } from './key-limits.ts'
+import { isSmallListing, sendListing } from './listing.ts'
+import type { KeysMethod, ReadRequest, WatchKeyRequest, WriteRequest } from './parse.ts'
+import { parseKeysRequest } from './parse.ts'
+import type { Pieces } from './pieces.ts'
+import { sendPieces } from './pieces.ts'
+import type { Answer } from './reply.ts'
+import {
+  deniedAnswer,
+  errorAnswer,
+  eventAnswer,
+  fileAnswer,
+  overloadAnswer,
+  refusedAnswer,
+  successPairs,
+} from './reply.ts'
+import { Watches } from './watch.ts'
+
+export interface KeysInput {
+  readonly method: KeysMethod
+  /** What follows `/v2/keys`, decoded and clean: empty, or begins with `/`; one trailing slash may be there. */
+  readonly path: string
+  /** Raw, without `?`. */
+  readonly query: string
+  /** A form as Latin-1 text; empty where there is none. */
+  readonly body: string
+}
+
+interface Client {
+  readonly socket: Socket
+  answer(answer: Answer): void
+  /** The code behind the request threw. */
+  fail(error: unknown): void
+}
+
+export interface RoutedClient extends Client {
+  stream(write: (response: ServerResponse) => void): void
+}
+
+/** A client of the fast path, which sends only whole answers. */
+export interface PlainClient extends Client {
+  /** Sends the request to its route. Nothing may have been done for it. */
+  decline(): void
+}
+
+interface Exchange<C = RoutedClient | PlainClient> {
+  readonly client: C
+  /** As the metrics name it. */
+  readonly method: string
+  readonly startMs: number
+}
+
+export class KeysHandler {
+  readonly watches: Watches
+  readonly #context: RouteContext
+  readonly #listings: ConcurrencyLimit
+
+  constructor(context: RouteContext) {
+    this.#context = context
+    this.watches = new Watches(context.member, context.limits)
+    this.#listings = new ConcurrencyLimit(context.limits.listingsMax)
+  }
+
+  handle({ method, path, query, body }: KeysInput, caller: Caller, client: RoutedClient | PlainClient): void {
+    const { member, limits } = this.#context
+    const exchange = { client, method, startMs: performance.now() }
+    const request =
+      exceededKeyLimit(method, path, limits) ??
+      withinValueLimit(parseKeysRequest(method, path === '' ? '/' : cleanPath(path), query, body, member), limits)
+    if (request.kind === 'invalid') return this.#finish(exchange, errorAnswer(member, request.code, request.cause))
+    const question = { key: path, write: method !== 'GET' && method !== 'HEAD', recursive: request.recursive }
+    if (!caller.may(question)) this.#finish(exchange, deniedAnswer(member, caller))
+    else if (request.kind === 'watch') this.#watch(exchange, request)
+    else if ('decline' in client && this.#willStream(request)) client.decline()
+    else if (request.kind === 'write') this.#write(exchange, request, caller.author)
+    else if (request.quorum) this.#readWithQuorum({ client, method: 'QGET', startMs: exchange.startMs }, request)
+    else this.#read(exchange, request)
+  }
+
+  /** Long values go in pieces, also where an answer shows what was there before. */
+  #willStream(request: ReadRequest | WriteRequest): boolean {
+    const found = this.#context.member.store.tree.get(request.kind === 'read' ? request.path : request.command.path)
+    return !('ok' in found) && (found.dir ? request.kind === 'read' : !isShort(found.value))
+  }
+
+  #watch({ client }: Exchange, request: WatchKeyRequest): void {
+    if ('decline' in client) return client.decline()
+    this.#context.meter.watched()
+    // One whose login was checked while the server began to close comes too late to be told to end.
+    client.stream((response) =>
+      this.#context.closing.aborted ? response.destroy() : this.watches.start(response, request),
+    )
+  }
+
+  /** @param hasTurn Whether this pass of the loop has no other large listing to begin. */
+  #read(exchange: Exchange, request: ReadRequest, hasTurn = false): void {
+    const { member } = this.#context
+    const { store } = member
+    const { client } = exchange
+    const found = store.tree.get(request.path)
+    if ('ok' in found) {
+      store.countGet(false)
+      return this.#finish(exchange, refusedAnswer(member, found))
+    }
+    const whole = found.dir ? undefined : fileAnswer(member, found)
+    if (whole !== undefined) this.#finish(exchange, whole)
+    else if ('decline' in client) return client.decline()
+    else if (found.dir) return this.#list({ ...exchange, client }, request, found, hasTurn)
+    else this.#sendLong({ ...exchange, client }, 200, store.storeIndex, renderFileInPieces(found, member.clockNowMs()))
+    store.countGet(true)
+  }
+
+  #list(exchange: Exchange<RoutedClient>, request: ReadRequest, directory: Node, hasTurn: boolean): void {
+    const { member, slices, limits } = this.#context
+    const { recursive, sorted } = request
+    if (!this.#listings.take()) return this.#finish(exchange, overloadAnswer(member, 'listingsMax'))
+    if (!hasTurn && !isSmallListing(directory, recursive)) return slices.add(() => this.#readInTurn(exchange, request))
+    member.store.countGet(true)
+    const pairs = successPairs(member, member.store.storeIndex)
+    const listing = { directory, recursive, sorted, clockMs: member.clockNowMs(), pairs }
+    exchange.client.stream((response) => {
+      sendListing(response, listing, slices, limits.stallMsMax, () => {
+        this.#listings.leave()
+        if (!response.destroyed) this.#count(exchange, 200)
+      })
+    })
+  }
+
+  #readInTurn(exchange: Exchange, request: ReadRequest): true {
+    this.#listings.leave()
+    try {
+      if (!exchange.client.socket.destroyed) this.#read(exchange, request, true)
+    } catch (error) {
+      exchange.client.fail(error)
+    }
+    return true
+  }
+
+  #readWithQuorum(exchange: Exchange, request: ReadRequest): void {
+    const { member } = this.#context
+    this.#inFlight<Refusal | undefined>(
+      exchange,
+      (done) => member.quorumRead(done),
+      (refusal) =>
+        refusal === undefined ? this.#read(exchange, request) : this.#finish(exchange, refusedAnswer(member, refusal)),
+    )
+  }
+
+  #write(exchange: Exchange, { command, noValueOnSuccess }: WriteRequest, author: string): void {
+    this.#inFlight<WriteAnswer>(
+      exchange,
+      (done) => this.#context.member.write(command, done, author),
+      (outcome) => this.#answerWrite(exchange, outcome, noValueOnSuccess),
+    )
+  }
+
+  #answerWrite(exchange: Exchange, outcome: WriteAnswer, hasNoValue: boolean): void {
+    const { member, meter } = this.#context
+    if (!outcome.ok) {
+      if ('condition' in outcome) meter.proposalFailed()
+      return this.#finish(exchange, refusedAnswer(member, outcome))
+    }
+    const { client } = exchange
+    const { event } = outcome
+    const status = event.created ? 201 : 200
+    const whole = eventAnswer(member, event, hasNoValue)
+    if (whole !== undefined) this.#finish(exchange, whole)
+    else if ('stream' in client)
+      this.#sendLong({ ...exchange, client }, status, event.index, renderEventInPieces(event))
+    // Somebody has made the old value a long one since this write was taken. It is too late to decline.
+    else this.#finish(exchange, { status, pairs: successPairs(member, event.index), body: renderEvent(event) })
+  }
+
+  /** Holds a place among the requests that wait for the cluster. */
+  #inFlight<T>(exchange: Exchange, begin: (done: (result: T) => void) => void, then: (result: T) => void): void {
+    const { inFlight, member } = this.#context
+    if (!inFlight.take()) return this.#finish(exchange, overloadAnswer(member, 'inFlightMax'))
+    try {
+      begin((result) => {
+        inFlight.leave()
+        try {
+          then(result)
+        } catch (error) {
+          exchange.client.fail(error)
+          this.#count(exchange, 500)
+        }
+      })
+    } catch (error) {
+      // The member has not taken it, so no result will come.
+      inFlight.leave()
+      throw error
+    }
+  }
+
+  #sendLong(exchange: Exchange<RoutedClient>, status: number, index: number, pieces: Pieces): void {
+    const { member, large, slices, limits } = this.#context
+    const options = { status, pairs: successPairs(member, index), slices, stallMsMax: limits.stallMsMax, isSmall: true }
+    exchange.client.stream((response) => {
+      large.decided(response)
+      sendPieces(response, pieces, options, () => {})
+    })
+    this.#count(exchange, status)
+  }
+
+  #finish(exchange: Exchange, answer: Answer): void {
+    exchange.client.answer(answer)
+    this.#count(exchange, answer.status)
+  }
+
+  #count({ method, startMs }: Exchange, status: number): void {
+    if (status < 400) this.#context.meter.succeeded(method, performance.now() - startMs)
+    else this.#context.meter.failed(method, status)
+  }
+}

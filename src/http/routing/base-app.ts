@@ -1,0 +1,73 @@
+/** A fastify instance without routes, which answers errors, unknown paths and wrong methods as etcd does. */
+
+import { METHODS } from 'node:http'
+import Fastify, { type FastifyInstance } from 'fastify'
+import { jsonString } from '../keys/json.ts'
+import { HTTP_LIMITS } from '../limits.ts'
+import { FORM } from '../request/media-type.ts'
+import { JSON_TYPE } from '../response/send.ts'
+import { HttpError } from './errors.ts'
+import { failReply, replyNotAllowed, replyNotFound, replyWithError } from './reply.ts'
+import { compileValidator } from './validation.ts'
+
+/** The prefixes that etcd's v3 gateway has had. */
+const V3 = /^\/v3(alpha|beta)?([/?]|$)/
+const NO_V3 =
+  "muster has no v3 API. It serves etcd's v2 API: use /v2/keys, a v2 client, or etcdctl with ETCDCTL_API=2.\n"
+
+/** It never listens: `connections/listeners.ts` does, and requests come in through `app.routing`. */
+export function baseApp(): FastifyInstance {
+  const app = Fastify({
+    exposeHeadRoutes: false,
+    // A member that loads its data may hold up the loop for long.
+    pluginTimeout: 0,
+    routerOptions: { maxParamLength: HTTP_LIMITS.headBytesMax },
+    schemaController: {
+      compilersFactory: { buildValidator: () => compileValidator, buildSerializer: () => () => serialize } as never,
+    },
+  })
+  // `app.all` then means every method. fastify has a rule of its own for the body of a QUERY.
+  for (const method of METHODS) {
+    if (method === 'QUERY' || !app.supportedMethods.includes(method))
+      app.addHttpMethod(method, { overrideExisting: true })
+  }
+  app.removeAllContentTypeParsers()
+  const methodsAt = trackMethods(app)
+  app.addHook('onRequest', (request, reply, done) => {
+    // With a serializer, fastify adds no charset to the type. Some clients compare it as a whole.
+    reply.serializer(serialize)
+    // fastify would answer a malformed type with 415. Routes judge it themselves, by `request.raw.headers`.
+    const type = request.raw.headers['content-type']
+    if (type !== undefined && type !== FORM && type !== JSON_TYPE) request.headers = { 'content-type': undefined }
+    const allowed = request.is404 ? methodsAt(request.url) : undefined
+    if (allowed === undefined) done()
+    else replyNotAllowed(reply, allowed)
+  })
+  app.addHook('preSerialization', (_request, reply, payload, done) => {
+    reply.type(JSON_TYPE)
+    done(null, payload)
+  })
+  app.setNotFoundHandler(({ url }, reply) => replyNotFound(reply, V3.test(url) ? NO_V3 : ''))
+  app.setErrorHandler((error, _request, reply) => {
+    if (!(error instanceof HttpError)) return failReply(reply, error)
+    // etcd does not tell it to those whom it refuses.
+    if (error.status === 401) reply.removeHeader('x-etcd-cluster-id')
+    const body = `{"message":${jsonString(error.message)}}`
+    replyWithError(reply, { status: error.status, pairs: ['Content-Type', JSON_TYPE], body })
+  })
+  return app
+}
+
+function serialize(payload: unknown): string {
+  return typeof payload === 'string' ? payload : `${JSON.stringify(payload)}\n`
+}
+
+/** fastify knows no 405. @returns what finds the methods of a path, in the order in which they were registered. */
+function trackMethods(app: FastifyInstance): (url: string) => readonly string[] | undefined {
+  const paths = new Map<string, { readonly pattern: RegExp; readonly methods: readonly string[] }>()
+  app.addHook('onRoute', ({ url, method }) => {
+    const pattern = new RegExp(`^${url.replaceAll('.', '\\.').replace(/:\w+/g, '[^/?]+').replace('*', '.*')}(\\?|$)`)
+    paths.set(url, { pattern, methods: (paths.get(url)?.methods ?? []).concat(method) })
+  })
+  return (url) => [...paths.values()].find(({ pattern }) => pattern.test(url))?.methods
+}

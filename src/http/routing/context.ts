@@ -1,0 +1,28 @@
+/** What the routes of one server share. Every plugin gets it as its options. */
+
+import type { RequestMeter } from '../../platform/metrics.ts'
+import type { Guard } from '../access/guard.ts'
+import type { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
+import type { LargeWork } from '../keys/large-work.ts'
+import type { Slices } from '../keys/slices.ts'
+import type { HttpLimits } from '../limits.ts'
+import type { HttpLog, MemberPort } from '../ports.ts'
+import type { BodyBudget } from '../request/body.ts'
+
+export interface RouteContext {
+  readonly member: MemberPort
+  readonly guard: Guard
+  readonly log: HttpLog
+  readonly limits: HttpLimits
+  readonly meter: RequestMeter
+  /** muster's own version. */
+  readonly version: string
+  /** Where long answers are rendered. */
+  readonly slices: Slices
+  /** For writes and quorum reads that wait for their answer. */
+  readonly inFlight: ConcurrencyLimit
+  readonly budget: BodyBudget
+  readonly large: LargeWork
+  /** Aborted when the server closes. */
+  readonly closing: AbortSignal
+}

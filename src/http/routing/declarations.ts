@@ -1,0 +1,106 @@
+/** What every route declares in its `config`, and the hooks that hold requests to it. */
+
+import type { FastifyInstance, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify'
+import type { Access, Caller } from '../access/caller.ts'
+import type { LargeWork } from '../keys/large-work.ts'
+import type { BodyBudget } from '../request/body.ts'
+import { readBody } from '../request/body.ts'
+import { parseBoundedJson } from '../request/bounded-json.ts'
+import type { RouteContext } from './context.ts'
+import { Rejection } from './errors.ts'
+
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /**
+     * Who may call the route while authentication is enabled. Beside the levels of `Access`:
+     * - `anyone`: no login is looked at.
+     * - `perKey`: the handler refuses, by `request.caller`. Only for `/v2`, where a wrong parameter is reported before a wrong login.
+     */
+    readonly access: Access | 'anyone' | 'perKey'
+    /** With 0 a body is thrown away unread. */
+    readonly bodyBytesMax: number
+    /** For all its bodies together, instead of the server's. A flood of large values then does not lock the route out. */
+    readonly budget?: BodyBudget
+  }
+  interface FastifyRequest {
+    /** Not set where `access` is `anyone`. */
+    caller: Caller
+  }
+}
+
+/** The options of the two most common kinds of route. Neither takes a body. */
+export const FOR_ANYONE = { config: { access: 'anyone', bodyBytesMax: 0 } } as const
+export const FOR_ROOT = { config: { access: 'root', bodyBytesMax: 0 } } as const
+
+/** `request.body` becomes Latin-1 text, or the parsed JSON where the route has a schema for it. */
+export function enforceDeclarations(app: FastifyInstance, { guard, budget, large }: RouteContext): void {
+  app.decorateRequest('caller')
+  app.addContentTypeParser('*', (request, _payload, done) => receiveBody(request, budget, done))
+  app.addHook('onRoute', (route) => {
+    const { access, bodyBytesMax } = route.config ?? {}
+    if (access === undefined || bodyBytesMax === undefined) {
+      throw new Error(`${route.method} ${route.url} must declare config.access and config.bodyBytesMax`)
+    }
+    if (route.url.startsWith('/muster/v1/') && route.schema === undefined) {
+      throw new Error(`${route.method} ${route.url} must have a schema, from which docs/openapi.yaml is made`)
+    }
+    if (route.schema?.body !== undefined) append(route, 'preValidation', waitForTurn(large), parseBody)
+    if (access === 'anyone') return
+    const admit: onRequestHookHandler = (request, _reply, done) => {
+      guard.identify(request.raw, (caller) => {
+        request.caller = caller
+        done(access === 'perKey' ? undefined : caller.rejection(access))
+      })
+    }
+    if (access !== 'perKey') append(route, 'onRequest', admit)
+    // A body may come slowly, and rights may be lost meanwhile.
+    if (access === 'perKey' || bodyBytesMax > 0) append(route, 'preHandler', admit)
+  })
+}
+
+/** Reads a body within its route's bound. */
+export function receiveBody(
+  request: FastifyRequest,
+  shared: BodyBudget,
+  done: (error: Error | null, body?: string) => void,
+): void {
+  const { bodyBytesMax, budget = shared } = request.routeOptions.config
+  if (request.is404 || bodyBytesMax === 0) done(null)
+  else
+    readBody(request.raw, bodyBytesMax, budget, (body) =>
+      typeof body === 'string' ? done(null, body) : done(new Rejection(body.limit)),
+    )
+}
+
+/** A hook that lets only a few large bodies be worked on at a time. */
+export function waitForTurn(large: LargeWork): onRequestHookHandler {
+  return (request, reply, done) =>
+    large.add(reply.raw, bodyOf(request).length, done, (limit) => done(new Rejection(limit)))
+}
+
+/** As it was received, one character for each byte. */
+export function bodyOf({ body }: FastifyRequest): string {
+  return (body as string | undefined) ?? ''
+}
+
+/** As it was received, without `?`. */
+export function queryOf({ url }: FastifyRequest): string {
+  return url.includes('?') ? url.slice(url.indexOf('?') + 1) : ''
+}
+
+/** What the star of the route's path stands for. */
+export function wildcardOf({ params }: FastifyRequest): string | undefined {
+  return (params as { readonly '*'?: string })['*']
+}
+
+async function parseBody(request: FastifyRequest): Promise<void> {
+  request.body = parseBoundedJson(bodyOf(request))
+}
+
+function append(
+  route: RouteOptions,
+  name: 'onRequest' | 'preValidation' | 'preHandler',
+  ...hooks: onRequestHookHandler[]
+): void {
+  Object.assign(route, { [name]: [route[name] ?? [], hooks].flat() })
+}

@@ -1,0 +1,48 @@
+/** What routes answer with, where returning a value is not enough. */
+
+import { AssertionError } from 'node:assert'
+import type { ServerResponse } from 'node:http'
+import type { FastifyReply } from 'fastify'
+import type { Answer } from '../keys/reply.ts'
+import { hasBody } from '../request/has-body.ts'
+import { failRequest } from '../response/internal-errors.ts'
+import { NOT_FOUND, sendEarly, TEXT_PAIRS } from '../response/send.ts'
+
+export function replyWith(reply: FastifyReply, { status, pairs, body }: Answer): void {
+  for (let at = 0; at < pairs.length; at += 2) reply.header(pairs[at] as string, pairs[at + 1])
+  reply.code(status).send(body)
+}
+
+/** A connection that ends with an error still receives the rest of the body, or the client could lose the answer. */
+export function replyWithError(reply: FastifyReply, answer: Answer): void {
+  const isLast = reply.hasHeader('connection') || !reply.raw.shouldKeepAlive
+  if (!isLast || !hasBody(reply.request.raw) || reply.request.body !== undefined) return replyWith(reply, answer)
+  const clusterId = reply.getHeader('x-etcd-cluster-id')
+  const pairs = clusterId === undefined ? answer.pairs : [...answer.pairs, 'X-Etcd-Cluster-Id', `${clusterId}`]
+  stream(reply, (response) => sendEarly(response, answer.status, pairs, answer.body))
+}
+
+export function replyNotFound(reply: FastifyReply, advice = ''): void {
+  replyWith(reply, { status: 404, pairs: TEXT_PAIRS, body: NOT_FOUND + advice })
+}
+
+export function replyNotAllowed(reply: FastifyReply, allowed: readonly string[]): void {
+  if (allowed.length > 0) reply.header('allow', allowed.join(','))
+  replyWith(reply, { status: 405, pairs: TEXT_PAIRS, body: 'Method Not Allowed\n' })
+}
+
+/** Takes the raw response, for an answer that is written bit by bit. */
+export function stream(reply: FastifyReply, write: (response: ServerResponse) => void): void {
+  try {
+    write(reply.hijack().raw)
+  } catch (error) {
+    failReply(reply, error)
+  }
+}
+
+/** Ends a request whose code threw. A failed assertion has to end the process, so it is thrown where fastify cannot catch it. */
+export function failReply(reply: FastifyReply, error: unknown): void {
+  const { raw } = reply.hijack()
+  if (error instanceof AssertionError) process.nextTick(failRequest, raw, error)
+  else failRequest(raw, error)
+}

@@ -1,0 +1,60 @@
+/** What a route declares holds without a line in its handler. */
+import { expect, onTestFinished, test } from 'vitest'
+import { registeredRoutes } from '../../../scripts/routes.ts'
+import { parseBoundedJson } from '../../../src/http/request/bounded-json.ts'
+import { baseApp } from '../../../src/http/routing/base-app.ts'
+import { enforceDeclarations, FOR_ANYONE } from '../../../src/http/routing/declarations.ts'
+import { useCheapHashes } from '../../support/builtins.ts'
+import { startChanges } from '../../support/changes-rig.ts'
+import { FakeMember } from '../../support/fake-member.ts'
+import { startHttp } from '../../support/http-member.ts'
+import { exchange, parseAnswer } from '../../support/raw-http.ts'
+import { startWithUsersOn } from '../../support/users-on.ts'
+
+useCheapHashes()
+
+test('a route that leaves out a declaration does not start', () => {
+  const app = baseApp()
+  enforceDeclarations(app, {})
+  for (const config of [undefined, { access: 'root' }, { bodyBytesMax: 1 }]) {
+    expect(() => app.post('/new', { config }, () => '')).toThrow('must declare')
+  }
+  expect(() => app.get('/muster/v1/new', FOR_ANYONE, () => '')).toThrow('must have a schema')
+  expect(() => app.get('/new', FOR_ANYONE, () => '')).not.toThrow()
+})
+
+test('a stranger is refused before the body is sent, wherever etcd does not read it first', async () => {
+  const { url } = await startWithUsersOn(['/app/*'])
+  const routes = (await registeredRoutes()).filter(
+    ({ config }) => config.bodyBytesMax > 0 && config.access !== 'perKey',
+  )
+  const guarded = routes.filter((route) => route.url !== '/config/local/log')
+  expect(guarded.map((route) => route.url)).toContain('/muster/v1/txn')
+  for (const route of guarded) {
+    for (const login of ['', `Authorization: Basic ${btoa('al:wrong')}\r\n`]) {
+      const head = `${route.method} ${route.url} HTTP/1.1\r\nHost: a\r\n${login}Content-Length: 1000\r\n\r\n`
+      expect(parseAnswer(await exchange(Number(new URL(url).port), head)).status, head).toBe(401)
+    }
+  }
+})
+
+test('values and nesting are counted before they are parsed, but not inside strings', async () => {
+  const { post } = await startChanges()
+  // Neither is complete, so parsing would end in another error.
+  expect((await post('txn', `{"changes":[${'{},'.repeat(150_000)}`)).body.cause).toContain('200000 values')
+  expect((await post('revert', `["\\\\",${'['.repeat(40)}`)).body.cause).toContain('levels of nesting')
+  const texts = [`"${'[,'.repeat(150_000)}`, '\\', '{'.repeat(40)]
+  expect(parseBoundedJson(JSON.stringify(texts))).toEqual(texts)
+})
+
+test('a request that fails is logged without its query', async () => {
+  const lines = []
+  const member = Object.assign(new FakeMember(), { members: () => undefined })
+  const http = await startHttp(
+    { log: { error: (fields) => lines.push(fields) }, consul: { datacenter: 'dc1' } },
+    member,
+  )
+  onTestFinished(() => http.close())
+  expect((await http.ask('GET', '/v1/status/peers?token=al:hush')).status).toBe(500)
+  expect(lines).toMatchObject([{ url: '/v1/status/peers' }])
+})
