@@ -4,14 +4,15 @@
  * Owns: refusing when there is no room or this member stops, numbering, deadlines. Leaves to others: waiting (`waiters.ts`), when
  * what waits is proposed (`replica.ts`).
  */
+
 import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
 import { EntryKind, type MemberId, type Proposal } from '../raft/types.ts'
 import type { Command } from '../store/command.ts'
 import { encodeCommand } from '../store/command-codec.ts'
-import { isOfSecondLevel, Level } from '../store/level.ts'
+import { COMMANDS, growsStore } from '../store/command-table.ts'
+import { Level } from '../store/level.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import { growsStore } from './growth.ts'
 import type { ChangeProposer, MemberAnswer, MemberChanges } from './member-changes.ts'
 import { encodeMemberChange, type MemberRequest } from './member-entry.ts'
 import type { Clock, Condition } from './ports.ts'
@@ -87,9 +88,9 @@ export class Requests {
 
   /** The next proposal of this member: `command`, numbered. Its byline is left out until every member can read it. */
   proposal(command: Command): Proposal {
-    const isKnown = this.#parts.store.level >= Level.transactions
-    assert(isKnown || !isOfSecondLevel(command), 'a command is proposed only when every member knows it')
-    const known = isKnown || command.by === undefined ? command : { ...command, by: undefined }
+    const { level } = this.#parts.store
+    assert(level >= COMMANDS[command.kind].level, 'a command is proposed only when every member knows it')
+    const known = level >= Level.transactions || command.by === undefined ? command : { ...command, by: undefined }
     return this.#number(EntryKind.command, encodeCommand(known))
   }
 

@@ -2,7 +2,7 @@
  * Every replicated command.
  *
  * Owns: what a log entry can ask of the store. Leaves to others: the bytes (`command-codec.ts`). A new command is a
- * variant here, a case in `state-machine.ts` and a code in `command-codec.ts`.
+ * variant here, a case in `state-machine.ts` and a row in `command-table.ts`.
  */
 
 /**
@@ -203,6 +203,8 @@ export type Command = (
   | SkipIndexCommand
   | RaiseLevelCommand
 ) & { readonly by?: Byline | undefined }
+
+export type CommandOf<K extends Command['kind']> = Extract<Command, { readonly kind: K }>
 
 /** The writes to keys that a command holds. */
 export function keyChangesOf(command: Command): readonly KeyCommand[] {

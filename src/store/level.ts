@@ -1,13 +1,3 @@
-/**
- * Which commands the log of this cluster may hold.
- *
- * Owns: `0/level`, and what each level brings. Leaves to others: when it is raised (`replica/level-raiser.ts`), and keeping out members that
- * do not know it (`peer/handshake.ts`).
- *
- * A member exits on a command that it does not know. So a release's new commands are proposed only once the level says that every member
- * knows them. The level never falls.
- */
-import type { Command } from './command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { makeFile } from './node.ts'
 
@@ -19,11 +9,7 @@ export const Level = {
 } as const
 
 /** The highest that this release knows. */
-export const LEVEL_MAX: number = Level.transactions
-
-export function isOfSecondLevel({ kind }: Command): boolean {
-  return kind === 'transaction' || kind === 'skipIndex'
-}
+export const LEVEL_MAX: number = Math.max(...Object.values(Level))
 
 const PATH = '0/level'
 

@@ -1,10 +1,16 @@
 /** Commands as bytes. */
 
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../src/api.ts'
+import { ByteReader, ByteWriter } from '../../src/store/bytes.ts'
 import type { Command } from '../../src/store/command.ts'
 import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
+import { COMMANDS } from '../../src/store/command-table.ts'
+import { packed } from '../../src/store/encodings.ts'
+import { Level } from '../../src/store/level.ts'
 import { cases } from '../support/search.ts'
 
 const path = fc.string({ unit: 'grapheme', maxLength: 12 }).map((text) => `/${text}`)
@@ -17,35 +23,75 @@ const prevValue = value
 const urls = fc.option(fc.array(value, { maxLength: 3 }), { nil: undefined })
 const name = fc.option(value, { nil: undefined })
 
-function kind<K extends Command['kind']>(of: K): fc.Arbitrary<K> {
-  return fc.constant(of)
+const maybe = (arbitrary) => fc.option(arbitrary, { nil: undefined })
+const to = fc.nat({ max: ADVANCED_INDEX_MAX })
+const index = maybe(fc.maxSafeNat())
+
+const KEY_FIELDS = {
+  set: { path, value, dir, ttl, refresh },
+  create: { path, value, dir, ttl, inOrder: fc.boolean() },
+  update: { path, value, ttl, refresh },
+  compareAndSwap: { path, value, ttl, refresh, prevIndex, prevValue },
+  delete: { path, dir, recursive: fc.boolean() },
+  compareAndDelete: { path, prevIndex, prevValue },
 }
+const anyOf = (table) =>
+  fc.oneof(...Object.keys(table).map((kind) => fc.record({ kind: fc.constant(kind), ...table[kind] })))
 
-const anyCommand = fc.oneof(
-  fc.record({ kind: kind('set'), path, value, dir, ttl, refresh }),
-  fc.record({ kind: kind('create'), path, value, dir, ttl, inOrder: fc.boolean() }),
-  fc.record({ kind: kind('update'), path, value, ttl, refresh }),
-  fc.record({ kind: kind('compareAndSwap'), path, value, ttl, refresh, prevIndex, prevValue }),
-  fc.record({ kind: kind('delete'), path, dir, recursive: fc.boolean() }),
-  fc.record({ kind: kind('compareAndDelete'), path, prevIndex, prevValue }),
-  fc.record({ kind: kind('expire'), term: fc.maxSafeNat() }),
-  fc.record({ kind: kind('putMember'), id: value, peerUrls: urls, name, clientUrls: urls }),
-  fc.record({ kind: kind('removeMember'), id: value }),
-  fc.record({
-    kind: kind('auth'),
-    prevAuthIndex: fc.maxSafeNat(),
-    puts: fc.array(fc.record({ key: value, value: fc.option(value, { nil: undefined }) }), { maxLength: 8 }),
-  }),
-  fc.record({ kind: kind('advanceIndex'), to: fc.nat({ max: ADVANCED_INDEX_MAX }) }),
-)
+const FIELDS = {
+  ...KEY_FIELDS,
+  expire: { term: fc.maxSafeNat() },
+  putMember: { id: value, peerUrls: urls, name, clientUrls: urls },
+  removeMember: { id: value },
+  auth: { prevAuthIndex: fc.maxSafeNat(), puts: fc.array(fc.record({ key: value, value: name }), { maxLength: 8 }) },
+  advanceIndex: { to },
+  skipIndex: { to },
+  raiseLevel: { to: fc.nat() },
+  transaction: {
+    note: value,
+    conditions: fc.array(
+      fc.record({ path, prevExist: fc.boolean(), prevIndex: index, prevValue: name, unchangedSince: index }),
+    ),
+    changes: fc.array(
+      anyOf(KEY_FIELDS).filter(({ inOrder }) => !inOrder),
+      { minLength: 1 },
+    ),
+  },
+}
+const anyCommand = anyOf(FIELDS)
 
-test('a command is what it was after encoding and decoding', () => {
+test.for(Object.keys(COMMANDS))('%s is what it was after encoding and decoding', (kind) => {
+  expect(FIELDS, 'say here what its fields can hold').toHaveProperty(kind)
+  const by = maybe(fc.record({ timeMs: fc.maxSafeNat(), author: value }))
   fc.assert(
-    fc.property(anyCommand, (command) => {
+    fc.property(anyOf({ [kind]: { ...FIELDS[kind], by } }), (command) => {
       expect(decodeCommand(encodeCommand(command))).toEqual(command)
     }),
-    { numRuns: cases(500) },
+    { numRuns: cases(200) },
   )
+})
+
+test('the encoding for new kinds carries all sorts of fields', () => {
+  fc.assert(
+    fc.property(anyCommand, (command) => {
+      const writer = new ByteWriter()
+      packed(command.kind).write(writer, command)
+      expect(packed(command.kind).read(new ByteReader(writer.finish()))).toEqual(command)
+    }),
+  )
+})
+
+/** A command of each kind, with the bytes that release 1.1.0 made of it. */
+const RELEASED = JSON.parse(readFileSync(join(import.meta.dirname, 'released-commands.json'), 'utf8'))
+
+test('released bytes stay as they are', () => {
+  for (const { command, hex } of RELEASED)
+    expect(Buffer.from(encodeCommand(command)).toString('hex'), command.kind).toBe(hex)
+})
+
+test('a kind that no release knows has a level that no release has', () => {
+  const known = Object.keys(COMMANDS).filter((kind) => COMMANDS[kind].level <= Level.transactions)
+  expect(known).toEqual(RELEASED.map(({ command }) => command.kind))
 })
 
 test('earlier bytes stay as they are while later commands are encoded', () => {

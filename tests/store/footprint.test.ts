@@ -3,7 +3,7 @@
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { addedBytes } from '../../src/replica/growth.ts'
+import { addedBytes } from '../../src/store/command-table.ts'
 import { nodeBytes } from '../../src/store/footprint.ts'
 import type { Node } from '../../src/store/node.ts'
 import { RESERVED_ROOT, ROOT as TREE_ROOT } from '../../src/store/path.ts'

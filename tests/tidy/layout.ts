@@ -49,7 +49,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/api.ts'],
     types: [],
     node: ['node:assert', 'node:buffer', 'node:crypto', 'node:zlib'],
-    packages: [],
+    packages: ['msgpackr'],
     says: 'store/ imports api.ts, and nothing that reaches a file or a socket',
   },
   {

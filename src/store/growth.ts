@@ -5,40 +5,43 @@
  * same value again. Decides before a command is proposed and never while one is applied, so members cannot differ over it; a key that
  * others change in between may be judged by what it was. What fails anyway is let through, to fail with the answer that clients know.
  */
-import { type Command, type KeyCommand, keyChangesOf } from '../store/command.ts'
-import { directoryBytes, FILE_BYTES, nodeBytes, textBytes } from '../store/footprint.ts'
-import type { Keyspace } from '../store/keyspace.ts'
-import { childPath } from '../store/path.ts'
+import type { KeyCommand, TransactionCommand } from './command.ts'
+import { directoryBytes, FILE_BYTES, nodeBytes, textBytes } from './footprint.ts'
+import type { Keyspace } from './keyspace.ts'
+import { childPath } from './path.ts'
 
 /** Stands for the name that a POST will make. */
 const IN_ORDER_NAME = '0'.repeat(20)
 
-export function growsStore(command: Command, tree: Pick<Keyspace, 'find'>): boolean {
-  switch (command.kind) {
-    case 'create':
-      return command.inOrder || tree.find(command.path) === undefined
-    case 'set':
-    case 'update':
-    case 'compareAndSwap': {
-      if (command.refresh) return false
-      const node = tree.find(command.path)
-      if (node === undefined) return command.kind === 'set'
-      return !node.dir && command.value.length > (node.value?.length ?? 0)
-    }
-    case 'transaction':
-      return command.changes.some((change) => growsStore(change, tree))
-    default:
-      // Users and members have to be looked after, now more than ever, and are small.
-      return false
-  }
+export interface Growth<C> {
+  /** Whether the command is refused while a disk is full. */
+  grows(command: C, tree: Pick<Keyspace, 'find'>): boolean
+  /** The memory that the store will take more (`footprint.ts`). Never 0 for a write that grows and succeeds. */
+  addedBytes(command: C, tree: Pick<Keyspace, 'walk'>): number
 }
 
-/** The memory that the store will take more (`store/footprint.ts`). Never 0 for a write that `growsStore` and succeeds. */
-export function addedBytes(command: Command, tree: Pick<Keyspace, 'walk'>): number {
-  const counted = command.kind === 'transaction' ? new Set<string>() : undefined
-  let bytes = 0
-  for (const change of keyChangesOf(command)) bytes += addedBy(change, tree, counted)
-  return bytes
+/** Also for users and members: they are small, and have to be looked after when there is no room. */
+export const NO_GROWTH: Growth<unknown> = { grows: () => false, addedBytes: () => 0 }
+
+export const KEY_GROWTH: Growth<KeyCommand> = {
+  grows,
+  addedBytes: (command, tree) => addedBy(command, tree, undefined),
+}
+
+export const TRANSACTION_GROWTH: Growth<TransactionCommand> = {
+  grows: ({ changes }, tree) => changes.some((change) => grows(change, tree)),
+  addedBytes({ changes }, tree) {
+    const counted = new Set<string>()
+    return changes.reduce((bytes, change) => bytes + addedBy(change, tree, counted), 0)
+  },
+}
+
+function grows(command: KeyCommand, tree: Pick<Keyspace, 'find'>): boolean {
+  if (command.kind === 'create') return command.inOrder || tree.find(command.path) === undefined
+  if (command.kind === 'delete' || command.kind === 'compareAndDelete' || command.refresh) return false
+  const node = tree.find(command.path)
+  if (node === undefined) return command.kind === 'set'
+  return !node.dir && command.value.length > (node.value?.length ?? 0)
 }
 
 /** @param counted The new directories that earlier changes of a transaction have paid for. */

@@ -1,7 +1,7 @@
 /** What is refused when there is no room, and what must go on: above all whatever keeps a service alive. */
 import { expect, test } from 'vitest'
 import { parseKeysRequest } from '../../src/http/keys/parse.ts'
-import { addedBytes, growsStore } from '../../src/replica/growth.ts'
+import { addedBytes, growsStore } from '../../src/store/command-table.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { FakeMember } from '../support/fake-member.ts'
 
