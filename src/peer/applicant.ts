@@ -4,9 +4,11 @@
  * Owns: the answer, on both sides. It is a 503 with a header, so older releases and proxies take it for a member that is not there yet.
  * Nothing that is asked changes anything. Leaves to others: what it means (`replica/admission/charter.ts`).
  */
+
 import type { ServerResponse } from 'node:http'
 import { memberId } from '../raft/types.ts'
-import type { Applicant, Ballot } from '../replica/admission/charter.ts'
+import type { Applicant } from '../replica/admission/charter.ts'
+import type { Ballot } from '../replica/admission/paxos.ts'
 import { checkId, checkRoster } from './roster-header.ts'
 
 export const APPLICANT_HEADER = 'muster-applicant'

@@ -5,8 +5,10 @@
  * page in a browser cannot send them unasked. Leaves to others: what a member promises, and what follows (`server/start/takeover-paxos.ts`,
  * `server/start/takeover-cluster.ts`).
  */
+
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { type MemberId, memberId } from '../raft/types.ts'
+import type { Ballot, PledgeOn } from '../replica/admission/paxos.ts'
 import { openClient } from './dial.ts'
 import { PeerError } from './errors.ts'
 import { CLUSTER_HEADER, LISTING_BYTES_MAX, type Listing, listingBody, readListing } from './listing.ts'
@@ -19,12 +21,6 @@ export const APPLIED_HEADER = 'muster-applied-index'
 const BALLOT_HEADER = 'muster-ballot'
 const CHOICE_HEADER = 'muster-founder'
 
-/** The number of an attempt to agree. No two attempts have the same. */
-export interface Ballot {
-  readonly round: number
-  readonly by: MemberId
-}
-
 /** The member whose data go on, and how far its log goes. */
 export interface Choice {
   readonly founder: MemberId
@@ -32,16 +28,7 @@ export interface Choice {
 }
 
 /** What a member has promised. It has to keep it as well as a vote. */
-export interface Pledge {
-  /** It takes no part in earlier attempts any more. */
-  readonly promised?: Ballot
-  /** The latest choice that it agreed to. */
-  readonly accepted?: Accepted
-}
-
-export interface Accepted extends Choice {
-  readonly ballot: Ballot
-}
+export type Pledge = PledgeOn<Choice, MemberId>
 
 /** A member that has the data of an etcd. */
 export interface Standing {
@@ -58,7 +45,7 @@ export interface Standing {
 
 /** Without a choice it asks for a promise, with one for consent. */
 export interface FoundingRequest {
-  readonly ballot: Ballot
+  readonly ballot: Ballot<MemberId>
   readonly choice?: Choice
 }
 
@@ -174,11 +161,11 @@ function parseStanding(text: string): Standing {
   }
 }
 
-function checkBallot({ round, by }: Ballot): Ballot {
+function checkBallot({ round, by }: Ballot<MemberId>): Ballot<MemberId> {
   return { round: count(round), by: memberId(String(by)) }
 }
 
-function checkAccepted({ ballot, founder, index }: Accepted): Accepted {
+function checkAccepted({ ballot, founder, index }: NonNullable<Pledge['accepted']>): NonNullable<Pledge['accepted']> {
   return { ballot: checkBallot(ballot), founder: memberId(String(founder)), index: count(index) }
 }
 

@@ -46,9 +46,9 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'a founder proposes a charter of its own though another may be in use',
-    file: CHARTER,
-    find: 'acceptedOf(promisers)[0]?.charter ?? fresh',
-    put: 'fresh',
+    file: 'src/replica/admission/paxos.ts',
+    find: 'latest ?? own',
+    put: 'own',
     risks: 'progress',
     test: 'tests/replica/admission/charter.test.ts',
   },

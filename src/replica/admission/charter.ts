@@ -5,20 +5,23 @@
  * Paxos in which nobody sends anything: each applicant shows its pledge and reads those of the others. A pledge has to be on the disk
  * before it is shown. Leaves to others: whether a cluster may be founded at all (`decide.ts`).
  */
+
 import type { MemberId } from '../../raft/types.ts'
 import type { RosterData } from '../roster.ts'
+import type { PledgeOn } from './paxos.ts'
+import {
+  bind,
+  hasAccepted,
+  hasPromised,
+  isChosen,
+  isMajority,
+  latestPromise,
+  nextBallot,
+  valueToPropose,
+} from './paxos.ts'
 
-/** The number of an attempt. `by` is the id of a disk, so that an emptied member never repeats one. */
-export interface Ballot {
-  readonly round: number
-  readonly by: string
-}
-
-export interface Pledge {
-  /** It accepts nothing of an earlier attempt. */
-  readonly promised?: Ballot
-  readonly accepted?: { readonly ballot: Ballot; readonly charter: RosterData }
-}
+/** A ballot's `by` is the id of a disk, so that an emptied member never repeats one. */
+export type Pledge = PledgeOn<{ readonly charter: RosterData }>
 
 /** A member that waits to found a cluster, as the others see it. */
 export interface Applicant {
@@ -38,41 +41,26 @@ export type CharterStep = { readonly chosen: RosterData } | { readonly pledge: P
  */
 export function deliberate(self: Applicant, others: readonly Applicant[], size: number, founding: string): CharterStep {
   const all = [self, ...others]
-  const isMajority = (some: readonly Applicant[]): boolean => some.length > size / 2
   const fresh = { founding, disks: Object.fromEntries(all.map((one) => [one.memberId, one.disk])), hadOlder: false }
   if (size === 1) return { chosen: fresh }
 
-  const acceptedOf = (some: readonly Applicant[]) =>
-    some.flatMap(({ pledge }) => pledge.accepted ?? []).sort((a, b) => compare(b.ballot, a.ballot))
-  const chosen = acceptedOf(all).find(({ ballot }) =>
-    isMajority(all.filter(({ pledge }) => compare(pledge.accepted?.ballot, ballot) === 0)),
-  )
+  const accepted = all.flatMap(({ pledge }) => pledge.accepted ?? [])
+  const chosen = accepted.find(({ ballot }) => isChosen(all, ballot, size))
   if (chosen !== undefined) return { chosen: chosen.charter }
 
-  const latest = all.flatMap(({ pledge }) => pledge.promised ?? []).sort((a, b) => compare(b, a))[0]
-  const offered = acceptedOf(all).find(({ ballot }) => compare(ballot, latest) === 0)
-  if (offered !== undefined) {
-    const isNews = compare(self.pledge.accepted?.ballot, latest) !== 0
-    return isNews ? { pledge: { promised: offered.ballot, accepted: offered } } : undefined
-  }
-  if (latest !== undefined && compare(latest, self.pledge.promised) > 0) {
-    return { pledge: { ...self.pledge, promised: latest } }
+  const latest = latestPromise(all)
+  if (latest !== undefined) {
+    if (hasAccepted(self, latest)) return undefined
+    const offered = all.find((one) => hasAccepted(one, latest))?.pledge.accepted
+    if (offered !== undefined || !hasPromised(self, latest)) return { pledge: bind(self.pledge, latest, offered) }
   }
   if (latest?.by === self.disk) {
-    const promisers = all.filter(({ pledge }) => compare(pledge.promised, latest) === 0)
-    if (!isMajority(promisers)) return undefined
-    // What a majority may have accepted before is in use, perhaps by a member that is down now.
-    const charter = acceptedOf(promisers)[0]?.charter ?? fresh
-    return { pledge: { promised: latest, accepted: { ballot: latest, charter } } }
+    const promisers = all.filter((one) => hasPromised(one, latest))
+    if (!isMajority(promisers, size)) return undefined
+    return { pledge: bind(self.pledge, latest, valueToPropose(promisers, { charter: fresh })) }
   }
   const isLed = all.some(({ disk }) => disk === latest?.by)
   const isFirst = others.every(({ disk }) => self.disk < disk)
-  if (isLed || !isFirst || !isMajority(all)) return undefined
-  return { pledge: { ...self.pledge, promised: { round: (latest?.round ?? 0) + 1, by: self.disk } } }
-}
-
-/** No ballot comes before all others. */
-function compare(a: Ballot | undefined, b: Ballot | undefined): number {
-  const [left, right] = [a?.by ?? '', b?.by ?? '']
-  return (a?.round ?? 0) - (b?.round ?? 0) || (left < right ? -1 : left > right ? 1 : 0)
+  if (isLed || !isFirst || !isMajority(all, size)) return undefined
+  return { pledge: bind(self.pledge, nextBallot(all, self.disk)) }
 }

@@ -5,6 +5,7 @@
  * muster's, with all ids, names and indexes, and the others take their places in it and are sent everything. What is promised is on the
  * disk before anybody hears of it, and this may be cut short anywhere: the next start goes on.
  */
+
 import { setTimeout as wait } from 'node:timers/promises'
 import { TakeoverError } from '../../disk/etcd/errors.ts'
 import type { EtcdData } from '../../disk/etcd/read-etcd.ts'
@@ -22,12 +23,13 @@ import {
 import type { Listing } from '../../peer/listing.ts'
 import type { ListedMember, PeerTls } from '../../peer/options.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
+import { bind, isMajority } from '../../replica/admission/paxos.ts'
 import { removed, taken } from '../../replica/admission/refusals.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 import { listenAll } from './listen.ts'
-import { agree, farthest, hear, isLike, isMajority } from './takeover-paxos.ts'
+import { agree, farthest, isLike } from './takeover-paxos.ts'
 
 /** How long a member may take to answer, milliseconds: it has a promise to write. */
 const ANSWER_MS_MAX = 2000
@@ -106,7 +108,7 @@ class Founding {
 
   hear(request: FoundingRequest): Promise<Standing> {
     const heard = this.#writing.then(async () => {
-      const pledge = hear(this.#pledge, request)
+      const pledge = bind(this.#pledge, request.ballot, request.choice)
       if (pledge !== this.#pledge) await writeNote(this.#parts.config.dataDir, this.#parts.data, pledge)
       this.#pledge = pledge
       return this.standing()
@@ -142,7 +144,7 @@ class Founding {
     }
     const best = farthest(waiting)
     const isChosen = waiting.some(({ pledge }) => pledge.accepted?.founder === own.memberId)
-    if (!isMajority(waiting, own)) return { waitsFor }
+    if (!isMajority(waiting, own.voters.length)) return { waitsFor }
     const choice = best === own || isChosen ? await this.#agree(own, waiting) : undefined
     if (choice?.founder === own.memberId) return 'founder'
     const first = choice?.founder ?? best.memberId

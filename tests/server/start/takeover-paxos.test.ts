@@ -1,8 +1,10 @@
 /** Members of an etcd cluster agree on one founder, whatever is lost, late or killed. */
+
 import { expect, test } from 'vitest'
 import type { Choice, FoundingRequest, Pledge, Standing } from '../../../src/peer/founding.ts'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
-import { agree, farthest, hear } from '../../../src/server/start/takeover-paxos.ts'
+import { bind } from '../../../src/replica/admission/paxos.ts'
+import { agree, farthest } from '../../../src/server/start/takeover-paxos.ts'
 
 const ATTEMPTS = 40
 
@@ -39,7 +41,7 @@ class Cluster {
 
   #tell(to: MemberId, request: FoundingRequest): Standing {
     const standing = this.standings.get(to) as Standing
-    const pledge: Pledge = hear(standing.pledge, request)
+    const pledge: Pledge = bind(standing.pledge, request.ballot, request.choice)
     this.standings.set(to, { ...standing, pledge })
     return { ...standing, pledge }
   }
