@@ -7,10 +7,12 @@
  * A list is only ever replaced by what a server said. When none can be asked the last one stays, marked as stale: to take
  * everybody out because the store is away would be the worst that a tool of this kind can do.
  */
+
 import type { Keys } from '../client/keys.ts'
 import { Alarm } from '../platform/alarm.ts'
 import { pause } from '../platform/backoff.ts'
-import { idIn, instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
+import { FollowedDirectory } from './followed-directory.ts'
+import { instancesIn, type LookOptions, placeOf, type ServicePlace, type Values } from './instance-list.ts'
 import { parseAddress } from './names.ts'
 import { readService, readValues } from './reading.ts'
 import type { ServiceInstance } from './record.ts'
@@ -113,56 +115,27 @@ function listOf(place: ServicePlace, sides: readonly Side[], late: LateRecords):
   }
 }
 
-/** One directory that is followed. */
-class Side {
-  /** Undefined until it was read. */
-  values: Values | undefined
-  index = 0
-  isAway = false
+/** The addresses of a service, or its records. */
+class Side extends FollowedDirectory {
   isOver = false
   failure: unknown
   readonly done: Promise<void>
-  readonly #client: Keys
-  readonly #directory: string
-  readonly #alarm: Alarm
 
   constructor(client: Keys, directory: string, signal: AbortSignal, alarm: Alarm) {
-    this.#client = client
-    this.#directory = directory
-    this.#alarm = alarm
-    this.done = this.#follow(signal)
-  }
-
-  async #follow(signal: AbortSignal): Promise<void> {
-    const onContact = (failure: Error | undefined): void => this.#turn(failure !== undefined)
-    try {
-      const views = this.#client.follow(this.#directory, {
-        nodesMax: NODES_MAX,
-        charsMax: CHARS_MAX,
-        signal,
-        onContact,
-      })
-      for await (const { nodes, index } of views) {
-        const values = new Map<string, string>()
-        for (const { path, dir, value } of nodes.values()) {
-          const id = dir ? undefined : idIn(this.#directory, path)
-          if (id !== undefined) values.set(id, value)
-        }
-        this.values = values
-        this.index = index
-        this.#alarm.poke()
-      }
-    } catch (error) {
-      this.failure = error
+    super(directory)
+    const poke = (): void => alarm.poke()
+    const end = (failure: unknown): void => {
+      this.failure = failure
+      this.isOver = true
+      poke()
     }
-    this.isOver = true
-    this.#alarm.poke()
+    const options = { nodesMax: NODES_MAX, charsMax: CHARS_MAX, signal }
+    this.done = this.follow(client, options, { onView: poke, onContact: poke }).then(end, end)
   }
 
-  #turn(isAway: boolean): void {
-    if (this.isAway === isAway) return
-    this.isAway = isAway
-    this.#alarm.poke()
+  /** Undefined until it was read. */
+  get values(): Values | undefined {
+    return this.isKnown ? this.top.values : undefined
   }
 }
 

@@ -3,8 +3,10 @@
  *
  * Owns: applying events to it, its bounds. Leaves to others: where it is read and where events come from (follow).
  */
+
 import { ClientError } from './errors.ts'
 import type { EventJson, NodeJson } from './node.ts'
+import { ViewFolders } from './view-folders.ts'
 
 /** A key or directory of a view. */
 export interface ViewNode {
@@ -15,6 +17,20 @@ export interface ViewNode {
   /** Of directories that came with a key below them: that key's. */
   readonly createdIndex: number
   readonly modifiedIndex: number
+}
+
+/** Only for views whose reader has asked. */
+const FOLDERS = new WeakMap<ReadonlyMap<string, ViewNode>, ViewFolders>()
+
+/** The nodes of a view by directory. They move on with the view. Ask again at each one: a tree that is replaced gets new folders. */
+export function foldersOf(top: string, nodes: ReadonlyMap<string, ViewNode>): ViewFolders {
+  let folders = FOLDERS.get(nodes)
+  if (folders === undefined) {
+    folders = new ViewFolders(top)
+    for (const node of nodes.values()) folders.set(node.path, node)
+    FOLDERS.set(nodes, folders)
+  }
+  return folders
 }
 
 /** Nodes by path; the root has none. */
@@ -39,6 +55,7 @@ export class ViewTree {
   /** Takes what was read instead of what is there. @param node undefined: nothing. @throws ClientError beyond the bounds. */
   replace(node: NodeJson | undefined): void {
     this.#nodes.clear()
+    FOLDERS.delete(this.#nodes)
     this.#chars = 0
     if (node !== undefined) this.#take(node)
   }
@@ -60,9 +77,12 @@ export class ViewTree {
   }
 
   #put(path: string, { dir = false, value = '', createdIndex = 0, modifiedIndex = 0 }: NodeJson): void {
-    this.#drop(path)
-    this.#nodes.set(path, { path, dir, value: dir ? '' : value, createdIndex, modifiedIndex })
-    this.#chars += path.length + value.length
+    const before = this.#nodes.get(path)
+    const node = { path, dir, value: dir ? '' : value, createdIndex, modifiedIndex }
+    // A node keeps its place in the map, so a directory stays in front of what is in it.
+    this.#nodes.set(path, node)
+    FOLDERS.get(this.#nodes)?.set(path, node)
+    this.#chars += node.value.length + (before === undefined ? path.length : -before.value.length)
     if (this.#nodes.size > this.#nodesMax) throw tooLarge(this.#top, `${this.#nodesMax} nodes`)
     if (this.#chars > this.#charsMax) throw tooLarge(this.#top, `${this.#charsMax} characters`)
   }
@@ -93,6 +113,7 @@ export class ViewTree {
     if (node === undefined) return
     this.#chars -= path.length + node.value.length
     this.#nodes.delete(path)
+    FOLDERS.get(this.#nodes)?.set(path, undefined)
   }
 }
 

@@ -4,12 +4,14 @@
  * Owns: putting the directory that is followed together with the hidden records, and when those are read again. Leaves to others: what an
  * instance is (`catalog/instance-list.ts`).
  */
+
 import { instancesIn, type Values } from '../../catalog/instance-list.ts'
 import { metaDirectory, serviceDirectory } from '../../catalog/layouts/services.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
+import type { Folder } from '../../client/view-folders.ts'
 import { type Entry, HiddenDirectories } from './hidden.ts'
-import type { Change, Folder } from './key-tree.ts'
 import type { ServiceSource } from './service-source.ts'
+import type { Changes } from './subtree.ts'
 import { Subtree, type SubtreeOptions } from './subtree.ts'
 
 /** Directories of records that are known before those of services that are gone are looked for. */
@@ -35,7 +37,7 @@ export class FollowedServices implements ServiceSource {
   }
 
   get index(): number | undefined {
-    return this.#subtree.isKnown ? this.#subtree.index : undefined
+    return this.#subtree.isKnown ? this.#subtree.highestIndex : undefined
   }
 
   names(): Iterable<string> {
@@ -56,14 +58,14 @@ export class FollowedServices implements ServiceSource {
   }
 
   /** @param changes Undefined: anything may have changed. @returns whether the names may be others. */
-  #update(changes: readonly Change[] | undefined): boolean {
+  #update(changes: Changes | undefined): boolean {
     const records = this.#records
-    const isStructural = changes?.some((change) => change.isStructural) ?? true
+    const isStructural = changes?.isStructural ?? true
     if (isStructural) this.#folders = undefined
     if (changes === undefined) records.keepOnly(this.#recordPaths())
     else {
-      const touched = changes.filter(({ folder }) => folder !== '')
-      records.outdate(new Set(touched.map(({ folder }) => metaDirectory(this.#prefix, folder))))
+      const touched = changes.folders.filter((folder) => folder !== '')
+      records.outdate(new Set(touched.map((folder) => metaDirectory(this.#prefix, folder))))
       // Services come and go under ever new names.
       if (records.size > FORGOTTEN_MIN && records.size > 2 * this.#all().size) records.forgetOthers(this.#recordPaths())
     }

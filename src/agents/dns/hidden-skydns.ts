@@ -4,9 +4,10 @@
  *
  * Owns: reading both when they are asked for, how many such questions may wait. Leaves to others: what records say (`skydns.ts`).
  */
+
+import { emptyFolder, type Folder } from '../../client/view-folders.ts'
 import { type Found, NOBODY, UNKNOWN } from './endpoint.ts'
 import type { Entry, HiddenDirectories } from './hidden.ts'
-import { emptyFolder, type Folder } from './key-tree.ts'
 import { findSkydns } from './skydns.ts'
 
 /** Anybody can ask for names that nobody has heard of, and each costs the store a reading. */

@@ -7,8 +7,8 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isNothingThere, type Keys } from '../../client/keys.ts'
 import type { NodeJson } from '../../client/node.ts'
+import { emptyFolder, type Folder } from '../../client/view-folders.ts'
 import { isDenied } from './errors.ts'
-import { emptyFolder, type Folder } from './key-tree.ts'
 
 const FRESH_MS_DEFAULT = 10_000
 /** An answer waits for a reading no longer; then it goes without. Milliseconds. */

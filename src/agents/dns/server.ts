@@ -3,7 +3,9 @@
  *
  * Owns: what is connected to what, the order of start and end. Leaves to others: everything else (`DESIGN.md`).
  */
+
 import type { Keys } from '../../client/keys.ts'
+import { emptyFolder, type Folder } from '../../client/view-folders.ts'
 import type { AgentLog } from '../log.ts'
 import { ADDRESSES_MAX } from './datagrams.ts'
 import { FollowedServices } from './followed-services.ts'
@@ -11,12 +13,12 @@ import { FORWARDED_MAX, Forwarder } from './forward.ts'
 import { HiddenDirectories } from './hidden.ts'
 import { HiddenSkydns } from './hidden-skydns.ts'
 import { Hosts } from './hosts.ts'
-import { type Change, emptyFolder, type Folder } from './key-tree.ts'
 import { Responder } from './responder.ts'
 import type { OpenServices, ServiceSource } from './service-source.ts'
 import { ServiceNames } from './services.ts'
 import { type DnsAddress, type DnsSettings, isAnyAddress } from './settings.ts'
 import { CONNECTIONS_MAX, DnsSockets } from './sockets.ts'
+import type { Changes } from './subtree.ts'
 import { Subtree } from './subtree.ts'
 import { Zone } from './zone.ts'
 
@@ -81,7 +83,7 @@ export class DnsServer {
         const index = sources?.services.index
         return index === undefined || sources?.skydns.isKnown !== true
           ? undefined
-          : Math.max(index, sources.skydns.index)
+          : Math.max(index, sources.skydns.highestIndex)
       },
       lookUp: (host, family) => hosts.lookUp(host, family),
     })
@@ -97,7 +99,7 @@ export class DnsServer {
       if (isStructural) services.forget()
       zone.forget()
     }
-    const skydnsChanged = (changes: readonly Change[] | undefined): void => {
+    const skydnsChanged = (changes: Changes | undefined): void => {
       // The right to read may be gone.
       if (changes === undefined) for (const each of [hidden, above]) each.keepOnly(new Set())
       zone.forget()

@@ -5,8 +5,8 @@
  * Owns: wildcards, fields in any case, groups, weights as shares of 100, names for addresses, `targetstrip`. Pure.
  */
 import { isIP } from 'node:net'
+import type { Folder } from '../../client/view-folders.ts'
 import type { Endpoint, Found } from './endpoint.ts'
-import type { Folder } from './key-tree.ts'
 
 /** Records that one name may stand for; those beyond are left out. */
 const RECORDS_MAX = 10_000

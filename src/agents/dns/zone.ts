@@ -7,10 +7,10 @@
  */
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import type { Folder } from '../../client/view-folders.ts'
 import { Addresses, type AddressSources, aliasOf, aliasSet } from './addresses.ts'
 import { type Endpoint, type Found, NOBODY, UNKNOWN } from './endpoint.ts'
 import type { HiddenSkydns } from './hidden-skydns.ts'
-import type { Folder } from './key-tree.ts'
 import { RCODE } from './question.ts'
 import { addressOfLabel, type DnsRecord, isDnsName, labelOfAddress, recordBytes, TYPE, txtStrings } from './record.ts'
 import { RecordSet } from './record-set.ts'

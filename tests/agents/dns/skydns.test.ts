@@ -1,26 +1,23 @@
 /** Records under `/skydns` as SkyDNS 2 finds them. */
 import { expect, test } from 'vitest'
-import { KeyTree } from '../../../src/agents/dns/key-tree.ts'
 import { findSkydns } from '../../../src/agents/dns/skydns.ts'
 import type { NodeJson } from '../../../src/client/node.ts'
-import { ViewTree } from '../../../src/client/view.ts'
+import { foldersOf, ViewTree } from '../../../src/client/view.ts'
 import { startDnsRig } from '../../support/dns-rig.ts'
 
 /** Records by their paths below `/skydns/local/skydns`. */
-function treeOf(records: Readonly<Record<string, object | string>>): KeyTree {
+function treeOf(records: Readonly<Record<string, object | string>>) {
   const view = new ViewTree('/skydns', 1_000, 1_000_000)
   for (const [path, record] of Object.entries(records)) {
     const value = typeof record === 'string' ? record : JSON.stringify(record)
     const node: NodeJson = { key: `/skydns/local/skydns/${path}`, value, createdIndex: 1, modifiedIndex: 1 }
     view.apply({ action: 'set', node })
   }
-  const tree = new KeyTree('/skydns')
-  tree.take({ index: 1, nodes: view.nodes, events: [], fresh: true })
-  return tree
+  return foldersOf('/skydns', view.nodes)
 }
 
 /** `host:weight` of each, in order; undefined: no such name. */
-function foundIn(tree: KeyTree, name: string): string | undefined {
+function foundIn(tree, name: string): string | undefined {
   const found = findSkydns(tree.top, `${name}skydns.local`.split('.'), 5)
   return found?.endpoints
     .map(({ host, weight }) => `${host}:${weight}`)

@@ -1,0 +1,30 @@
+/** The folders of a view hold what its nodes hold, whenever they were first asked for. */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { foldersOf, ViewTree } from '../../src/client/view.ts'
+import { isAbout } from '../../src/client/watch.ts'
+import { anyCommand } from '../support/store-arbitraries.ts'
+import { StoreRig } from '../support/store-rig.ts'
+
+function flat({ folders, values }, above: string): string[] {
+  const files = [...values].map(([name, value]) => `${above}${name}=${value}`)
+  return [...files, ...[...folders].flatMap(([name, below]) => [above + name, ...flat(below, `${above}${name}/`)])]
+}
+
+test.for(['/', '/a'])('below %s', (top) => {
+  const steps = fc.array(fc.tuple(anyCommand, fc.boolean()), { maxLength: 60, size: 'max' })
+  fc.assert(
+    fc.property(steps, (all) => {
+      const rig = new StoreRig()
+      const view = new ViewTree(top, 1_000, 1_000_000)
+      for (const [command, looks] of all) {
+        const { event } = rig.apply(command)
+        if (event && isAbout(top, true, event.node.key)) view.apply(event)
+        if (!looks) continue
+        const nodes = [...view.nodes.values()].filter(({ path }) => path !== top)
+        const expected = nodes.map(({ path, dir, value }) => (dir ? path : `${path}=${value}`))
+        expect(flat(foldersOf(top, view.nodes).top, top === '/' ? top : `${top}/`).sort()).toEqual(expected.sort())
+      }
+    }),
+  )
+})
