@@ -89,7 +89,7 @@ export async function startRenderRig(options: RenderRigOptions = {}): Promise<Re
       syncOnly: false,
       keepStageFile: false,
       surroundings: { env: {}, nowMs: Date.now, resolver: NOBODY, utc: true },
-      reloadPorts: { tellChild: undefined, dockerHost: undefined, ...options.reloadPorts },
+      reloadPorts: { tellChild: undefined, env: {}, ...options.reloadPorts },
       log,
       ...options.settings,
     },

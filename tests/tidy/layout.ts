@@ -113,7 +113,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/api.ts', 'src/platform/', 'src/client/', 'src/catalog/'],
     types: [],
     node: 'any',
-    packages: ['dns-packet', 'smol-toml', 'toml-eslint-parser', 'undici', 'yaml'],
+    packages: ['dns-packet', 'prom-client', 'smol-toml', 'toml-eslint-parser', 'undici', 'yaml'],
     says: 'agents/ imports client/ and catalog/, and never the server',
   },
   {

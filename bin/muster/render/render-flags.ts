@@ -3,6 +3,7 @@
  *
  * Owns: confd's flags, which of flags, variables and file counts, and how they name the cluster. Leaves to others: the work.
  */
+
 import { resolveSrv } from 'node:dns/promises'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -13,7 +14,7 @@ import { DURATION_MAX, DURATION_MS_MAX, parseWait, type Wait } from '../../../sr
 import { reasonOf } from '../../../src/agents/render/errors.ts'
 import { parseSignal } from '../../../src/agents/render/fields.ts'
 import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
-import type { StatusAddress } from '../../../src/agents/render/status-server.ts'
+import type { HostPort } from '../../../src/catalog/names.ts'
 import { type ConnectionFlags, wholeNumber } from '../cli/connection.ts'
 import { ourVariable } from '../cli/endpoints.ts'
 import { timeMs } from '../cli/go-values.ts'
@@ -60,7 +61,7 @@ export interface RenderFlags extends ConnectionFlags {
   readonly quiet?: boolean
   readonly verbose?: boolean
   readonly wait?: Wait
-  readonly statusAddr?: StatusAddress
+  readonly statusAddr?: HostPort
   readonly reloadSignal?: NodeJS.Signals
   readonly restart?: boolean
   readonly killSignal: NodeJS.Signals
@@ -152,7 +153,7 @@ export function durationOf(text: string): number {
 }
 
 /** By the rule of all the tool's addresses: without a host it is for this machine only. */
-function addressOf(text: string): StatusAddress {
+function addressOf(text: string): HostPort {
   try {
     return parseListen(text)
   } catch (error) {

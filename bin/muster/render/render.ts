@@ -4,15 +4,17 @@
  * Owns: help, signals, exit status, the command that lives with the files. Leaves to others: the work (`src/agents/render/`), words
  * (render-flags).
  */
+
 import process from 'node:process'
 import type { Command } from 'commander'
 import { Agent } from '../../../src/agents/render/agent.ts'
 import { KEYS_MAX, readDirectory } from '../../../src/agents/render/directory.ts'
 import { SYSTEM_NAMES } from '../../../src/agents/render/names.ts'
-import { serveStatus } from '../../../src/agents/render/status-server.ts'
+import { renderPages } from '../../../src/agents/render/status-pages.ts'
 import { StoreHealth } from '../../../src/agents/render/store-health.ts'
 import { Supervised } from '../../../src/agents/render/supervised.ts'
 import type { JobSettings, RenderLog } from '../../../src/agents/render/template-job.ts'
+import { serveStatus } from '../../../src/agents/status-server.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import { connectionOf } from '../cli/connection.ts'
@@ -109,7 +111,8 @@ async function run(
   const reread = (): void => void agent.reread(mode === 'every' ? 'every' : 'follow', over.signal)
   process.on('SIGINT', stop).on('SIGTERM', stop)
   if (mode !== 'once') process.on('SIGHUP', reread)
-  const status = flags.statusAddr === undefined ? undefined : await serveStatus(flags.statusAddr, agent, store)
+  const status =
+    flags.statusAddr === undefined ? undefined : await serveStatus(flags.statusAddr, renderPages(agent, store))
   if (status !== undefined) log.info({ port: status.port }, 'serving the status')
   try {
     if (mode === 'once') return await once(agent, child, over.signal)
@@ -189,7 +192,7 @@ function workSettings(
     syncOnly: settings.syncOnly,
     keepStageFile: settings.keepStageFile,
     surroundings: { env: process.env, nowMs: Date.now, resolver: SYSTEM_NAMES, utc: false },
-    reloadPorts: { tellChild: child === undefined ? undefined : tellChild, dockerHost: process.env['DOCKER_HOST'] },
+    reloadPorts: { tellChild: child === undefined ? undefined : tellChild, env: process.env },
     log,
   }
 }

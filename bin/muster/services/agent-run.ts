@@ -4,6 +4,7 @@
  * Owns: log, client, control socket, reports, signals, and the order at the end: nobody is routed here any more, then the command is
  * told to end. Leaves to others: which services (`register.ts`, `registrator.ts`).
  */
+
 import process from 'node:process'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import { Agent, STORE_REQUESTS_MAX } from '../../../src/agents/register/agent.ts'
@@ -11,7 +12,7 @@ import { clientStore, requestTimeoutMs } from '../../../src/agents/register/clie
 import { Control } from '../../../src/agents/register/control.ts'
 import type { KeyStore } from '../../../src/agents/register/ports.ts'
 import { StatusFile } from '../../../src/agents/register/status-file.ts'
-import { StatusServer } from '../../../src/agents/register/status-server.ts'
+import { serveAgentStatus } from '../../../src/agents/register/status-pages.ts'
 import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
@@ -97,7 +98,7 @@ export async function runAgent({
     const ended = Promise.withResolvers<End>()
     for (const signal of ENDING) signals.on(signal, () => ended.resolve({ by: 'signal', signal }))
     // Before the command: whoever is told of a mistake must not find it running with nobody beside it.
-    if (flags.metricsAddr !== undefined) reports.push(await StatusServer.open(flags.metricsAddr, agent))
+    if (flags.metricsAddr !== undefined) reports.push(await serveAgentStatus(flags.metricsAddr, agent))
     if (flags.statusFile !== undefined) reports.push(new StatusFile(flags.statusFile, agent, log))
     const control = flags.once === true ? undefined : await Control.open(runtimeFolder(), agent, log)
     if (control !== undefined) reports.push(control)

@@ -3,12 +3,14 @@
  *
  * Owns: its flags, signals, exit status. Leaves to others: serving (`src/agents/ambassador/`).
  */
+
 import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { Ambassador } from '../../../src/agents/ambassador/ambassador.ts'
 import { type Balance, parseListen, parseListeners, settleServing } from '../../../src/agents/ambassador/settings.ts'
-import { StatusServer } from '../../../src/agents/ambassador/status-server.ts'
+import { serveAmbassadorStatus } from '../../../src/agents/ambassador/status-pages.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
+import type { StatusServer } from '../../../src/agents/status-server.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientHooks } from '../../../src/client/options.ts'
@@ -151,12 +153,12 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
   let report: StatusServer | undefined
   try {
     await ambassador.open()
-    report = statusAt === undefined ? undefined : await StatusServer.open(statusAt, ambassador)
+    report = statusAt === undefined ? undefined : await serveAmbassadorStatus(statusAt, ambassador)
     for (const { settings, address } of ambassador.listeners) {
       const at = formatAddress({ host: address.address, port: address.port })
       log.info({ service: settings.service, address: at }, 'listening')
     }
-    if (report !== undefined) log.info({ port: report.address.port }, 'serving the status')
+    if (report !== undefined) log.info({ port: report.port }, 'serving the status')
     await told.promise
     log.info({}, 'stopping: no new connections are accepted')
   } finally {

@@ -1,21 +1,23 @@
 /**
  * Docker or Podman over its socket.
  *
- * Owns: the requests, cutting events apart, bounds of answers. Leaves to others: where it is (`target.ts`), what may be in answers
+ * Owns: the requests, cutting events apart. Leaves to others: where it is (`../engine-target.ts`), what may be in answers
  * (`engine-json.ts`), what containers mean (`metadata.ts`), when to ask (`follower.ts`).
  */
+
 import { Client, type Dispatcher } from 'undici'
 import { RegisterError } from '../../catalog/errors.ts'
+import { askEngine } from '../engine-client.ts'
+import type { EngineTarget, EngineTls } from '../engine-target.ts'
+import { engineTarget } from '../engine-target.ts'
 import type { Container, EngineEvent } from './container.ts'
 import { containerOf, eventOf, type Listing, listingOf, Nonsense } from './engine-json.ts'
-import { type EngineTls, engineTarget } from './target.ts'
 import { versionPath } from './version.ts'
 
 /** How long an answer may take: an engine under load needs seconds to list. Milliseconds. */
 const ANSWER_MS_MAX = 30_000
 /** The same for its version, without which it goes, too. Milliseconds. */
 const VERSION_MS_MAX = 5_000
-const ANSWER_BYTES_MAX = 64 * 1024 * 1024
 /** Characters of one event. */
 const EVENT_CHARS_MAX = 1024 * 1024
 /** Podman before 4.4 knows no `die`, but `died`, and it says `remove` for `destroy`. */
@@ -26,8 +28,7 @@ const EVENT_FILTERS = {
 
 export class Engine {
   readonly #target: string
-  readonly #origin: string
-  readonly #options: Client.Options
+  readonly #at: EngineTarget
 
   /** What paths begin with; undefined: not asked yet. */
   #version: string | undefined
@@ -35,9 +36,7 @@ export class Engine {
   /** @param target see `engineTarget`. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
   constructor(target: string, tls?: EngineTls) {
     this.#target = target
-    const { origin, options } = engineTarget(target, tls)
-    this.#origin = origin
-    this.#options = { headersTimeout: ANSWER_MS_MAX, bodyTimeout: ANSWER_MS_MAX, ...options }
+    this.#at = engineTarget(target, tls)
   }
 
   /** All containers. @throws RegisterError `MUSTER_REGISTER_ENGINE`; the signal's reason. */
@@ -63,7 +62,7 @@ export class Engine {
    */
   async events(signal: AbortSignal): Promise<AsyncGenerator<EngineEvent | Nonsense, void, void>> {
     const filters = encodeURIComponent(JSON.stringify(EVENT_FILTERS))
-    const client = new Client(this.#origin, { ...this.#options, bodyTimeout: 0 })
+    const client = new Client(this.#at.origin, { ...this.#at.options, headersTimeout: ANSWER_MS_MAX, bodyTimeout: 0 })
     try {
       // It may be another one since it was listened to last.
       this.#version = await this.#askVersion(signal)
@@ -101,39 +100,37 @@ export class Engine {
 
   /** Whoever does not tell its version, such as a proxy that lets little through, is asked without one. */
   async #askVersion(signal: AbortSignal): Promise<string> {
-    const client = new Client(this.#origin, {
-      ...this.#options,
-      headersTimeout: VERSION_MS_MAX,
-      bodyTimeout: VERSION_MS_MAX,
-    })
     try {
-      const { statusCode, body } = await client.request({ method: 'GET', path: '/version', signal })
-      const text = await textOf(body)
-      return statusCode === 200 ? versionPath(JSON.parse(text)) : ''
+      const { status, text } = await askEngine(this.#at, {
+        method: 'GET',
+        path: '/version',
+        timeoutMs: VERSION_MS_MAX,
+        signal,
+      })
+      return status === 200 ? versionPath(JSON.parse(text)) : ''
     } catch {
       signal.throwIfAborted()
       return ''
-    } finally {
-      await client.destroy()
     }
   }
 
   /** @param take reads the answer, undefined where there is no such thing; it may throw `Nonsense`. */
   async #ask<T>(path: string, take: (said: unknown) => T, signal: AbortSignal): Promise<T> {
-    const client = new Client(this.#origin, this.#options)
     try {
       this.#version ??= await this.#askVersion(signal)
-      const { statusCode, body } = await client.request({ method: 'GET', path: `${this.#version}${path}`, signal })
-      if (statusCode === 404) return take(undefined)
-      const text = await textOf(body)
+      const { status, text } = await askEngine(this.#at, {
+        method: 'GET',
+        path: `${this.#version}${path}`,
+        timeoutMs: ANSWER_MS_MAX,
+        signal,
+      })
+      if (status === 404) return take(undefined)
       // Podman, of one that is removed at this moment.
-      if (statusCode === 500 && /no such container/i.test(text)) return take(undefined)
-      if (statusCode !== 200) throw new Error(`status ${statusCode}: ${text.slice(0, 200)}`)
+      if (status === 500 && /no such container/i.test(text)) return take(undefined)
+      if (status !== 200) throw new Error(`status ${status}: ${text.slice(0, 200)}`)
       return take(JSON.parse(text))
     } catch (error) {
       throw this.#failed('ask', error, signal)
-    } finally {
-      await client.destroy()
     }
   }
 
@@ -146,16 +143,6 @@ export class Engine {
       error,
     )
   }
-}
-
-async function textOf(body: Dispatcher.ResponseData['body']): Promise<string> {
-  let text = ''
-  body.setEncoding('utf8')
-  for await (const piece of body) {
-    text += String(piece)
-    if (text.length > ANSWER_BYTES_MAX) throw new Error('the answer is too large')
-  }
-  return text
 }
 
 function eventIn(line: string): EngineEvent | Nonsense {

@@ -3,8 +3,10 @@
  *
  * Owns: whom a rule means, and the sentence when somebody could not be told. Leaves to others: when.
  */
+
 import { readFile } from 'node:fs/promises'
-import { engineAddress, signalContainer } from './container.ts'
+import { askEngine } from '../engine-client.ts'
+import { DOCKER_SOCKET, engineTarget, engineTlsFor } from '../engine-target.ts'
 import { RenderError, reasonOf } from './errors.ts'
 import type { ReloadRule } from './resource.ts'
 import { runCommand } from './shell.ts'
@@ -15,7 +17,8 @@ const SIGNAL_DEFAULT: NodeJS.Signals = 'SIGHUP'
 export interface ReloadPorts {
   /** Tells the child of `muster render … -- COMMAND`, false: it does not run; undefined: there is none. */
   readonly tellChild: ((signal: NodeJS.Signals | undefined) => Promise<boolean>) | undefined
-  readonly dockerHost: string | undefined
+  /** Has `DOCKER_HOST` and Docker's other variables. */
+  readonly env: NodeJS.ProcessEnv
 }
 
 /** Runs `reload_cmd`. @returns what it printed. @throws RenderError when it fails, which may be the new file's fault. */
@@ -43,9 +46,7 @@ export async function signalReaders(
   if (pidFile !== undefined) await once(`file ${pidFile} ${signal}`, () => signalPid(pidFile, signal))
   if (container !== undefined) {
     try {
-      await once(`container ${container} ${signal}`, () =>
-        signalContainer(engineAddress(ports.dockerHost), container, signal),
-      )
+      await once(`container ${container} ${signal}`, () => signalContainer(ports.env, container, signal))
     } catch (error) {
       throw failed(`cannot signal the container ${container}: ${reasonOf(error)}`, error)
     }
@@ -77,4 +78,17 @@ async function signalPid(file: string, signal: NodeJS.Signals): Promise<void> {
 
 function failed(message: string, cause?: unknown): RenderError {
   return new RenderError('MUSTER_RENDER_RELOAD', message, cause)
+}
+
+const ENGINE_TIMEOUT_MS = 10_000
+const ENGINE_SHOWN_CHARS_MAX = 1_000
+
+/** Nothing else is asked of the engine, which can do anything on the machine. */
+async function signalContainer(env: NodeJS.ProcessEnv, container: string, signal: NodeJS.Signals): Promise<void> {
+  const host = env['DOCKER_HOST'] || DOCKER_SOCKET
+  const path = `/containers/${encodeURIComponent(container)}/kill?signal=${signal}`
+  const target = engineTarget(host, engineTlsFor(host, env))
+  const { status, text } = await askEngine(target, { method: 'POST', path, timeoutMs: ENGINE_TIMEOUT_MS })
+  if (status >= 300)
+    throw new Error(`the container engine answered ${status}: ${text.slice(0, ENGINE_SHOWN_CHARS_MAX).trim()}`)
 }

@@ -9,7 +9,7 @@ import { Control } from '../../../src/agents/register/control.ts'
 import { drainAt, reportsOf, resyncAll } from '../../../src/agents/register/control-client.ts'
 import { type ServiceOptions, settleService } from '../../../src/agents/register/service.ts'
 import { StatusFile } from '../../../src/agents/register/status-file.ts'
-import { StatusServer } from '../../../src/agents/register/status-server.ts'
+import { serveAgentStatus } from '../../../src/agents/register/status-pages.ts'
 import { settleAnnouncing } from '../../../src/catalog/settings.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeKeyStore } from '../../support/fake-key-store.ts'
@@ -246,12 +246,12 @@ test('counts are served for metrics', async () => {
   store.keys.set('/services/c/_meta/3', 'a later one')
   agent.resync()
   await eventually('it yields', () => agent.status[2]?.store === 'yielded')
-  const reports = await StatusServer.open(':0', agent)
+  const reports = await serveAgentStatus(':0', agent)
   onTestFinished(() => reports.close())
   const text = await (await fetch(`http://127.0.0.1:${reports.port}/metrics`)).text()
   expect(text).toContain('muster_agent_instances{status="passing"} 2\nmuster_agent_instances{status="warning"} 0\n')
   expect(text).toContain('muster_agent_instances{status="critical"} 1\n')
   expect(text).toContain('muster_agent_yielded_instances 1\n')
   expect((await fetch(`http://127.0.0.1:${reports.port}/`)).status).toBe(404)
-  await expect(StatusServer.open('nonsense', agent)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_BAD_SETTINGS' })
+  await expect(serveAgentStatus('nonsense', agent)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_BAD_SETTINGS' })
 })

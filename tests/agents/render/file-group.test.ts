@@ -15,7 +15,7 @@ afterEach(() => {
 const LOG = { debug() {}, info() {}, warn() {}, error() {} }
 const SETTINGS: JobSettings = {
   ...{ noop: false, syncOnly: false, keepStageFile: false, log: LOG },
-  reloadPorts: { tellChild: undefined, dockerHost: undefined },
+  reloadPorts: { tellChild: undefined, env: {} },
   surroundings: {
     ...{ env: {}, nowMs: () => 0, utc: true },
     resolver: { addresses: () => Promise.resolve([]), services: () => Promise.resolve([]) },

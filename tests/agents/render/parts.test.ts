@@ -4,16 +4,17 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
+import { createServer as createSecureServer } from 'node:https'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { engineAddress } from '../../../src/agents/render/container.ts'
 import { Debounce } from '../../../src/agents/render/debounce.ts'
 import { environmentOf, variableName } from '../../../src/agents/render/environment.ts'
 import { baseOf, cleanPath, globTest } from '../../../src/agents/render/functions/glob.ts'
 import { signalReaders } from '../../../src/agents/render/reload.ts'
 import { parseConfdTemplate, type RenderSettings, renderText } from '../../../src/agents/render/render-text.ts'
 import { runCommand } from '../../../src/agents/render/shell.ts'
+import { TestAuthority } from '../../support/certificates.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { cases } from '../../support/search.ts'
 
@@ -288,7 +289,7 @@ describe('a command', () => {
 
 describe('a reload', () => {
   const rule = { command: undefined, signal: undefined, pidFile: undefined, container: undefined }
-  const ports = { tellChild: undefined, dockerHost: undefined }
+  const ports = { tellChild: undefined, env: {} }
 
   test('signals the process that a file names', async () => {
     const folder = await scratchDir()
@@ -307,6 +308,27 @@ describe('a reload', () => {
     }
   })
 
+  test("signals a container over TLS where Docker's variables ask for it", async () => {
+    const folder = await scratchDir()
+    const authority = new TestAuthority('engine')
+    const { cert, key } = authority.issue({ cn: 'render' })
+    const files = { ca: authority.cert, cert, key }
+    for (const [name, text] of Object.entries(files)) await writeFile(join(folder, `${name}.pem`), text)
+    const clients: string[] = []
+    await using server = createSecureServer({ ...files, requestCert: true }, ({ socket }, response) => {
+      clients.push(socket.getPeerCertificate().subject.CN)
+      response.writeHead(204).end()
+    })
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const env = {
+      DOCKER_HOST: `tcp://127.0.0.1:${server.address().port}`,
+      DOCKER_TLS_VERIFY: '1',
+      DOCKER_CERT_PATH: folder,
+    }
+    await signalReaders({ ...rule, container: 'web' }, { ...ports, env })
+    expect(clients).toEqual(['render'])
+  })
+
   test('signals a container by the socket of the engine, and passes on what it says', async () => {
     const socket = join(await scratchDir(), 'engine.sock')
     const asked: string[] = []
@@ -316,18 +338,12 @@ describe('a reload', () => {
     })
     await new Promise<void>((done) => server.listen(socket, done))
     onTestFinished(() => void server.close())
-    const engine = { ...ports, dockerHost: `unix://${socket}` }
+    const engine = { ...ports, env: { DOCKER_HOST: `unix://${socket}` } }
     await signalReaders({ ...rule, container: 'my web' }, engine)
     expect(asked).toEqual(['POST /containers/my%20web/kill?signal=SIGHUP'])
-    expect(['', '/run/e.sock', 'tcp://[::1]:2375', 'http://engine:80/'].map(engineAddress)).toEqual([
-      { socketPath: '/var/run/docker.sock' },
-      { socketPath: '/run/e.sock' },
-      { host: '::1', port: 2375 },
-      { host: 'engine', port: 80 },
-    ])
-    const far = { ...ports, dockerHost: 'ssh://far' }
+    const far = { ...ports, env: { DOCKER_HOST: 'ssh://far' } }
     await expect(signalReaders({ ...rule, container: 'web' }, far)).rejects.toThrow(
-      'DOCKER_HOST "ssh://far" is not supported: expected unix:///PATH or tcp://HOST:PORT',
+      '"ssh://far" is not the address of a container engine: expected unix:///PATH or tcp://HOST:PORT',
     )
     await expect(signalReaders({ ...rule, container: 'gone' }, engine)).rejects.toThrow(
       'cannot signal the container gone: the container engine answered 404: {"message":"No such container: gone"}',

@@ -32,7 +32,7 @@ describeOnStores('a directory of confd', (server) => {
         syncOnly: false,
         keepStageFile: false,
         surroundings: { env: {}, nowMs: Date.now, resolver: SYSTEM_NAMES, utc: true },
-        reloadPorts: { tellChild: undefined, dockerHost: undefined },
+        reloadPorts: { tellChild: undefined, env: {} },
         log,
       },
       log,

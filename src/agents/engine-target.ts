@@ -1,13 +1,15 @@
 /**
  * Where the container engine listens, as `DOCKER_HOST` and its kin say it.
  *
- * Owns: reading the address and the certificates. Leaves to others: which variables count (the command), connecting (engine).
+ * Owns: reading the address and the certificates. Leaves to others: connecting (`engine-client.ts`).
  */
 import { readFileSync } from 'node:fs'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Client } from 'undici'
-import { RegisterError } from '../../catalog/errors.ts'
+import { RegisterError } from '../catalog/errors.ts'
 
+export const DOCKER_SOCKET = '/var/run/docker.sock'
 const PORT = 2375
 const PORT_TLS = 2376
 
@@ -40,6 +42,14 @@ export function engineTarget(text: string, tls?: EngineTls): EngineTarget {
   const origin = `${isSecure ? 'https' : 'http'}://${host}:${port ?? (isSecure ? PORT_TLS : PORT)}`
   if (!URL.canParse(origin)) throw wrong(`"${text}" is not the address of a container engine: invalid port`)
   return { origin, options: tls === undefined ? {} : { connect: { ...tls } } }
+}
+
+/** The certificates that Docker's variables ask for. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
+export function engineTlsFor(target: string, env: NodeJS.ProcessEnv): EngineTls | undefined {
+  const isSocket = target.startsWith('/') || target.startsWith('unix:')
+  // As for Docker's own tools any value counts, also 0.
+  if (isSocket || !env['DOCKER_TLS_VERIFY']) return undefined
+  return engineTlsIn(env['DOCKER_CERT_PATH'] || join(homedir(), '.docker'))
 }
 
 /** The certificates of a folder such as `~/.docker`. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` when it has none. */

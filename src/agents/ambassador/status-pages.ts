@@ -1,0 +1,75 @@
+/** What this agent shows through `../status-server.ts`. */
+
+import { formatAddress } from '../../catalog/names.ts'
+import type { StatusServer } from '../status-server.ts'
+import { indentedJson, serveStatus } from '../status-server.ts'
+import type { Ambassador } from './ambassador.ts'
+import type { Listener } from './listener.ts'
+import type { Backend } from './pool.ts'
+import { AmbassadorError, type ListenAddress } from './settings.ts'
+
+/** @throws AmbassadorError `MUSTER_AMBASSADOR_LISTEN` */
+export function serveAmbassadorStatus(at: ListenAddress, { listeners }: Ambassador): Promise<StatusServer> {
+  return serveStatus(at, {
+    status: () => indentedJson({ services: listeners.map(statusOf) }),
+    health() {
+      // A stale list serves as well as a fresh one; an empty one does not.
+      const isHealthy = listeners.every((listener) => listedOf(listener).length > 0)
+      return { isHealthy, json: indentedJson({ health: String(isHealthy) }) }
+    },
+    metricsPrefix: 'muster_ambassador_',
+    metrics: () =>
+      ROWS.map(([name, help, of]) => [
+        name,
+        help,
+        listeners.map((one) => [{ service: one.settings.service }, of(one)]),
+      ]),
+  }).catch((error: Error) => {
+    throw new AmbassadorError('MUSTER_AMBASSADOR_LISTEN', `cannot serve the status: ${error.message}`, error)
+  })
+}
+
+function listedOf(listener: Listener): readonly Backend[] {
+  return [...listener.pool.backends].filter(({ isListed }) => isListed)
+}
+
+/** @returns a listener for `/status`. `known`: the store has been read; times in milliseconds. */
+function statusOf(listener: Listener): object {
+  const { list, settings, counts, connections, waiting, address } = listener
+  const nowMs = performance.now()
+  return {
+    service: settings.service,
+    listen: formatAddress({ host: address.address, port: address.port }),
+    known: list !== undefined,
+    stale: list?.stale ?? false,
+    index: list?.index ?? 0,
+    connections,
+    waiting,
+    ...counts,
+    instances: [...listener.pool.backends].map((backend) => ({
+      id: backend.id,
+      address: backend.address,
+      listed: backend.isListed,
+      connections: backend.active,
+      taken: backend.taken,
+      failed: backend.failed,
+      restsMs: Math.max(0, Math.round(backend.restUntilMs - nowMs)),
+    })),
+  }
+}
+
+type Row = readonly [name: string, help: string, of: (listener: Listener) => number]
+
+const ROWS: readonly Row[] = [
+  ['instances', 'Instances to which new connections may go.', (listener) => listedOf(listener).length],
+  ['stale', '1 when no server of the store answers.', ({ list }) => Number(list?.stale ?? true)],
+  ['connections', 'Connections that are open.', ({ connections }) => connections],
+  ['waiting_connections', 'Connections that wait for an instance.', ({ waiting }) => waiting],
+  ['accepted_total', 'Connections.', ({ counts }) => counts.accepted],
+  ['refused_total', 'Connections closed at once: there were too many.', ({ counts }) => counts.refused],
+  ['abandoned_total', 'Connections reset because no instance accepted them.', ({ counts }) => counts.abandoned],
+  ['retried_total', 'Attempts that went to another instance.', ({ counts }) => counts.retried],
+  ['cut_total', 'Connections cut at the end of a drain.', ({ counts }) => counts.cut],
+  ['up_bytes_total', 'Bytes from clients, of closed connections.', ({ counts }) => counts.bytesUp],
+  ['down_bytes_total', 'Bytes to clients, of closed connections.', ({ counts }) => counts.bytesDown],
+]

@@ -1,0 +1,27 @@
+/** Requests to Docker or Podman, each on a connection of its own. */
+
+import { Client } from 'undici'
+import type { EngineTarget } from './engine-target.ts'
+
+const ANSWER_BYTES_MAX = 64 * 1024 * 1024
+
+export interface EngineRequest {
+  readonly method: 'GET' | 'POST'
+  readonly path: string
+  readonly timeoutMs: number
+  readonly signal?: AbortSignal
+}
+
+export async function askEngine(
+  { origin, options }: EngineTarget,
+  { timeoutMs, ...request }: EngineRequest,
+): Promise<{ readonly status: number; readonly text: string }> {
+  const bounds = { headersTimeout: timeoutMs, bodyTimeout: timeoutMs, maxResponseSize: ANSWER_BYTES_MAX }
+  const client = new Client(origin, { ...options, ...bounds })
+  try {
+    const { statusCode, body } = await client.request(request)
+    return { status: statusCode, text: await body.text() }
+  } finally {
+    await client.destroy()
+  }
+}

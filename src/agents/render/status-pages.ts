@@ -1,0 +1,76 @@
+/** What this agent shows through `../status-server.ts`. */
+
+import type { Metric, StatusPages } from '../status-server.ts'
+import { indentedJson } from '../status-server.ts'
+import type { Agent } from './agent.ts'
+import type { StoreHealth } from './store-health.ts'
+import type { TemplateJob } from './template-job.ts'
+
+export function renderPages(agent: Agent, store: StoreHealth): StatusPages {
+  return {
+    status: () => indentedJson(statusOf(agent, store)),
+    health() {
+      const isGood = agent.broken.length === 0 && agent.jobs.every(({ state }) => state.error === undefined)
+      const isHealthy = isGood && store.state.reachable !== false
+      return { isHealthy, json: `{"health":"${isHealthy}"}\n` }
+    },
+    metricsPrefix: 'muster_render_',
+    metrics: () => [
+      ['store_reachable', '1 if the last request to the store was answered.', Number(store.state.reachable === true)],
+      ['resyncs_total', 'Times all keys were read again because events were lost (error 401).', agent.resyncs],
+      ['broken', 'Template resources that cannot be read.', agent.broken.length],
+      ...ROWS.map(
+        ([name, help, of]): Metric => [name, help, agent.jobs.map((job) => [{ template: job.resource.name }, of(job)])],
+      ),
+    ],
+  }
+}
+
+/** Everything, for `/status`. Times as RFC 3339; null: never. */
+function statusOf(agent: Agent, store: StoreHealth): object {
+  const { reachable, sinceMs, error } = store.state
+  return {
+    store: { reachable: reachable ?? null, since: timeOf(sinceMs), error: error ?? null, resyncs: agent.resyncs },
+    templates: agent.jobs.map((job) => templateOf(job, agent.seenIndex(job.resource))),
+    broken: agent.broken.map(({ name, error }) => ({ name, code: error.code, message: error.message })),
+  }
+}
+
+function templateOf({ resource, state, pending }: TemplateJob, seenIndex: number | undefined): object {
+  return {
+    name: resource.name,
+    src: resource.src,
+    dest: resource.dest,
+    lastIndex: state.lastIndex,
+    seenIndex: seenIndex ?? null,
+    pending,
+    lastSuccess: timeOf(state.lastSuccessMs),
+    lastError: state.error === undefined ? null : { ...state.error, at: timeOf(state.lastErrorMs) },
+    owesReload: state.owesReload,
+    renders: state.renders,
+    replaced: state.replaced,
+    reloads: state.reloads,
+    failures: state.failures,
+  }
+}
+
+function timeOf(ms: number | undefined): string | null {
+  return ms === undefined ? null : new Date(ms).toISOString()
+}
+
+type Row = readonly [name: string, help: string, of: (job: TemplateJob) => number]
+
+const ROWS: readonly Row[] = [
+  ['last_index', 'Store index that the file reflects.', ({ state }) => state.lastIndex],
+  [
+    'last_success_seconds',
+    'When the file was last up to date, in seconds since 1970.',
+    ({ state }) => (state.lastSuccessMs ?? 0) / 1000,
+  ],
+  ['ok', '1 when the last attempt succeeded.', ({ state }) => Number(state.error === undefined)],
+  ['pending', '1 while a change has not reached the file.', ({ pending }) => Number(pending)],
+  ['renders_total', 'Times the template was evaluated.', ({ state }) => state.renders],
+  ['replaced_total', 'Files put in place.', ({ state }) => state.replaced],
+  ['reloads_total', 'Reloads that succeeded.', ({ state }) => state.reloads],
+  ['failures_total', 'Attempts that failed.', ({ state }) => state.failures],
+]
