@@ -18,7 +18,8 @@ MUSTER_NAME=a MUSTER_DATA_DIR=/var/lib/musterd musterd
 | Question | Answer |
 |---|---|
 | Which one counts? | The flag, then the \`MUSTER_\` variable, then the \`ETCD_\` variable, then the default. With \`--config-file\`, only what is in that file |
-| How are flags written? | \`--name a\`, \`--name=a\`, or with one dash, as in Go |
+| How are flags written? | \`--name a\`, \`--name=a\`, or with one dash, as in Go. Of a repeated flag the last value counts, with a warning |
+| How are durations written? | In milliseconds, or with a unit: \`1500\` or \`1.5s\` |
 | An empty variable? | Counts as not set |
 | An unknown variable with one of these prefixes? | Is reported and ignored |
 | An unknown flag, or a value that cannot be read? | musterd ends with status 2; with status 1 if the value came from a variable |

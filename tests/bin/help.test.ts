@@ -49,7 +49,11 @@ test('help uses the words of the trade, and explains every flag', () => {
 
 test.each(['import', 'export'])('%s still takes --patience, the earlier name of --retry-timeout', (name) => {
   for (const flag of ['--patience', '--retry-timeout']) {
-    expect(readArguments(program, [name, flag, '1'])).toEqual({ kind: 'run', words: [name, `${flag}=1`, '--'] })
+    expect(readArguments(program, [name, flag, '1'])).toEqual({
+      kind: 'run',
+      overridden: [],
+      words: [name, `${flag}=1`, '--'],
+    })
   }
 })
 
@@ -65,9 +69,9 @@ test.each([
   ['member lsit', 'did you mean muster member list?'],
   ['constructor', 'muster --help lists the commands'],
   ['role dance', 'muster role --help lists the commands'],
-  ['set /a 1 --ttl 30s', '--ttl takes a whole number of seconds, without a unit: --ttl 30'],
-  ['lock x --ttl 2m -- true', '--ttl takes a whole number of seconds, without a unit: --ttl 120'],
-  ['mkdir /d --ttl 1d', '--ttl takes a whole number of seconds, without a unit: --ttl 86400'],
+  ['set /a 1 --ttl 30sec', '--ttl takes whole seconds, bare or with a unit (s, m or h): --ttl 30'],
+  ['lock x --ttl 119.5s -- true', '--ttl takes whole seconds, bare or with a unit (s, m or h): --ttl 120'],
+  ['mkdir /d --ttl 1d', '--ttl takes whole seconds, bare or with a unit (s, m or h): --ttl 86400'],
   ['--timeout 3 get /a', '--timeout takes a number with a unit (ms, s, m or h): --timeout 3s'],
   ['render --kill-timeout 720h', undefined],
   ['ls -rp /', 'short flags cannot be joined: write -r -p'],

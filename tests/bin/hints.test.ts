@@ -45,7 +45,7 @@ test('mistakes with commands, flags and keys', async () => {
   await clientOf([url], { timeoutMs: 30_000 }).set('/d/a', '1')
   const cases = [
     ['put /a 1', 3, "No help topic for 'put'", 'use muster set KEY VALUE'],
-    ['set /a 1 --ttl 30s', 1, 'invalid value "30s" for flag -ttl: parse error', '--ttl 30'],
+    ['set /a 1 --ttl 30sec', 1, 'invalid value "30sec" for flag -ttl: parse error', '--ttl 30'],
     ['rm /d', 4, 'Error:  102: Not a file (/d)', 'add -r'],
     ['rmdir /d', 4, 'Error:  108: Directory not empty (/d)', 'muster rm -r'],
     ['get /d', 1, '/d: is a directory', 'muster ls'],
@@ -120,4 +120,17 @@ test('a server that has answered before is not suspected of using TLS', async ()
   await client.request('GET', '/version')
   isDying = true
   expect(adviceOn((await errorOf(client.get('/a'))).message)).toBeUndefined()
+})
+
+test('a repeated flag adds its values, or says that it does not', async () => {
+  const { url } = await startRig()
+  await muster(url, '--no-sync role add r')
+  await muster(url, '--no-sync role grant r --path /a --path /b --read')
+  expect((await muster(url, '--no-sync role get r')).stdout).toContain('KV Read:\n\t/a\n\t/b\n')
+  const { stdout, stderr } = await muster(
+    url,
+    'register web --dry-run --host 10.0.0.5 --port 1 --port 2 --tags a,b --tag c,d --tag e',
+  )
+  expect(stdout).toContain('"tags":["a","b","c,d","e"]')
+  expect(stderr).toContain('--port was given more than once')
 })

@@ -7,13 +7,14 @@
  * As in Go one dash is as good as two, and short options are not joined. Unlike there an option may also stand after the
  * positional arguments.
  */
+import { isDeepStrictEqual } from 'node:util'
 import { type Command, InvalidArgumentError, type Option } from 'commander'
 import { parseSwitch } from '../../../src/server/config/switch.ts'
 
 /** What a command line asks for. */
 export type Reading =
   /** Arguments for commander: options of the program, the command, its options, `--`, its arguments. */
-  | { readonly kind: 'run'; readonly words: readonly string[] }
+  | { readonly kind: 'run'; readonly words: readonly string[]; readonly overridden: readonly string[] }
   | { readonly kind: 'help'; readonly command: Command }
   | { readonly kind: 'version' }
   /** No command has this name. */
@@ -62,6 +63,8 @@ class ArgumentReader {
   #command: Command
   readonly #path: string[] = []
   #given: Given[] = []
+  /** Flags of which a later value has replaced an earlier one. */
+  readonly #overridden: string[] = []
   readonly #args: string[] = []
 
   constructor(program: Command, argv: readonly string[]) {
@@ -84,7 +87,8 @@ class ArgumentReader {
     if (this.#isGroup) return { kind: 'help', command: this.#command }
     const own = this.#given.filter(({ owner }) => owner === this.#command)
     const shared = this.#given.filter(({ owner }) => owner !== this.#command)
-    return { kind: 'run', words: [...shared.map(asWord), ...this.#path, ...own.map(asWord), '--', ...this.#args] }
+    const words = [...shared.map(asWord), ...this.#path, ...own.map(asWord), '--', ...this.#args]
+    return { kind: 'run', words, overridden: this.#overridden }
   }
 
   get #isGroup(): boolean {
@@ -128,7 +132,11 @@ class ArgumentReader {
     const value = given ?? this.#argv[this.#at]
     if (value === undefined) return this.#wrong(`flag needs an argument: -${name}`)
     try {
-      option.parseArg?.(value, undefined)
+      const parse = (text: string, before?: unknown): unknown => option.parseArg?.(text, before) ?? text
+      const alone = parse(value)
+      const isLost = ({ option: same, value: earlier = value }: Given): boolean =>
+        same === option && earlier !== value && isDeepStrictEqual(parse(value, parse(earlier)), alone)
+      if (this.#given.some(isLost)) this.#overridden.push(option.name())
     } catch (error) {
       if (!(error instanceof InvalidArgumentError)) throw error
       return this.#wrong(`invalid value ${JSON.stringify(value)} for flag -${name}: ${error.message}`, {

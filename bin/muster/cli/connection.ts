@@ -7,12 +7,13 @@
  *
  * `MUSTER_CA_FILE`, `MUSTER_CERT_FILE` and `MUSTER_KEY_FILE` are the server's and mean something else: they are not read here.
  */
+
 import { existsSync, readFileSync } from 'node:fs'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type ClientOptions, TIMER_MS_MAX } from '../../../src/client/options.ts'
 import { type EndpointFlags, endpointsIn, ourVariable, serversOf, variable } from './endpoints.ts'
-import { durationMs } from './go-values.ts'
+import { durationMs, withUnit } from './go-values.ts'
 import { noteConnection } from './hints.ts'
 
 /** What commander makes of the options that stand before any command: `command.optsWithGlobals()`. */
@@ -142,6 +143,11 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
     if (/^\d+$/.test(text) && number >= min && number <= max) return number
     throw new InvalidArgumentError(`Expected a whole number from ${min} to ${max}.`)
   }
+}
+
+/** A duration such as `30` or `2m`, as whole seconds. For commander. */
+export function wholeSeconds(min: number, max: number): (text: string) => number {
+  return withUnit(wholeNumber(min, max))
 }
 
 /** A key's path that is clean. For commander. */

@@ -59,6 +59,8 @@ export async function dispatch(
   }
   switch (reading.kind) {
     case 'run':
+      // No error: scripts override a flag of their wrapper this way.
+      for (const name of reading.overridden) hint(`--${name} was given more than once: only its last value counts`)
       pointToHelp(program)
       await program.parseAsync([...reading.words], { from: 'user' })
       return

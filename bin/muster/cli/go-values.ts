@@ -1,43 +1,26 @@
 /**
  * Values of options as Go's flags take them, because old command lines have them so: `1m30s`, `0x10`.
  *
- * Owns: the two grammars, their bounds, and the messages for other text. For commander.
+ * Owns: their bounds, and the messages for other text. For commander.
  */
-import { InvalidArgumentError } from 'commander'
 
-const UNITS_MS: Readonly<Record<string, number>> = {
-  ns: 1e-6,
-  us: 1e-3,
-  µs: 1e-3,
-  μs: 1e-3,
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-}
+import { InvalidArgumentError } from 'commander'
+import { parseDurationMs } from '../../../src/platform/duration.ts'
+
 /** A timer would fire at once beyond 24 days. */
 const SPAN_MS_MAX = 86_400_000
-const PART = /(\d+\.?\d*|\.\d+)(ns|us|µs|μs|ms|s|m|h)/y
 
 /** Milliseconds of a duration such as `300ms`, `1.5h`, `2h45m`, `0`. @throws InvalidArgumentError on anything else, and below 0. */
 export function durationMs(text: string): number {
-  const body = text.replace(/^[-+]/, '')
-  if (body === '0') return 0
-  let ms = 0
-  PART.lastIndex = 0
-  let at = 0
-  for (let part = PART.exec(body); part !== null; part = PART.exec(body)) {
-    ms += Number(part[1]) * (UNITS_MS[part[2] as string] as number)
-    at = PART.lastIndex
-  }
-  if (at !== body.length || body === '') throw new InvalidArgumentError('parse error')
+  const ms = parseDurationMs(text.replace(/^[-+]/, ''))
+  if (ms === undefined) throw new InvalidArgumentError('parse error')
   if (text.startsWith('-') && ms > 0) throw new InvalidArgumentError('a duration is not negative')
   return ms
 }
 
 /** As `durationMs`, for options of ours: a number without a unit is seconds. @throws InvalidArgumentError on anything else. */
 export function timeMs(text: string): number {
-  return durationMs(/^\d+(\.\d+)?$/.test(text) ? `${text}s` : text)
+  return parseDurationMs(text, 's') ?? durationMs(text)
 }
 
 /** As `timeMs`, up to a day. @throws InvalidArgumentError on anything else. */
@@ -55,4 +38,17 @@ export function integer(text: string): number {
   const number = Number(/^0[0-7]+$/.test(digits) ? `0o${digits}` : digits)
   if (!Number.isSafeInteger(number)) throw new InvalidArgumentError('value out of range')
   return match[1] === '-' ? -number : number
+}
+
+/** Lets a parser of whole seconds take a unit too. A bare number means what it always did, as `010` does in Go. */
+export function withUnit(parse: (text: string) => number): (text: string) => number {
+  return (text) => {
+    const ms = parseDurationMs(text)
+    return parse(ms === undefined ? text : String(ms / 1000))
+  }
+}
+
+/** For a flag that may be repeated. */
+export function collect(text: string, before: readonly string[] = []): readonly string[] {
+  return [...before, text]
 }

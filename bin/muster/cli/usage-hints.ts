@@ -102,7 +102,7 @@ export function adviceOnFlag(command: Command, { name, refused }: BadFlag): stri
 function adviceOnValue(name: string, declared: string, value: string): string | undefined {
   const isNumber = /^-?[\d.]+$/.test(value)
   if (declared.includes('<SECONDS>') && !isNumber) {
-    return `--${name} takes a whole number of seconds, without a unit: --${name} ${secondsIn(value) ?? 30}`
+    return `--${name} takes whole seconds, bare or with a unit (s, m or h): --${name} ${secondsIn(value) ?? 30}`
   }
   if (!declared.includes('<DURATION>') || value.startsWith('-') || (!isNumber && secondsIn(value) !== undefined))
     return undefined

@@ -4,13 +4,14 @@
  * Owns: their flags, what each asks, values from standard input. Leaves to others: the way to a server (cluster), how
  * outcomes are shown (print).
  */
+
 import { Buffer } from 'node:buffer'
 import process from 'node:process'
 import type { Command } from 'commander'
 import type { EventJson, NodeJson } from '../../../src/client/node.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
-import { integer } from '../cli/go-values.ts'
+import { integer, withUnit } from '../cli/go-values.ts'
 import { hint, hintLine } from '../cli/hints.ts'
 import { Cluster, parseJson, type Question } from '../etcdctl/cluster.ts'
 import { acting, command, examples } from '../etcdctl/command.ts'
@@ -36,7 +37,7 @@ interface KeyFlags extends ConnectionFlags {
   readonly p?: boolean
 }
 
-const TTL = ['--ttl <SECONDS>', 'time to live; 0 never expires', integer] as const
+const TTL = ['--ttl <SECONDS>', 'time to live; 0 never expires', withUnit(integer)] as const
 
 /** Adds the commands. */
 export function addKeyCommands(program: Command): void {

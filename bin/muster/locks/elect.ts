@@ -3,12 +3,13 @@
  *
  * Owns: its flags and its lines. Leaves to others: the election (`src/client/coordination/`), the command's life (held-command).
  */
+
 import process from 'node:process'
 import type { Command } from 'commander'
 import { MusterClient } from '../../../src/client/client.ts'
 import { Election } from '../../../src/client/coordination/election.ts'
 import type { ClientHooks } from '../../../src/client/options.ts'
-import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
+import { type ConnectionFlags, connectionOf, wholeSeconds } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { failed, HELD_EXIT, HELD_HELP, pathOf, Waiting } from './held-command.ts'
 
@@ -41,7 +42,7 @@ export function addElect(program: Command): void {
     .argument('<NAME>', 'name of the election, a path such as /jobs/scheduler')
     .argument('[ID]', 'name of this candidate, which others see while it leads')
     .argument('[COMMAND...]', 'the command to run while leading, after --')
-    .option('--ttl <SECONDS>', 'how long the others wait if this process dies', wholeNumber(1, 86_400), 10)
+    .option('--ttl <SECONDS>', 'how long the others wait if this process dies', wholeSeconds(1, 86_400), 10)
     .option('-l, --listen', 'only print who leads')
     .addHelpText('after', HELP)
     .action(

@@ -3,13 +3,14 @@
  *
  * Owns: its flags, waiting. Leaves to others: the lock (`src/client/coordination/`), the command's life (held-command).
  */
+
 import process from 'node:process'
 import type { Command } from 'commander'
 import { MusterClient } from '../../../src/client/client.ts'
 import { acquireLock, type Lock } from '../../../src/client/coordination/lock.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { TIMER_MS_MAX } from '../../../src/client/options.ts'
-import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
+import { type ConnectionFlags, connectionOf, wholeSeconds } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { timeMs } from '../cli/go-values.ts'
 import { failed, HELD_EXIT, HELD_HELP, pathOf, Waiting } from './held-command.ts'
@@ -43,7 +44,7 @@ export function addLock(program: Command): void {
     .description('run a command while holding a cluster-wide lock')
     .argument('<NAME>', 'name of the lock, a path such as /jobs/mail')
     .argument('<COMMAND...>', 'the command to run, after --')
-    .option('--ttl <SECONDS>', 'how long the lock stays taken if this process dies', wholeNumber(1, 86_400), 10)
+    .option('--ttl <SECONDS>', 'how long the lock stays taken if this process dies', wholeSeconds(1, 86_400), 10)
     .option('--wait <DURATION>', 'give up after this time; 0s: at once (default: never)', timeMs)
     .option('-q, --quiet', 'print nothing while waiting')
     .addHelpText('after', HELP)

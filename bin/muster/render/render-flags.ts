@@ -15,9 +15,10 @@ import { reasonOf } from '../../../src/agents/render/errors.ts'
 import { parseSignal } from '../../../src/agents/render/fields.ts'
 import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
 import type { HostPort } from '../../../src/catalog/names.ts'
-import { type ConnectionFlags, wholeNumber } from '../cli/connection.ts'
+import type { ConnectionFlags } from '../cli/connection.ts'
+import { wholeSeconds } from '../cli/connection.ts'
 import { ourVariable } from '../cli/endpoints.ts'
-import { timeMs } from '../cli/go-values.ts'
+import { collect, timeMs } from '../cli/go-values.ts'
 
 const CONFDIR_DEFAULT = '/etc/confd'
 const CONFIG_FILE_DEFAULT = '/etc/confd/confd.toml'
@@ -97,7 +98,7 @@ export function addRenderOptions(command: Command): Command {
     new Option('--noop', 'change nothing, but log what would change'),
     new Option('--watch', 'update files after each change (default, unless --interval is given)'),
     new Option('--interval <SECONDS>', 'update files at this interval instead').argParser(
-      wholeNumber(1, INTERVAL_S_MAX),
+      wholeSeconds(1, INTERVAL_S_MAX),
     ),
     new Option('--prefix <PATH>', 'prefix for all keys; overrides the prefixes in the resources'),
     new Option('--node <URL>', 'server; may be repeated; the same as --endpoints').argParser(collect),
@@ -172,10 +173,6 @@ export function signalOf(text: string): NodeJS.Signals {
   const signal = parseSignal(text)
   if (signal === undefined) throw new InvalidArgumentError('expected a signal like HUP')
   return signal
-}
-
-function collect(text: string, before: readonly string[] = []): readonly string[] {
-  return [...before, text]
 }
 
 /** Decides: flags first, then the file, then variables. @throws RenderError; Error when flags make no sense. */

@@ -3,13 +3,15 @@
  *
  * Owns: their options, and where agents of this user have their sockets.
  */
+
 import { tmpdir, userInfo } from 'node:os'
 import { join } from 'node:path'
 import { type Command, Option } from 'commander'
 import { parseLayouts } from '../../../src/catalog/layouts/keys.ts'
 import type { LayoutName } from '../../../src/catalog/layouts/layout.ts'
 import { type AnnounceSettings, settleAnnouncing } from '../../../src/catalog/settings.ts'
-import { type ConnectionFlags, wholeNumber } from '../cli/connection.ts'
+import type { ConnectionFlags } from '../cli/connection.ts'
+import { wholeSeconds } from '../cli/connection.ts'
 import { ourVariable, variable } from '../cli/endpoints.ts'
 import { spanMs } from '../cli/go-values.ts'
 
@@ -43,17 +45,17 @@ export function addAgentOptions(command: Command, seconds?: (text: string) => nu
     .option(
       '--ttl <SECONDS>',
       'TTL of the registration; at least three times --ttl-refresh (default: 30)',
-      seconds ?? wholeNumber(1, DAY_S),
+      seconds ?? wholeSeconds(1, DAY_S),
     )
     .option(
       '--ttl-refresh <SECONDS>',
       'how often the TTL is renewed (default: a third of --ttl)',
-      seconds ?? wholeNumber(1, DAY_S),
+      seconds ?? wholeSeconds(1, DAY_S),
     )
     .option(
       '--resync <SECONDS>',
       'how often the keys are compared with the store; 0: never',
-      seconds ?? wholeNumber(0, DAY_S),
+      seconds ?? wholeSeconds(0, DAY_S),
       RESYNC_S_DEFAULT,
     )
     .option(

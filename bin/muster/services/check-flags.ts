@@ -3,12 +3,13 @@
  *
  * Owns: their flags. Leaves to others: their bounds and mistakes (`src/agents/register/checks/`).
  */
+
 import type { Command } from 'commander'
 import { type CheckOptions, checkOptionsOf } from '../../../src/agents/register/checks/check.ts'
 import { type HttpCheckOptions, headersIn } from '../../../src/agents/register/checks/http-target.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { wholeNumber } from '../cli/connection.ts'
-import { spanMs } from '../cli/go-values.ts'
+import { collect, spanMs } from '../cli/go-values.ts'
 
 export interface CheckFlags {
   readonly check?: string
@@ -32,7 +33,6 @@ const COUNT_MAX = 1_000
 
 /** Adds them. */
 export function addCheckOptions(command: Command): Command {
-  const collect = (line: string, before: readonly string[] = []): readonly string[] => [...before, line]
   return command
     .option('--check <CHECK>', 'health check; see below')
     .option('--check-interval <DURATION>', 'time between checks (default: 10s)', spanMs)

@@ -4,6 +4,7 @@
  * Owns: its flags, signals, exit status, and saying that the store cannot be asked. Leaves to others: what instances there are
  * (`src/catalog/`), how they look (instance-text).
  */
+
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type DiscoverOptions, discover, type InstanceList } from '../../../src/catalog/discover.ts'
@@ -12,6 +13,7 @@ import { readAllServices, readService, readValues } from '../../../src/catalog/r
 import { MusterClient } from '../../../src/client/client.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
+import { collect } from '../cli/go-values.ts'
 import { INSTANCE_FORMS, type InstanceForm, instanceText, servicesText } from './instance-text.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
@@ -67,10 +69,6 @@ function formOf(text: string): InstanceForm {
   const form = INSTANCE_FORMS.find((each) => each === text)
   if (form === undefined) throw new InvalidArgumentError(`Expected one of ${INSTANCE_FORMS.join(', ')}.`)
   return form
-}
-
-function collect(tag: string, before: readonly string[] = []): readonly string[] {
-  return [...before, tag]
 }
 
 async function run(name: string | undefined, flags: DiscoverFlags): Promise<number> {

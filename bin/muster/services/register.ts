@@ -3,6 +3,7 @@
  *
  * Owns: its flags and what they describe. Leaves to others: the life of the agent (`agent-run.ts`), the announcing (`src/agents/register/`).
  */
+
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { CheckOptions } from '../../../src/agents/register/checks/check.ts'
@@ -16,7 +17,7 @@ import { withArgumentRules } from '../cli/arguments.ts'
 import { startChildCommand } from '../cli/child-command.ts'
 import { connectionOf, wholeNumber } from '../cli/connection.ts'
 import { sayWhyItEnds } from '../cli/exit.ts'
-import { spanMs } from '../cli/go-values.ts'
+import { collect, spanMs } from '../cli/go-values.ts'
 import { type AgentFlags, addAgentOptions, announcingOf } from './agent-flags.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { addCheckOptions, type CheckFlags, checkOf } from './check-flags.ts'
@@ -28,6 +29,7 @@ interface RegisterFlags extends AgentFlags, CheckFlags {
   readonly ip?: string
   readonly id?: string
   readonly proto?: string
+  readonly tag?: readonly string[]
   readonly tags?: string
   readonly attr?: Readonly<Record<string, string>>
   readonly weight?: number
@@ -66,6 +68,7 @@ export function addRegister(program: Command): void {
     .option('--ip <ADDRESS>', 'the same as --host')
     .option('--id <ID>', 'unique within the service (default: HOSTNAME:NAME:PORT)')
     .option('--proto <tcp|udp>', 'protocol of the port (default: tcp)')
+    .option('--tag <TAG>', 'a tag; may be repeated', collect)
     .option('--tags <TAGS>', 'tags, separated by commas')
     .option('--attr <KEY=VALUE>', 'metadata; may be repeated', collectPair)
     .option('--weight <N>', 'share of the load (default: 100)', wholeNumber(0, WEIGHT_MAX))
@@ -139,7 +142,7 @@ function fileFeed(
 }
 
 function serviceOf(name: string, flags: RegisterFlags, check: CheckOptions | undefined): ServiceOptions {
-  const { port = 0, host = flags.ip, id, proto, tags, attr, weight, priority } = flags
+  const { port = 0, host = flags.ip, id, proto, tag = [], tags = '', attr, weight, priority } = flags
   if (proto !== undefined && proto !== 'tcp' && proto !== 'udp') {
     throw new RegisterError('MUSTER_REGISTER_BAD_INSTANCE', `--proto is "${proto}": expected tcp or udp`)
   }
@@ -150,7 +153,7 @@ function serviceOf(name: string, flags: RegisterFlags, check: CheckOptions | und
     ...(flags.subnet === undefined ? {} : { subnet: flags.subnet }),
     ...(id === undefined ? {} : { id }),
     ...(proto === undefined ? {} : { proto }),
-    ...(tags === undefined ? {} : { tags: tags.split(',').filter((tag) => tag !== '') }),
+    tags: [...tags.split(','), ...tag].filter((each) => each !== ''),
     ...(attr === undefined ? {} : { attrs: attr }),
     ...(weight === undefined ? {} : { weight }),
     ...(priority === undefined ? {} : { priority }),

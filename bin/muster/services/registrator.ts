@@ -4,6 +4,7 @@
  * Owns: its flags and what follows from them. Leaves to others: following the containers (`src/agents/registrator/`), the life of the
  * agent (`agent-run.ts`).
  */
+
 import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -27,7 +28,7 @@ import type { ClientOptions } from '../../../src/client/options.ts'
 import { parseSwitch } from '../../../src/server/config/switch.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { say, sayWhyItEnds } from '../cli/exit.ts'
-import { integer, spanMs } from '../cli/go-values.ts'
+import { integer, spanMs, withUnit } from '../cli/go-values.ts'
 import { type AgentFlags, addAgentOptions, announcingOf, RESYNC_S_DEFAULT } from './agent-flags.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { type EngineFlags, engineOf } from './engine-flags.ts'
@@ -111,7 +112,7 @@ export function addRegistrator(program: Command): void {
     )
     .option('--file <FILE>', 'register the services in this file too: YAML, TOML or JSON')
     .option('--allow-cmd-checks', 'run the commands that containers give in SERVICE_CHECK_CMD, on this machine')
-  addAgentOptions(command, integer)
+  addAgentOptions(command, withUnit(integer))
     .addHelpText('after', HELP)
     .action(async (registry: string | undefined, _options: object, self: Command) => {
       process.exitCode = await run(registry, self.optsWithGlobals())

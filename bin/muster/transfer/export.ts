@@ -3,6 +3,7 @@
  *
  * Owns: its flags, the file that is there only when it is complete, exit status. Leaves to others: the work (`src/agents/transfer/`).
  */
+
 import { open, rename, rm } from 'node:fs/promises'
 import process from 'node:process'
 import { finished } from 'node:stream/promises'
@@ -16,7 +17,7 @@ import { Retry } from '../../../src/agents/transfer/retry.ts'
 import { PathMap, type Tree } from '../../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
-import { type ConnectionFlags, connectionOf, keyPath, wholeNumber } from '../cli/connection.ts'
+import { type ConnectionFlags, connectionOf, keyPath, wholeSeconds } from '../cli/connection.ts'
 import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
 import { group, ProgressDisplay } from '../cli/progress.ts'
 import { isAuthEnabled } from './auth-enabled.ts'
@@ -65,8 +66,8 @@ export function addExport(program: Command): void {
         .choices(['yaml', 'json', 'toml'])
         .conflicts(['fromDataDir', 'fromSnapshot', 'hidden', 'json']),
     )
-    .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeNumber(0, 86_400), 30)
-    .addOption(new Option('--patience <SECONDS>', 'its name in 1.0.0').argParser(wholeNumber(0, 86_400)).hideHelp())
+    .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeSeconds(0, 86_400), 30)
+    .addOption(new Option('--patience <SECONDS>', 'its name in 1.0.0').argParser(wholeSeconds(0, 86_400)).hideHelp())
     .option('--json', 'print progress and result as JSON lines; only with --output')
     .addHelpText('after', HELP)
     .action(async (flags: ExportFlags) => {

@@ -3,6 +3,7 @@
  *
  * Owns: its flags, signals, exit status and the wording of the outcome. Leaves to others: the work (`src/agents/transfer/`).
  */
+
 import { createReadStream, createWriteStream } from 'node:fs'
 import { mkdtemp, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -27,6 +28,7 @@ import {
   type OtherClusterFlags,
   otherConnectionOf,
   wholeNumber,
+  wholeSeconds,
 } from '../cli/connection.ts'
 import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
 import { noteConnection } from '../cli/hints.ts'
@@ -101,9 +103,9 @@ export function addImport(program: Command): void {
     .option('--cut-over', 'follow the source until it is idle, then verify and exit')
     .option('--delete', 'remove keys from the target that the source does not have')
     .option('--concurrency <N>', 'parallel writes', wholeNumber(1, 1024), 32)
-    .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeNumber(0, 86_400), 30)
-    .addOption(new Option('--patience <SECONDS>', 'its name in 1.0.0').argParser(wholeNumber(0, 86_400)).hideHelp())
-    .option('--quiet-for <SECONDS>', 'how long the source must be idle for --cut-over', wholeNumber(0, 86_400), 2)
+    .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeSeconds(0, 86_400), 30)
+    .addOption(new Option('--patience <SECONDS>', 'its name in 1.0.0').argParser(wholeSeconds(0, 86_400)).hideHelp())
+    .option('--quiet-for <SECONDS>', 'how long the source must be idle for --cut-over', wholeSeconds(0, 86_400), 2)
     .option('--json', 'print progress and result as JSON lines')
   addOtherOptions(command)
     .addHelpText('after', HELP)

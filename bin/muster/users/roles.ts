@@ -3,10 +3,12 @@
  *
  * Owns: the eight commands, their flags and sentences.
  */
+
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
+import { collect } from '../cli/go-values.ts'
 import { hint } from '../cli/hints.ts'
 import { acting, command, examples, group } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
@@ -15,7 +17,7 @@ import { print, printLine } from '../etcdctl/print.ts'
 import { AuthApi } from './auth-api.ts'
 
 interface RoleFlags extends ConnectionFlags {
-  readonly path?: string
+  readonly path?: readonly string[]
   readonly read?: boolean
   readonly write?: boolean
   readonly readwrite?: boolean
@@ -49,7 +51,7 @@ export function addRoleCommands(program: Command): void {
       verb === 'grant' ? 'grant a role access to keys' : 'revoke the access of a role to keys',
       '<role>',
     )
-      .option('--path <PATH>', 'a key, or a prefix that ends in *')
+      .option('--path <PATH>', 'a key, or a prefix that ends in *; may be repeated', collect)
       .option('--read', 'read access')
       .option('--write', 'write access')
       .option('--rw, --readwrite', 'read and write access')
@@ -105,8 +107,7 @@ async function remove(made: Command): Promise<void> {
 
 async function changePermissions(made: Command, verb: 'grant' | 'revoke'): Promise<void> {
   const flags = made.opts<RoleFlags>()
-  const path = checkedPath(flags.path ?? '')
-  const kv = rights(flags, path)
+  const kv = rights(flags, [...new Set(flags.path ?? [''])].map(checkedPath))
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
   const before = await api.read('roles', name)
@@ -125,11 +126,11 @@ function checkedPath(path: string): string {
   throw new CommandFailed(STATUS.wrong, `Not canonical path; please use \`--path=${canonical}\``)
 }
 
-function rights({ read, write, readwrite }: RoleFlags, path: string): object {
+function rights({ read, write, readwrite }: RoleFlags, paths: readonly string[]): object {
   if ([read, write, readwrite].filter((given) => given === true).length !== 1) {
     throw new CommandFailed(STATUS.wrong, 'Please specify exactly one of --read, --write or --readwrite')
   }
-  return { read: write === true ? null : [path], write: read === true ? null : [path] }
+  return { read: write === true ? null : paths, write: read === true ? null : paths }
 }
 
 async function turn(made: Command, on: boolean): Promise<void> {

@@ -3,9 +3,11 @@
  *
  * Owns: the seven commands, their flags and sentences. Leaves to others: asking for passwords (password).
  */
+
 import process from 'node:process'
 import type { Command } from 'commander'
 import type { ConnectionFlags } from '../cli/connection.ts'
+import { collect } from '../cli/go-values.ts'
 import { askPassword } from '../cli/password.ts'
 import { acting, command, examples, group } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
@@ -37,21 +39,17 @@ export function addUserCommands(program: Command): void {
     .addHelpText('after', examples('user remove ann'))
     .action(acting(remove))
   command(user, 'grant', 'grant roles to a user', '<user>')
-    .option('--roles <ROLE>', 'a role; may be repeated', another)
+    .option('--roles <ROLE>', 'a role; may be repeated', collect)
     .addHelpText('after', examples('user grant ann --roles reader --roles writer'))
     .action(acting((made) => changeRoles(made, 'grant')))
   command(user, 'revoke', 'revoke roles from a user', '<user>')
-    .option('--roles <ROLE>', 'a role; may be repeated', another)
+    .option('--roles <ROLE>', 'a role; may be repeated', collect)
     .addHelpText('after', examples('user revoke ann --roles writer'))
     .action(acting((made) => changeRoles(made, 'revoke')))
   command(user, 'passwd', 'change the password of a user; prompts for it', '<user>')
     .option('--data-dir <DIR>', 'reset a lost root password through the data directory of a member on this machine')
     .addHelpText('after', examples('user passwd ann', 'user passwd root --data-dir /var/lib/musterd'))
     .action(acting(changePassword))
-}
-
-function another(role: string, before: readonly string[] = []): readonly string[] {
-  return [...before, role]
 }
 
 async function add(made: Command): Promise<void> {

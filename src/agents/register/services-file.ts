@@ -11,15 +11,16 @@
  *     check: { http: /health, interval: 5s }
  * ```
  */
+
 import { parse as parseToml, TomlError } from 'smol-toml'
 import { type Document, isScalar, type Node, type Pair, Scalar, visit } from 'yaml'
 import { RegisterError } from '../../catalog/errors.ts'
 import { parseAddress } from '../../catalog/names.ts'
+import { parseSeconds } from '../../platform/duration.ts'
 import { readTextFile } from '../../platform/text-file.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
 import { HTTP_OPTIONS, type HttpCheckOptions } from './checks/http-target.ts'
-import { secondsOf } from './durations.ts'
 import { type AddressChoice, isChosen, ownAddress } from './own-address.ts'
 import { keyOfInstance, type Service, type ServiceOptions, settleService } from './service.ts'
 
@@ -234,7 +235,7 @@ function initialStatusIn(check: Fields, where: string): 'passing' | 'critical' |
 
 function secondsIn(fields: Fields, name: string, where: string): number | undefined {
   const value = fields[name]
-  const seconds = typeof value === 'string' ? secondsOf(value) : value
+  const seconds = typeof value === 'string' ? parseSeconds(value) : value
   if (seconds === undefined && value === undefined) return undefined
   if (typeof seconds !== 'number')
     throw new Error(`${where}.${name} is not a duration: expected seconds, or a value like 500ms, 15s or 2m`)

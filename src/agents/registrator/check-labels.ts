@@ -3,11 +3,12 @@
  *
  * Owns: reading these values. What cannot be read is named and left out: the service itself is registered all the same.
  */
+
 import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, type HostPort, parseAddress } from '../../catalog/names.ts'
+import { parseSeconds } from '../../platform/duration.ts'
 import type { CheckOptions } from '../register/checks/check.ts'
 import { type HttpCheckOptions, headersIn, PEM_START, settleHttp } from '../register/checks/http-target.ts'
-import { secondsOf } from '../register/durations.ts'
 
 export interface CheckRules {
   /** For services that have no check of their own; undefined: none. */
@@ -147,7 +148,7 @@ function bounded(
   notes: string[],
 ): number | undefined {
   if ((metadata[key] ?? '') === '') return undefined
-  const given = secondsOf(metadata[key] ?? '')
+  const given = parseSeconds(metadata[key] ?? '')
   if (given === undefined) notes.push(unread(key, metadata, 'a duration such as 15s'))
   if (given === undefined || (given >= min && given <= max)) return given
   const taken = Math.min(max, Math.max(min, given))

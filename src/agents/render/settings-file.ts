@@ -3,7 +3,9 @@
  *
  * Owns: their names and types. Leaves to others: which of words, file and variables counts (the command).
  */
+
 import { parse } from 'smol-toml'
+import { parseSeconds } from '../../platform/duration.ts'
 import { readTextFile } from '../../platform/text-file.ts'
 import { problemOf } from './directory.ts'
 import { DURATION_MS_MAX } from './duration.ts'
@@ -61,7 +63,10 @@ export function readConfdSettings(file: string, env: Readonly<Record<string, str
   /** As in confd 0.16, whose variables stand in for what nothing else says. */
   const orVariable = (value: string | undefined, name: string): string | undefined => value ?? (env[name] || undefined)
   const interval = (): number | undefined => {
-    const seconds = get('interval', 'number') as number | undefined
+    known.add('interval')
+    const given = fieldOf(table, 'interval')
+    const seconds =
+      (typeof given === 'string' && parseSeconds(given)) || (get('interval', 'number') as number | undefined)
     if (seconds === undefined || (Number.isInteger(seconds) && seconds >= 1 && seconds <= INTERVAL_S_MAX))
       return seconds
     const expected = `expected a whole number of seconds from 1 to ${INTERVAL_S_MAX}`

@@ -4,6 +4,7 @@
  * Owns: which are known, and refusing every other one: a filter that is ignored would send traffic to instances that it should keep out.
  */
 
+import { parseDurationMs } from '../../platform/duration.ts'
 import { HttpError } from '../routing/errors.ts'
 import type { InstanceFilter } from './filter.ts'
 import { parseFilters } from './filter.ts'
@@ -24,8 +25,6 @@ export interface ConsulQuery {
 
 /** As in Consul. Milliseconds. */
 const WAIT_MS = { fallback: 5 * 60_000, max: 10 * 60_000 } as const
-const UNIT_MS: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1e3, m: 6e4, h: 36e5 }
-const SPAN = /(\d+(?:\.\d*)?)(ns|us|µs|ms|s|m|h)/gy
 const SAID_CHARS_MAX = 40
 
 /** `cached` allows an old answer, and does not ask for one. `near` only sorts, and here all instances are equally near. */
@@ -90,11 +89,9 @@ function isOn(params: URLSearchParams, name: string): boolean {
 /** A duration of Go; 0 where it is missing. */
 function spanMs(params: URLSearchParams, name: string): number {
   const text = params.get(name) || '0'
-  const parts = [...text.matchAll(SPAN)]
-  if (text !== '0' && parts.map(([whole]) => whole).join('') !== text) {
-    throw bad(`${name} is ${said(text)}: expected a time with its unit, such as 30s or 5m`)
-  }
-  return parts.reduce((sum, [, number, unit = '']) => sum + Number(number) * (UNIT_MS[unit] ?? 0), 0)
+  const ms = parseDurationMs(text)
+  if (ms === undefined) throw bad(`${name} is ${said(text)}: expected a time with its unit, such as 30s or 5m`)
+  return ms
 }
 
 function said(text: string): string {

@@ -11,7 +11,7 @@ import { OPTION_ROWS } from './options.ts'
 
 /** What the command line asks for. `flags` has the text of every flag that was given; the last one wins, as in Go. */
 export type CommandLine =
-  | { readonly kind: 'run'; readonly flags: ReadonlyMap<string, string> }
+  | { readonly kind: 'run'; readonly flags: ReadonlyMap<string, string>; readonly warnings: readonly string[] }
   | { readonly kind: 'help'; readonly text: string }
   | { readonly kind: 'version' }
   /** Status 2 for a word that looks like a flag, 1 for a stray word; as etcd does. */
@@ -56,7 +56,10 @@ export function parseCommandLine(argv: readonly string[]): CommandLine {
     const value = values[option.attributeName()]
     if (value !== undefined && option.long) flags.set(option.long.slice(2), value)
   }
-  return { kind: 'run', flags }
+  const warnings = [...flags]
+    .filter(([flag, value]) => words.some((word) => word.startsWith(`--${flag}=`) && word !== `--${flag}=${value}`))
+    .map(([flag]) => `flag --${flag} was given more than once: only its last value counts`)
+  return { kind: 'run', flags, warnings }
 }
 
 /** The text that `--help` prints. */

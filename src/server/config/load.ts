@@ -51,7 +51,7 @@ export function loadConfig(argv: readonly string[], env: Environment, readFile: 
     }
     for (const [flag, text] of line.flags) settings.set(flag, { text, source: `flag --${flag}`, fromFlag: true })
 
-    const warnings = [...variables.warnings, ...addFile(settings, readFile), ...settle(settings)]
+    const warnings = [...line.warnings, ...variables.warnings, ...addFile(settings, readFile), ...settle(settings)]
     const contradiction = brokenSettings(settings)
     if (contradiction !== undefined) throw new LoadError(1, contradiction)
     const config = buildConfig(settings)

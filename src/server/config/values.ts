@@ -4,6 +4,7 @@
  * Owns: the grammar of each kind and what is wanted when it is not met. Bounds are checked later (`checks.ts`), so that a
  * number out of bounds is reported like the other rules of the cluster and not like a slip of the keyboard.
  */
+import { parseDurationMs } from '../../platform/duration.ts'
 import type { Endpoint, InitialMember } from './config.ts'
 import type { Option, OptionKind } from './option.ts'
 import { parseSwitch } from './switch.ts'
@@ -70,8 +71,9 @@ function parseBoolean(text: string): boolean {
 }
 
 function parseInteger(text: string, option: Option): number {
-  const value = Number(text)
-  if (!/^[+-]?[0-9]+$/.test(text) || !Number.isSafeInteger(value)) {
+  const withUnit = option.unit === 'milliseconds' ? parseDurationMs(text) : undefined
+  const value = /^[+-]?[0-9]+$/.test(text) ? Number(text) : withUnit
+  if (value === undefined || !Number.isSafeInteger(value)) {
     throw new RangeError(`want a whole number${option.unit === undefined ? '' : ` of ${option.unit}`}`)
   }
   return value

@@ -2,11 +2,11 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { secondsOf } from '../../../src/agents/register/durations.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
 import { parseRegistry } from '../../../src/agents/registrator/registry-uri.ts'
 import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { parseSeconds } from '../../../src/platform/duration.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 async function read(name: string, text: string) {
@@ -173,8 +173,14 @@ describe("registrator's URIs", () => {
 })
 
 test('times are seconds, or as Go writes them', () => {
-  expect(['15', '1.5', '15s', '1m30s', '500ms', '2h'].map(secondsOf)).toEqual([15, 1.5, 15, 90, 0.5, 7_200])
-  expect(['', 's', '1x', '-1', '1 m'].map(secondsOf)).toEqual([undefined, undefined, undefined, undefined, undefined])
+  expect(['15', '1.5', '15s', '1m30s', '500ms', '2h'].map(parseSeconds)).toEqual([15, 1.5, 15, 90, 0.5, 7_200])
+  expect(['', 's', '1x', '-1', '1 m'].map(parseSeconds)).toEqual([
+    undefined,
+    undefined,
+    undefined,
+    undefined,
+    undefined,
+  ])
 })
 
 describe('settings', () => {

@@ -201,7 +201,7 @@ describe("confd's settings", () => {
         /interval is .*: expected a whole number of seconds from 1 to 2145600$/,
       )
     }
-    await writeFile(join(folder, 'confd.toml'), 'interval = "60"')
+    await writeFile(join(folder, 'confd.toml'), 'interval = "often"')
     expect(() => readConfdSettings(join(folder, 'confd.toml'), {})).toThrow(/interval is not a number$/)
   })
 })

@@ -1,0 +1,30 @@
+/** Durations as Go writes them: `500ms`, `1.5h`, `2h45m`. Every flag, file, label and parameter is read here. */
+
+const UNITS_MS: Readonly<Record<string, number>> = {
+  ns: 1e-6,
+  us: 1e-3,
+  µs: 1e-3,
+  μs: 1e-3,
+  ms: 1,
+  s: 1e3,
+  m: 6e4,
+  h: 36e5,
+}
+const PART = /(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|m|h)/gy
+
+/** Undefined: it is no duration. @param bareUnit Of a number without one. Missing: only `0` needs none. */
+export function parseDurationMs(text: string, bareUnit?: 's'): number | undefined {
+  if (text === '0') return 0
+  const full = /^\d+(\.\d+)?$/.test(text) ? text + (bareUnit ?? '') : text
+  const parts = [...full.matchAll(PART)]
+  if (full === '' || parts.map(([part]) => part).join('') !== full) return undefined
+  const ms = parts.reduce((sum, [, number, unit = '']) => sum + Number(number) * (UNITS_MS[unit] as number), 0)
+  // To the nanosecond, so that 1.1h is a whole number of seconds.
+  return Number(ms.toFixed(6))
+}
+
+/** The same in seconds, which a bare number means too. */
+export function parseSeconds(text: string): number | undefined {
+  const ms = parseDurationMs(text.trim(), 's')
+  return ms && ms / 1000
+}
