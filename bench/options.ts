@@ -15,7 +15,7 @@ export interface BenchOptions {
   readonly jsonFile: string | undefined
 }
 
-/** What a measurement takes: the numbers of architecture.md, section 9. */
+/** What a measurement takes. */
 export const FULL_EFFORT: Effort = {
   seconds: 5,
   warmUpSeconds: 3,

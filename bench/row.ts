@@ -4,7 +4,7 @@
 import type { Cluster } from './cluster.ts'
 import type { Workspace } from './workspace.ts'
 
-/** A goal of architecture.md, section 9: a bound on our own value, or on our value divided by the other's. */
+/** A goal: a bound on our own value, or on our value divided by the other's. */
 export interface Goal {
   readonly of: 'value' | 'ratio'
   readonly bound: 'min' | 'max'

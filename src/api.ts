@@ -1,7 +1,7 @@
 /**
  * The public v2 contract: JSON shapes and numeric error codes.
  *
- * Owns: names, numbers, messages and statuses of the API. No logic. Source: the API page, sections 1.1, 3.1, 7 and 8.
+ * Owns: names, numbers, messages and statuses of the API. No logic.
  */
 
 /** Error codes of the key space that this server can send; 205 to 208 are of 0.4's locks alone. Codes are API and are never reused. */
@@ -50,7 +50,7 @@ export const TRANSACTION_LIMITS = {
 /** Keys that one stream of events may watch. */
 export const STREAM_KEYS_MAX = 1000
 
-/** Message and HTTP status of each code (API page, table 1.1). */
+/** Message and HTTP status of each code. */
 export const ERRORS: Readonly<Record<ErrorCode, { readonly status: number; readonly message: string }>> = {
   100: { status: 404, message: 'Key not found' },
   101: { status: 412, message: 'Compare failed' },
@@ -88,7 +88,7 @@ export interface MemberJson {
   readonly clientURLs: readonly string[]
 }
 
-/** Body of `/v2/stats/store`, in wire order (section 8). */
+/** Body of `/v2/stats/store`, in wire order. */
 export interface StoreStatsJson {
   getsSuccess: number
   getsFail: number

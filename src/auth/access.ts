@@ -1,7 +1,7 @@
 /**
  * Who may do what: roles, users, guests. Pure.
  *
- * Owns: section 10.5 of the API page, from a known user to yes or no. Leaves to others: what a pattern covers
+ * Owns: etcd's rules, from a known user to yes or no. Leaves to others: what a pattern covers
  * (patterns), who is asking (logins), requests (http/access/guard.ts).
  */
 import { type AuthRecords, GUEST, ROOT, type User } from './records.ts'

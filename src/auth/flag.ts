@@ -1,7 +1,7 @@
 /**
  * Turning auth on and off. Pure.
  *
- * Owns: section 10.2 of the API page. Leaves to others: replication.
+ * Owns: when etcd allows either, and its messages. Leaves to others: replication.
  */
 import { change, type Decision, refuse } from './decision.ts'
 import { type AuthRecords, GUEST, GUEST_ROLE, putRole, ROOT } from './records.ts'

@@ -1,7 +1,7 @@
 /**
  * The patterns of a role, made ready for being asked about: every request of a user or a guest asks.
  *
- * Owns: what a pattern covers (API page, 10.5). Pure.
+ * Owns: what a pattern covers. Pure.
  */
 import assert from 'node:assert'
 

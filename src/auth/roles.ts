@@ -1,7 +1,7 @@
 /**
  * What PUT and DELETE make of a role. Pure.
  *
- * Owns: the tables of section 10.4 of the API page, in etcd's order of checks. Leaves to others: JSON, replication.
+ * Owns: what is refused with which status, in etcd's order of checks. Leaves to others: JSON, replication.
  */
 import { change, type Decision, RECORDS_MAX, type Refused, refuse, refuseAnother, refuseLate } from './decision.ts'
 import type { Patterns } from './patterns.ts'

@@ -1,7 +1,7 @@
 /**
  * What PUT and DELETE make of a user. Pure.
  *
- * Owns: the tables of section 10.3 of the API page, in etcd's order of checks. Leaves to others: JSON, hashing, replication.
+ * Owns: what is refused with which status, in etcd's order of checks. Leaves to others: JSON, hashing, replication.
  */
 import { change, type Decision, RECORDS_MAX, refuse, refuseAnother, refuseLate } from './decision.ts'
 import { type AuthRecords, putUser, ROOT, sortedNames, type User } from './records.ts'

@@ -1,7 +1,7 @@
 /**
  * Asking at a peer port who is in the cluster, before one is in it.
  *
- * Owns: the request, its limits, the list's bytes, whose ids are numbers of 64 bits. Source: API page, 7.4. Leaves to others: whom to ask, and what
+ * Owns: the request, its limits, the list's bytes, whose ids are numbers of 64 bits. Leaves to others: whom to ask, and what
  * follows from the answer (`replica/admission/`).
  */
 import type { IncomingHttpHeaders } from 'node:http'

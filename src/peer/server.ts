@@ -3,7 +3,7 @@
  * everything else.
  *
  * Owns: the sockets that others opened. Leaves to others: the comparison of a handshake (`handshake.ts`), one stream
- * (`stream.ts`), one snapshot (`snapshot-receive.ts`). Source of `/members` and `/version`: the API page, section 7.4.
+ * (`stream.ts`), one snapshot (`snapshot-receive.ts`).
  */
 import assert from 'node:assert'
 import { createServer, type IncomingMessage } from 'node:http'

@@ -67,7 +67,7 @@ export interface Entry extends Proposal {
   readonly term: Term
   /**
    * The replicated clock in whole milliseconds when the leader appended the entry.
-   * Never less than the stamp of the entry before it (architecture.md, section 5).
+   * Never less than the stamp of the entry before it.
    */
   readonly stampMs: number
 }

@@ -2,7 +2,7 @@
  * New cluster or restart: what a member starts from.
  *
  * Owns: ids derived from the initial cluster, and the state every member of a new cluster shares before the first entry.
- * All members compute the same from the same options, so nobody has to be first. Source: API page, 7.3 and 13.1.
+ * All members compute the same from the same options, so nobody has to be first.
  */
 import { createHash } from 'node:crypto'
 import { compareMemberIds, type MemberId, type Membership, memberId, type SnapshotMeta } from '../raft/types.ts'

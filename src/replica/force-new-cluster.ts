@@ -2,7 +2,7 @@
  * A cluster of one member, made of the data of a member whose cluster lost its majority (`--force-new-cluster`).
  *
  * Owns: what is kept (the tree, and all of the log: what was acknowledged may look uncommitted here) and what is not (the
- * other members, changes of the membership that were under way). Source: API page, 13.5. Leaves to `save-state.ts` how the result reaches the disk.
+ * other members, changes of the membership that were under way). Leaves to `save-state.ts` how the result reaches the disk.
  */
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'

@@ -2,7 +2,7 @@
  * What this process becomes: a member, or a proxy for others.
  *
  * Owns: the choice. The data directory decides once it holds either; else the options do, and a member that comes too late for
- * its discovery token becomes a proxy. Leaves to others: both of them (`member.ts`, `proxy/start-proxy.ts`). Source: API page, 12.4.
+ * its discovery token becomes a proxy. Leaves to others: both of them (`member.ts`, `proxy/start-proxy.ts`).
  */
 import { existsSync } from 'node:fs'
 import { join, resolve } from 'node:path'

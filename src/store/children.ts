@@ -149,7 +149,7 @@ export class Children<Child extends { readonly key: string; readonly dir: boolea
   }
 }
 
-/** True for a name that listings leave out (API page, 3). */
+/** True for a name that listings leave out. */
 export function isHiddenName(name: string): boolean {
   return name.charCodeAt(0) === UNDERSCORE
 }

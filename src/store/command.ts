@@ -6,7 +6,7 @@
  */
 
 /**
- * A time to live as the receiving member understood it (API page, 4.10).
+ * A time to live as the receiving member understood it.
  * `ms` may be 0 or negative: such a node is due at once.
  */
 export interface Ttl {
@@ -94,7 +94,7 @@ export interface ExpireCommand {
   readonly term: number
 }
 
-/** Notes a member's attributes in the reserved subtree (API page, 7). `undefined` fields stay as they are. */
+/** Notes a member's attributes in the reserved subtree. `undefined` fields stay as they are. */
 export interface PutMemberCommand {
   readonly kind: 'putMember'
   readonly id: string
@@ -119,7 +119,7 @@ export interface AuthPut {
 }
 
 /**
- * Changes users, roles or the auth flag (API page, 10), all puts or none. Carried out only if the last change of auth is still the
+ * Changes users, roles or the auth flag, all puts or none. Carried out only if the last change of auth is still the
  * one that the sender saw; else the outcome is error 101 and the sender computes its change anew.
  */
 export interface AuthCommand {

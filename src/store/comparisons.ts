@@ -1,7 +1,7 @@
 /**
  * Compare-and-swap and compare-and-delete.
  *
- * Owns: what is compared with what, the causes of error 101 (API page, 4.6), the order of checks. Leaves to others: the
+ * Owns: what is compared with what, the causes of error 101, the order of checks. Leaves to others: the
  * tree (keyspace), writing and taking (writes.ts, removals.ts).
  */
 import { ErrorCode } from '../api.ts'

@@ -1,7 +1,7 @@
 /**
  * The counters of `/v2/stats/store`.
  *
- * Owns: which outcome moves which counter, quirks included (API page, 8; upstream counts some refusals as successes).
+ * Owns: which outcome moves which counter, quirks included.
  * Leaves to others: keeping them (rows.ts), the auth flag's phantom reads (not copied).
  */
 import { ErrorCode, type StoreStatsJson } from '../api.ts'

@@ -17,7 +17,7 @@ export interface Event {
   readonly node: NodeView
   /** The node as it was before, without children. Undefined when there was none. */
   readonly prevNode: NodeView | undefined
-  /** The answer's status is 201 rather than 200 (API page, 1.2). */
+  /** The answer's status is 201 rather than 200. */
   readonly created: boolean
   /** Only a TTL was renewed: no watcher hears of it and the history does not keep it. */
   readonly refresh: boolean
@@ -65,7 +65,7 @@ function removesDirectory(event: Event): boolean {
 }
 
 /**
- * True when a watcher that looks back sees `event` (API page, 5.3, with our deviations: the hidden rule holds here
+ * True when a watcher that looks back sees `event` (unlike in etcd: the hidden rule holds here
  * too, and a removed directory matches what lies below it by whole segments).
  */
 export function matchesPast(path: string, recursive: boolean, event: Event): boolean {

@@ -145,7 +145,7 @@ export class Keyspace {
 
   /**
    * Hangs a node where the last walk ended, over the node that is there, if any; makes the directories that are missing
-   * on the way, permanent and with `index` (API page, 3).
+   * on the way, permanent and with `index`.
    */
   put(cursor: Cursor, path: string, node: Node, index: number): void {
     assert(cursor.blocked === undefined, 'nothing hangs below a file')

@@ -91,13 +91,13 @@ export function makeDirectory(
 
 /**
  * Remaining time to live as clients see it: whole seconds, rounded up; 0 (not shown) for up to a second after the
- * deadline, negative after that (API page, 4.10). 0 for a permanent node.
+ * deadline, negative after that. 0 for a permanent node.
  */
 export function ttlSeconds(deadlineMs: number, clockMs: number): number {
   return deadlineMs === 0 ? 0 : Math.ceil((deadlineMs - clockMs) / 1000) + 0
 }
 
-/** The `modifiedIndex` that clients see. A directory keeps that of its creation (API page, 3). */
+/** The `modifiedIndex` that clients see. A directory keeps that of its creation. */
 export function shownIndex(node: Node): number {
   return node.dir ? node.createdIndex : node.modifiedIndex
 }
@@ -115,7 +115,7 @@ export function viewNode(node: Node, clockMs: number): NodeView {
   }
 }
 
-/** The `node` of an event that took `node` away at `index`: no value and no expiration (API page, 4.10 and 4.11). */
+/** The `node` of an event that took `node` away at `index`: no value and no expiration. */
 export function viewRemoved(node: Node, index: number): NodeView {
   return {
     key: node.key,

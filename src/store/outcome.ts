@@ -11,7 +11,7 @@ import type { Event } from './event.ts'
 export interface Failure {
   readonly ok: false
   readonly code: ErrorCode
-  /** Exactly as on the wire (API page, table 1.1); empty: not shown. */
+  /** Exactly as on the wire; empty: not shown. */
   readonly cause: string
   /** The store index at that moment. */
   readonly storeIndex: number

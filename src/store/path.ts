@@ -57,7 +57,7 @@ export function isBelow(directory: string, key: string): boolean {
 
 /**
  * True when the part of `key` below `watchPath` has a component that starts with `_`; a recursive watcher on
- * `watchPath` must then not see it (API page, 5.5). `key` equals `watchPath` or lies below it.
+ * `watchPath` must then not see it. `key` equals `watchPath` or lies below it.
  */
 export function isHiddenBelow(watchPath: string, key: string): boolean {
   return key.indexOf('/_', watchPath === ROOT ? 0 : watchPath.length) >= 0

@@ -1,7 +1,7 @@
 /**
  * Delete and expire: nodes that go without a comparison.
  *
- * Owns: what may be removed with which flags and every error (API page, 4.11), which nodes an expiry entry takes (4.10).
+ * Owns: what may be removed with which flags and every error, which nodes an expiry entry takes (4.10).
  * Leaves to others: the tree (keyspace), who hears of it (state-machine), when to propose an expiry (the leader).
  */
 import { ErrorCode } from '../api.ts'

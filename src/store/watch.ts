@@ -1,7 +1,7 @@
 /**
  * Who wants to know: watchers, exact or recursive, once or stream, from now or from an index on.
  *
- * Owns: registration and looking back in one step, live matching (API page, 5.4 and 5.5), ends and limits. Leaves to
+ * Owns: registration and looking back in one step, live matching, ends and limits. Leaves to
  * others: catching up from memory and disk (watch-catchup.ts), the history itself, sockets (HTTP).
  *
  * Watchers hang in a tree of path segments, so that an event costs its depth and its matches, and the removal of a

@@ -1,7 +1,7 @@
 /**
  * Set, create and update: the writes without a comparison.
  *
- * Owns: what each does to which target, every error (API page, 4.5), the TTL rules (4.7, 4.9, 4.10). Leaves to others:
+ * Owns: what each does to which target, every error, the TTL rules (4.7, 4.9, 4.10). Leaves to others:
  * the tree (keyspace), who hears of it (state-machine).
  */
 import { ErrorCode } from '../api.ts'

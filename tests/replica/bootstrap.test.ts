@@ -10,7 +10,7 @@ const MEMBERS = [
   { name: 'n3', peerUrls: ['http://127.0.0.1:2382'] },
 ]
 
-/** API page, 7.3, by hand: the first eight bytes of a SHA-1. */
+/** etcd's ids, by hand: the first eight bytes of a SHA-1. */
 function sha1Head(bytes: Buffer): string {
   return createHash('sha1').update(bytes).digest().subarray(0, 8).toString('hex').replace(/^0+/, '')
 }

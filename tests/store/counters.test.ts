@@ -1,4 +1,4 @@
-/** The counters of /v2/stats/store, with the quirks of upstream (API page, 8). */
+/** The counters of /v2/stats/store, with the quirks of upstream. */
 import { expect, test } from 'vitest'
 import type { StoreStatsJson } from '../../src/api.ts'
 import type { Command } from '../../src/store/command.ts'

@@ -1,4 +1,4 @@
-/** Every error of every operation, and what success leaves behind (API page, 4.5 to 4.11). */
+/** Every error of every operation, and what success leaves behind. */
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../../src/store/command.ts'
 import { EXPIRED_COUNT_MAX } from '../../src/store/command.ts'

@@ -1,5 +1,5 @@
 /**
- * The keyspace again, as simply as can be: a flat map from path to node, written from the API page alone.
+ * The keyspace again, as simply as can be: a flat map from path to node, written from etcd's behaviour alone.
  *
  * Owns: a second opinion on every outcome, event and listing. Slow on purpose; shares nothing with the store but shapes.
  */

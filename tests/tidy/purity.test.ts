@@ -61,7 +61,7 @@ test('pure folders take time, chance and the world only from their callers', () 
   const found = sources(...PURE_FOLDERS)
     .filter((file) => isPure(file.path))
     .flatMap(impurities)
-  expect(found, 'take it as an argument or through a port; see architecture.md, section 2').toEqual([])
+  expect(found, 'take it as an argument or through a port; see ARCHITECTURE.md').toEqual([])
 })
 
 test('every file that is excused from purity exists and needs the excuse', () => {

@@ -3,7 +3,7 @@
  *
  * Owns: what is kept (keys, hidden ones too, indexes, times to live, users, roles) and what is not (the old members, the old ids, the past
  * of watches), and that a data directory is there whole or not at all. Every member makes its own from the same file and the same
- * options, and all come out equal, so that they can found one cluster when they start (`replica/admission/`). Source of the ids: API page, 13.5.
+ * options, and all come out equal, so that they can found one cluster when they start (`replica/admission/`).
  */
 import { existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'

@@ -1,5 +1,5 @@
 /**
- * `/debug/vars`: what this process is and where it stands, in the form of etcd (API page, 9).
+ * `/debug/vars`: what this process is and where it stands, in the form of etcd.
  *
  * Owns: the form. Values that only a Go program has are left out; those that are left mean what their names say.
  */

@@ -1,5 +1,5 @@
 /**
- * `/version`, `/health` and `/metrics` (API page, 9).
+ * `/version`, `/health` and `/metrics`.
  */
 
 import type { FastifyInstance } from 'fastify'

@@ -1,5 +1,5 @@
 /**
- * `/config/local/log`: the level of this process's log, changed while it runs (API page, 9).
+ * `/config/local/log`: the level of this process's log, changed while it runs.
  *
  * Owns: the words of etcd for levels, and which of ours each means. Leaves to others: the log itself (`server/clients/http-server.ts`).
  */

@@ -1,5 +1,5 @@
 /**
- * `/v2/members` and `/v2/machines`: who is in the cluster, and changing it (API page, 7.1 and 7.2).
+ * `/v2/members` and `/v2/machines`: who is in the cluster, and changing it.
  *
  * Owns: paths, methods, statuses and bodies. Leaves to others: who may (guard), what a body says (peer-urls), whether a change is
  * wise (the member).

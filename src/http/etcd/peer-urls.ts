@@ -1,7 +1,7 @@
 /**
  * The body of a request that adds or moves a member: `{"peerURLs":["http://host:port",…]}`.
  *
- * Owns: how Go decodes it and what etcd finds wrong with the URLs, in their words (API page, 7.2). Leaves to others: whether the
+ * Owns: how Go decodes it and what etcd finds wrong with the URLs, in their words. Leaves to others: whether the
  * URLs are free.
  */
 import { jsonFault } from '../request/go-json.ts'

@@ -1,5 +1,5 @@
 /**
- * `/v2/stats/self`, `/v2/stats/leader`, `/v2/stats/store` (API page, 8).
+ * `/v2/stats/self`, `/v2/stats/leader`, `/v2/stats/store`.
  */
 
 import type { FastifyInstance } from 'fastify'

@@ -1,7 +1,7 @@
 /**
  * Nodes and events as JSON, exactly as clients of the v2 API have always read it.
  *
- * Owns: field order, what is left out, escapes, dates (API page, 2.7 and 3.1). Leaves to others: headers and status.
+ * Owns: field order, what is left out, escapes, dates. Leaves to others: headers and status.
  * Written by hand because it is most of what a GET costs: no object is built, and text without specials is not touched.
  */
 import type { Event } from '../../store/event.ts'

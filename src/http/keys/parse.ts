@@ -1,8 +1,8 @@
 /**
  * Query and form → command or read request, or the exact 2xx error.
  *
- * Owns: the syntax of every parameter, the order in which they are checked (API page, 4.2), which operation a PUT is
- * (4.4), what a ttl means (4.10). Leaves to others: doing it (routes), what the store answers.
+ * Owns: the syntax of every parameter, the order in which they are checked, which operation a PUT is,
+ * what a ttl means. Leaves to others: doing it (handler), what the store answers.
  */
 import { ErrorCode } from '../../api.ts'
 import type { KeyCommand, PrevIndex, Ttl } from '../../store/command.ts'

@@ -1,7 +1,7 @@
 /**
  * Queries and form bodies.
  *
- * Owns: taking them apart, which of two equal names wins, the texts of error 210 (API page, 2.5). Leaves to others: what
+ * Owns: taking them apart, which of two equal names wins, the texts of error 210. Leaves to others: what
  * the parameters mean (keys/parse.ts).
  */
 import { type BadEscape, decodeFormText } from './text.ts'

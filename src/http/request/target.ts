@@ -1,7 +1,7 @@
 /**
  * The target of a request: which path it names, and whether that path is written cleanly.
  *
- * Owns: section 2.4 of the API page (slashes, dots, escapes, the redirect). Leaves to others: who serves the path.
+ * Owns: slashes, dots, escapes and the redirect, as in etcd. Leaves to others: who serves the path.
  */
 import { decodeUtf8, unescapeBytes } from './text.ts'
 

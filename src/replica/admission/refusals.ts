@@ -1,7 +1,7 @@
 /**
  * Why a member does not start.
  *
- * Owns: the sentences, which are etcd's where it has them (API page, 13.1 and 13.4), and what has to agree before a member joins.
+ * Owns: the sentences, which are etcd's where it has them, and what has to agree before a member joins.
  */
 import type { MemberId } from '../../raft/types.ts'
 import { type ClusterListing, type Seeker, sameUrls } from './seeker.ts'

@@ -20,7 +20,7 @@ export interface DiscoveryParts {
  * Replaces `--discovery` or `--discovery-srv` by what they say; other settings come back as they are. Waits as long as members
  * are missing.
  *
- * @param id this member's id, computed with the URL of the token in place of the cluster's token (API page, 7.3).
+ * @param id this member's id, computed with the URL of the token in place of the cluster's token.
  * @throws DiscoveryError with one sentence for the user.
  */
 export async function resolveInitialCluster(

@@ -2,7 +2,6 @@
  * Finding the first members of a cluster in the SRV records of a DNS domain.
  *
  * Owns: which names are asked for, and which of the records is this member. Leaves to others: asking (`Resolver`, a port).
- * Source: API page, 13.3.
  */
 import type { Endpoint, InitialMember } from '../config/config.ts'
 import { parseEndpoint } from '../config/urls.ts'

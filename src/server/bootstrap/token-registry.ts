@@ -2,7 +2,7 @@
  * The registry of one discovery token: a directory of keys in somebody's `/v2/keys`, read and written over HTTP.
  *
  * Owns: requests, redirects, limits, and telling "try again" from "never". Leaves to others: what to do with the answers, and
- * when to try again (`token.ts`). Source: API page, 13.2.
+ * when to try again (`token.ts`).
  */
 import { Agent, type Dispatcher, ProxyAgent, request } from 'undici'
 import { systemCaContext } from '../../platform/system-cas.ts'

@@ -3,7 +3,6 @@
  *
  * Owns: the order of steps (look, register, wait until all are there), trying again, and what the entries mean. Leaves to
  * others: the requests (`token-registry.ts`), what becomes of a member that comes too late (`server.ts` of the server).
- * Source: API page, 13.2.
  */
 import { setTimeout as wait } from 'node:timers/promises'
 import type { InitialMember } from '../config/config.ts'

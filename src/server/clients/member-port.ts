@@ -36,7 +36,7 @@ const STATES = {
   leader: 'StateLeader',
 } as const satisfies Record<Role, SelfStats['state']>
 
-/** A health check waits this long for a proof that reads are linearizable (API page, section 9). */
+/** A health check waits this long for a proof that reads are linearizable. */
 const HEALTH_MS_MAX = 1000
 
 export interface MemberPortOptions {

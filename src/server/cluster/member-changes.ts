@@ -1,7 +1,7 @@
 /**
  * Changes of the members as clients ask for them.
  *
- * Owns: ids of new members, and the checks that keep an operator from losing the majority (`--strict-reconfig-check`; API page, 7.2).
+ * Owns: ids of new members, and the checks that keep an operator from losing the majority (`--strict-reconfig-check`).
  * They are made by the member that is asked, from what it sees; what must hold is checked when the change is applied
  * (`replica/member-entry.ts`).
  */

@@ -2,7 +2,7 @@
  * Rules on the first start of a member, when there is no data that says which cluster it belongs to.
  *
  * Owns: the agreement of `--name`, `--initial-advertise-peer-urls` and `--initial-cluster`. Kept apart from `checks.ts`
- * because a member with data ignores these options, whatever they say (API page, 12.4).
+ * because a member with data ignores these options, whatever they say.
  */
 import { CodedError } from '../../platform/coded-error.ts'
 import type { Config, Endpoint } from './config.ts'

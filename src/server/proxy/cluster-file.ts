@@ -2,7 +2,7 @@
  * The file in which a proxy remembers where the members are: `proxy/cluster` in its data directory, as etcd writes it.
  *
  * Owns: its form, and writing it so that a crash leaves the old one or the new one. Its folder says that the data directory is
- * a proxy's. Source: API page, 12.4 and 14.
+ * a proxy's.
  */
 import { existsSync } from 'node:fs'
 import { mkdir, open, readFile, rename } from 'node:fs/promises'

@@ -1,5 +1,5 @@
 /**
- * A process that keeps no data and passes requests on to the members of a cluster. Source: API page, 14.
+ * A process that keeps no data and passes requests on to the members of a cluster.
  *
  * Owns: what the proxy answers itself, its bounds, and putting its parts together. Leaves to others: one request
  * (`exchange.ts`), who the members are (`membership.ts`), leaving one that hangs (`failover.ts`), listening (`http/connections/listeners.ts`).

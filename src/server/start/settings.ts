@@ -44,7 +44,7 @@ const LARGE: LargeBounds = {
 }
 /** How long a removed member still gets the log: longer than its clients' last answers may take (`DRAIN_MS_MAX` in `member.ts`). */
 const FAREWELL_MS = 2000
-/** A request waits 5 s and two election timeouts (API page, 6.2). */
+/** A request waits 5 s and two election timeouts. */
 const REQUEST_MS_BASE = 5000
 
 /** How long one unit of logical time is, milliseconds. A whole number: timers know no fractions of one. */

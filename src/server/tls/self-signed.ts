@@ -1,7 +1,7 @@
 /**
  * Certificates of our own making, for `--auto-tls` and `--peer-auto-tls`.
  *
- * Owns: what such a certificate says, its two files and their modes. Source: the API page, section 11: ECDSA P-521, O=etcd,
+ * Owns: what such a certificate says, its two files and their modes. As in etcd: ECDSA P-521, O=etcd,
  * 365 days, the hosts of the listen URLs, `cert.pem` (0644) and `key.pem` (0600), used again when they are there.
  */
 import { generateKeyPair, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto'

@@ -1,4 +1,4 @@
-/** Changing the members over HTTP: every status and sentence of the API page, 7.2, as etcd 3.4 was heard to say them. */
+/** Changing the members over HTTP: every status and sentence, as etcd 3.4 was heard to say them. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { putUser } from '../../../src/auth/records.ts'
 import type { MemberChangeAnswer } from '../../../src/http/ports.ts'

@@ -51,7 +51,7 @@ describe('a time', () => {
 describe('a node', () => {
   const expirationMs = Date.UTC(2026, 10, 21, 12)
 
-  test('shows its fields in the order of the page', () => {
+  test('shows its fields in etcd's order', () => {
     const file = makeFile('/k', 'v', 3, 4, 10_000, expirationMs)
     expect(renderNode(file, 500)).toBe(
       '{"key":"/k","value":"v","expiration":"2026-11-21T12:00:00Z","ttl":10,"modifiedIndex":4,"createdIndex":3}',

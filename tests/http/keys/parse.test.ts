@@ -15,7 +15,7 @@ function command(method: KeysMethod, query: string, body = ''): unknown {
 
 const METHODS: readonly KeysMethod[] = ['GET', 'HEAD', 'PUT', 'POST', 'DELETE']
 
-/** In the order in which they are checked (API page, 4.2). */
+/** In the order in which they are checked. */
 const FAULTS: readonly (readonly [query: string, code: number, cause: string])[] = [
   ['x=%zz', 210, 'invalid URL escape "%zz"'],
   ['prevIndex=x', 203, 'invalid value for "prevIndex"'],
@@ -39,7 +39,7 @@ describe('a wrong parameter', () => {
     expect(parse('PUT', '', query)).toEqual({ kind: 'invalid', code, cause })
   })
 
-  test('the first in the order of the page is the one that is told', () => {
+  test('the first in etcd's order is the one that is told', () => {
     for (let first = 0; first < FAULTS.length; first++) {
       const later = FAULTS.slice(first).reverse()
       const expected = FAULTS[first]

@@ -1,4 +1,4 @@
-/** Section 2.4 of the API page, row by row. */
+/** Slashes, dots and escapes in a path, as etcd treats them. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseTarget } from '../../../src/http/request/target.ts'

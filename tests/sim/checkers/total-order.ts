@@ -1,6 +1,5 @@
 /**
- * The history of the store is one total order: each event has the next store index, and no index names two events
- * (user-needs.md, K3, K5, W5).
+ * The history of the store is one total order: each event has the next store index, and no index names two events.
  */
 import type { Event } from '../../../src/store/event.ts'
 import type { Applied, Checker } from '../checker.ts'

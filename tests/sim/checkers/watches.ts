@@ -1,8 +1,8 @@
 /**
  * Every watcher sees every matching event once, in order, across resumption at other members; 401 comes only when history
- * is truly gone (user-needs.md, W1 to W9).
+ * is truly gone.
  *
- * The removal of a directory is special (API page, 5.4 and 5.5): a live watcher below it hears of it when its key was
+ * The removal of a directory is special: a live watcher below it hears of it when its key was
  * there, one that looks back hears of it in any case. So it must be seen in the first case and may be in the second.
  */
 import type { Event } from '../../../src/store/event.ts'

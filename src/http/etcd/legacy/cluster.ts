@@ -1,5 +1,5 @@
 /**
- * What etcd 0.4 told about its cluster and 2.0 does not: `/v2/leader`, `/v2/peers`, `/v2/admin/…` (API page, 17).
+ * What etcd 0.4 told about its cluster and 2.0 does not: `/v2/leader`, `/v2/peers`, `/v2/admin/…`.
  *
  * Owns: those forms, and that a machine is removed by its name. Leaves to others: removing it (the member behind the port).
  */

@@ -1,5 +1,5 @@
 /**
- * The lock of etcd 0.4 (API page, 17): a queue of in-order keys, the first of which holds it.
+ * The lock of etcd 0.4: a queue of in-order keys, the first of which holds it.
  *
  * Owns: taking a place, waiting for the ones before it, keeping the place alive meanwhile, renewing, releasing. Leaves to others:
  * requests (`modules.ts`). There is no state here: a lock is its keys, and what a client left behind goes when its TTL ends.

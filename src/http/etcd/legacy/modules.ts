@@ -1,5 +1,5 @@
 /**
- * `/mod/v2/lock/KEY` and `/mod/v2/leader/KEY` of etcd 0.4 (API page, 17).
+ * `/mod/v2/lock/KEY` and `/mod/v2/leader/KEY` of etcd 0.4.
  *
  * Owns: parameters and answers. A leader is who holds the lock of that key, by its name. Leaves to others: locks (`locks.ts`).
  */
