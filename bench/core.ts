@@ -5,11 +5,11 @@
  * `node bench/core.ts [operations]`.
  */
 import { Packr } from 'msgpackr'
-import type { Command } from '../src/store/command.ts'
-import { decodeCommand, encodeCommand } from '../src/store/command-codec.ts'
-import { sortListing, takeListing } from '../src/store/listing.ts'
-import type { Node } from '../src/store/node.ts'
+import type { Command } from '../src/store/commands/command.ts'
+import { decodeCommand, encodeCommand } from '../src/store/commands/command-codec.ts'
 import { StateMachine } from '../src/store/state-machine.ts'
+import { sortListing, takeListing } from '../src/store/tree/listing.ts'
+import type { Node } from '../src/store/tree/node.ts'
 import { fillerOf } from './requests.ts'
 
 const count = Number(process.argv[2] ?? 100_000)

@@ -4,7 +4,7 @@
  * Owns: the way from a decision to the replicated state: read what is true now, decide, hash, write, and decide again when somebody
  * else was faster. Leaves to others: deciding (users, roles, flag), replication (the member behind the port).
  */
-import type { AuthCommand } from '../store/command.ts'
+import type { AuthCommand } from '../store/commands/command.ts'
 import { type Change, type Decision, type Refused, refuse } from './decision.ts'
 import type { AuthRecords } from './records.ts'
 

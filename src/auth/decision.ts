@@ -3,7 +3,7 @@
  *
  * Owns: the shapes, and the bounds of what is kept. Leaves to others: deciding (users, roles, flag), doing it (administration).
  */
-import type { AuthPut } from '../store/command.ts'
+import type { AuthPut } from '../store/commands/command.ts'
 import type { Role, User } from './records.ts'
 
 /** The answer is no, or there is nothing to do. */

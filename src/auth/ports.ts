@@ -1,7 +1,7 @@
 /**
  * Where users, roles and the flag come from.
  *
- * Owns: the port that the store's view fills (store/auth-table.ts), and that tests fill with a map.
+ * Owns: the port that the store's view fills (store/tree/auth-table.ts), and that tests fill with a map.
  */
 
 /** Records of the reserved subtree, as this member knows them now. */

@@ -4,7 +4,7 @@
  * Owns: the shapes, the two names that mean something by themselves, records as text in the store, remembering what was read
  * until something changes. Leaves to others: what a user may (access), what a request makes of a record (users, roles).
  */
-import type { AuthPut } from '../store/command.ts'
+import type { AuthPut } from '../store/commands/command.ts'
 import { PatternSet, type Patterns } from './patterns.ts'
 import type { AuthSource } from './ports.ts'
 

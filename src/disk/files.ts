@@ -5,7 +5,7 @@
  * the simulator keeps no more than them. Paths begin in the folder of the storage, and use slashes.
  */
 import type { Damage, StoreError } from '../store/errors.ts'
-import type { TakeRows } from '../store/row-block.ts'
+import type { TakeRows } from '../store/saving/row-block.ts'
 
 export interface Range {
   readonly from: number

@@ -5,10 +5,10 @@
  * the entries that the checkpoint does not hold (the replica).
  */
 import type { MemberState, RaftState } from '../replica/disk.ts'
-import type { Event } from '../store/event.ts'
+import type { Event } from '../store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from '../store/options.ts'
-import { PACKING_BOUNDS, Packer } from '../store/packer.ts'
-import { Rebuilder } from '../store/rebuild.ts'
+import { PACKING_BOUNDS, Packer } from '../store/saving/packer.ts'
+import { Rebuilder } from '../store/saving/rebuild.ts'
 import { folderOf, type Head } from './checkpoint/head.ts'
 import { type ReadCheckpoint, type ReadOptions, readCheckpoint } from './checkpoint/read.ts'
 import { ANY_KEY, LAST_WRITES } from './errors.ts'

@@ -7,11 +7,11 @@
 import type { MemberJson, StoreStatsJson } from '../api.ts'
 import type { AuthSource } from '../auth/ports.ts'
 import type { Durations } from '../platform/metrics.ts'
-import type { Command } from '../store/command.ts'
-import type { Event } from '../store/event.ts'
-import type { Keyspace } from '../store/keyspace.ts'
-import type { Outcome } from '../store/outcome.ts'
-import type { WatchHub } from '../store/watch.ts'
+import type { Command } from '../store/commands/command.ts'
+import type { Outcome } from '../store/commands/outcome.ts'
+import type { Event } from '../store/events/event.ts'
+import type { Keyspace } from '../store/tree/keyspace.ts'
+import type { WatchHub } from '../store/watches/watch.ts'
 
 /** The world got in the way; see `replica/ports.ts` for what each code promises. */
 export interface Refusal {
@@ -125,7 +125,7 @@ export interface MemberChangesPort {
   remove(id: string, done: (answer: MemberChangeAnswer) => void): void
 }
 
-/** Something that is wrong with the member; see `replica/alarms.ts`. */
+/** Something that is wrong with the member; see `replica/health/alarms.ts`. */
 export interface AlarmView {
   readonly code: string
   /** The member is healthy all the same. */

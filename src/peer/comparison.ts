@@ -27,7 +27,7 @@ export interface TreeDigest {
   readonly index: number
   /** SHA-256, hex. */
   readonly digest: string
-  /** Sums on the way, for finding where two trees part (`store/landmarks.ts`). */
+  /** Sums on the way, for finding where two trees part (`store/checksums/landmarks.ts`). */
   readonly spacing: number
   readonly sums: readonly number[]
 }

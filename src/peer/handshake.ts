@@ -5,12 +5,12 @@
  *
  * Protocol versions:
  * - 1: frames of `codec.ts` as first released.
- * - 2: the same frames. Entries and snapshots may be of level 2 (`store/level.ts`), and a cluster of that level speaks nothing older.
+ * - 2: the same frames. Entries and snapshots may be of level 2 (`store/commands/level.ts`), and a cluster of that level speaks nothing older.
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { MemberId } from '../raft/types.ts'
 import { memberId } from '../raft/types.ts'
-import type { RosterData } from '../replica/roster.ts'
+import type { RosterData } from '../replica/membership/roster.ts'
 import type { PeerErrorCode } from './errors.ts'
 import type { PeerIdentity } from './options.ts'
 import { parseRoster, ROSTER_HEADER, rosterHeaders } from './roster-header.ts'

@@ -7,8 +7,8 @@ import type { RequestListener, Server, ServerOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
+import type { RosterData } from '../replica/membership/roster.ts'
 import type { Clock, Log, PeerEvents } from '../replica/ports.ts'
-import type { RosterData } from '../replica/roster.ts'
 
 /** Who we are; compared in every handshake. */
 export interface PeerIdentity {
@@ -24,7 +24,7 @@ export interface PeerIdentity {
   readonly movedTo?: readonly string[]
   /** Read for each handshake. Without it we pass for a member of an older release. */
   readonly roster?: RosterData
-  /** The level of the cluster (`store/level.ts`), and the highest that we agree to. Read for each handshake. Missing: both are the first. */
+  /** The level of the cluster (`store/commands/level.ts`), and the highest that we agree to. Read for each handshake. Missing: both are the first. */
   readonly levels?: { readonly inUse: number; readonly agreed: number }
 }
 
@@ -106,13 +106,13 @@ export interface OutgoingSnapshot {
   readonly chunks: AsyncIterable<Uint8Array>
 }
 
-/** Where a snapshot comes from; filled from `store/snapshot.ts`. */
+/** Where a snapshot comes from; filled from `store/saving/snapshot.ts`. */
 export interface SnapshotSource {
   /** Opens a view that stands still while it is sent. Undefined: the offer's term is over. Rejects when none can be opened. */
   open(offer: InstallSnapshot): Promise<OutgoingSnapshot | undefined>
 }
 
-/** Where a snapshot goes; filled from `store/snapshot.ts` and the replica. */
+/** Where a snapshot goes; filled from `store/saving/snapshot.ts` and the replica. */
 export interface SnapshotSink {
   /**
    * Keeps the chunks beside the live rows. True: complete, whole, and handed on together with `message`. False, or a

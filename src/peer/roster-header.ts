@@ -3,7 +3,7 @@
  *
  * Owns: the header, which holds JSON, and the check of what is received. Releases without rosters neither send nor read it.
  */
-import type { RosterData } from '../replica/roster.ts'
+import type { RosterData } from '../replica/membership/roster.ts'
 
 export const ROSTER_HEADER = 'muster-roster'
 

@@ -56,7 +56,7 @@ export function admitEarlierTerm(state: RaftState, message: Message): boolean {
       return true
     default:
       // Also proposals: their origin relies on it that what it proposed in a term stands in the log before the first
-      // entry of a later term, or never will; so it may propose again what it then misses (replica/waiters.ts).
+      // entry of a later term, or never will; so it may propose again what it then misses (replica/requests/waiters.ts).
       return false
   }
 }

@@ -5,10 +5,10 @@
  * what they do not hold yet. Leaves to `disk/` the files.
  */
 import type { Entry, HardState, MemberId, Membership, SnapshotMeta } from '../raft/types.ts'
-import type { Cut } from '../store/cut.ts'
 import type { BackwardReader, HistoryReader, RowSink } from '../store/ports.ts'
+import type { Cut } from '../store/saving/cut.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import type { RosterData } from './roster.ts'
+import type { RosterData } from './membership/roster.ts'
 
 /** Who a data directory belongs to. */
 export interface Identity {

@@ -6,14 +6,14 @@
  */
 import assert from 'node:assert'
 import type { InstallSnapshot } from '../raft/message.ts'
-import type { Event } from '../store/event.ts'
+import type { Event } from '../store/events/event.ts'
 import type { StoreOptions } from '../store/options.ts'
-import type { PendingCheckpoint } from './checkpoints.ts'
 import type { Disk } from './disk.ts'
-import { readPast } from './past.ts'
 import type { Loop } from './ports.ts'
 import type { Replica } from './replica.ts'
-import { type OpenState, type OutgoingSnapshot, openState, outgoingOf, stageIncoming } from './snapshots.ts'
+import { readPast } from './requests/past.ts'
+import type { PendingCheckpoint } from './saving/checkpoints.ts'
+import { type OpenState, type OutgoingSnapshot, openState, outgoingOf, stageIncoming } from './saving/snapshots.ts'
 
 export interface DriverOptions {
   readonly disk: Disk

@@ -5,13 +5,13 @@
  */
 import type { RaftConfig } from '../raft/config.ts'
 import type { StateMachine } from '../store/state-machine.ts'
-import type { CheckpointBounds } from './checkpoints.ts'
 import type { RaftState } from './disk.ts'
-import type { LargeBounds } from './large-proposals.ts'
-import type { AgreedLevel } from './level-raiser.ts'
-import type { LogBounds } from './log-retention.ts'
+import type { AgreedLevel } from './leader/level-raiser.ts'
+import type { RosterData } from './membership/roster.ts'
 import type { Clock, Log, Transport } from './ports.ts'
-import type { RosterData } from './roster.ts'
+import type { LargeBounds } from './requests/large-proposals.ts'
+import type { CheckpointBounds } from './saving/checkpoints.ts'
+import type { LogBounds } from './saving/log-retention.ts'
 
 export interface ReplicaSettings {
   readonly raft: RaftConfig

@@ -4,8 +4,8 @@
  * Owns: reading events that are no longer in memory, and taking rows as they arrive. Leaves to others: the log and checkpoints
  * (replica/disk.ts), the files (disk/).
  */
-import type { Event } from './event.ts'
-import type { StateRow } from './rows.ts'
+import type { Event } from './events/event.ts'
+import type { StateRow } from './saving/rows.ts'
 
 /** Events up to this index cannot be read any more: their file is damaged or gone. */
 export interface LostEvents {

@@ -8,26 +8,32 @@
  */
 import assert from 'node:assert'
 import { ErrorCode, type StoreStatsJson } from '../api.ts'
-import { AuthTable, putAuth } from './auth-table.ts'
-import type { AdvanceIndexCommand, AuthCommand, Command, PutMemberCommand, SkipIndexCommand } from './command.ts'
-import { statsJson } from './counters.ts'
-import { type Cut, type Image, takeNodes } from './cut.ts'
-import { digestSteps, digestTree } from './digest.ts'
-import { type Event, keptBefore, makeEvent } from './event.ts'
-import { EventWindow, lastIndexOf } from './event-blocks.ts'
-import { History } from './history.ts'
-import { KeyWrites } from './key-writes.ts'
-import { Keyspace } from './keyspace.ts'
-import type { Landmarks } from './landmarks.ts'
-import { Level, levelOf, raiseLevel } from './level.ts'
-import { MemberList, putMember, removeMember } from './members.ts'
-import { type Node, viewNode } from './node.ts'
+import { digestSteps, digestTree } from './checksums/digest.ts'
+import type { Landmarks } from './checksums/landmarks.ts'
+import type {
+  AdvanceIndexCommand,
+  AuthCommand,
+  Command,
+  PutMemberCommand,
+  SkipIndexCommand,
+} from './commands/command.ts'
+import { Level, levelOf, raiseLevel } from './commands/level.ts'
+import type { Outcome } from './commands/outcome.ts'
+import { type Event, keptBefore, makeEvent } from './events/event.ts'
+import { EventWindow, lastIndexOf } from './events/event-blocks.ts'
+import { History } from './events/history.ts'
+import { UnsavedEvents } from './events/unsaved-events.ts'
 import { HISTORY_LIMITS_DEFAULT, type KeptBounds, keptBoundsOf, type StoreOptions } from './options.ts'
-import type { Outcome } from './outcome.ts'
-import { ROOT } from './path.ts'
-import { type Counters, type Marks, zeroMarks } from './rows.ts'
-import { UnsavedEvents } from './unsaved-events.ts'
-import { WatchHub } from './watch.ts'
+import { type Cut, type Image, takeNodes } from './saving/cut.ts'
+import { type Counters, type Marks, zeroMarks } from './saving/rows.ts'
+import { AuthTable, putAuth } from './tree/auth-table.ts'
+import { Keyspace } from './tree/keyspace.ts'
+import { MemberList, putMember, removeMember } from './tree/members.ts'
+import { type Node, viewNode } from './tree/node.ts'
+import { ROOT } from './tree/path.ts'
+import { WatchHub } from './watches/watch.ts'
+import { statsJson } from './writes/counters.ts'
+import { KeyWrites } from './writes/key-writes.ts'
 
 /** What applying needs to know of an entry. */
 export interface AppliedEntry {

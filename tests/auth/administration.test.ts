@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { type Ended, makeChange } from '../../src/auth/administration.ts'
 import { decideUserDelete, decideUserPut } from '../../src/auth/users.ts'
-import type { AuthCommand } from '../../src/store/command.ts'
+import type { AuthCommand } from '../../src/store/commands/command.ts'
 import { AuthRig, userInput } from '../support/auth-rig.ts'
 
 /** A member of one whose writes wait until `settle`. */

@@ -1,8 +1,8 @@
 /** Changes of keys without a TTL outlast the window of the watchers: on the disk, over a restart and in a snapshot. */
 import { expect, test } from 'vitest'
-import { readPast } from '../../src/replica/past.ts'
-import type { Command, TransactionChange } from '../../src/store/command.ts'
-import type { Event } from '../../src/store/event.ts'
+import { readPast } from '../../src/replica/requests/past.ts'
+import type { Command, TransactionChange } from '../../src/store/commands/command.ts'
+import type { Event } from '../../src/store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
 import { MemoryFiles } from '../support/memory-files.ts'
 import { chunksOf, SavedStore } from '../support/saved-store.ts'

@@ -9,7 +9,7 @@ import { FieldError } from '../../src/disk/leveldb/fields.ts'
 import { levelAt } from '../../src/disk/leveldb/level-table.ts'
 import { unsnap } from '../../src/disk/leveldb/snappy.ts'
 import { systemFiles } from '../../src/disk/system-files.ts'
-import type { Row } from '../../src/store/rows.ts'
+import type { Row } from '../../src/store/saving/rows.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { cases } from '../support/search.ts'
 

@@ -4,7 +4,7 @@ import type { Bug } from './bug.ts'
 const DECIDE = 'src/replica/admission/decide.ts'
 const ENROLL = 'src/replica/admission/enroll.ts'
 const CHARTER = 'src/replica/admission/charter.ts'
-const ROSTER = 'src/replica/roster.ts'
+const ROSTER = 'src/replica/membership/roster.ts'
 
 const BUGS: readonly Bug[] = [
   {
@@ -54,15 +54,15 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'the roster is not written to the disk',
-    file: 'src/replica/turn.ts',
+    file: 'src/replica/turn/turn.ts',
     find: 'if (roster !== undefined) facts.roster',
     put: 'if (roster?.hadOlder === true) facts.roster',
     risks: 'data',
-    test: 'tests/replica/roster.test.ts',
+    test: 'tests/replica/membership/roster.test.ts',
   },
   {
     name: 'a member is looked for only where the list says',
-    file: 'src/replica/addresses.ts',
+    file: 'src/replica/membership/addresses.ts',
     find: '[...reached, ...listed, ...further]',
     put: '[...reached, ...listed]',
     risks: 'progress',

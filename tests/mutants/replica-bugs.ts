@@ -3,12 +3,12 @@ import type { Bug } from './bug.ts'
 
 const REPLICA = 'src/replica/replica.ts'
 const DRIVER = 'src/replica/driver.ts'
-const WAITERS = 'src/replica/waiters.ts'
-const TURN = 'src/replica/turn.ts'
-const CHECKPOINTS = 'src/replica/checkpoints.ts'
-const TIME_OF_TURNS = 'src/replica/turn-time.ts'
-const SNAPSHOTS = 'src/replica/snapshots.ts'
-const STEWARDSHIP = 'src/replica/learner-promotion.ts'
+const WAITERS = 'src/replica/requests/waiters.ts'
+const TURN = 'src/replica/turn/turn.ts'
+const CHECKPOINTS = 'src/replica/saving/checkpoints.ts'
+const TIME_OF_TURNS = 'src/replica/turn/turn-time.ts'
+const SNAPSHOTS = 'src/replica/saving/snapshots.ts'
+const STEWARDSHIP = 'src/replica/leader/learner-promotion.ts'
 
 const ANSWERS: readonly Bug[] = [
   {
@@ -48,11 +48,11 @@ const ANSWERS: readonly Bug[] = [
   },
   {
     name: 'reads that a snapshot covers are never answered',
-    file: 'src/replica/applier.ts',
+    file: 'src/replica/turn/applier.ts',
     find: '    waiters.applied(snapshot.index)\n',
     put: '',
     risks: 'progress',
-    seenToo: 'tests/replica/applier.test.ts',
+    seenToo: 'tests/replica/turn/applier.test.ts',
   },
   {
     name: 'a dropped read is asked for again at once, for ever',
@@ -63,14 +63,14 @@ const ANSWERS: readonly Bug[] = [
   },
   {
     name: 'a client is answered with the outcome of somebody else',
-    file: 'src/replica/applier.ts',
+    file: 'src/replica/turn/applier.ts',
     find: 'const own = entry.origin === this.#parts.id',
     put: 'const own = entry.origin !== undefined',
     risks: 'data',
   },
   {
     name: 'a member that restarts numbers its requests from 1 again',
-    file: 'src/replica/requests.ts',
+    file: 'src/replica/requests/requests.ts',
     find: 'this.#nextSeq = parts.firstSeq',
     put: 'this.#nextSeq = Math.min(parts.firstSeq, 1)',
     risks: 'data',
@@ -91,7 +91,7 @@ const DISK: readonly Bug[] = [
     find: 'facts.hardState = ready.hardState',
     put: 'facts.hardState = { ...ready.hardState, vote: undefined }',
     risks: 'data',
-    seenToo: 'tests/replica/turn.test.ts',
+    seenToo: 'tests/replica/turn/turn.test.ts',
   },
   {
     name: 'the log is trimmed beyond the checkpoint',
@@ -99,7 +99,7 @@ const DISK: readonly Bug[] = [
     find: 'keeper.trimTo(raft.heldIndex, checkpoints.savedIndex)',
     put: 'keeper.trimTo(raft.heldIndex, this.#parts.store.appliedIndex)',
     risks: 'data',
-    seenToo: 'tests/replica/turn.test.ts',
+    seenToo: 'tests/replica/turn/turn.test.ts',
   },
   {
     name: 'a checkpoint counts as soon as it is cut',
@@ -107,7 +107,7 @@ const DISK: readonly Bug[] = [
     find: '    this.#underWay += 1\n',
     put: '    this.#underWay += 1\n    this.#savedIndex = cut.marks.appliedIndex\n',
     risks: 'data',
-    seenToo: 'tests/replica/checkpoints.test.ts',
+    seenToo: 'tests/replica/saving/checkpoints.test.ts',
   },
   {
     name: 'a checkpoint that failed is followed by one that has only the later changes',
@@ -115,7 +115,7 @@ const DISK: readonly Bug[] = [
     find: '      this.#needsWhole = true\n',
     put: '',
     risks: 'data',
-    test: 'tests/replica/checkpoints.test.ts',
+    test: 'tests/replica/saving/checkpoints.test.ts',
   },
   {
     name: 'the log goes on after a snapshot as if nothing lay between',
@@ -130,7 +130,7 @@ const DISK: readonly Bug[] = [
     find: '    this.#flusher.request(() => {})\n    // A start judges by the checkpoint whether this member was removed, and whom to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
     put: '',
     risks: 'data',
-    seenToo: 'tests/replica/members.test.ts',
+    seenToo: 'tests/replica/membership/members.test.ts',
   },
 ]
 
@@ -177,7 +177,7 @@ const TIME: readonly Bug[] = [
   },
   {
     name: 'a leader goes on beside its disk with members that the disk does not have yet',
-    file: 'src/replica/overlap.ts',
+    file: 'src/replica/turn/overlap.ts',
     find: ' || flusher.isUnderWay',
     put: '',
     risks: 'data',
@@ -198,7 +198,7 @@ const TIME: readonly Bug[] = [
   },
   {
     name: 'expiry is proposed by wall time',
-    file: 'src/replica/leader-duties.ts',
+    file: 'src/replica/leader/leader-duties.ts',
     find: 'expirer.due(store.nextDeadlineMs(), raft.clockMs, raft.term)',
     put: 'expirer.due(store.nextDeadlineMs(), clock.wallMs(), raft.term)',
     risks: 'neither',
@@ -206,7 +206,7 @@ const TIME: readonly Bug[] = [
   },
   {
     name: 'after one expiry no other is ever proposed',
-    file: 'src/replica/expirer.ts',
+    file: 'src/replica/leader/expirer.ts',
     find: 'if (seq === this.#seq) this.#seq = 0',
     put: 'if (seq === this.#seq) this.#seq = seq',
     risks: 'progress',
@@ -220,7 +220,7 @@ const MEMBERS: readonly Bug[] = [
     find: '          learner?.answers === true &&\n          learner.state',
     put: '          learner !== undefined &&\n          learner.state',
     risks: 'progress',
-    seenToo: 'tests/replica/learner-promotion.test.ts',
+    seenToo: 'tests/replica/leader/learner-promotion.test.ts',
   },
   {
     name: 'a removed member is let go at once',
@@ -228,15 +228,15 @@ const MEMBERS: readonly Bug[] = [
     find: 'if (nowMs - sinceMs >= farewellMs)',
     put: 'if (nowMs - sinceMs >= Math.min(farewellMs, 0))',
     risks: 'progress',
-    seenToo: 'tests/replica/learner-promotion.test.ts',
+    seenToo: 'tests/replica/leader/learner-promotion.test.ts',
   },
   {
     name: 'a change that a snapshot covers is proposed again, for ever',
-    file: 'src/replica/member-changes.ts',
+    file: 'src/replica/membership/member-changes.ts',
     find: 'if ((this.#waiting[at]?.seqs.length ?? 0) > 0)',
     put: 'if ((this.#waiting[at]?.seqs.length ?? 0) < 0)',
     risks: 'data',
-    seenToo: 'tests/replica/member-changes.test.ts',
+    seenToo: 'tests/replica/membership/member-changes.test.ts',
   },
 ]
 

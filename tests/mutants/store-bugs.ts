@@ -2,27 +2,27 @@
 import type { Bug } from './bug.ts'
 
 const MACHINE = 'src/store/state-machine.ts'
-const KEYSPACE = 'src/store/keyspace.ts'
-const WATCH = 'src/store/watch.ts'
+const KEYSPACE = 'src/store/tree/keyspace.ts'
+const WATCH = 'src/store/watches/watch.ts'
 
 const KEYS: readonly Bug[] = [
   {
     name: 'a swap takes place when one of two conditions holds',
-    file: 'src/store/comparisons.ts',
+    file: 'src/store/writes/comparisons.ts',
     find: 'if (indexHolds && valueHolds) return undefined',
     put: 'if (indexHolds || valueHolds) return undefined',
     risks: 'data',
   },
   {
     name: 'a TTL is cut to whole seconds',
-    file: 'src/store/writes.ts',
+    file: 'src/store/writes/writes.ts',
     find: 'clockMs + ttl.ms)',
     put: 'clockMs + Math.floor(ttl.ms / 1000) * 1000)',
     risks: 'data',
   },
   {
     name: 'keys that were refreshed fall due at their old time',
-    file: 'src/store/expiry.ts',
+    file: 'src/store/tree/expiry.ts',
     find: `      const slot = old.dueSlot
       old.dueSlot = -1
       this.#settle(slot, node)`,
@@ -48,46 +48,46 @@ const KEYS: readonly Bug[] = [
   },
   {
     name: 'a refresh makes an event',
-    file: 'src/store/key-writes.ts',
+    file: 'src/store/writes/key-writes.ts',
     find: '    if (event.refresh) return\n',
     put: '    if (event.refresh) return this.#happened({ ...event, refresh: false }, removed)\n',
     risks: 'data',
   },
   {
     name: 'only the first condition of a transaction counts',
-    file: 'src/store/transaction.ts',
+    file: 'src/store/writes/transaction.ts',
     find: 'command.conditions.entries()',
     put: 'command.conditions.slice(0, 1).entries()',
     risks: 'data',
   },
   {
     name: 'a transaction is made without a rehearsal',
-    file: 'src/store/transaction.ts',
+    file: 'src/store/writes/transaction.ts',
     find: 'command.changes.entries()',
     put: 'command.changes.slice(0, 1).entries()',
     risks: 'data',
   },
   {
     name: 'a change deep below a directory does not count as a change of it',
-    file: 'src/store/conditions.ts',
+    file: 'src/store/writes/conditions.ts',
     find: 'if (node.dir) pending.push(node)',
     put: 'if (node.dir && node.deadlineMs !== 0) pending.push(node)',
     risks: 'data',
   },
   {
     name: 'a directory forgets on the disk that something was taken out of it',
-    file: 'src/store/rows.ts',
+    file: 'src/store/saving/rows.ts',
     find: 'new Children(), modifiedIndex)',
     put: 'new Children())',
     risks: 'data',
   },
   {
     name: 'an update gives a key a new creation',
-    file: 'src/store/writes.ts',
+    file: 'src/store/writes/writes.ts',
     find: 'makeFile(old.key, value, old.createdIndex, index,',
     put: 'makeFile(old.key, value, index, index,',
     risks: 'neither',
-    test: 'tests/store/keyspace.test.ts',
+    test: 'tests/store/tree/keyspace.test.ts',
   },
 ]
 
@@ -115,7 +115,7 @@ const ROWS: readonly Bug[] = [
   },
   {
     name: 'the checksum of a snapshot is not compared',
-    file: 'src/store/snapshot.ts',
+    file: 'src/store/saving/snapshot.ts',
     find: 'if (end.readUInt32BE(9) !== this.#checksum)',
     put: 'if (end.readUInt32BE(9) < 0)',
     risks: 'data',
@@ -132,18 +132,18 @@ const WATCHERS: readonly Bug[] = [
   },
   {
     name: 'a watcher that caught up misses the next event',
-    file: 'src/store/watch-catchup.ts',
+    file: 'src/store/watches/watch-catchup.ts',
     find: 'watcher.nextIndex = Math.max(watcher.nextIndex, storeIndex + 1)',
     put: 'watcher.nextIndex = Math.max(watcher.nextIndex, storeIndex + 2)',
     risks: 'data',
   },
   {
     name: 'events leave memory before they are saved',
-    file: 'src/store/history.ts',
+    file: 'src/store/events/history.ts',
     find: '      if ((this.#events[this.#head] as Event).index > this.#savedTo) return\n',
     put: '',
     risks: 'data',
-    seenToo: 'tests/store/history.test.ts',
+    seenToo: 'tests/store/events/history.test.ts',
   },
   {
     name: 'an event that a slow watcher refused is not offered again',

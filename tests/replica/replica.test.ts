@@ -1,6 +1,6 @@
 /** One replica, turn by turn, without a cluster around it. */
 import { describe, expect, test } from 'vitest'
-import type { WriteAnswer } from '../../src/replica/waiters.ts'
+import type { WriteAnswer } from '../../src/replica/requests/waiters.ts'
 import { makeReplica, makeSettings, setCommand, turns } from './builders.ts'
 
 function lone(settings = makeSettings()) {

@@ -4,8 +4,8 @@
  * Owns: what they ask for. They read what any member shows, however old, so only their conditions keep the sum. An empty account is deleted,
  * and some transfers end with a change that cannot be made. Leaves to `checkers/transfers.ts` that the sum stays.
  */
-import type { KeyCondition, TransactionChange, TransactionCommand } from '../../src/store/command.ts'
-import { Level } from '../../src/store/level.ts'
+import type { KeyCondition, TransactionChange, TransactionCommand } from '../../src/store/commands/command.ts'
+import { Level } from '../../src/store/commands/level.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { ACCOUNTS, BANK, TOTAL } from './checkers/transfers.ts'
 import type { ClientOdds } from './clients.ts'

@@ -4,7 +4,7 @@
  * Owns: what is asked. Every value is written once, so that whoever reads one knows which write it came from. Leaves to
  * others: whether the answers are right (checkers/).
  */
-import type { Command, Ttl } from '../../src/store/command.ts'
+import type { Command, Ttl } from '../../src/store/commands/command.ts'
 import type { Write } from './checker.ts'
 import type { SimMember } from './member.ts'
 import type { Prng } from './prng.ts'

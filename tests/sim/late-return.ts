@@ -3,7 +3,7 @@
  *
  * Owns: two such stories and their bounds. While faults and writes keep coming, the next one wakes whoever was forgotten; here none comes.
  */
-import { addedMemberId } from '../../src/replica/bootstrap.ts'
+import { addedMemberId } from '../../src/replica/start/bootstrap.ts'
 import { ChangesChecker } from './checkers/changes.ts'
 import { SimFailure } from './failure.ts'
 import type { SimMember } from './member.ts'

@@ -6,9 +6,9 @@
  * who hears nothing looks at the list before going on, as a true one would.
  */
 import type { MemberId } from '../../src/raft/types.ts'
-import { addedMemberId } from '../../src/replica/bootstrap.ts'
-import { joining } from '../../src/replica/joining.ts'
-import type { MemberRequest } from '../../src/replica/member-entry.ts'
+import type { MemberRequest } from '../../src/replica/membership/member-entry.ts'
+import { addedMemberId } from '../../src/replica/start/bootstrap.ts'
+import { joining } from '../../src/replica/start/joining.ts'
 import { type AskedChange, ChangesChecker } from './checkers/changes.ts'
 import type { SimMember } from './member.ts'
 import type { Prng } from './prng.ts'

@@ -2,7 +2,7 @@
  * The end of some runs: all but one member are lost for good, and that one goes on alone (`--force-new-cluster`).
  *
  * Owns: losing them, and what must hold then: keys that nobody deleted are there, and the new cluster takes writes. The leader goes on,
- * since nobody knows more than it does. Leaves to `replica/force-new-cluster.ts` how a cluster is made of one member's data.
+ * since nobody knows more than it does. Leaves to `replica/start/force-new-cluster.ts` how a cluster is made of one member's data.
  */
 import { LASTING_KEYS } from './clients.ts'
 import { wrong } from './failure.ts'

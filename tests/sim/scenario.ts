@@ -4,8 +4,8 @@
  * Owns: the shorthand. No assertions but those of the world.
  */
 import type { ConditionCode } from '../../src/replica/ports.ts'
-import type { Command } from '../../src/store/command.ts'
-import type { Outcome } from '../../src/store/outcome.ts'
+import type { Command } from '../../src/store/commands/command.ts'
+import type { Outcome } from '../../src/store/commands/outcome.ts'
 import type { Write } from './checker.ts'
 import type { SimMember } from './member.ts'
 import { mustSettle } from './progress.ts'

@@ -3,7 +3,7 @@
  *
  * Owns: the two halves of a run and the report of a failed one.
  */
-import { LEVEL_MAX } from '../../src/store/level.ts'
+import { LEVEL_MAX } from '../../src/store/commands/level.ts'
 import { SimBanker } from './bankers.ts'
 import { SimClient } from './clients.ts'
 import { asFailure, report } from './failure.ts'

@@ -4,9 +4,9 @@
  * Owns: going on where it left off (`waitIndex` one more than the last event) at whichever member, as client libraries do.
  * Leaves to others: what it must have seen (checkers/watches.ts).
  */
-import type { Event } from '../../src/store/event.ts'
-import type { WatchHub } from '../../src/store/watch.ts'
-import type { WatchEnd, Watcher } from '../../src/store/watcher.ts'
+import type { Event } from '../../src/store/events/event.ts'
+import type { WatchHub } from '../../src/store/watches/watch.ts'
+import type { WatchEnd, Watcher } from '../../src/store/watches/watcher.ts'
 import type { Watching } from './checkers/watches.ts'
 import { wrong } from './failure.ts'
 import type { SimMember } from './member.ts'

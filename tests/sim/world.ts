@@ -6,11 +6,11 @@
  */
 import { isDamage } from '../../src/disk/errors.ts'
 import type { MemberId } from '../../src/raft/types.ts'
-import { bootstrap, initialMemberId } from '../../src/replica/bootstrap.ts'
 import type { MemberState } from '../../src/replica/disk.ts'
 import type { ConditionCode, Log } from '../../src/replica/ports.ts'
 import type { Replica } from '../../src/replica/replica.ts'
-import type { Command } from '../../src/store/command.ts'
+import { bootstrap, initialMemberId } from '../../src/replica/start/bootstrap.ts'
+import type { Command } from '../../src/store/commands/command.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import type { Write } from './checker.ts'
 import { SimMachineClock } from './clocks.ts'

@@ -1,9 +1,9 @@
 /** The store index is taken further, and the past ends there. */
 import { expect, test } from 'vitest'
 import { ADVANCED_INDEX_MAX } from '../../src/api.ts'
-import type { Event } from '../../src/store/event.ts'
-import type { WatchAnswer } from '../../src/store/watch.ts'
-import type { WatchEnd } from '../../src/store/watcher.ts'
+import type { Event } from '../../src/store/events/event.ts'
+import type { WatchAnswer } from '../../src/store/watches/watch.ts'
+import type { WatchEnd } from '../../src/store/watches/watcher.ts'
 import { SavedStore } from '../support/saved-store.ts'
 import { command, StoreRig } from '../support/store-rig.ts'
 

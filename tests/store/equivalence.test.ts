@@ -2,8 +2,8 @@
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { Command } from '../../src/store/command.ts'
-import type { Event } from '../../src/store/event.ts'
+import type { Command } from '../../src/store/commands/command.ts'
+import type { Event } from '../../src/store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT, type StoreOptions } from '../../src/store/options.ts'
 import type { StateMachine } from '../../src/store/state-machine.ts'
 import { chunksOf, SavedStore } from '../support/saved-store.ts'

@@ -7,7 +7,7 @@ import type { Decision } from '../../src/auth/decision.ts'
 import { AuthRecords, type Permissions, putRole, putUser } from '../../src/auth/records.ts'
 import type { RoleInput } from '../../src/auth/roles.ts'
 import type { UserInput } from '../../src/auth/users.ts'
-import type { AuthPut } from '../../src/store/command.ts'
+import type { AuthPut } from '../../src/store/commands/command.ts'
 import { StoreRig } from './store-rig.ts'
 
 /** What a role may. */

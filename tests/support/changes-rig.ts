@@ -4,7 +4,7 @@ import type { TxnChange } from '../../src/client/changes.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import type { HttpServerOptions } from '../../src/http/server.ts'
-import { takeNodes } from '../../src/store/cut.ts'
+import { takeNodes } from '../../src/store/saving/cut.ts'
 import { FakeMember } from './fake-member.ts'
 import { startHttp } from './http-member.ts'
 

@@ -10,7 +10,7 @@ import { expect } from 'vitest'
 import { mergeRemains } from '../../src/disk/salvage/merge.ts'
 import { readRemains } from '../../src/disk/salvage/remains.ts'
 import { StoreError } from '../../src/store/errors.ts'
-import type { Event } from '../../src/store/event.ts'
+import type { Event } from '../../src/store/events/event.ts'
 import { type Bounds, below, contentOf, LoneMember, type Random, seeded, valuesOf } from './data-damage.ts'
 import { type Aim, damageAtRandom, FILE_KINDS, filesOf, fingerprint, HARMS } from './random-damage.ts'
 

@@ -9,10 +9,10 @@
 import { crc32 } from 'node:zlib'
 import { Database } from '../../src/disk/database.ts'
 import { type Entry, EntryKind } from '../../src/raft/types.ts'
-import { bootstrap } from '../../src/replica/bootstrap.ts'
 import type { MemberState } from '../../src/replica/disk.ts'
-import { saveState } from '../../src/replica/save-state.ts'
-import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
+import { saveState } from '../../src/replica/saving/save-state.ts'
+import { bootstrap } from '../../src/replica/start/bootstrap.ts'
+import { decodeCommand, encodeCommand } from '../../src/store/commands/command-codec.ts'
 
 const KEYS = 50
 const SEGMENT_BYTES = 256 * 1024

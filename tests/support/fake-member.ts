@@ -15,9 +15,9 @@ import type {
   SelfStats,
   WriteAnswer,
 } from '../../src/http/ports.ts'
-import type { Command } from '../../src/store/command.ts'
-import type { Event } from '../../src/store/event.ts'
-import { Level } from '../../src/store/level.ts'
+import type { Command } from '../../src/store/commands/command.ts'
+import { Level } from '../../src/store/commands/level.ts'
+import type { Event } from '../../src/store/events/event.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 import { FakeMemberChanges } from './fake-member-changes.ts'

@@ -8,7 +8,7 @@ import { ANY_KEY, dataDamaged } from '../../src/disk/errors.ts'
 import type { AppendFile, Files, Table } from '../../src/disk/files.ts'
 import { Storage } from '../../src/disk/storage.ts'
 import { NO_LOG, recoverLog } from '../../src/disk/wal/recover.ts'
-import { RowBlock } from '../../src/store/row-block.ts'
+import { RowBlock } from '../../src/store/saving/row-block.ts'
 
 const SECTOR_BYTES = 512
 const DONE = Promise.resolve()

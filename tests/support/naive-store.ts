@@ -3,10 +3,10 @@
  *
  * Owns: a second opinion on every outcome, event and listing. Slow on purpose; shares nothing with the store but shapes.
  */
-import type { Command, CompareAndSwapCommand, Ttl } from '../../src/store/command.ts'
-import type { Event } from '../../src/store/event.ts'
-import type { NodeView } from '../../src/store/node.ts'
-import type { Outcome } from '../../src/store/outcome.ts'
+import type { Command, CompareAndSwapCommand, Ttl } from '../../src/store/commands/command.ts'
+import type { Outcome } from '../../src/store/commands/outcome.ts'
+import type { Event } from '../../src/store/events/event.ts'
+import type { NodeView } from '../../src/store/tree/node.ts'
 
 export interface NaiveNode {
   value: string | undefined

@@ -1,6 +1,6 @@
 /** The bytes of a snapshot file, made of a store that a test filled. */
 import { type SnapshotHead, writeSnapshot } from '../../src/disk/backup/format.ts'
-import { sendState } from '../../src/store/snapshot.ts'
+import { sendState } from '../../src/store/saving/snapshot.ts'
 import { StoreRig } from './store-rig.ts'
 
 /** @param head what differs from what the store says. */

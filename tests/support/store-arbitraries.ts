@@ -4,7 +4,7 @@
  * Owns: which commands, with which odds. A step is plain data, so that a failing run shrinks to a handful of steps.
  */
 import fc from 'fast-check'
-import type { Command, Ttl } from '../../src/store/command.ts'
+import type { Command, Ttl } from '../../src/store/commands/command.ts'
 import { WALL_MS } from './store-rig.ts'
 
 /** What happens next to a store. */

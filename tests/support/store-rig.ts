@@ -3,11 +3,11 @@
  *
  * Owns: short forms of commands, numbering of entries, a clock that the test moves.
  */
-import type { Command, CompareAndSwapCommand, PrevIndex, Ttl } from '../../src/store/command.ts'
-import { decodeCommand, encodeCommand } from '../../src/store/command-codec.ts'
-import type { Event } from '../../src/store/event.ts'
+import type { Command, CompareAndSwapCommand, PrevIndex, Ttl } from '../../src/store/commands/command.ts'
+import { decodeCommand, encodeCommand } from '../../src/store/commands/command-codec.ts'
+import type { Outcome } from '../../src/store/commands/outcome.ts'
+import type { Event } from '../../src/store/events/event.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
-import type { Outcome } from '../../src/store/outcome.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
 
 /** A moment long after 2000, so that expirations count. */

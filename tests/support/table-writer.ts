@@ -8,7 +8,7 @@
  */
 import { createHash } from 'node:crypto'
 import fc from 'fast-check'
-import type { Row } from '../../src/store/rows.ts'
+import type { Row } from '../../src/store/saving/rows.ts'
 import { openSmallLevel } from './small-level.ts'
 
 /** Bytes that no packing makes fewer. */

@@ -3,8 +3,8 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits } from '../../src/store/options.ts'
-import type { WatchAnswer } from '../../src/store/watch.ts'
-import type { WatchRequest } from '../../src/store/watcher.ts'
+import type { WatchAnswer } from '../../src/store/watches/watch.ts'
+import type { WatchRequest } from '../../src/store/watches/watcher.ts'
 import type { StoreRig } from './store-rig.ts'
 
 /** A watch, and what it heard: one line for each event, and its end. */

@@ -79,7 +79,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   {
     folder: 'src/peer/',
     values: ['src/platform/', 'src/raft/types.ts'],
-    types: ['src/raft/', 'src/replica/ports.ts', 'src/replica/roster.ts', 'src/replica/admission/'],
+    types: ['src/raft/', 'src/replica/ports.ts', 'src/replica/membership/roster.ts', 'src/replica/admission/'],
     node: 'any',
     packages: ['fastify', 'msgpackr', 'undici'],
     says: 'peer/ imports types of raft/ and of the ports of replica/; never store/, disk/ or http/',
@@ -186,22 +186,22 @@ export interface ImportException {
 export const IMPORT_EXCEPTIONS: readonly ImportException[] = [
   {
     from: 'src/http/',
-    to: 'src/store/listing.ts',
+    to: 'src/store/tree/listing.ts',
     reason: 'which nodes a GET shows is a rule of the store; the routes call that pure function on the tree they read',
   },
   {
     from: 'src/http/',
-    to: 'src/store/path.ts',
+    to: 'src/store/tree/path.ts',
     reason: 'cleaning a key path is one pure rule, and two versions of it would disagree',
   },
   {
     from: 'src/http/',
-    to: 'src/store/node.ts',
+    to: 'src/store/tree/node.ts',
     reason: 'ttlSeconds rounds what is left of a TTL: one pure rule for routes and events',
   },
   {
     from: 'src/http/',
-    to: 'src/store/event.ts',
+    to: 'src/store/events/event.ts',
     reason: 'which events concern a path is one pure rule, for watchers and for the history',
   },
   {
@@ -235,13 +235,13 @@ export const PURE_FOLDERS: readonly string[] = ['src/raft/', 'src/store/', 'src/
 /** Files in pure folders that wait for a port, and why. The import table holds for them too, so none can open a file or a socket. */
 export const IMPURE_FILES: Readonly<Record<string, string>> = {
   'src/replica/driver.ts': 'holds the loop and the one await of the write path',
-  'src/replica/snapshots.ts': 'opens and stages snapshots beside the loop',
-  'src/replica/past.ts': 'waits for the disk to read past events',
+  'src/replica/saving/snapshots.ts': 'opens and stages snapshots beside the loop',
+  'src/replica/requests/past.ts': 'waits for the disk to read past events',
   'src/replica/admission/seek.ts': 'waits for the answers of other members',
   'src/replica/admission/enroll.ts': 'waits for a seat, and for the disk',
   'src/replica/admission/seats.ts': 'waits for changes of the members',
-  'src/store/snapshot.ts': 'streams a state, and waits for its sink',
-  'src/store/intake.ts': 'waits for the disk to take the rows that arrive',
-  'src/replica/save-state.ts': 'waits for the disk to take a first state',
-  'src/store/watch-catchup.ts': 'feeds a watcher with old events until memory covers it',
+  'src/store/saving/snapshot.ts': 'streams a state, and waits for its sink',
+  'src/store/saving/intake.ts': 'waits for the disk to take the rows that arrive',
+  'src/replica/saving/save-state.ts': 'waits for the disk to take a first state',
+  'src/store/watches/watch-catchup.ts': 'feeds a watcher with old events until memory covers it',
 }

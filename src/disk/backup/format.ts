@@ -1,7 +1,7 @@
 /**
  * A snapshot as a file: the rows that members send each other, compressed, with a head that people can read and a digest of every byte.
  *
- * Owns: the format, writing and reading it piece by piece. Leaves to others: the rows (`store/snapshot.ts`), which file it is.
+ * Owns: the format, writing and reading it piece by piece. Leaves to others: the rows (`store/saving/snapshot.ts`), which file it is.
  *
  * Format history: 1, first. Two lines of text: `muster snapshot 1`, and the head as JSON. Then the rows as one Zstandard stream, cut into
  * blocks: the length of each (u32, big-endian), and so many bytes. A length of 0 ends them. The last 32 bytes are the SHA-256 of
@@ -11,7 +11,7 @@ import { createHash } from 'node:crypto'
 import { pipeline } from 'node:stream/promises'
 // Not by name: a Node.js without zstd would fail at that, before the library can say that it is too old.
 import zlib from 'node:zlib'
-import { CHUNK_BYTES_MAX } from '../../store/snapshot.ts'
+import { CHUNK_BYTES_MAX } from '../../store/saving/snapshot.ts'
 import { BackupError } from './errors.ts'
 
 /** What stands in front, readable with `head -2`. */

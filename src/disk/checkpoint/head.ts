@@ -4,8 +4,8 @@
  * Owns: their shapes, and the name of the folder. The head stands under the key of the marks, and a block under that of its first event.
  */
 import type { Membership } from '../../raft/types.ts'
-import { Proof, type ProofData } from '../../store/proof.ts'
-import type { Marks } from '../../store/rows.ts'
+import { Proof, type ProofData } from '../../store/checksums/proof.ts'
+import type { Marks } from '../../store/saving/rows.ts'
 import { firstOf, lastOf, type StoredBlock } from '../history/block.ts'
 
 export interface Head {

@@ -2,13 +2,14 @@
  * Reads a checkpoint, and checks that it is intact.
  *
  * Owns: the checksum of each row, and the proof over all of them. A start and the scrub both come through here, so the scrub finds what a
- * start would. Leaves to others: what is built of the nodes (`store/rebuild.ts`), whether the log fits (`../saved-state.ts`).
+ * start would. Leaves to others: what is built of the nodes (`store/saving/rebuild.ts`), whether the log fits (`../saved-state.ts`).
  */
+
+import { Proof } from '../../store/checksums/proof.ts'
 import type { Damage } from '../../store/errors.ts'
-import { Proof } from '../../store/proof.ts'
-import type { Rebuilder } from '../../store/rebuild.ts'
-import type { RowBlock } from '../../store/row-block.ts'
-import { proveRow, Section } from '../../store/rows.ts'
+import type { Rebuilder } from '../../store/saving/rebuild.ts'
+import type { RowBlock } from '../../store/saving/row-block.ts'
+import { proveRow, Section } from '../../store/saving/rows.ts'
 import { ANY_KEY } from '../errors.ts'
 import type { Files, Pace } from '../files.ts'
 import type { StoredBlock } from '../history/block.ts'

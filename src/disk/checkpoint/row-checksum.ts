@@ -8,7 +8,7 @@
  */
 import { crc32 } from 'node:zlib'
 import { type ByteWriter, int32At } from '../../store/bytes.ts'
-import type { RowBlock } from '../../store/row-block.ts'
+import type { RowBlock } from '../../store/saving/row-block.ts'
 import { CRC32, crc } from '../crc.ts'
 
 export const SEAL_BYTES = 4

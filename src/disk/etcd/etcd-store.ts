@@ -5,18 +5,19 @@
  * each request does, and etcd's time. The rules are those of muster's own keyspace, which is built to match etcd's. Leaves to others: files, and what
  * becomes of it here (`rows.ts`).
  */
-import { Children } from '../../store/children.ts'
-import type { Ttl } from '../../store/command.ts'
-import { compareAndDelete, compareAndSwap } from '../../store/comparisons.ts'
-import { countOutcome } from '../../store/counters.ts'
-import { type Event, makeEvent } from '../../store/event.ts'
-import { Keyspace } from '../../store/keyspace.ts'
-import { makeDirectory, makeFile, type Node, type NodeView, ttlSeconds } from '../../store/node.ts'
-import type { Outcome } from '../../store/outcome.ts'
-import { childPath, ROOT } from '../../store/path.ts'
-import { expire, remove } from '../../store/removals.ts'
-import { type Counters, zeroCounters } from '../../store/rows.ts'
-import { create, set, update } from '../../store/writes.ts'
+
+import type { Ttl } from '../../store/commands/command.ts'
+import type { Outcome } from '../../store/commands/outcome.ts'
+import { type Event, makeEvent } from '../../store/events/event.ts'
+import { type Counters, zeroCounters } from '../../store/saving/rows.ts'
+import { Children } from '../../store/tree/children.ts'
+import { Keyspace } from '../../store/tree/keyspace.ts'
+import { makeDirectory, makeFile, type Node, type NodeView, ttlSeconds } from '../../store/tree/node.ts'
+import { childPath, ROOT } from '../../store/tree/path.ts'
+import { compareAndDelete, compareAndSwap } from '../../store/writes/comparisons.ts'
+import { countOutcome } from '../../store/writes/counters.ts'
+import { expire, remove } from '../../store/writes/removals.ts'
+import { create, set, update } from '../../store/writes/writes.ts'
 import { unsuitable } from './errors.ts'
 import type { EtcdRequest } from './requests.ts'
 

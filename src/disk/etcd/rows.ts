@@ -6,10 +6,10 @@
  */
 import type { MemberJson } from '../../api.ts'
 import { ByteWriter } from '../../store/bytes.ts'
-import { encodeEvents, eventKey } from '../../store/event-rows.ts'
-import type { Keyspace } from '../../store/keyspace.ts'
-import { makeFile, type Node } from '../../store/node.ts'
-import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, type StateRow } from '../../store/rows.ts'
+import { encodeEvents, eventKey } from '../../store/events/event-rows.ts'
+import { encodeMarks, encodeNode, MARKS_KEY, nodeKey, type StateRow } from '../../store/saving/rows.ts'
+import type { Keyspace } from '../../store/tree/keyspace.ts'
+import { makeFile, type Node } from '../../store/tree/node.ts'
 import type { EtcdData } from './read-etcd.ts'
 
 /** Events in a row. */

@@ -7,9 +7,9 @@
  */
 import { memberId, type SnapshotMeta } from '../../raft/types.ts'
 import type { Disk, MemberState, RaftState } from '../../replica/disk.ts'
-import { saveState } from '../../replica/save-state.ts'
-import { Intake } from '../../store/intake.ts'
+import { saveState } from '../../replica/saving/save-state.ts'
 import type { StoreOptions } from '../../store/options.ts'
+import { Intake } from '../../store/saving/intake.ts'
 import { unsuitable } from './errors.ts'
 import { ETCD_FOLDER } from './etcd-folder.ts'
 import { type EtcdData, readEtcd } from './read-etcd.ts'

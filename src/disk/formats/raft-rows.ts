@@ -9,7 +9,7 @@ import { crc32 } from 'node:zlib'
 import { unpack } from 'msgpackr'
 import { type Entry, type Membership, memberId } from '../../raft/types.ts'
 import type { FactChanges, RaftState } from '../../replica/disk.ts'
-import type { StateRow } from '../../store/rows.ts'
+import type { StateRow } from '../../store/saving/rows.ts'
 import { readEntries } from '../wal/entries.ts'
 import { appendEntries } from '../wal/recover.ts'
 

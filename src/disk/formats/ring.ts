@@ -11,7 +11,7 @@
  * value can pass for a batch either, because no sector begins with a client's bytes.
  */
 import { crc32 } from 'node:zlib'
-import type { Row } from '../../store/rows.ts'
+import type { Row } from '../../store/saving/rows.ts'
 
 export const RING_FILE = 'RING'
 

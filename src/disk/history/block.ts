@@ -3,14 +3,14 @@
  *
  * Owns: the format. Leaves to others: which values stay in the log (`referrals.ts`), the files (`history-files.ts`).
  *
- * A block is: the length of its events (u32), the events as `store/event-rows.ts` has them, and a referral for each. That is a byte of
+ * A block is: the length of its events (u32), the events as `store/events/event-rows.ts` has them, and a referral for each. That is a byte of
  * flags and the places that these name. A place is that of a log entry whose command holds a value, which the event then leaves empty.
  */
 import { ByteReader, type ByteWriter } from '../../store/bytes.ts'
 import { StoreError } from '../../store/errors.ts'
-import { type Event, isKept } from '../../store/event.ts'
-import { rowBytes } from '../../store/event-blocks.ts'
-import { decodeEvents, type EventRun, encodeEvents } from '../../store/event-rows.ts'
+import { type Event, isKept } from '../../store/events/event.ts'
+import { rowBytes } from '../../store/events/event-blocks.ts'
+import { decodeEvents, type EventRun, encodeEvents } from '../../store/events/event-rows.ts'
 import type { EntryPlace } from '../wal/log.ts'
 
 const Referred = { value: 1, prevValue: 2 } as const

@@ -5,8 +5,8 @@
  * once a checkpoint names its place and its checksum. Leaves to others: the bytes (`block.ts`), which blocks are wanted (`../storage.ts`).
  */
 import { crc32 } from 'node:zlib'
-import { decodeCommand } from '../../store/command-codec.ts'
-import type { Event } from '../../store/event.ts'
+import { decodeCommand } from '../../store/commands/command-codec.ts'
+import type { Event } from '../../store/events/event.ts'
 import { isDamage } from '../errors.ts'
 import type { AppendFile, Files } from '../files.ts'
 import type { EntryPlace } from '../wal/log.ts'

@@ -4,8 +4,8 @@
  * Owns: encoding them a block at a time, and how much of that waits in memory.
  */
 import { ByteWriter } from '../../store/bytes.ts'
-import type { EventBlock } from '../../store/event-blocks.ts'
-import { decodeEvents } from '../../store/event-rows.ts'
+import type { EventBlock } from '../../store/events/event-blocks.ts'
+import { decodeEvents } from '../../store/events/event-rows.ts'
 import { blockOfRow, encodeBlock, keptOf, runsOf, type StoredBlock } from './block.ts'
 import type { HistoryFiles, NewBlock } from './history-files.ts'
 import type { Referrals } from './referrals.ts'

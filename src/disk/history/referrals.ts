@@ -6,8 +6,8 @@
  * through the event that wrote it.
  */
 import type { Index } from '../../raft/types.ts'
-import type { Event } from '../../store/event.ts'
-import type { EventBlock } from '../../store/event-blocks.ts'
+import type { Event } from '../../store/events/event.ts'
+import type { EventBlock } from '../../store/events/event-blocks.ts'
 import { type EntryPlace, REFERRED_BYTES_MIN } from '../wal/log.ts'
 import type { Referral } from './block.ts'
 

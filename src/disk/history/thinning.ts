@@ -2,11 +2,12 @@
  * What stays of the events that leave the window of the watchers: the changes of keys without a TTL.
  *
  * Owns: how far back these are kept, and copying them out of their blocks. So a flood of registrations pushes no configuration out, and
- * nothing is written twice while there is no such flood. Leaves to others: which events they are (`store/event.ts`).
+ * nothing is written twice while there is no such flood. Leaves to others: which events they are (`store/events/event.ts`).
  */
-import type { Cut } from '../../store/cut.ts'
-import { type Event, isKept } from '../../store/event.ts'
-import { blocksOf, rowBytes } from '../../store/event-blocks.ts'
+
+import { type Event, isKept } from '../../store/events/event.ts'
+import { blocksOf, rowBytes } from '../../store/events/event-blocks.ts'
+import type { Cut } from '../../store/saving/cut.ts'
 import { type Amount, lastOf, type StoredBlock } from './block.ts'
 import type { HistoryFiles } from './history-files.ts'
 import { writeBlocks } from './history-writer.ts'

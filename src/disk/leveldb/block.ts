@@ -4,7 +4,7 @@
  * Owns: taking them apart. Entries of a block are: bytes shared with the key before, bytes that follow, length of the value; then both. A key
  * ends with number and kind of its row (u64, little-endian: the kind is the lowest byte). Behind the entries stand offsets, and their number.
  */
-import { DELETED, type RowBlock } from '../../store/row-block.ts'
+import { DELETED, type RowBlock } from '../../store/saving/row-block.ts'
 import { FieldError, FieldReader } from './fields.ts'
 
 /** Behind the key: number and kind. */

@@ -4,7 +4,7 @@
  * Owns: whether they are all there. Each batch begins with the number of its first row (u64) and the count of its rows (u32), so the next
  * batch must go on from there, in the same journal or in the next. Leaves to others: taking the files apart (`log-file.ts`).
  */
-import type { Row } from '../../store/rows.ts'
+import type { Row } from '../../store/saving/rows.ts'
 import { FieldReader } from './fields.ts'
 import type { LogFile } from './log-file.ts'
 

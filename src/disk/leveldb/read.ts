@@ -6,8 +6,8 @@
  */
 import { basename, join, relative } from 'node:path'
 import type { Damage } from '../../store/errors.ts'
-import type { TakeRows } from '../../store/row-block.ts'
-import type { Row } from '../../store/rows.ts'
+import type { TakeRows } from '../../store/saving/row-block.ts'
+import type { Row } from '../../store/saving/rows.ts'
 import { ANY_KEY, dataDamaged, fileUnreadable, LAST_WRITES } from '../errors.ts'
 import type { Pace } from '../files.ts'
 import { FieldError } from './fields.ts'

@@ -5,7 +5,7 @@
  * runs, and which row of a key counts (`scan.ts`).
  */
 import { type FileHandle, open } from 'node:fs/promises'
-import { RowBlock } from '../../store/row-block.ts'
+import { RowBlock } from '../../store/saving/row-block.ts'
 import type { Pace } from '../files.ts'
 import { numberAfter, readRows } from './block.ts'
 import { FieldError } from './fields.ts'

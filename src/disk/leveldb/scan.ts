@@ -4,8 +4,8 @@
  * Owns: merging them, and laying newer rows over them. A start reads all rows once, and LevelDB's own way to hand out a row costs more than
  * building a node of it. Leaves to others: taking tables apart (`run.ts`), which rows are in no table (`read.ts`).
  */
-import { DELETED, RowBlock, type TakeRows } from '../../store/row-block.ts'
-import type { Row } from '../../store/rows.ts'
+import { DELETED, RowBlock, type TakeRows } from '../../store/saving/row-block.ts'
+import type { Row } from '../../store/saving/rows.ts'
 import type { Pace } from '../files.ts'
 import { Run, type TableFile } from './run.ts'
 

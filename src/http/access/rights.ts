@@ -5,7 +5,7 @@
  * name the same node, so either will do here.
  */
 
-import type { KeyCommand } from '../../store/command.ts'
+import type { KeyCommand } from '../../store/commands/command.ts'
 import { unauthorized } from '../keys/refused.ts'
 import type { Caller } from './caller.ts'
 

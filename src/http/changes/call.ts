@@ -6,9 +6,9 @@
 
 import type { FastifyReply } from 'fastify'
 import { ErrorCode } from '../../api.ts'
-import type { Command } from '../../store/command.ts'
-import type { Outcome } from '../../store/outcome.ts'
-import { cleanPath } from '../../store/path.ts'
+import type { Command } from '../../store/commands/command.ts'
+import type { Outcome } from '../../store/commands/outcome.ts'
+import { cleanPath } from '../../store/tree/path.ts'
 import { Rights } from '../access/rights.ts'
 import { exceededKeyLimit } from '../keys/key-limits.ts'
 import { type Pieces, sendPieces } from '../keys/pieces.ts'

@@ -3,8 +3,8 @@
  *
  * Owns: the fields that follow those of the v2 API: `time`, `author`, `transaction` and `removed`.
  */
-import type { Annex, RemovedNode } from '../../store/annex.ts'
-import type { Event } from '../../store/event.ts'
+import type { Annex, RemovedNode } from '../../store/events/annex.ts'
+import type { Event } from '../../store/events/event.ts'
 import { isShort, jsonString, jsonTime, renderEvent, renderEventInPieces } from '../keys/json.ts'
 import type { Pieces } from '../keys/pieces.ts'
 

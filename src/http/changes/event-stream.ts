@@ -6,8 +6,8 @@
  */
 import type { ServerResponse } from 'node:http'
 import type { AuthSource } from '../../auth/ports.ts'
-import type { Event } from '../../store/event.ts'
-import type { Watcher, WatchRequest } from '../../store/watcher.ts'
+import type { Event } from '../../store/events/event.ts'
+import type { Watcher, WatchRequest } from '../../store/watches/watcher.ts'
 import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
 import { closeIfUnread } from '../response/send.ts'

@@ -4,8 +4,8 @@
  * Owns: the query, the size of a page, and that nobody sees a key here that they could not read or list.
  */
 
-import { type Event, eventChars, matchesPast } from '../../store/event.ts'
-import { isBelow, isHiddenBelow } from '../../store/path.ts'
+import { type Event, eventChars, matchesPast } from '../../store/events/event.ts'
+import { isBelow, isHiddenBelow } from '../../store/tree/path.ts'
 import type { Rights } from '../access/rights.ts'
 import type { Call } from './call.ts'
 import { pathOf } from './call.ts'

@@ -4,7 +4,7 @@
  * Owns: how many there may be at a time. Each may read all past events, with a turn of the loop between two blocks.
  */
 import { setImmediate as nextPass } from 'node:timers/promises'
-import type { Event } from '../../store/event.ts'
+import type { Event } from '../../store/events/event.ts'
 import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
 import { overloaded } from '../keys/refused.ts'
 import type { MemberPort } from '../ports.ts'

@@ -4,11 +4,11 @@
  * Owns: what each key was before and after the change, whether it still is what the change left, and the order of the way back. A key counts
  * as unchanged while it has that value, so changes can be taken back one after the other.
  */
-import type { KeyCondition, TransactionChange } from '../../store/command.ts'
-import { type Event, isRemoval } from '../../store/event.ts'
-import type { Keyspace } from '../../store/keyspace.ts'
-import { type Node, type NodeView, shownIndex } from '../../store/node.ts'
-import { parentPath, ROOT } from '../../store/path.ts'
+import type { KeyCondition, TransactionChange } from '../../store/commands/command.ts'
+import { type Event, isRemoval } from '../../store/events/event.ts'
+import type { Keyspace } from '../../store/tree/keyspace.ts'
+import { type Node, type NodeView, shownIndex } from '../../store/tree/node.ts'
+import { parentPath, ROOT } from '../../store/tree/path.ts'
 import { makeTtl } from '../keys/parse.ts'
 
 /** What a key holds. Where this is undefined there is no such key. */

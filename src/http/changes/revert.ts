@@ -5,10 +5,10 @@
  */
 
 import { ErrorCode } from '../../api.ts'
-import type { TransactionChange } from '../../store/command.ts'
-import { type Event, isRemoval, matchesPast } from '../../store/event.ts'
-import type { Keyspace } from '../../store/keyspace.ts'
-import type { Node } from '../../store/node.ts'
+import type { TransactionChange } from '../../store/commands/command.ts'
+import { type Event, isRemoval, matchesPast } from '../../store/events/event.ts'
+import type { Keyspace } from '../../store/tree/keyspace.ts'
+import type { Node } from '../../store/tree/node.ts'
 import type { Rights } from '../access/rights.ts'
 import { jsonTime } from '../keys/json.ts'
 import type { Pieces } from '../keys/pieces.ts'

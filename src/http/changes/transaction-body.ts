@@ -6,8 +6,8 @@
  */
 
 import { TRANSACTION_LIMITS } from '../../api.ts'
-import type { KeyCondition, TransactionChange, TransactionCommand } from '../../store/command.ts'
-import { parentPath, ROOT } from '../../store/path.ts'
+import type { KeyCondition, TransactionChange, TransactionCommand } from '../../store/commands/command.ts'
+import { parentPath, ROOT } from '../../store/tree/path.ts'
 import { exceededValueLimit } from '../keys/key-limits.ts'
 import { makeTtl } from '../keys/parse.ts'
 import type { Refused } from '../keys/refused.ts'

@@ -7,9 +7,9 @@
 
 import { setTimeout as rest } from 'node:timers/promises'
 import { ErrorCode } from '../../api.ts'
-import type { TransactionCommand } from '../../store/command.ts'
-import type { Event } from '../../store/event.ts'
-import type { Failure } from '../../store/outcome.ts'
+import type { TransactionCommand } from '../../store/commands/command.ts'
+import type { Failure } from '../../store/commands/outcome.ts'
+import type { Event } from '../../store/events/event.ts'
 import { Refused } from '../keys/refused.ts'
 import type { HoldingBack } from '../ports.ts'
 import type { Call } from './call.ts'

@@ -5,7 +5,7 @@
  * behind it. Leaves to `node:http` everything else. What is not recognised beyond doubt was not touched.
  */
 
-import { ownString } from '../../store/path.ts'
+import { ownString } from '../../store/tree/path.ts'
 import { isBrowserAgent } from '../access/browsers.ts'
 import type { KeysInput } from '../keys/handler.ts'
 import { SMALL_BYTES_MAX } from '../request/body.ts'

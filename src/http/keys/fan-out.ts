@@ -10,7 +10,7 @@
  * while events keep coming, the streams rest after a slice for as long as it took: other requests get the loop, and more events share a write.
  */
 import type { ServerResponse } from 'node:http'
-import type { Event } from '../../store/event.ts'
+import type { Event } from '../../store/events/event.ts'
 import { renderEvent } from './json.ts'
 
 /** After so long a slice ends. A shorter one is followed by no rest. About a hundred streams take so long. */

@@ -6,8 +6,8 @@
 
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Node } from '../../store/node.ts'
-import { cleanPath } from '../../store/path.ts'
+import type { Node } from '../../store/tree/node.ts'
+import { cleanPath } from '../../store/tree/path.ts'
 import type { Caller } from '../access/caller.ts'
 import type { Refusal, WriteAnswer } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'

@@ -4,8 +4,8 @@
  * Owns: field order, what is left out, escapes, dates. Leaves to others: headers and status.
  * Written by hand because it is most of what a GET costs: no object is built, and text without specials is not touched.
  */
-import type { Event } from '../../store/event.ts'
-import { type Node, type NodeView, shownIndex, ttlSeconds } from '../../store/node.ts'
+import type { Event } from '../../store/events/event.ts'
+import { type Node, type NodeView, shownIndex, ttlSeconds } from '../../store/tree/node.ts'
 import type { Pieces } from './pieces.ts'
 
 /** What Go's encoder escapes. U+FFFD is here because it stands for a byte that was no UTF-8. */

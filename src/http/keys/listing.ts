@@ -1,13 +1,13 @@
 /**
  * The answer to a GET of a directory, rendered in slices.
  *
- * Owns: the text of nested nodes, in pieces. Leaves to others: which nodes are shown and in which order (`store/listing.ts`), one
+ * Owns: the text of nested nodes, in pieces. Leaves to others: which nodes are shown and in which order (`store/tree/listing.ts`), one
  * node's text (json), sending the pieces (pieces).
  */
 import type { ServerResponse } from 'node:http'
-import type { Listing } from '../../store/listing.ts'
-import { sortListing, takeListing } from '../../store/listing.ts'
-import type { Node } from '../../store/node.ts'
+import type { Listing } from '../../store/tree/listing.ts'
+import { sortListing, takeListing } from '../../store/tree/listing.ts'
+import type { Node } from '../../store/tree/node.ts'
 import type { HeaderPairs } from '../access/cors.ts'
 import { closeTreeNode, openTreeNode } from './json.ts'
 import { type Pieces, sendPieces } from './pieces.ts'

@@ -5,8 +5,8 @@
  * what a ttl means. Leaves to others: doing it (handler), what the store answers.
  */
 import { ErrorCode } from '../../api.ts'
-import type { KeyCommand, PrevIndex, Ttl } from '../../store/command.ts'
-import { ownString } from '../../store/path.ts'
+import type { KeyCommand, PrevIndex, Ttl } from '../../store/commands/command.ts'
+import { ownString } from '../../store/tree/path.ts'
 import { emptyForm, type Form, readPairs } from '../request/form.ts'
 
 export interface ReadRequest {

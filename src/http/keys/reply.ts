@@ -7,9 +7,9 @@
 
 import type { ServerResponse } from 'node:http'
 import { ERRORS, ErrorCode } from '../../api.ts'
-import type { Event } from '../../store/event.ts'
-import type { Node } from '../../store/node.ts'
-import type { Failure } from '../../store/outcome.ts'
+import type { Failure } from '../../store/commands/outcome.ts'
+import type { Event } from '../../store/events/event.ts'
+import type { Node } from '../../store/tree/node.ts'
 import type { Caller } from '../access/caller.ts'
 import type { HeaderPairs } from '../access/cors.ts'
 import type { MemberPort, Refusal } from '../ports.ts'

@@ -7,7 +7,7 @@
 
 import type { ServerResponse } from 'node:http'
 import { ErrorCode } from '../../api.ts'
-import type { Watcher } from '../../store/watcher.ts'
+import type { Watcher } from '../../store/watches/watcher.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'

@@ -7,7 +7,7 @@
 
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import { cleanPath, ROOT } from '../../store/path.ts'
+import { cleanPath, ROOT } from '../../store/tree/path.ts'
 import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
 import { renderNode } from '../keys/json.ts'
 import { sendListing } from '../keys/listing.ts'

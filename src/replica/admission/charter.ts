@@ -7,7 +7,7 @@
  */
 
 import type { MemberId } from '../../raft/types.ts'
-import type { RosterData } from '../roster.ts'
+import type { RosterData } from '../membership/roster.ts'
 import type { PledgeOn } from './paxos.ts'
 import {
   bind,

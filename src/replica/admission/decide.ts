@@ -5,7 +5,7 @@
  * a roster names it, and silence is never taken for a first start. Leaves to others: acting on it (`seek.ts`).
  */
 import type { MemberId } from '../../raft/types.ts'
-import { isSameFounding, loneRoster, type RosterData, UNNAMED } from '../roster.ts'
+import { isSameFounding, loneRoster, type RosterData, UNNAMED } from '../membership/roster.ts'
 import { type Applicant, deliberate } from './charter.ts'
 import { misfit, NOBODY_ANSWERS, type Refusal, removed, restoredAlone, taken } from './refusals.ts'
 import { type Answer, type Application, type ClusterListing, type SeatWish, type Seeker, sameUrls } from './seeker.ts'

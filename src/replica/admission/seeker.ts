@@ -5,9 +5,9 @@
  */
 import type { MemberJson } from '../../api.ts'
 import type { MemberId } from '../../raft/types.ts'
-import type { InitialMember } from '../bootstrap.ts'
 import type { Identity } from '../disk.ts'
-import type { RosterData } from '../roster.ts'
+import type { RosterData } from '../membership/roster.ts'
+import type { InitialMember } from '../start/bootstrap.ts'
 import type { Applicant, Pledge } from './charter.ts'
 
 /** What the flags and the data directory say. */

@@ -8,9 +8,9 @@
  */
 import { META_NAME } from '../../catalog/layouts/services.ts'
 import type { CatalogListener, CatalogPort } from '../../http/consul/ports.ts'
-import type { Event } from '../../store/event.ts'
-import type { Node } from '../../store/node.ts'
+import type { Event } from '../../store/events/event.ts'
 import type { StateMachine, StoreObserver } from '../../store/state-machine.ts'
+import type { Node } from '../../store/tree/node.ts'
 import { ServiceEntry } from './service-entry.ts'
 import { concernOf, idsIn, type LastChanges, lastChangesIn, SERVICES, servicesBelow } from './service-keys.ts'
 

@@ -7,7 +7,7 @@
 import { META_NAME, readInstance } from '../../catalog/layouts/services.ts'
 import { type InstanceStatus, isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { ListedInstance, ListedService } from '../../http/consul/ports.ts'
-import type { Node } from '../../store/node.ts'
+import type { Node } from '../../store/tree/node.ts'
 
 class InstanceEntry implements ListedInstance {
   readonly id: string

@@ -4,10 +4,10 @@
  * Owns: which service and which instance an event concerns, and what the recent past says about when each service changed last.
  */
 import { META_NAME } from '../../catalog/layouts/services.ts'
-import { isHiddenName } from '../../store/children.ts'
-import { type Event, isRemoval } from '../../store/event.ts'
-import type { History } from '../../store/history.ts'
-import type { Node } from '../../store/node.ts'
+import { type Event, isRemoval } from '../../store/events/event.ts'
+import type { History } from '../../store/events/history.ts'
+import { isHiddenName } from '../../store/tree/children.ts'
+import type { Node } from '../../store/tree/node.ts'
 
 /** Where a member looks for services. */
 export const SERVICES = '/services'

@@ -2,14 +2,14 @@
  * Lets the writes of clients through to the replica as far as there is memory for what they add.
  *
  * Owns: the line of those that wait for earlier ones to be applied. A write that adds nothing never waits here. Leaves to others: what a write
- * adds (`store/growth.ts`), and whether it may go (`health/memory.ts`).
+ * adds (`store/commands/growth.ts`), and whether it may go (`health/memory.ts`).
  */
 
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { condition, type WriteAnswer } from '../../replica/waiters.ts'
-import { type Command, keyChangesOf } from '../../store/command.ts'
-import { addedBytes } from '../../store/command-table.ts'
+import { condition, type WriteAnswer } from '../../replica/requests/waiters.ts'
+import { type Command, keyChangesOf } from '../../store/commands/command.ts'
+import { addedBytes } from '../../store/commands/command-table.ts'
 import type { MemoryWatch } from '../health/memory.ts'
 
 export interface WriteGateParts {

@@ -2,17 +2,17 @@
  * What this member tells of itself in a handshake, and what it makes of the handshakes of others.
  *
  * Owns: the words for a member whose founding or disk is the wrong one, the warning about it, and noticing that this member is not where
- * the list says. Leaves to others: whose messages count (`replica/roster.ts`), the headers (`peer/handshake.ts`).
+ * the list says. Leaves to others: whose messages count (`replica/membership/roster.ts`), the headers (`peer/handshake.ts`).
  */
 import type { Refusal } from '../../peer/handshake.ts'
 import type { PeerIdentity } from '../../peer/options.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import { sameUrls } from '../../replica/admission/seeker.ts'
 import type { Identity } from '../../replica/disk.ts'
+import type { Objection, RosterData } from '../../replica/membership/roster.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { Objection, RosterData } from '../../replica/roster.ts'
-import { LEVEL_MAX, Level } from '../../store/level.ts'
+import { LEVEL_MAX, Level } from '../../store/commands/level.ts'
 import type { Config } from '../config/config.ts'
 import { OPTIONS } from '../config/options.ts'
 

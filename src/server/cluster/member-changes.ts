@@ -3,18 +3,18 @@
  *
  * Owns: ids of new members, and the checks that keep an operator from losing the majority (`--strict-reconfig-check`).
  * They are made by the member that is asked, from what it sees; what must hold is checked when the change is applied
- * (`replica/member-entry.ts`).
+ * (`replica/membership/member-entry.ts`).
  */
 import assert from 'node:assert'
 import type { MemberJson } from '../../api.ts'
 import type { MemberChangeAnswer, MemberChangesPort } from '../../http/ports.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
-import { addedMemberId } from '../../replica/bootstrap.ts'
-import type { MemberAnswer } from '../../replica/member-changes.ts'
-import { LEARNERS_MAX, type MemberRequest } from '../../replica/member-entry.ts'
+import type { MemberAnswer } from '../../replica/membership/member-changes.ts'
+import { LEARNERS_MAX, type MemberRequest } from '../../replica/membership/member-entry.ts'
 import type { Clock, ConditionCode, Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
+import { addedMemberId } from '../../replica/start/bootstrap.ts'
 
 /** A connection counts as sound once it has stood for so long, milliseconds. */
 const SOUND_MS = 5000
@@ -82,7 +82,10 @@ export class MemberChanges implements MemberChangesPort {
       const sentence = `${LEARNERS_MAX} members were added and do not vote yet: start them, or remove them`
       return this.#refuse(request.kind, unsettled(sentence))
     }
-    assert(answer.refusal !== 'overtaken', 'one that was overtaken is asked for anew (`replica/member-changes.ts`)')
+    assert(
+      answer.refusal !== 'overtaken',
+      'one that was overtaken is asked for anew (`replica/membership/member-changes.ts`)',
+    )
     return { ok: false, reason: answer.refusal }
   }
 
@@ -137,7 +140,7 @@ export class MemberChanges implements MemberChangesPort {
     return `was connected a moment ago: ask again in ${Math.ceil(leftMs / 1000)} s`
   }
 
-  /** A name alone is no vote yet: a member that joins makes it known first (`replica/learner-promotion.ts`). */
+  /** A name alone is no vote yet: a member that joins makes it known first (`replica/leader/learner-promotion.ts`). */
   readonly #votes = ({ id, name }: MemberJson): boolean =>
     name !== '' && this.#parts.replica.members.membership.voters.includes(memberId(id))
 

@@ -7,7 +7,7 @@
  * A clock is noted as the time at which our monotonic clock stood at zero. So it stays known while its member is down, and when ours is set.
  */
 import type { MemberId } from '../../raft/types.ts'
-import type { Alarms } from '../../replica/alarms.ts'
+import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Clock } from '../../replica/ports.ts'
 
 /** Clocks that differ by less are right: NTP keeps them closer by far, and a busy machine answers late. Milliseconds. */

@@ -8,7 +8,7 @@
 import type { Database } from '../../disk/database.ts'
 import type { Room } from '../../disk/usage.ts'
 import type { RoomStage } from '../../peer/vitals.ts'
-import type { Alarms } from '../../replica/alarms.ts'
+import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { type Bound, boundOf, judgeSpace, type Measured, type Space } from './disk-space-rules.ts'

@@ -2,7 +2,7 @@
  * How much of a member's memory the store may take, and what follows as it comes close. Pure.
  *
  * Owns: the numbers. `docs/capacity.md` tells them to operators, with the measurements behind them. Leaves to others: how much memory there is
- * (`platform/supervisor/memory-limit.ts`), counting the store (`store/footprint.ts`), watching it (`memory.ts`).
+ * (`platform/supervisor/memory-limit.ts`), counting the store (`store/tree/footprint.ts`), watching it (`memory.ts`).
  */
 import type { RoomStage } from '../../peer/vitals.ts'
 

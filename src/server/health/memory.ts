@@ -5,7 +5,7 @@
  * numbers (`memory-rules.ts`), the limits of the other members (`peer-vitals.ts`), refusing (`clients/write-gate.ts`).
  */
 import type { RoomStage } from '../../peer/vitals.ts'
-import type { Alarms } from '../../replica/alarms.ts'
+import type { Alarms } from '../../replica/health/alarms.ts'
 import { fitsWithSnapshot, isOut, judgeMemory, pendingBytesMax, storeLimitOf } from './memory-rules.ts'
 
 /** The store also changes by the writes of other members' clients, and by expiry. Milliseconds. */

@@ -6,7 +6,7 @@
  */
 import { setTimeout as rest } from 'node:timers/promises'
 import type { Missed } from '../../peer/comparison.ts'
-import { Landmarks } from '../../store/landmarks.ts'
+import { Landmarks } from '../../store/checksums/landmarks.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
 const WORK_MS = 1

@@ -8,8 +8,8 @@
 import type { RejoinAnswer, RejoinWish } from '../../peer/rejoin.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import { caughtUp, change, checkAbsent, NotNow, type SeatParts } from '../../replica/admission/seats.ts'
-import { addedMemberId } from '../../replica/bootstrap.ts'
 import type { Clock } from '../../replica/ports.ts'
+import { addedMemberId } from '../../replica/start/bootstrap.ts'
 
 export interface ReplacementParts extends SeatParts {
   readonly clock: Clock

@@ -3,7 +3,7 @@
  *
  * Owns: who the member was, and exchanging the databases, so that a crash at any moment leaves one of the two. The
  * result is a cluster of its own, as with `--force-new-cluster`: indexes may go back, and whoever followed the old one has to notice.
- * Leaves to others: reading around the damage (`disk/salvage/`), the new cluster (`replica/force-new-cluster.ts`).
+ * Leaves to others: reading around the damage (`disk/salvage/`), the new cluster (`replica/start/force-new-cluster.ts`).
  */
 import { existsSync } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
@@ -12,11 +12,11 @@ import { STORE_FOLDER } from '../../disk/data-directory.ts'
 import { Database } from '../../disk/database.ts'
 import type { ClusterNote } from '../../disk/identity-file.ts'
 import type { Entry } from '../../raft/types.ts'
-import { initialMemberId } from '../../replica/bootstrap.ts'
 import type { Identity, MemberState, RaftState } from '../../replica/disk.ts'
-import { refound } from '../../replica/force-new-cluster.ts'
 import type { Log } from '../../replica/ports.ts'
-import { saveState } from '../../replica/save-state.ts'
+import { saveState } from '../../replica/saving/save-state.ts'
+import { initialMemberId } from '../../replica/start/bootstrap.ts'
+import { refound } from '../../replica/start/force-new-cluster.ts'
 import { systemClock } from '../clock.ts'
 import type { Config } from '../config/config.ts'
 import { quarantine } from './quarantine.ts'

@@ -1,5 +1,5 @@
 /**
- * Turns the files that a start left packed (`store/packer.ts`) into nodes, beside the clients' requests.
+ * Turns the files that a start left packed (`store/saving/packer.ts`) into nodes, beside the clients' requests.
  *
  * Owns: the pace. Whoever asks for a file before its turn has it unpacked at once.
  */

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { seal, unseal, unsealShort } from '../../../src/disk/checkpoint/row-checksum.ts'
 import { ByteWriter } from '../../../src/store/bytes.ts'
-import { RowBlock } from '../../../src/store/row-block.ts'
+import { RowBlock } from '../../../src/store/saving/row-block.ts'
 
 const KEY = Buffer.from('n/key')
 const LONG = Buffer.alloc(1000, '{"host":"10.0.0.1","port":80}')

@@ -10,8 +10,8 @@ import { expect, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { type EmbeddedServer, startServer } from '../../../src/entry/server.ts'
 import { ByteWriter } from '../../../src/store/bytes.ts'
-import { makeFile } from '../../../src/store/node.ts'
-import { encodeNode, nodeKey } from '../../../src/store/rows.ts'
+import { encodeNode, nodeKey } from '../../../src/store/saving/rows.ts'
+import { makeFile } from '../../../src/store/tree/node.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const RECORDED = join(import.meta.dirname, 'etcd-3.4')

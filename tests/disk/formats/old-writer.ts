@@ -1,6 +1,6 @@
 /** Writes bytes as the releases with format 2 did: sealed rows, and batches in the ring. */
 import { crc32 } from 'node:zlib'
-import type { Row } from '../../../src/store/rows.ts'
+import type { Row } from '../../../src/store/saving/rows.ts'
 
 export const SECTOR_BYTES = 512
 export const BLOCK_BYTES = 4096

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readSectors } from '../../../src/disk/formats/ring.ts'
-import type { Row } from '../../../src/store/rows.ts'
+import type { Row } from '../../../src/store/saving/rows.ts'
 import { BLOCK_BYTES, SECTOR_BYTES, writeBatch as write } from './old-writer.ts'
 
 const FILE_BYTES = 16 * BLOCK_BYTES

@@ -3,7 +3,7 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { hashPassword } from '../../../src/auth/password.ts'
 import { putRole, putUser } from '../../../src/auth/records.ts'
-import type { AuthPut } from '../../../src/store/command.ts'
+import type { AuthPut } from '../../../src/store/commands/command.ts'
 import { useCheapHashes } from '../../support/builtins.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'

@@ -11,7 +11,7 @@ import { connect as connectTls } from 'node:tls'
 import { expect, onTestFinished, test } from 'vitest'
 import { formatBasic } from '../../../src/auth/basic.ts'
 import { putRole, putUser } from '../../../src/auth/records.ts'
-import type { AuthPut } from '../../../src/store/command.ts'
+import type { AuthPut } from '../../../src/store/commands/command.ts'
 import { Prng } from '../../sim/prng.ts'
 import {
   authority,

@@ -4,7 +4,7 @@ import type { ServerResponse } from 'node:http'
 import fc from 'fast-check'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { FanOut, StreamSink } from '../../../src/http/keys/fan-out.ts'
-import { type Event, makeEvent } from '../../../src/store/event.ts'
+import { type Event, makeEvent } from '../../../src/store/events/event.ts'
 import { cases } from '../../support/search.ts'
 
 const NODE = { key: '/k', dir: false, expirationMs: undefined, ttlSeconds: 0, modifiedIndex: 1, createdIndex: 1 }

@@ -11,9 +11,9 @@ import {
   renderNode,
 } from '../../../src/http/keys/json.ts'
 import type { Pieces } from '../../../src/http/keys/pieces.ts'
-import { Children } from '../../../src/store/children.ts'
-import { makeEvent } from '../../../src/store/event.ts'
-import { makeDirectory, makeFile, viewNode, viewRemoved } from '../../../src/store/node.ts'
+import { makeEvent } from '../../../src/store/events/event.ts'
+import { Children } from '../../../src/store/tree/children.ts'
+import { makeDirectory, makeFile, viewNode, viewRemoved } from '../../../src/store/tree/node.ts'
 
 describe('text', () => {
   test('is escaped where Go escapes it', () => {
@@ -51,7 +51,7 @@ describe('a time', () => {
 describe('a node', () => {
   const expirationMs = Date.UTC(2026, 10, 21, 12)
 
-  test('shows its fields in etcd's order', () => {
+  test('shows its fields in the order of etcd', () => {
     const file = makeFile('/k', 'v', 3, 4, 10_000, expirationMs)
     expect(renderNode(file, 500)).toBe(
       '{"key":"/k","value":"v","expiration":"2026-11-21T12:00:00Z","ttl":10,"modifiedIndex":4,"createdIndex":3}',

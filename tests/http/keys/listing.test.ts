@@ -1,6 +1,6 @@
 /** Large listings: in slices, with patience for others and for the socket. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { Node } from '../../../src/store/node.ts'
+import type { Node } from '../../../src/store/tree/node.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer } from '../../support/raw-http.ts'

@@ -39,7 +39,7 @@ describe('a wrong parameter', () => {
     expect(parse('PUT', '', query)).toEqual({ kind: 'invalid', code, cause })
   })
 
-  test('the first in etcd's order is the one that is told', () => {
+  test('the first in the order of etcd is the one that is told', () => {
     for (let first = 0; first < FAULTS.length; first++) {
       const later = FAULTS.slice(first).reverse()
       const expected = FAULTS[first]

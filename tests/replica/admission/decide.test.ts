@@ -4,7 +4,7 @@ import { memberId } from '../../../src/raft/types.ts'
 import { decide } from '../../../src/replica/admission/decide.ts'
 import { type Past, type StartFlags, seekerOf, type Unseated } from '../../../src/replica/admission/enroll.ts'
 import type { Answer, Application, ClusterListing } from '../../../src/replica/admission/seeker.ts'
-import { bootstrap, initialIdentity } from '../../../src/replica/bootstrap.ts'
+import { bootstrap, initialIdentity } from '../../../src/replica/start/bootstrap.ts'
 
 const CLUSTER = ['a', 'b', 'c'].map((name) => ({ name, peerUrls: [`http://${name}`] }))
 const idOf = (name: string) => initialIdentity(CLUSTER, name, 't').memberId

@@ -1,10 +1,10 @@
 /** A burst of writes waits for its turn, and is refused only when the store is full. */
 import { expect, test } from 'vitest'
-import { Alarms } from '../../../src/replica/alarms.ts'
-import { condition, type WriteAnswer } from '../../../src/replica/waiters.ts'
+import { Alarms } from '../../../src/replica/health/alarms.ts'
+import { condition, type WriteAnswer } from '../../../src/replica/requests/waiters.ts'
 import { WriteGate } from '../../../src/server/clients/write-gate.ts'
 import { MemoryWatch } from '../../../src/server/health/memory.ts'
-import type { Command } from '../../../src/store/command.ts'
+import type { Command } from '../../../src/store/commands/command.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 
 const KIB = 1024

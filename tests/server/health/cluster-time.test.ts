@@ -1,7 +1,7 @@
 /** One date for all clients: the time of most members counts, whatever one clock says. */
 import { expect, test } from 'vitest'
 import { memberId } from '../../../src/raft/types.ts'
-import { Alarms } from '../../../src/replica/alarms.ts'
+import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { ClusterTime } from '../../../src/server/health/cluster-time.ts'
 import { SILENT } from '../../replica/builders.ts'
 

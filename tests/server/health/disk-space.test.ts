@@ -1,7 +1,7 @@
 /** A member watches its room as it is used up, and has the database give back what was deleted. The disk is a fake: no root, no real full disk. */
 import { expect, onTestFinished, test } from 'vitest'
 import type { Room } from '../../../src/disk/usage.ts'
-import { Alarms } from '../../../src/replica/alarms.ts'
+import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { SpaceWatch } from '../../../src/server/health/disk-space.ts'
 import { SILENT } from '../../replica/builders.ts'
 import { eventually } from '../../support/eventually.ts'

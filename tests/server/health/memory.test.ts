@@ -1,6 +1,6 @@
 /** The memory for the store: the rule, the warning before the refusal, bursts, and snapshots that do not fit. */
 import { expect, test } from 'vitest'
-import { Alarms } from '../../../src/replica/alarms.ts'
+import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { MemoryWatch } from '../../../src/server/health/memory.ts'
 import { fitsWithSnapshot, isOut, storeLimitOf } from '../../../src/server/health/memory-rules.ts'
 

@@ -1,10 +1,10 @@
 /** Who is given a new place in the cluster, and what is changed for it. */
 import { expect, test } from 'vitest'
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
-import { bootstrap } from '../../../src/replica/bootstrap.ts'
-import type { MemberAnswer } from '../../../src/replica/member-changes.ts'
-import { type MemberRequest, storeCommandOf } from '../../../src/replica/member-entry.ts'
+import type { MemberAnswer } from '../../../src/replica/membership/member-changes.ts'
+import { type MemberRequest, storeCommandOf } from '../../../src/replica/membership/member-entry.ts'
 import type { Condition } from '../../../src/replica/ports.ts'
+import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
 import { replace } from '../../../src/server/recovery/rejoin.ts'
 import { RecordedLog } from '../../support/peer-members.ts'
 

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { Condition } from '../../../src/replica/ports.ts'
 import type { Replica } from '../../../src/replica/replica.ts'
-import { condition } from '../../../src/replica/waiters.ts'
+import { condition } from '../../../src/replica/requests/waiters.ts'
 import { onceCaughtUp, onceVoting } from '../../../src/server/start/catch-up.ts'
 
 beforeEach(() => {

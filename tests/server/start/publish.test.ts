@@ -1,9 +1,9 @@
 /** A member makes its name and client URLs known, until the list says so. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import type { Replica } from '../../../src/replica/replica.ts'
-import { condition, type WriteAnswer } from '../../../src/replica/waiters.ts'
+import { condition, type WriteAnswer } from '../../../src/replica/requests/waiters.ts'
 import { publishUntilKnown } from '../../../src/server/start/publish.ts'
-import type { Command } from '../../../src/store/command.ts'
+import type { Command } from '../../../src/store/commands/command.ts'
 
 beforeEach(() => {
   vi.useFakeTimers()

@@ -1,7 +1,7 @@
 /** The pace at which a member unpacks the files that its start left packed. */
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { unpackInSlices } from '../../../src/server/start/unpacking.ts'
-import { Keyspace } from '../../../src/store/keyspace.ts'
+import { Keyspace } from '../../../src/store/tree/keyspace.ts'
 
 test('the first clients go before the first slice, and further slices follow quickly', () => {
   vi.useFakeTimers()

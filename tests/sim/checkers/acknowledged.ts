@@ -5,7 +5,7 @@
  * for ever.
  */
 import type { ConditionCode } from '../../../src/replica/ports.ts'
-import type { Outcome } from '../../../src/store/outcome.ts'
+import type { Outcome } from '../../../src/store/commands/outcome.ts'
 import type { Applied, Checker, EndState, Write } from '../checker.ts'
 import { wrong } from '../failure.ts'
 

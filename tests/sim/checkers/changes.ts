@@ -3,9 +3,9 @@
  * answers has applied, "refused" only for what somebody else did.
  */
 import type { MemberId } from '../../../src/raft/types.ts'
-import type { MemberAnswer } from '../../../src/replica/member-changes.ts'
-import type { MemberRequest } from '../../../src/replica/member-entry.ts'
-import type { MemberList } from '../../../src/store/members.ts'
+import type { MemberAnswer } from '../../../src/replica/membership/member-changes.ts'
+import type { MemberRequest } from '../../../src/replica/membership/member-entry.ts'
+import type { MemberList } from '../../../src/store/tree/members.ts'
 import { wrong } from '../failure.ts'
 
 /** A change that somebody asked for. */

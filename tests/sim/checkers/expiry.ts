@@ -4,8 +4,8 @@
  * Real time means the world's: between the request that set the TTL and the moment at which the first member applies its
  * expiry, at least the TTL passed, however often the leader changed and whatever the wall clocks said.
  */
-import type { Ttl } from '../../../src/store/command.ts'
-import type { Event } from '../../../src/store/event.ts'
+import type { Ttl } from '../../../src/store/commands/command.ts'
+import type { Event } from '../../../src/store/events/event.ts'
 import type { Applied, Checker, EndState, Write } from '../checker.ts'
 import { wrong } from '../failure.ts'
 import { DRIFT_MAX } from '../settings.ts'

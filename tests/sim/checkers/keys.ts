@@ -4,10 +4,10 @@
  * A model of its own: the values of each file after each entry, made from events alone.
  */
 import { ErrorCode } from '../../../src/api.ts'
-import type { CompareAndDeleteCommand, CompareAndSwapCommand } from '../../../src/store/command.ts'
-import type { Event } from '../../../src/store/event.ts'
-import type { NodeView } from '../../../src/store/node.ts'
-import type { Outcome } from '../../../src/store/outcome.ts'
+import type { CompareAndDeleteCommand, CompareAndSwapCommand } from '../../../src/store/commands/command.ts'
+import type { Outcome } from '../../../src/store/commands/outcome.ts'
+import type { Event } from '../../../src/store/events/event.ts'
+import type { NodeView } from '../../../src/store/tree/node.ts'
 import type { Applied, Checker, QuorumRead } from '../checker.ts'
 import { wrong } from '../failure.ts'
 

@@ -1,5 +1,5 @@
 /** A member that an operator has removed comes back only when an operator adds it. */
-import type { MemberList } from '../../../src/store/members.ts'
+import type { MemberList } from '../../../src/store/tree/members.ts'
 import { wrong } from '../failure.ts'
 
 /** @param isAt whether peer URLs are those of the machine whose member `id` was. */

@@ -1,7 +1,7 @@
 /**
  * The history of the store is one total order: each event has the next store index, and no index names two events.
  */
-import type { Event } from '../../../src/store/event.ts'
+import type { Event } from '../../../src/store/events/event.ts'
 import type { Applied, Checker } from '../checker.ts'
 import { wrong } from '../failure.ts'
 

@@ -5,7 +5,7 @@
  * The removal of a directory is special: a live watcher below it hears of it when its key was
  * there, one that looks back hears of it in any case. So it must be seen in the first case and may be in the second.
  */
-import type { Event } from '../../../src/store/event.ts'
+import type { Event } from '../../../src/store/events/event.ts'
 import type { HistoryLimits } from '../../../src/store/options.ts'
 import type { Applied, Checker } from '../checker.ts'
 import { wrong } from '../failure.ts'

@@ -1,8 +1,8 @@
 /** Backups of simulated disks, and data directories made of them as `muster snapshot restore` makes them. */
 import { restoredState } from '../../../src/disk/backup/restore.ts'
-import type { InitialMember } from '../../../src/replica/bootstrap.ts'
-import { saveState } from '../../../src/replica/save-state.ts'
-import { receiveState, sendState } from '../../../src/store/snapshot.ts'
+import { saveState } from '../../../src/replica/saving/save-state.ts'
+import type { InitialMember } from '../../../src/replica/start/bootstrap.ts'
+import { receiveState, sendState } from '../../../src/store/saving/snapshot.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
 import { keysIn } from '../checkers/surviving-copy.ts'

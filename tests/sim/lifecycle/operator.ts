@@ -7,8 +7,8 @@
  */
 import { type MemberId, memberId } from '../../../src/raft/types.ts'
 import type { StartFlags } from '../../../src/replica/admission/enroll.ts'
-import { addedMemberId, type InitialMember } from '../../../src/replica/bootstrap.ts'
-import type { MemberRequest } from '../../../src/replica/member-entry.ts'
+import type { MemberRequest } from '../../../src/replica/membership/member-entry.ts'
+import { addedMemberId, type InitialMember } from '../../../src/replica/start/bootstrap.ts'
 import type { NothingLost } from '../checkers/nothing-lost.ts'
 import { checkStaysRemoved } from '../checkers/stays-removed.ts'
 import { ELECTION_MS } from '../settings.ts'

@@ -5,10 +5,10 @@
  * requests (`modules.ts`). There is no state here: a lock is its keys, and what a client left behind goes when its TTL ends.
  */
 import { ErrorCode } from '../../../api.ts'
-import type { Command, Ttl } from '../../../store/command.ts'
-import type { Node } from '../../../store/node.ts'
-import type { Failure } from '../../../store/outcome.ts'
-import type { WatchAnswer } from '../../../store/watch.ts'
+import type { Command, Ttl } from '../../../store/commands/command.ts'
+import type { Failure } from '../../../store/commands/outcome.ts'
+import type { Node } from '../../../store/tree/node.ts'
+import type { WatchAnswer } from '../../../store/watches/watch.ts'
 import type { MemberPort, Refusal, WriteAnswer } from '../../ports.ts'
 import { firstPlace, numberOf, standing } from './queue.ts'
 

@@ -6,7 +6,7 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ErrorCode } from '../../../api.ts'
-import { cleanPath } from '../../../store/path.ts'
+import { cleanPath } from '../../../store/tree/path.ts'
 import { endWithClient } from '../../connections/half-close.ts'
 import { exceededKeyLimit } from '../../keys/key-limits.ts'
 import { Refused } from '../../keys/refused.ts'

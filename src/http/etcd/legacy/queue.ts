@@ -4,7 +4,7 @@
  * Owns: which of them are places, and finding the few that somebody asks for. Each arrival and each wake asks: so a question looks
  * at every key once, in no order, and nothing is sorted. Pure.
  */
-import type { Node } from '../../../store/node.ts'
+import type { Node } from '../../../store/tree/node.ts'
 
 /** How long the name of an in-order key is. */
 const NAME_LENGTH = 20

@@ -1,7 +1,7 @@
 /** Places in the queue of a lock, among whatever else lies in its directory. */
 import { expect, test } from 'vitest'
 import { firstPlace, numberOf, standing } from '../../../../src/http/etcd/legacy/queue.ts'
-import type { Node } from '../../../../src/store/node.ts'
+import type { Node } from '../../../../src/store/tree/node.ts'
 import { FakeMember } from '../../../support/fake-member.ts'
 
 const LOCK = '/_etcd/mod/lock/k'

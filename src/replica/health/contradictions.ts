@@ -1,0 +1,49 @@
+/**
+ * Members that contradict this one about what is committed, in words for the operator.
+ *
+ * Owns: the alarm, and its end. Leaves to the core what each of the two members does (`raft/contradiction.ts`).
+ */
+import type { Contradiction } from '../../raft/raft.ts'
+import type { MemberList } from '../../store/tree/members.ts'
+import type { Alarms } from './alarms.ts'
+
+export class Contradictions {
+  readonly #alarms: Pick<Alarms, 'raise' | 'clear'>
+  readonly #members: Pick<MemberList, 'get'>
+  #noted: Contradiction | undefined
+
+  constructor(alarms: Pick<Alarms, 'raise' | 'clear'>, members: Pick<MemberList, 'get'>) {
+    this.#alarms = alarms
+    this.#members = members
+  }
+
+  /** Once a tick: what the core knows. */
+  note(found: Contradiction | undefined): void {
+    if (found === this.#noted) return
+    this.#noted = found
+    if (found === undefined) this.#alarms.clear('MUSTER_LOGS_DIFFER')
+    else this.#alarms.raise('MUSTER_LOGS_DIFFER', this.#explain(found))
+  }
+
+  #explain({ kind, member, term, index }: Contradiction): string {
+    const name = this.#members.get(member)?.name ?? ''
+    const other = name === '' ? member : `"${name}" (${member})`
+    switch (kind) {
+      case 'refused':
+        return (
+          `member ${other} leads, but lacks entries that are committed here, up to index ${index}: its disk lost them. This member keeps ` +
+          'them and follows no leader. Copy what is missing from its keys, then remove it from the cluster and add it again'
+        )
+      case 'lacking':
+        return (
+          `member ${other} holds committed entries, up to index ${index}, that this leader lacks: a disk lost them. The cluster goes on ` +
+          'without them. Copy what is missing from the keys of that member, then remove it from the cluster and add it again'
+        )
+      case 'twoLeaders':
+        return (
+          `member ${other} led term ${term} beside another leader: the disk of a voter forgot whom it had voted for. Compare the keys of ` +
+          'the members, then remove the one whose disk lost data from the cluster and add it again'
+        )
+    }
+  }
+}

@@ -1,0 +1,40 @@
+/**
+ * The commands that a leader proposes by itself, once a turn.
+ *
+ * Owns: handing them to the core. Leaves to others: when each is due (`expirer.ts`, `level-raiser.ts`).
+ */
+import type { Raft } from '../../raft/raft.ts'
+import type { Membership } from '../../raft/types.ts'
+import { LEVEL_MAX } from '../../store/commands/level.ts'
+import type { ReplicaParts } from '../parts.ts'
+import type { Requests } from '../requests/requests.ts'
+import type { Expirer } from './expirer.ts'
+import { LevelRaiser } from './level-raiser.ts'
+
+export interface LeaderDutiesParts extends Pick<ReplicaParts, 'store' | 'clock' | 'agreedLevel'> {
+  readonly raft: Pick<Raft, 'propose' | 'term' | 'clockMs'>
+  readonly requests: Pick<Requests, 'proposal'>
+  readonly expirer: Expirer
+}
+
+export class LeaderDuties {
+  readonly #parts: LeaderDutiesParts
+  readonly #raiser: LevelRaiser
+
+  constructor(parts: LeaderDutiesParts) {
+    this.#parts = parts
+    this.#raiser = new LevelRaiser(parts.agreedLevel ?? (() => undefined))
+  }
+
+  propose(membership: Membership): void {
+    const { raft, store, clock, requests, expirer } = this.#parts
+    const raise = store.level < LEVEL_MAX ? this.#raiser.due(store.level, membership, raft.term) : undefined
+    if (raise !== undefined && raft.propose([requests.proposal(raise)]) === 'accepted') {
+      this.#raiser.proposed(raise, raft.term)
+    }
+    const expiry = expirer.due(store.nextDeadlineMs(), raft.clockMs, raft.term)
+    if (expiry === undefined) return
+    const proposal = requests.proposal({ ...expiry, by: { timeMs: clock.wallMs(), author: '' } })
+    if (raft.propose([proposal]) === 'accepted') expirer.proposed(proposal.seq, expiry.term)
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * Time as turns see it.
+ *
+ * Owns: when the present turn began, how far the replicated clock moves from one to the next, how many ticks have passed, and that a
+ * leader which takes no turn for an election timeout leads no longer. Leaves to `replica.ts` what a turn does.
+ */
+import type { Raft } from '../../raft/raft.ts'
+import type { LeaderView } from '../leader/leader-view.ts'
+import type { Clock, Log } from '../ports.ts'
+
+export interface TurnTimeParts {
+  readonly clock: Clock
+  readonly log: Log
+  readonly raft: Pick<Raft, 'term' | 'stepDown' | 'campaign' | 'advanceClock'>
+  readonly leader: Pick<LeaderView, 'role' | 'change'>
+  /** The election timeout, milliseconds. */
+  readonly awayMsMax: number
+  /** The same in ticks. */
+  readonly electionTicks: number
+}
+
+/** For this share of an election timeout a leader goes on beside its disk. Then it falls silent, so that one whose disk hangs is replaced. */
+const OVERLAP_SHARE = 0.1
+
+export class TurnTime {
+  readonly #parts: TurnTimeParts
+  readonly #tickMs: number
+  #beganMs: number
+  #tickedMs: number
+  /** Up to here the replicated clock was moved. */
+  #clockedMs: number
+
+  constructor(parts: TurnTimeParts) {
+    this.#parts = parts
+    this.#tickMs = parts.awayMsMax / parts.electionTicks
+    this.#beganMs = parts.clock.monotonicMs()
+    this.#tickedMs = this.#beganMs
+    this.#clockedMs = this.#beganMs
+  }
+
+  /** Monotonic time at which the latest turn began. */
+  get beganMs(): number {
+    return this.#beganMs
+  }
+
+  /**
+   * How many ticks a call of the timer stands for. A timer does not make up for calls that it missed, and a process that gets little
+   * CPU time would take ten times as long to notice that its leader is gone. At most half an election timeout at once, so that one
+   * which was stopped reads what came meanwhile before it stands.
+   */
+  ticksUntil(nowMs: number): number {
+    const ticks = Math.floor((nowMs - this.#tickedMs) / this.#tickMs)
+    this.#tickedMs = nowMs
+    return Math.max(1, Math.min(ticks, Math.floor(this.#parts.electionTicks / 2)))
+  }
+
+  /** A turn begins. A leader that was away and has nobody beside it stands again at once. */
+  begin(isAlone: boolean): void {
+    const { clock, raft } = this.#parts
+    const nowMs = clock.monotonicMs()
+    if (this.resignIfAway(nowMs, false) && isAlone) raft.campaign()
+    this.#beganMs = nowMs
+    this.#moveClock(nowMs)
+    // Only here: a turn shows the jump to readers, and whoever skips time asks again until it is shown.
+    raft.advanceClock(clock.skippedMs?.() ?? 0)
+  }
+
+  /** Work goes on beside the open turn, and stamps its entries with the present. Returns the time; undefined if the turn is too old for that. */
+  goOn(): number | undefined {
+    const atMs = this.#parts.clock.monotonicMs()
+    if (atMs - this.#beganMs > this.#parts.awayMsMax * OVERLAP_SHARE) return undefined
+    this.#moveClock(atMs)
+    return atMs
+  }
+
+  #moveClock(nowMs: number): void {
+    this.#parts.raft.advanceClock(nowMs - this.#clockedMs)
+    this.#clockedMs = nowMs
+  }
+
+  /**
+   * After an election timeout without a turn others may have elected a leader, and keys may seem due that their owners refreshed there.
+   *
+   * @param isWriting whether it is the disk that has not answered.
+   * @returns whether this member was away for so long, leader or not.
+   */
+  resignIfAway(nowMs: number, isWriting: boolean): boolean {
+    const { awayMsMax, raft, leader, log } = this.#parts
+    const awayMs = nowMs - this.#beganMs
+    if (awayMs <= awayMsMax) return false
+    // Whatever clients are shown: it may have been elected while the disk wrote.
+    raft.stepDown()
+    if (leader.role.role === 'leader') {
+      const what = isWriting ? 'the disk of this leader has not answered' : 'this leader was away'
+      log.warn({ awayMs: Math.round(awayMs) }, `${what} for longer than an election timeout: it steps down`)
+      leader.change({ role: 'follower', term: raft.term, leader: undefined }, nowMs)
+    }
+    return true
+  }
+}

@@ -1,0 +1,31 @@
+import type { Keyspace } from '../tree/keyspace.ts'
+import { makeFile } from '../tree/node.ts'
+
+export const Level = {
+  /** What 1.0.0 knows. */
+  first: 1,
+  /** Transactions, and the time and author of a write. A directory notes when something was taken out of it. */
+  transactions: 2,
+} as const
+
+/** The highest that this release knows. */
+export const LEVEL_MAX: number = Math.max(...Object.values(Level))
+
+const PATH = '0/level'
+
+export function levelOf(tree: Pick<Keyspace, 'find'>): number {
+  return Number(tree.find(PATH)?.value ?? Level.first)
+}
+
+/** The store index at which the level first rose; 0 if it has not. */
+export function raisedAt(tree: Pick<Keyspace, 'find'>): number {
+  return tree.find(PATH)?.createdIndex ?? 0
+}
+
+/** It takes no store index: clients count as they would with etcd. */
+export function raiseLevel(tree: Keyspace, to: number): void {
+  if (to <= levelOf(tree)) return
+  const index = tree.storeIndex
+  const cursor = tree.walk(PATH)
+  tree.put(cursor, PATH, makeFile(PATH, String(to), cursor.node?.createdIndex ?? index, index, 0, 0), index)
+}

@@ -1,0 +1,127 @@
+/**
+ * From rows back to a state machine, row by row.
+ *
+ * Owns: what is built from rows, and which of them belong to no node. Leaves to others: reading rows (disk/checkpoint/), receiving them
+ * (snapshot.ts).
+ */
+import assert from 'node:assert'
+import type { Event } from '../events/event.ts'
+import { EventWindow } from '../events/event-blocks.ts'
+import { decodeEventRuns, decodeEvents, type EventRun, indexOfEventKey } from '../events/event-rows.ts'
+import { History } from '../events/history.ts'
+import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from '../options.ts'
+import { StateMachine } from '../state-machine.ts'
+import { Keyspace, type Siblings } from '../tree/keyspace.ts'
+import type { Packer } from './packer.ts'
+import type { RowBlock } from './row-block.ts'
+import { RowSpan } from './row-span.ts'
+import { decodeMarks, decodeNode, type Marks, pathOfKey, proveRow, Section, zeroMarks } from './rows.ts'
+
+/** Builds one state. Parents have to come before their children, and events in order. */
+export class Rebuilder {
+  readonly #options: StoreOptions
+  readonly #packer: Packer | undefined
+  readonly #limits: HistoryLimits
+  readonly #tree: Keyspace
+  readonly #eventWindow: EventWindow
+  readonly #runs: EventRun[] = []
+  /** The newest event rows, as far as they may fit into memory. */
+  readonly #recent: { readonly value: Buffer; readonly count: number }[] = []
+  #recentBytes = 0
+  #recentEvents = 0
+  #marks: Marks | undefined
+  #siblings: Siblings | undefined
+
+  /** @param packer Without it every row becomes a node at once. */
+  constructor(options: StoreOptions, packer?: Packer) {
+    this.#packer = packer
+    this.#options = options
+    this.#limits = options.history ?? HISTORY_LIMITS_DEFAULT
+    this.#tree = new Keyspace(0, packer?.directories, packer?.tally)
+    this.#eventWindow = new EventWindow(this.#limits.eventsBytesMax)
+  }
+
+  /** The memory that the nodes so far take. */
+  get bytes(): number {
+    return this.#tree.bytes
+  }
+
+  /**
+   * Takes a row, and keeps nothing of its bytes.
+   *
+   * @returns false for an orphan: release 1.0.0 sends and keeps the rows of a removed directory until it has swept them.
+   * @throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER.
+   */
+  add(key: Buffer, value: Buffer): boolean {
+    if (key[0] === Section.nodes) return this.addNode(new RowSpan(key, value))
+    if (key[0] === Section.events) this.#addEvents(key, value)
+    else if (key[0] === Section.marks) this.#marks = decodeMarks(value)
+    else assert.fail('a row of a state is an event, node or marks row')
+    return true
+  }
+
+  /** As `add`. */
+  addNode(row: RowSpan): boolean {
+    const node = decodeNode(pathOfKey(row.keyBytes, row.keyFrom, row.keyTo), row.bytes, row.from, row.to)
+    this.#siblings = this.#tree.restore(node, this.#siblings)
+    return this.#siblings !== undefined
+  }
+
+  /** So many nodes will come. */
+  expect(nodes: number): void {
+    this.#packer?.expect(nodes)
+  }
+
+  /** Takes the next rows as far as they can stay packed. They may be of any section. @returns the first that is left. */
+  pack(rows: RowBlock, from: number, to: number): number {
+    if (this.#packer === undefined || this.#siblings === undefined) return from
+    const left = this.#packer.pack(rows, from, to, this.#siblings)
+    for (let at = from; at < left; at += 1) proveRow(this.#tree.proof, rows.values, rows.valueFrom[at] as number)
+    return left
+  }
+
+  /** Notes a block of events that stays on the disk. */
+  noteEvents(runs: readonly EventRun[], bytes: number): void {
+    for (const run of runs) this.#runs.push(run)
+    this.#eventWindow.note((runs[0] as EventRun)[0], (runs.at(-1) as EventRun)[1], bytes)
+  }
+
+  /** Ends the rows. Of no rows at all an empty store is made. The arguments are for a caller that has not added them as rows. */
+  finish(marks = this.#marks, recent = this.#recent.flatMap(({ value }) => decodeEvents(value))): StateMachine {
+    assert(marks !== undefined || this.#tree.proof.count + this.#runs.length === 0, 'a state that has rows has marks')
+    const state = { tree: this.#tree, eventWindow: this.#eventWindow, marks: marks ?? zeroMarks() }
+    this.#tree.advanceTo(state.marks.storeIndex)
+    return new StateMachine(this.#options, { ...state, history: this.#makeHistory(state.marks, recent) })
+  }
+
+  #addEvents(key: Buffer, value: Buffer): void {
+    const runs = decodeEventRuns(value)
+    assert(runs[0]?.[0] === indexOfEventKey(key), 'an event row is filed under its first event')
+    // It is kept for people, and no part of the window.
+    if ((runs.at(-1) as EventRun)[1] <= (this.#marks?.clearedTo ?? 0)) return
+    this.noteEvents(runs, value.length)
+    const count = runs.reduce((sum, [first, last]) => sum + last - first + 1, 0)
+    this.#recent.push({ value: Buffer.from(value), count })
+    this.#recentBytes += value.length
+    this.#recentEvents += count
+    for (let oldest = this.#recent[0]; oldest !== undefined; oldest = this.#recent[0]) {
+      const enough = this.#recentEvents - oldest.count >= this.#limits.memoryEventsMax
+      const full = this.#recentBytes > this.#limits.memoryBytesMax && this.#recent.length > 1
+      if (!enough && !full) return
+      this.#recent.shift()
+      this.#recentBytes -= oldest.value.length
+      this.#recentEvents -= oldest.count
+    }
+  }
+
+  #makeHistory(marks: Marks, recent: readonly Event[]): History {
+    const history = new History(this.#limits, marks.clearedTo)
+    for (const [first, last] of this.#runs) history.noteIndexes(first, last)
+    history.saved(marks.storeIndex)
+    const last = this.#runs.at(-1)?.[1]
+    const from = recent[0]?.index ?? (last === undefined ? undefined : last + 1)
+    if (from !== undefined && from !== this.#runs[0]?.[0] && from > history.clearedTo) history.beginMemoryAt(from)
+    for (const event of recent) history.remember(event)
+    return history
+  }
+}

@@ -1,0 +1,18 @@
+/** Who waits for the log to be synced. */
+import { expect, test } from 'vitest'
+import { Flusher } from '../../../src/replica/saving/flusher.ts'
+
+test('whoever asks hears when the disk has the flush that began after, not one that was under way', () => {
+  const flusher = new Flusher()
+  const heard: string[] = []
+  flusher.request(() => heard.push('first'))
+  expect(flusher.isUnderWay).toBe(false)
+  flusher.begin()
+  expect(flusher.isUnderWay).toBe(true)
+  flusher.request(() => heard.push('second'))
+  flusher.written()
+  expect(heard).toEqual(['first'])
+  flusher.begin()
+  flusher.written()
+  expect(heard).toEqual(['first', 'second'])
+})

@@ -1,0 +1,68 @@
+/** How much log is kept. */
+import { describe, expect, test } from 'vitest'
+import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
+import { makeEntry } from '../builders.ts'
+
+const ALL = Number.POSITIVE_INFINITY
+
+describe('the log', () => {
+  test('keeps at least what was promised, and not much more', () => {
+    const keeper = new LogRetention({ entriesMax: 32, bytesMax: 1024 * 1024 })
+    let start = 0
+    for (let index = 1; index <= 500; index++) {
+      keeper.applied(makeEntry(index, 1))
+      start = keeper.trimTo(ALL, ALL) ?? start
+      const kept = index - start
+      if (index > 40) expect(kept >= 32 && kept <= 36, `${kept} entries at ${index}`).toBe(true)
+      else expect(kept).toBe(Math.min(kept, 34))
+    }
+  })
+
+  test('is trimmed by bytes too, down to its last step', () => {
+    const keeper = new LogRetention({ entriesMax: 1000, bytesMax: 10_000 })
+    let start: number | undefined
+    for (let index = 1; index <= 100; index++) {
+      keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
+      start = keeper.trimTo(ALL, ALL) ?? start
+    }
+    expect(start).toBeGreaterThan(85)
+    expect(start).toBeLessThan(100)
+  })
+
+  test('waits for followers that are being heard, by count and by bytes', () => {
+    const keeper = new LogRetention({ entriesMax: 32, bytesMax: 100_000 })
+    for (let index = 1; index <= 200; index++) keeper.applied(makeEntry(index, 1))
+    expect(keeper.trimTo(10, ALL)).toBeLessThanOrEqual(10)
+    expect(keeper.trimTo(10, ALL)).toBeUndefined()
+    for (let index = 201; index <= 400; index++) keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
+    expect(keeper.trimTo(10, ALL)).toBeUndefined()
+    expect(keeper.trimTo(ALL, ALL)).toBeGreaterThan(250)
+  })
+
+  test('waits no longer when it is four times too large: memory is worth more than one slow follower', () => {
+    const keeper = new LogRetention({ entriesMax: 32, bytesMax: 100_000 })
+    let start = 0
+    for (let index = 1; index <= 1000; index++) {
+      keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
+      start = keeper.trimTo(10, ALL) ?? start
+      expect(index - start, `kept at ${index}`).toBeLessThanOrEqual(400)
+    }
+    expect(start).toBeGreaterThan(590)
+  })
+
+  test('keeps what no checkpoint holds, however large it is', () => {
+    const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1000 })
+    for (let index = 1; index <= 100; index++) keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
+    expect([0, 40, 40, 41].map((savedIndex) => keeper.trimTo(ALL, savedIndex))).toEqual([undefined, 40, undefined, 41])
+  })
+
+  test('asks for nothing twice, and for nothing after a snapshot took its place', () => {
+    const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1024 * 1024 })
+    for (let index = 1; index <= 10; index++) keeper.applied(makeEntry(index, 1))
+    expect(keeper.trimTo(ALL, ALL)).toBe(9)
+    expect(keeper.trimTo(ALL, ALL)).toBeUndefined()
+    for (let index = 11; index <= 20; index++) keeper.applied(makeEntry(index, 1))
+    keeper.reset()
+    expect(keeper.trimTo(ALL, ALL)).toBeUndefined()
+  })
+})

@@ -1,0 +1,98 @@
+/** What a turn hands to the disk: which facts, whether it is synced, and how far the log is trimmed. */
+import { describe, expect, test } from 'vitest'
+import type { Ready } from '../../../src/raft/ready.ts'
+import type { HardState } from '../../../src/raft/types.ts'
+import { Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
+import { Flusher } from '../../../src/replica/saving/flusher.ts'
+import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
+import { type DiskWrite, TurnWriter } from '../../../src/replica/turn/turn.ts'
+import { batch, ME, makeEntry, makeReplica, setCommand } from '../builders.ts'
+
+const HARD: HardState = { term: 2, vote: ME, commitIndex: 1 }
+
+/** The log keeps one entry, and a checkpoint is due after ten. */
+function makeWriter() {
+  const { store, members } = makeReplica().replica
+  const { membership } = members
+  const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1e9 })
+  const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9 }, 1)
+  const flusher = new Flusher()
+  const raft = {
+    heldIndex: Number.POSITIVE_INFINITY,
+    compact: (index: number) => ({ index, term: 1, stampMs: 0, membership }),
+  }
+  const writer = new TurnWriter({ raft, store, members, keeper, flusher, checkpoints }, 1)
+  store.cut()
+  const apply = (count: number): DiskWrite | undefined => {
+    const committed = Array.from({ length: count }, (_, at) => makeEntry(store.appliedIndex + 1 + at, 1))
+    for (const entry of committed) {
+      store.apply(entry, setCommand('/k'))
+      keeper.applied(entry)
+    }
+    return writer.build(batch({ committed }))
+  }
+  const build = (fields: Partial<Ready>, generation?: number) => writer.build(batch(fields), generation)
+  return { writer, build, apply, raft, checkpoints, flusher, membership }
+}
+
+describe('a batch', () => {
+  test('of entries and hard state is one synced write', () => {
+    const entries = [makeEntry(2, 2), makeEntry(3, 2)]
+    expect(makeWriter().build({ entries, hardState: HARD, mustSync: true })).toEqual({
+      ...{ facts: { hardState: HARD }, entries, startsAnew: false, sync: true, checkpoint: undefined },
+    })
+  })
+
+  test('that only moves the commit index is not synced, unless somebody waits', () => {
+    const { build, flusher } = makeWriter()
+    expect(build({ hardState: HARD })).toMatchObject({ facts: { hardState: HARD }, sync: false })
+    flusher.request(() => {})
+    expect(build({ hardState: HARD })).toMatchObject({ sync: true })
+  })
+
+  test('that is missing makes no write', () => {
+    expect(makeWriter().writer.build(undefined)).toBeUndefined()
+  })
+
+  test('with a snapshot replaces the log and the saved state in one write', () => {
+    const { build, checkpoints, membership } = makeWriter()
+    const snapshot = { index: 50, term: 4, stampMs: 999, membership }
+    const write = build({ snapshot }, 7)
+    expect(write).toMatchObject({ facts: { logStart: snapshot, generation: 7 }, startsAnew: true, sync: true })
+    expect(checkpoints.savedIndex).toBe(50)
+  })
+
+  test('that makes a checkpoint due is synced, so that the log covers the checkpoint', () => {
+    const { apply } = makeWriter()
+    expect(apply(9)).toMatchObject({ sync: false, checkpoint: undefined })
+    expect(apply(1)).toMatchObject({ sync: true, checkpoint: { marks: { appliedIndex: 11 } } })
+  })
+})
+
+describe('the log', () => {
+  test('is never trimmed beyond the last checkpoint that is on the disk', () => {
+    const { apply, writer } = makeWriter()
+    const first = apply(10)
+    expect([first?.facts, apply(5)?.facts]).toEqual([{}, {}])
+    first?.checkpoint?.ended(true)
+    expect(writer.build(undefined)).toMatchObject({ facts: { logStart: { index: 11 } }, startsAnew: false, sync: true })
+    expect(apply(4)?.facts).toEqual({})
+  })
+
+  test('stays when the checkpoint was damaged, and goes up to the whole one, whoever needs it', () => {
+    const { apply, writer, raft } = makeWriter()
+    apply(10)?.checkpoint?.ended(false)
+    const whole = apply(3)
+    expect([whole?.facts, whole?.checkpoint?.isWhole]).toEqual([{}, true])
+    raft.heldIndex = 2
+    whole?.checkpoint?.ended(true)
+    expect(writer.build(undefined)?.facts.logStart?.index).toBe(14)
+  })
+
+  test('waits for a follower, though a checkpoint covers it', () => {
+    const { apply, writer, raft } = makeWriter()
+    raft.heldIndex = 4
+    apply(10)?.checkpoint?.ended(true)
+    expect(writer.build(undefined)?.facts.logStart?.index).toBe(4)
+  })
+})

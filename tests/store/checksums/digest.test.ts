@@ -1,0 +1,140 @@
+/** Digests at an awaited index, and where two trees part. */
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { Landmarks } from '../../../src/store/checksums/landmarks.ts'
+import { StateMachine } from '../../../src/store/state-machine.ts'
+import { SavedStore } from '../../support/saved-store.ts'
+import { command, StoreRig } from '../../support/store-rig.ts'
+
+function finish(steps: Generator<void, string, void>): string {
+  for (;;) {
+    const next = steps.next()
+    if (next.done === true) return next.value
+  }
+}
+
+function treeOf(keys: readonly string[], makeValue: (key: string) => string = () => 'x'): StoreRig {
+  const rig = new StoreRig()
+  for (const key of keys) rig.do(command.set(key, makeValue(key)))
+  return rig
+}
+
+function keysOf(count: number): readonly string[] {
+  return Array.from({ length: count }, (_, at) => `/k${String(at).padStart(6, '0')}`)
+}
+
+describe('an awaited index', () => {
+  test('is reached when its entry is applied and the next one is not', () => {
+    const rig = treeOf(['/a'])
+    const seen: unknown[] = []
+    rig.store.atIndex(3, (isExact) => seen.push(isExact, rig.store.appliedIndex, rig.store.digest()))
+    rig.do(command.set('/b'))
+    expect(seen).toEqual([])
+    rig.do(command.set('/c'))
+    const then = rig.store.digest()
+    rig.do(command.set('/d'))
+    expect(seen).toEqual([true, 3, then])
+  })
+
+  test('is told at once when it is the present one, or past', () => {
+    const rig = treeOf(['/a', '/b'])
+    const seen: boolean[] = []
+    rig.store.atIndex(2, (isExact) => seen.push(isExact))
+    rig.store.atIndex(1, (isExact) => seen.push(isExact))
+    expect(seen).toEqual([true, false])
+  })
+
+  test('is forgotten on demand, and gives way to another one', () => {
+    const rig = treeOf(['/a'])
+    const seen: string[] = []
+    rig.store.atIndex(2, (isExact) => seen.push(`first ${isExact}`))
+    const forget = rig.store.atIndex(3, (isExact) => seen.push(`second ${isExact}`))
+    forget()
+    rig.do(command.set('/b'))
+    rig.do(command.set('/c'))
+    expect(seen).toEqual(['first false'])
+  })
+
+  test.each([
+    [2, true],
+    [1, false],
+  ])('a snapshot leads to index 2: %i is met: %s', (index, isMet) => {
+    const follower = new StateMachine()
+    const seen: boolean[] = []
+    follower.atIndex(index, (isExact) => seen.push(isExact))
+    const source = new StateMachine()
+    const rig = new StoreRig(undefined, source)
+    rig.do(command.set('/a'))
+    rig.do(command.set('/b'))
+    follower.install(source)
+    expect(seen).toEqual([isMet])
+  })
+})
+
+test('a large directory has one digest, in whatever order its keys came', async () => {
+  const keys = keysOf(7000).map((key, at) => (at % 2 === 0 ? key : `/z${7000 - at}`))
+  const { store } = treeOf(keys)
+  const disk = new SavedStore()
+  await disk.save(store)
+  // From the disk they come in the order of their names.
+  const stateMachine = await disk.restore()
+  expect(stateMachine.digest()).toBe(store.digest())
+})
+
+describe('where trees part', () => {
+  test('is the very key in a small tree, and few keys in a large one', () => {
+    const keys = keysOf(5000)
+    const landmarks = (rig: StoreRig): Landmarks => {
+      const made = new Landmarks()
+      expect(finish(rig.store.digestSteps(made))).toBe(rig.store.digest())
+      return made
+    }
+    const few = keys.slice(0, 20)
+    const odd = treeOf(few, (key) => (key === few[7] ? 'y' : 'x'))
+    expect(landmarks(treeOf(few)).partingFrom(landmarks(odd))).toEqual({ after: few[6], upTo: few[7] })
+    expect(landmarks(treeOf(few.slice(0, 9))).partingFrom(landmarks(treeOf(few)))).toEqual({
+      after: few[8],
+      upTo: undefined,
+    })
+
+    const all = landmarks(treeOf(keys))
+    expect([all.spacing, all.sums.length]).toEqual([8, 625])
+    const parting = all.partingFrom(landmarks(treeOf(keys, (key) => (key === keys[4003] ? 'y' : 'x'))))
+    expect(parting).toEqual({ after: keys[3999], upTo: keys[4007] })
+  })
+
+  test('is found between trees of any two sizes', () => {
+    const keys = keysOf(2100)
+    fc.assert(
+      fc.property(fc.nat({ max: 2099 }), fc.nat({ max: 2099 }), fc.nat({ max: 2099 }), (one, other, odd) => {
+        const sumsOf = (count: number, oddAt: number): Landmarks => {
+          const made = new Landmarks()
+          for (let at = 0; at < count; at += 1) made.add(at === oddAt ? 'odd' : String(at), at + 1, keys[at] as string)
+          return made
+        }
+        const { after = '', upTo = '~' } = sumsOf(one, -1).partingFrom(sumsOf(other, odd))
+        const first = Math.min(one, other, odd)
+        expect(after < (keys[first] as string)).toBe(true)
+        if (first < one) expect(upTo >= (keys[first] as string)).toBe(true)
+      }),
+    )
+  })
+})
+
+test('long values are hashed a few at a time, and give the digest and landmarks of release 1.0.0', () => {
+  const { store } = treeOf(keysOf(1500), (key) => (key.endsWith('0') ? 'x'.repeat(100_000) : key))
+  const landmarks = new Landmarks()
+  const steps = store.digestSteps(landmarks)
+  let count = 0
+  let next = steps.next()
+  for (; next.done !== true; next = steps.next()) count += 1
+  expect([next.value, landmarks.spacing, landmarks.sums.length, landmarks.sums.at(-1)]).toMatchInlineSnapshot(`
+    [
+      "ead3d61510bd2e47a68ab111ebb86bdf851809fca6adc880eb569011543ba622",
+      2,
+      750,
+      1032326297,
+    ]
+  `)
+  expect(count).toBeGreaterThanOrEqual(150 / 3)
+})

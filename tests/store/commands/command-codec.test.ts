@@ -1,0 +1,151 @@
+/** Commands as bytes. */
+
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { ADVANCED_INDEX_MAX } from '../../../src/api.ts'
+import { ByteReader, ByteWriter } from '../../../src/store/bytes.ts'
+import type { Command } from '../../../src/store/commands/command.ts'
+import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
+import { COMMANDS } from '../../../src/store/commands/command-table.ts'
+import { packed } from '../../../src/store/commands/encodings.ts'
+import { Level } from '../../../src/store/commands/level.ts'
+import { cases } from '../../support/search.ts'
+
+const path = fc.string({ unit: 'grapheme', maxLength: 12 }).map((text) => `/${text}`)
+const value = fc.string({ unit: 'grapheme', maxLength: 40 })
+const ttl = fc.option(fc.record({ ms: fc.maxSafeInteger(), expirationMs: fc.maxSafeInteger() }), { nil: undefined })
+const dir = fc.boolean()
+const refresh = fc.boolean()
+const prevIndex = fc.oneof(fc.maxSafeNat(), fc.bigInt({ min: 2n ** 53n, max: 2n ** 64n - 1n }))
+const prevValue = value
+const urls = fc.option(fc.array(value, { maxLength: 3 }), { nil: undefined })
+const name = fc.option(value, { nil: undefined })
+
+const maybe = (arbitrary) => fc.option(arbitrary, { nil: undefined })
+const to = fc.nat({ max: ADVANCED_INDEX_MAX })
+const index = maybe(fc.maxSafeNat())
+
+const KEY_FIELDS = {
+  set: { path, value, dir, ttl, refresh },
+  create: { path, value, dir, ttl, inOrder: fc.boolean() },
+  update: { path, value, ttl, refresh },
+  compareAndSwap: { path, value, ttl, refresh, prevIndex, prevValue },
+  delete: { path, dir, recursive: fc.boolean() },
+  compareAndDelete: { path, prevIndex, prevValue },
+}
+const anyOf = (table) =>
+  fc.oneof(...Object.keys(table).map((kind) => fc.record({ kind: fc.constant(kind), ...table[kind] })))
+
+const FIELDS = {
+  ...KEY_FIELDS,
+  expire: { term: fc.maxSafeNat() },
+  putMember: { id: value, peerUrls: urls, name, clientUrls: urls },
+  removeMember: { id: value },
+  auth: { prevAuthIndex: fc.maxSafeNat(), puts: fc.array(fc.record({ key: value, value: name }), { maxLength: 8 }) },
+  advanceIndex: { to },
+  skipIndex: { to },
+  raiseLevel: { to: fc.nat() },
+  transaction: {
+    note: value,
+    conditions: fc.array(
+      fc.record({ path, prevExist: fc.boolean(), prevIndex: index, prevValue: name, unchangedSince: index }),
+    ),
+    changes: fc.array(
+      anyOf(KEY_FIELDS).filter(({ inOrder }) => !inOrder),
+      { minLength: 1 },
+    ),
+  },
+}
+const anyCommand = anyOf(FIELDS)
+
+test.for(Object.keys(COMMANDS))('%s is what it was after encoding and decoding', (kind) => {
+  expect(FIELDS, 'say here what its fields can hold').toHaveProperty(kind)
+  const by = maybe(fc.record({ timeMs: fc.maxSafeNat(), author: value }))
+  fc.assert(
+    fc.property(anyOf({ [kind]: { ...FIELDS[kind], by } }), (command) => {
+      expect(decodeCommand(encodeCommand(command))).toEqual(command)
+    }),
+    { numRuns: cases(200) },
+  )
+})
+
+test('the encoding for new kinds carries all sorts of fields', () => {
+  fc.assert(
+    fc.property(anyCommand, (command) => {
+      const writer = new ByteWriter()
+      packed(command.kind).write(writer, command)
+      expect(packed(command.kind).read(new ByteReader(writer.finish()))).toEqual(command)
+    }),
+  )
+})
+
+/** A command of each kind, with the bytes that release 1.1.0 made of it. */
+const RELEASED = JSON.parse(readFileSync(join(import.meta.dirname, 'released-commands.json'), 'utf8'))
+
+test('released bytes stay as they are', () => {
+  for (const { command, hex } of RELEASED)
+    expect(Buffer.from(encodeCommand(command)).toString('hex'), command.kind).toBe(hex)
+})
+
+test('a kind that no release knows has a level that no release has', () => {
+  const known = Object.keys(COMMANDS).filter((kind) => COMMANDS[kind].level <= Level.transactions)
+  expect(known).toEqual(RELEASED.map(({ command }) => command.kind))
+})
+
+test('earlier bytes stay as they are while later commands are encoded', () => {
+  fc.assert(
+    fc.property(fc.array(anyCommand, { maxLength: 20 }), (commands) => {
+      expect(commands.map(encodeCommand).map(decodeCommand)).toEqual(commands)
+    }),
+  )
+})
+
+test('a value of megabytes is encoded and decoded', () => {
+  const command: Command = {
+    kind: 'set',
+    path: '/k',
+    value: 'ä'.repeat(3_000_000),
+    dir: false,
+    ttl: undefined,
+    refresh: false,
+  }
+  expect(decodeCommand(encodeCommand(command))).toEqual(command)
+})
+
+test('a command that is refused leaves nothing in front of the next', () => {
+  const next: Command = { kind: 'advanceIndex', to: 7 }
+  expect(() => encodeCommand({ kind: 'advanceIndex', to: -1 })).toThrow('index')
+  expect(decodeCommand(encodeCommand(next))).toEqual(next)
+})
+
+test('an index that leaves no room for steps, or is none, is never proposed', () => {
+  for (const to of [ADVANCED_INDEX_MAX + 1, -1, 1.5, Number.NaN, Number.POSITIVE_INFINITY]) {
+    expect(() => encodeCommand({ kind: 'advanceIndex', to })).toThrow('index')
+  }
+})
+
+const known = encodeCommand({ kind: 'expire', term: 7 })
+
+test.each([
+  ['version', 0],
+  ['code', 1],
+])('an unknown %s says that a newer muster is needed', (_what, at) => {
+  const bytes = Buffer.from(known)
+  bytes[at] = 99
+  expect(() => decodeCommand(bytes)).toThrow(
+    expect.objectContaining({
+      code: 'MUSTER_COMMAND_UNKNOWN',
+      message: expect.stringMatching(/needs a newer muster$/),
+    }),
+  )
+})
+
+test('bytes that are cut short, or too many, are damaged', () => {
+  const damaged = expect.objectContaining({ code: 'MUSTER_DATA_DAMAGED' })
+  for (let length = 0; length < known.length; length += 1) {
+    expect(() => decodeCommand(known.subarray(0, length))).toThrow(damaged)
+  }
+  expect(() => decodeCommand(Buffer.concat([known, Buffer.from([0])]))).toThrow(damaged)
+})

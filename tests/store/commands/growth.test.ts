@@ -1,0 +1,63 @@
+/** What is refused when there is no room, and what must go on: above all whatever keeps a service alive. */
+import { expect, test } from 'vitest'
+import { parseKeysRequest } from '../../../src/http/keys/parse.ts'
+import { addedBytes, growsStore } from '../../../src/store/commands/command-table.ts'
+import { StateMachine } from '../../../src/store/state-machine.ts'
+import { FakeMember } from '../../support/fake-member.ts'
+
+const member = new FakeMember()
+
+function commandOf(line: string) {
+  const [method = '', target = ''] = line.split(' ')
+  const [path = '', query = ''] = target.split('?')
+  const request = parseKeysRequest(method as 'PUT', path, query, '', member)
+  if (request.kind !== 'write') throw new Error(`${line} is no write`)
+  return request.command
+}
+
+for (const line of ['PUT /web/a?value=1.2.3.4&ttl=60', 'PUT /web/empty?dir=true']) {
+  member.write(commandOf(line), () => {})
+}
+
+test.for([
+  ['PUT /web/b?value=x', true],
+  ['PUT /web/b?value=x&prevExist=false', true],
+  ['POST /web?value=x', true],
+  ['PUT /other?dir=true', true],
+  ['PUT /web/a?value=1.2.3.4.5', true],
+  ['PUT /web/a?value=1.2.3.4.5&prevExist=true', true],
+  ['PUT /web/a?value=1.2.3.4.5&prevValue=1.2.3.4', true],
+  // A service that says that it lives, in each of the ways that there are.
+  ['PUT /web/a?value=1.2.3.4&ttl=60', false],
+  ['PUT /web/a?refresh=true&ttl=60&prevExist=true', false],
+  ['PUT /web/a?value=1.2.3.4&ttl=60&prevIndex=3', false],
+  ['PUT /web/empty?dir=true&ttl=60&prevExist=true', false],
+  ['DELETE /web/a', false],
+  ['DELETE /web?recursive=true', false],
+  // They fail, and tell why as ever.
+  ['PUT /web/a?value=longer-than-it-was&prevExist=false', false],
+  ['PUT /web/none?value=x&prevExist=true', false],
+  ['PUT /web/none?value=x&prevValue=y', false],
+] as const)('%s: %s', ([line, grows]) => {
+  expect(growsStore(commandOf(line), member.store.tree)).toBe(grows)
+  expect(addedBytes(commandOf(line), member.store.tree) > 0).toBe(grows)
+})
+
+test('a value of the same length takes more memory if it has a wide character, and a deep key takes its directories', () => {
+  const { tree } = member.store
+  expect(addedBytes(commandOf('PUT /web/a?value=1.2.3.%E2%82%AC'), tree)).toBe(7)
+  expect(addedBytes(commandOf(`PUT ${'/a'.repeat(250)}?value=x`), tree)).toBeGreaterThan(230 * 1024)
+})
+
+test('a refresh that turns a file into a directory takes the memory of one', () => {
+  const { tree } = member.store
+  expect(addedBytes(commandOf('PUT /web/a?refresh=true&ttl=60&dir=true'), tree)).toBe(507)
+  expect(addedBytes(commandOf('PUT /web/none?refresh=true&ttl=60&dir=true'), tree)).toBe(0)
+})
+
+test('users and members are looked after all the same', () => {
+  const { tree } = new StateMachine()
+  const putMember = { kind: 'putMember', id: '1', peerUrls: [], name: 'a', clientUrls: [] } as const
+  expect(growsStore(putMember, tree)).toBe(false)
+  expect(growsStore({ kind: 'auth', prevAuthIndex: 0, puts: [{ key: 'users/a', value: '{}' }] }, tree)).toBe(false)
+})

@@ -1,0 +1,121 @@
+/** Cuts and images: each shows one moment, and a cut has one change for each path. */
+
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import type { Change } from '../../../src/store/tree/changed.ts'
+import { type Node, viewNode } from '../../../src/store/tree/node.ts'
+import { cases } from '../../support/search.ts'
+import { anyCommand } from '../../support/store-arbitraries.ts'
+import { command, StoreRig, ttl } from '../../support/store-rig.ts'
+import { limits } from '../../support/watch-rig.ts'
+
+const { set, remove } = command
+
+function shown(changes: Iterable<Change>): string[] {
+  return Array.from(changes, ([path, node]) => `${path} ${node === undefined ? 'gone' : (node.value ?? 'dir')}`).sort()
+}
+
+/** Writes `changes` over `rows`, as a checkpoint does. */
+function keep(rows: Map<string, unknown>, changes: Iterable<Change>): Map<string, unknown> {
+  for (const [path, node] of changes) {
+    if (node === undefined) rows.delete(path)
+    else rows.set(path, { ...viewNode(node, 0), deadlineMs: node.deadlineMs })
+  }
+  return rows
+}
+
+test('a key that changed a thousand times is one change, and a thousand events', () => {
+  const rig = new StoreRig()
+  for (let at = 1; at <= 1000; at += 1) rig.do(set('/d/k', String(at)))
+  const { changes, blocks } = rig.store.cut()
+  expect(shown(changes)).toEqual(['/d dir', '/d/k 1000'])
+  expect(blocks.flatMap(({ events }) => events)).toHaveLength(1000)
+})
+
+test('a cut has only what changed since the one before, and a whole one has every node', () => {
+  const rig = new StoreRig()
+  for (const path of ['/same', '/_hidden', '/changed', '/removed', '/d/e/f']) rig.do(set(path, 'old'))
+  rig.store.cut()
+  rig.do(set('/changed', 'new'))
+  rig.do(remove('/removed'))
+  rig.do(remove('/d', { recursive: true }))
+  expect(shown(rig.store.cut().changes)).toEqual([
+    '/changed new',
+    '/d gone',
+    '/d/e gone',
+    '/d/e/f gone',
+    '/removed gone',
+  ])
+  expect([shown(rig.store.cut().changes), rig.store.unsavedBytes]).toEqual([[], 0])
+  expect(shown(rig.store.cut(true).changes)).toEqual(['/_hidden old', '/changed new', '/same old'])
+})
+
+test('its marks and its proof are those of its moment', () => {
+  const rig = new StoreRig()
+  rig.do(set('/a'))
+  const { marks, proof } = rig.store.cut()
+  const before = structuredClone({ marks, proof })
+  rig.do(set('/b'))
+  rig.store.countGet(true)
+  expect({ marks, proof }).toEqual(before)
+  expect([marks.storeIndex, marks.counters.setsSuccess, proof.count]).toEqual([1, 1, 1])
+})
+
+test('each event names the entry that made it', () => {
+  const rig = new StoreRig()
+  rig.apply(undefined)
+  for (const path of ['/a', '/b']) rig.do(set(path, 'v', { ttl: ttl(5) }))
+  rig.do(set('/a', '', { ttl: ttl(5), refresh: true }))
+  rig.expireAt(5)
+  expect(rig.store.cut().blocks.map(({ entryIndexes }) => entryIndexes)).toEqual([[2, 3, 5, 5]])
+})
+
+test('events that have left the window are in no cut', () => {
+  const rig = new StoreRig({ history: limits({ eventsMax: 3 }) })
+  for (let at = 0; at < 10; at += 1) rig.do(set('/k'))
+  const { blocks } = rig.store.cut()
+  expect(blocks).toMatchObject([{ events: [{ index: 8 }, { index: 9 }, { index: 10 }], entryIndexes: [8, 9, 10] }])
+})
+
+test('an image has each directory before what is in it', () => {
+  const rig = new StoreRig()
+  for (const path of ['/b/c/d', '/a/_e/f', '/b/a']) rig.do(set(path))
+  const seen = new Set([''])
+  for (const [path, node] of rig.store.image().nodes) {
+    expect([seen.has(path.slice(0, path.lastIndexOf('/'))), (node as Node).key]).toEqual([true, path])
+    seen.add(path)
+  }
+  expect(seen.size).toBe(8)
+})
+
+test.each(['cut', 'whole cut', 'image'])(
+  'a %s that is read in slices shows its moment, whatever is written between them',
+  (kind) => {
+    const commands = fc.array(anyCommand, { maxLength: 40, size: 'max' })
+    fc.assert(
+      fc.property(commands, commands, commands, (first, second, later) => {
+        const rig = new StoreRig()
+        for (const each of first) rig.apply(each)
+        const saved = keep(new Map(), rig.store.cut().changes)
+        for (const each of second) rig.apply(each)
+        const wanted = keep(new Map(), rig.store.image().nodes)
+        const changes = kind === 'image' ? rig.store.image().nodes : rig.store.cut(kind === 'whole cut').changes
+        const rows = kind === 'cut' ? saved : new Map()
+        const pending = [...later]
+        const goOn = (): void => {
+          for (const each of pending.splice(0, 4)) rig.apply(each)
+          rig.store.sweep()
+        }
+        goOn()
+        for (const change of changes) {
+          keep(rows, [change])
+          goOn()
+        }
+        expect(rows).toEqual(wanted)
+        if (kind !== 'image')
+          expect(keep(rows, rig.store.cut().changes)).toEqual(keep(new Map(), rig.store.image().nodes))
+      }),
+      { numRuns: cases(300) },
+    )
+  },
+)
