@@ -26,7 +26,7 @@ function breach(file: SourceFile, row: ImportRow, one: ImportOf): string | undef
     return row.node === 'any' || row.node.includes(specifier) ? undefined : `${file.path} imports ${specifier}`
   }
   const name = specifier.split('/', specifier.startsWith('@') ? 2 : 1).join('/')
-  if (name === 'classic-level' && LEVEL_FILES.includes(file.path)) return undefined
+  if (['level', 'classic-level'].includes(name) && LEVEL_FILES.includes(file.path)) return undefined
   return row.packages.includes(name) ? undefined : `${file.path} imports the package ${name}`
 }
 

@@ -226,7 +226,7 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
   ['raft.ts', 'describe.ts'],
 ]
 
-/** The only files that may import `classic-level`. */
+/** The only files that may import `level`. */
 export const LEVEL_FILES: readonly string[] = ['src/disk/leveldb/level-table.ts']
 
 /** Folders whose files take no clock, timer, promise, random source or locale. */

@@ -4,25 +4,22 @@
  * Owns: its settings, and the one batch that is used again and again. Leaves to others: reading it (`read.ts`).
  */
 import { join } from 'node:path'
-import { ClassicLevel, type OpenOptions } from 'classic-level'
+import type { ClassicLevel } from 'classic-level'
+import { type DatabaseOptions, Level } from 'level'
 import { syncFolder } from '../../platform/sync-folder.ts'
 import { ANY_KEY, dataDamaged, diskFailed } from '../errors.ts'
 import type { Table } from '../files.ts'
 import { roomOf } from '../usage.ts'
 import { CURRENT, namesIn, type Place, readCurrent } from './verify.ts'
 
+/** What `Level` is on Node.js. Its own type has only what browsers have too, and so no `compactRange`. */
 export type LevelDb = ClassicLevel<Buffer, Buffer>
 
 /**
- * The inner half of a chained batch, which is why `classic-level` is pinned. The public half cannot be used again after it was written, and
- * keeps its megabytes until a full garbage collection. An array batch is copied in one step, which holds the loop.
+ * `_write` is private, which is why `classic-level` is pinned. After the public `write` a batch cannot be used again, and keeps its megabytes
+ * until a full garbage collection. That costs over a tenth in the benchmark's row `memory`.
  */
-interface InnerBatch {
-  _put(key: Buffer, value: Buffer): void
-  _del(key: Buffer): void
-  _write(options: { readonly sync: boolean }): Promise<void>
-  _clear(): void
-}
+type ReusableBatch = ReturnType<LevelDb['batch']> & { _write(options: { readonly sync: boolean }): Promise<void> }
 
 /**
  * Tables that LevelDB keeps at hand. It maps so many into memory and closes their files at once; with more it would keep files open,
@@ -45,9 +42,9 @@ const FIRST_KEY = Buffer.from([0])
 const LAST_KEY = Buffer.from([0xff])
 
 /** Not open yet. */
-export function levelAt({ directory, folder }: Place, options: OpenOptions): LevelDb {
+export function levelAt({ directory, folder }: Place, options: DatabaseOptions<Buffer, Buffer>): LevelDb {
   const fixed = { keyEncoding: 'buffer', valueEncoding: 'buffer', maxOpenFiles: TABLES_MAX }
-  return new ClassicLevel<Buffer, Buffer>(join(directory, folder), { ...fixed, ...options })
+  return new Level<Buffer, Buffer>(join(directory, folder), { ...fixed, ...options }) as LevelDb
 }
 
 export async function openTable(place: Place, isNew: boolean): Promise<Table> {
@@ -76,7 +73,7 @@ async function checkCurrent(place: Place): Promise<void> {
 class LevelTable implements Table {
   readonly #place: Place
   readonly #db: LevelDb
-  #batch: InnerBatch
+  #batch: ReusableBatch
   #batchBytes = 0
   #journalRows = 0
 
@@ -87,13 +84,14 @@ class LevelTable implements Table {
   }
 
   put(key: Buffer, value: Buffer): void {
-    this.#batch._put(key, value)
+    // The public methods throw once the database is closed. `write` reports that as a failure of the disk.
+    if (this.#db.status === 'open') this.#batch.put(key, value)
     this.#batchBytes += key.length + value.length
     this.#journalRows += 1
   }
 
   del(key: Buffer): void {
-    this.#batch._del(key)
+    if (this.#db.status === 'open') this.#batch.del(key)
     this.#batchBytes += key.length
     this.#journalRows += 1
   }
@@ -101,13 +99,15 @@ class LevelTable implements Table {
   async write(): Promise<void> {
     const { directory, folder } = this.#place
     try {
-      // The inner methods leave this check to their caller, and would crash the process.
+      // The private method leaves this check to its caller, and would crash the process.
       if (this.#db.status !== 'open') throw new Error('the database is not open')
       await this.#batch._write({ sync: true })
       // LevelDB does not sync the name of a new journal.
       await syncFolder(join(directory, folder))
-      if (this.#batchBytes > KEPT_BATCH_BYTES_MAX) this.#batch = this.#newBatch()
-      else this.#batch._clear()
+      if (this.#batchBytes > KEPT_BATCH_BYTES_MAX) {
+        await this.#batch.close()
+        this.#batch = this.#newBatch()
+      } else this.#batch.clear()
       this.#batchBytes = 0
       if (this.#journalRows < JOURNAL_ROWS_MAX) return
       this.#journalRows = 0
@@ -132,7 +132,7 @@ class LevelTable implements Table {
     return this.#db.close()
   }
 
-  #newBatch(): InnerBatch {
-    return this.#db.batch() as unknown as InnerBatch
+  #newBatch(): ReusableBatch {
+    return this.#db.batch() as ReusableBatch
   }
 }
