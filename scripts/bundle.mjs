@@ -6,17 +6,14 @@
  */
 import { chmodSync } from 'node:fs'
 import { builtinModules } from 'node:module'
-import { basename, dirname, join } from 'node:path'
+import { join } from 'node:path'
 import process from 'node:process'
 import { fileURLToPath } from 'node:url'
 import { isNewer, pathsIn, replaceFolder, root } from './dist-folder.mjs'
 
 const made = join(root, 'dist', 'bin')
 /** Packages with native parts, which they look for beside their own files. */
-const NATIVE = ['msgpackr-extract']
-const PEER_CLIENT = '\0peer-client'
-const UNUSED_BY_ROUTES = ['@fastify/ajv-compiler', '@fastify/fast-json-stringify-compiler', 'light-my-request']
-const LEFT_OUT = '\0left-out:'
+const NATIVE = ['level', 'msgpackr-extract']
 const BUILTIN = '\0builtin:'
 
 /**
@@ -46,54 +43,6 @@ const builtins = (forOldNode) => ({
     ].join('\n')
   },
 })
-
-/**
- * Gives the peer transport undici's `Client` alone. The package's index also loads fetch, WebSocket, caches and mocks.
- *
- * The lock file fixes the version that is bundled, so its inner paths may be used here. The library cannot rely on them.
- *
- * @type {import('rolldown').Plugin}
- */
-const peerClient = {
-  name: 'peer-client',
-  resolveId: (id, importer) => (id === 'undici' && importer === join(root, 'src/peer/dial.ts') ? PEER_CLIENT : null),
-  load(id) {
-    if (id !== PEER_CLIENT) return null
-    const from = (/** @type {string} */ path) => JSON.stringify(join(root, 'node_modules/undici/lib', path))
-    return `import Client from ${from('dispatcher/client.js')}
-      import request from ${from('api/api-request.js')}
-      Client.prototype.request = request
-      export { Client }`
-  },
-}
-
-/**
- * Leaves only the native part of LevelDB outside, and not the thirty files of JavaScript around it.
- *
- * @type {import('rolldown').Plugin}
- */
-const levelBinding = {
-  name: 'level-binding',
-  resolveId(id, importer) {
-    const isBinding = id === './binding' && basename(dirname(importer ?? '')) === 'classic-level'
-    return isBinding ? { id: 'classic-level/binding.js', external: true } : null
-  },
-}
-
-/**
- * Leaves out two thirds of fastify's code: no route has a schema, and only tests inject requests.
- *
- * @type {import('rolldown').Plugin}
- */
-const leanFastify = {
-  name: 'lean-fastify',
-  resolveId: (id) => (UNUSED_BY_ROUTES.includes(id) ? `${LEFT_OUT}${id}` : null),
-  load(id) {
-    if (!id.startsWith(LEFT_OUT)) return null
-    const message = `${id.slice(LEFT_OUT.length)} is not bundled: take it off the list in scripts/bundle.mjs`
-    return `module.exports = () => () => { throw new Error(${JSON.stringify(message)}) }`
-  },
-}
 
 /**
  * The commands load the scripts, and not their sources.
@@ -144,7 +93,7 @@ async function bundle(input, output) {
     platform: 'node',
     external: NATIVE,
     // The modules are the two commands, which have to get as far as bin/runtime/.
-    plugins: [builtins(output.format !== 'cjs'), peerClient, levelBinding, leanFastify, fromBundle],
+    plugins: [builtins(output.format !== 'cjs'), fromBundle],
     // Else every part of a module of Node.js would be looked at after all.
     treeshake: { propertyReadSideEffects: false },
   })

@@ -18,7 +18,7 @@ export const LAYERS = { system: 0, muster: 0, user: 1000 } as const
 export type Layer = keyof typeof LAYERS
 
 /** Packages that stay outside of the bundled commands: those with native parts, and what a thread of its own loads. */
-const UNBUNDLED = ['classic-level', 'msgpackr-extract', 'bcryptjs']
+const UNBUNDLED = ['level', 'msgpackr-extract', 'bcryptjs']
 
 export interface ImageSources {
   readonly arch: Architecture
