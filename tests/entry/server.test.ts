@@ -24,9 +24,9 @@ function openHandles(): Readonly<Record<string, number>> {
 }
 
 const SIGNALS = ['SIGTERM', 'SIGINT', 'SIGHUP', 'exit', 'uncaughtException', 'unhandledRejection'] as const
-const handlerCounts = () => SIGNALS.map((signal) => process.listenerCount(signal))
+const handlers = () => SIGNALS.flatMap((signal) => process.listeners(signal))
 /** Before any server: a handler that all servers share would hide among those of earlier tests. */
-const HANDLERS_AT_FIRST = handlerCounts()
+const HANDLERS_AT_FIRST = handlers()
 
 describe('one server', () => {
   test('serves the keys API on a free port of loopback, and a client of it works at once', async () => {
@@ -214,7 +214,9 @@ test('20 started and stopped in one process leave no handle, no folder, no liste
   expect(folders.filter((folder) => existsSync(folder))).toEqual([])
   for (const url of urls) await expect(fetch(url)).rejects.toThrow()
   await eventually('no handle more than before', () => sameHandles(before))
-  expect(handlerCounts()).toEqual(HANDLERS_AT_FIRST)
+  // Those that an earlier file has left in this process may go at any time.
+  expect(handlers().filter((handler) => !HANDLERS_AT_FIRST.includes(handler))).toEqual([])
+  expect(handlers().length).toBeLessThanOrEqual(HANDLERS_AT_FIRST.length)
 })
 
 /** The first element of a loop that may have none. */
