@@ -1333,7 +1333,8 @@ components:
     max_stale:
       { name: max_stale, in: query, description: Any duration above 0 acts as `consistent`., schema: { type: string } }
     cached: { name: cached, in: query, description: "Accepted, and without effect.", schema: { type: boolean } }
-    filter: { name: filter, in: query, description: "An expression on names, tags and metadata.", schema: { type: string } }
+    filter:
+      { name: filter, in: query, description: "An expression on names, tags and metadata.", schema: { type: string } }
     near: { name: near, in: query, description: "Accepted, and without effect.", schema: { type: string } }
     token: { name: token, in: query, description: "`USER:PASSWORD`. Prefer the header.", schema: { type: string } }
     dc: { name: dc, in: query, description: Must be the name of this datacenter., schema: { type: string } }

@@ -1,3 +1,9 @@
+/**
+ * Reads the body of a request, if anybody wants it, within bounds.
+ *
+ * Owns: what is kept and what is thrown away unread, the limit of one body, and of all bodies being received at a time.
+ * Leaves to others: what the body says (form, parse).
+ */
 import type { IncomingMessage } from 'node:http'
 import { hasBody } from './has-body.ts'
 

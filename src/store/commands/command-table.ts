@@ -2,7 +2,23 @@
 
 import type { Keyspace } from '../tree/keyspace.ts'
 import type { Command, CommandOf } from './command.ts'
-import * as bytes from './encodings.ts'
+import {
+  ADVANCE_INDEX,
+  AUTH,
+  COMPARE_AND_DELETE,
+  COMPARE_AND_SWAP,
+  CREATE,
+  DELETE,
+  type Encoding,
+  EXPIRE,
+  PUT_MEMBER,
+  RAISE_LEVEL,
+  REMOVE_MEMBER,
+  SET,
+  SKIP_INDEX,
+  transaction,
+  UPDATE,
+} from './encodings.ts'
 import type { Growth } from './growth.ts'
 import { KEY_GROWTH, NO_GROWTH, TRANSACTION_GROWTH } from './growth.ts'
 import { Level } from './level.ts'
@@ -12,12 +28,12 @@ interface Row<K extends Command['kind']> {
   readonly code: number
   /** It is proposed only once the cluster has this level. A new kind needs a level that no release has. */
   readonly level: (typeof Level)[keyof typeof Level]
-  readonly encoding: bytes.Encoding<K>
+  readonly encoding: Encoding<K>
   readonly growth: Growth<CommandOf<K>>
 }
 
 /** Any command: its code, then its fields. */
-export const WITH_CODE: bytes.Encoding<Command['kind']> = {
+export const WITH_CODE: Encoding<Command['kind']> = {
   write(writer, command) {
     const { code, encoding } = rowOf(command)
     writer.u8(code)
@@ -27,26 +43,26 @@ export const WITH_CODE: bytes.Encoding<Command['kind']> = {
 }
 
 export const COMMANDS: { readonly [K in Command['kind']]: Row<K> } = {
-  set: { code: 1, level: Level.first, encoding: bytes.SET, growth: KEY_GROWTH },
-  create: { code: 2, level: Level.first, encoding: bytes.CREATE, growth: KEY_GROWTH },
-  update: { code: 3, level: Level.first, encoding: bytes.UPDATE, growth: KEY_GROWTH },
-  compareAndSwap: { code: 4, level: Level.first, encoding: bytes.COMPARE_AND_SWAP, growth: KEY_GROWTH },
-  delete: { code: 5, level: Level.first, encoding: bytes.DELETE, growth: NO_GROWTH },
-  compareAndDelete: { code: 6, level: Level.first, encoding: bytes.COMPARE_AND_DELETE, growth: NO_GROWTH },
-  expire: { code: 7, level: Level.first, encoding: bytes.EXPIRE, growth: NO_GROWTH },
-  putMember: { code: 8, level: Level.first, encoding: bytes.PUT_MEMBER, growth: NO_GROWTH },
-  removeMember: { code: 9, level: Level.first, encoding: bytes.REMOVE_MEMBER, growth: NO_GROWTH },
-  auth: { code: 10, level: Level.first, encoding: bytes.AUTH, growth: NO_GROWTH },
-  advanceIndex: { code: 11, level: Level.first, encoding: bytes.ADVANCE_INDEX, growth: NO_GROWTH },
+  set: { code: 1, level: Level.first, encoding: SET, growth: KEY_GROWTH },
+  create: { code: 2, level: Level.first, encoding: CREATE, growth: KEY_GROWTH },
+  update: { code: 3, level: Level.first, encoding: UPDATE, growth: KEY_GROWTH },
+  compareAndSwap: { code: 4, level: Level.first, encoding: COMPARE_AND_SWAP, growth: KEY_GROWTH },
+  delete: { code: 5, level: Level.first, encoding: DELETE, growth: NO_GROWTH },
+  compareAndDelete: { code: 6, level: Level.first, encoding: COMPARE_AND_DELETE, growth: NO_GROWTH },
+  expire: { code: 7, level: Level.first, encoding: EXPIRE, growth: NO_GROWTH },
+  putMember: { code: 8, level: Level.first, encoding: PUT_MEMBER, growth: NO_GROWTH },
+  removeMember: { code: 9, level: Level.first, encoding: REMOVE_MEMBER, growth: NO_GROWTH },
+  auth: { code: 10, level: Level.first, encoding: AUTH, growth: NO_GROWTH },
+  advanceIndex: { code: 11, level: Level.first, encoding: ADVANCE_INDEX, growth: NO_GROWTH },
   // Proposed only when every member has agreed to the new level in its handshake.
-  raiseLevel: { code: 12, level: Level.first, encoding: bytes.RAISE_LEVEL, growth: NO_GROWTH },
+  raiseLevel: { code: 12, level: Level.first, encoding: RAISE_LEVEL, growth: NO_GROWTH },
   transaction: {
     code: 13,
     level: Level.transactions,
-    encoding: bytes.transaction(WITH_CODE),
+    encoding: transaction(WITH_CODE),
     growth: TRANSACTION_GROWTH,
   },
-  skipIndex: { code: 14, level: Level.transactions, encoding: bytes.SKIP_INDEX, growth: NO_GROWTH },
+  skipIndex: { code: 14, level: Level.transactions, encoding: SKIP_INDEX, growth: NO_GROWTH },
 }
 
 const BY_CODE = new Map(Object.values(COMMANDS).map(({ code, encoding }) => [code, encoding]))

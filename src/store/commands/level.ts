@@ -1,3 +1,12 @@
+/**
+ * Which commands the log of this cluster may hold.
+ *
+ * Owns: `0/level`, and what each level brings. Leaves to others: when it is raised (`replica/leader/level-raiser.ts`), and keeping out members that
+ * do not know it (`peer/handshake.ts`).
+ *
+ * A member exits on a command that it does not know. So a release's new commands are proposed only once the level says that every member
+ * knows them. The level never falls.
+ */
 import type { Keyspace } from '../tree/keyspace.ts'
 import { makeFile } from '../tree/node.ts'
 
