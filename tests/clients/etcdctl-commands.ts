@@ -102,7 +102,7 @@ export const WORD_COMMANDS: readonly Command[] = [
   ...['watch --after-index 1x /a', 'exec-watch', 'exec-watch /a', 'exec-watch -- /a', '---x', '-=x', 'get --=x /a'].map(
     line,
   ),
-  ...['put /a 1', 'del /a', 'set --ttl 30s /a 1', 'set /w1 two words'].map(line),
+  ...['put /a 1', 'del /a', 'set --ttl 30sec /a 1', 'set /w1 two words'].map(line),
   ...['--endpoints http://127.0.0.1:1 get /a', '--endpoints http://127.0.0.1:1 --no-sync get /a'].map(line),
   ...['--endpoints http://127.0.0.1:1 --no-sync mk /a 1', '--endpoints http://127.0.0.1:1 --no-sync set /a 1'].map(
     line,
