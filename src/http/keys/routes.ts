@@ -45,6 +45,8 @@ export async function keysRoutes(
       query: queryOf(request),
       body: bodyOf(request),
     }
+    // No budget counts it any more, and a slow reader of the answer would keep it in memory.
+    request.body = ''
     keys.handle(input, request.caller, {
       socket: request.socket,
       answer: (answer) => {

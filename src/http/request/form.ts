@@ -44,6 +44,9 @@ export function emptyForm(): Form {
   }
 }
 
+/** A form is read before its login is judged, and millions of pairs would hold up the member. */
+const PAIRS_MAX = 100_000
+
 /**
  * Adds the pairs of `text` to `form`; names that are there already stay as they are.
  * @param text Latin-1, as received.
@@ -51,19 +54,20 @@ export function emptyForm(): Form {
  */
 export function readPairs(text: string, form: Form): string | undefined {
   let fault: string | undefined
-  for (let at = 0; at < text.length; ) {
+  for (let at = 0, pairs = 1; at < text.length; pairs += 1) {
+    if (pairs > PAIRS_MAX) return `at most ${PAIRS_MAX} parameters are allowed: write & in a value as %26`
     let end = text.indexOf('&', at)
     if (end < 0) end = text.length
     const from = at
     at = end + 1
     if (end === from) continue
-    let equals = text.indexOf('=', from)
-    if (equals < 0 || equals > end) equals = end
     const pair = from === 0 && end === text.length ? text : text.slice(from, end)
     if (pair.includes(';')) {
       fault = 'invalid semicolon separator in query'
       continue
     }
+    // In the pair alone: searching the rest of the text for each pair would take quadratic time.
+    const equals = pair.includes('=') ? from + pair.indexOf('=') : end
     const name = decodeFormText(text.slice(from, equals))
     if (typeof name !== 'string') {
       fault ??= causeOf(name)

@@ -1,6 +1,7 @@
 /** A fastify instance without routes, which answers errors, unknown paths and wrong methods as etcd does. */
 
 import { METHODS } from 'node:http'
+import { parse } from 'node:querystring'
 import Fastify, { type FastifyInstance } from 'fastify'
 import { jsonString } from '../keys/json.ts'
 import { HTTP_LIMITS } from '../limits.ts'
@@ -21,7 +22,11 @@ export function baseApp(): FastifyInstance {
     exposeHeadRoutes: false,
     // A member that loads its data may hold up the loop for long.
     pluginTimeout: 0,
-    routerOptions: { maxParamLength: HTTP_LIMITS.headBytesMax },
+    routerOptions: {
+      maxParamLength: HTTP_LIMITS.headBytesMax,
+      // fastify's own leaves a value undecoded if one escape is no UTF-8, so it would name another key than a path does.
+      querystringParser: (text) => parse(text, '&', '=', { maxKeys: 0 }),
+    },
     schemaController: {
       compilersFactory: { buildValidator: () => compileValidator, buildSerializer: () => () => serialize } as never,
     },

@@ -58,3 +58,19 @@ test('a request that fails is logged without its query', async () => {
   expect((await http.ask('GET', '/v1/status/peers?token=al:hush')).status).toBe(500)
   expect(lines).toMatchObject([{ url: '/v1/status/peers' }])
 })
+
+test('a form of very many pairs does not hold up the member', async () => {
+  const http = await startHttp()
+  onTestFinished(() => http.close())
+  const before = process.cpuUsage()
+  expect((await http.ask('PUT', '/v2/keys/a', `${'a&'.repeat(99_999)}${'b'.repeat(9_000_000)}`)).status).toBe(201)
+  expect(process.cpuUsage(before).user, 'microseconds of CPU').toBeLessThan(5_000_000)
+  expect((await http.ask('PUT', '/v2/keys/a', 'a&'.repeat(100_001))).body).toContain('at most 100000 parameters')
+})
+
+test('a query names the key that a path with the same escapes names', async () => {
+  const http = await startHttp()
+  onTestFinished(() => http.close())
+  await http.ask('PUT', '/v2/keys/a%20%ff', 'value=1')
+  expect((await http.ask('GET', '/muster/v1/export?path=a%20%ff')).status).toBe(200)
+})
