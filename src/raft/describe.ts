@@ -5,7 +5,7 @@
  */
 import type { Message } from './message.ts'
 import type { Ready } from './ready.ts'
-import type { RaftStatus } from './state.ts'
+import type { RaftStatus } from './status.ts'
 import type { Entry, HardState, Membership, Proposal, SnapshotMeta } from './types.ts'
 import { EntryKind } from './types.ts'
 

@@ -4,13 +4,18 @@
  * Owns: when a vote is granted (Raft paper, 5.2 and 5.4.1; thesis, 4.2.3 and 9.6). Leaves to others: when to stand
  * (`follower.ts`), what a later term does to this member (`terms.ts`).
  */
+
 import { warnCandidate } from './contradiction.ts'
 import { tally } from './membership.ts'
 import type { PreVote, PreVoteReply, Vote, VoteReply } from './message.ts'
+import { isVote } from './message.ts'
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from './roles.ts'
 import type { RaftState } from './state.ts'
-import { holdsLease, isPromotable } from './state.ts'
+import { drawTicks, holdsLease, isPromotable } from './state.ts'
 import type { MemberId } from './types.ts'
+
+/** A write that took more election timeouts was a hang, and says nothing about other disks. */
+const DISK_TIMEOUTS_MAX = 3
 
 /**
  * Asks the others whether they would vote for this member. Does nothing on a leader, a stranger, a learner that was never a
@@ -20,7 +25,7 @@ import type { MemberId } from './types.ts'
 export function campaign(state: RaftState): void {
   if (!mayStand(state)) return
   becomePreCandidate(state)
-  state.votes.set(state.id, true)
+  state.preVotes.set(state.id, true)
   for (const voter of state.membership.voters) {
     if (voter === state.id) continue
     state.messages.push({
@@ -50,6 +55,8 @@ export function retryTimeoutNow(state: RaftState): void {
 /** Would we vote? Says nothing while the leader is known to be alive. */
 export function onPreVote(state: RaftState, message: PreVote): void {
   if (message.term > state.term && holdsLease(state)) return
+  // The answer would overtake a vote of ours, and end that election before it is counted.
+  if (message.term > state.term && (state.awaitsSlowVotes || state.promises.some(isVote))) return
   const granted = message.term > state.term && state.log.isUpToDate(message.lastIndex, message.lastTerm)
   state.messages.push({
     kind: 'preVoteReply',
@@ -83,13 +90,13 @@ export function replyToVote(state: RaftState, to: MemberId, granted: boolean): v
 /** Counts an answer to a pre-vote; one to an earlier round of asking differs in its term. */
 export function onPreVoteReply(state: RaftState, message: PreVoteReply): void {
   if (state.role !== 'preCandidate' || message.term !== state.term + (message.granted ? 1 : 0)) return
-  if (!state.votes.has(message.from)) state.votes.set(message.from, message.granted)
+  if (!state.preVotes.has(message.from)) state.preVotes.set(message.from, message.granted)
   countPreVotes(state)
 }
 
 /** Counts a vote. The first answer of a member counts: messages may come twice. */
 export function onVoteReply(state: RaftState, message: VoteReply): void {
-  if (state.role !== 'candidate') return
+  if (state.role !== 'candidate' && !state.votes.has(state.id)) return
   if (!state.votes.has(message.from)) state.votes.set(message.from, message.granted)
   countVotes(state)
 }
@@ -103,6 +110,16 @@ export function countOwnVote(state: RaftState): void {
   if (state.role !== 'candidate' || written.term !== state.term || state.votes.has(state.id)) return
   state.votes.set(state.id, true)
   countVotes(state)
+}
+
+/**
+ * Saving a vote took so many ticks. Nobody could answer in that time, and other disks may be as slow: they have to finish their present
+ * write, and then save their own votes. Standing again before that would only split the votes.
+ */
+export function allowForDisks(state: RaftState, ticks: number): void {
+  const allowed = Math.min(ticks, DISK_TIMEOUTS_MAX * state.config.electionTicks)
+  state.awaitsSlowVotes = true
+  state.electionTimeout += ticks + 2 * allowed + drawTicks(state.config, 2 * allowed)
 }
 
 function mayStand(state: RaftState): boolean {
@@ -126,7 +143,7 @@ function stand(state: RaftState, transfer: boolean): void {
 }
 
 function countPreVotes(state: RaftState): void {
-  const counted = tally(state.membership, state.votes)
+  const counted = tally(state.membership, state.preVotes)
   if (counted === 'won') stand(state, false)
   if (counted === 'lost') becomeFollower(state, state.term, undefined)
 }

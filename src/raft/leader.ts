@@ -83,6 +83,12 @@ export function stepDown(state: RaftState): void {
   becomeFollower(state, state.term, undefined)
 }
 
+/** Leads no longer, and asks the voter with the longest log to stand at once. There has to be another voter. */
+export function abdicate(state: RaftState): void {
+  sendTimeoutNow(state, heirOf(state))
+  stepDown(state)
+}
+
 /** Appends proposals of this member's clients or a follower's. */
 export function appendProposals(state: RaftState, proposals: readonly Proposal[]): ProposeAnswer {
   if (state.transferTarget !== undefined) return 'noLeader'
@@ -198,8 +204,7 @@ export function changeMembership(state: RaftState, change: MembershipChange): vo
 /** `state.membership` is a new one. */
 function onMembershipApplied(state: RaftState): void {
   if (!isMember(state.membership, state.id)) {
-    sendTimeoutNow(state, heirOf(state))
-    stepDown(state)
+    abdicate(state)
     return
   }
   syncFollowers(state)

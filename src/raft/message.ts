@@ -132,3 +132,8 @@ export type Message =
   | ReadIndex
   | ReadIndexReply
   | TimeoutNow
+
+/** Whether its sender has voted, for itself or for the receiver. */
+export function isVote(message: Message): boolean {
+  return message.kind === 'vote' || (message.kind === 'voteReply' && message.granted)
+}

@@ -1,47 +1,27 @@
 /**
- * The core's surface; handing on by role.
+ * The core's surface.
  *
  * Owns: what callers see, and the taking of a batch. Leaves to others: every decision that depends on a role. Synchronous
  * and deterministic: see DESIGN.md.
  */
+
 import assert from 'node:assert'
 import type { RaftConfig } from './config.ts'
 import { checkRaftConfig } from './config.ts'
-import { isClaim, onClaim } from './contradiction.ts'
-import {
-  campaign,
-  countOwnVote,
-  onPreVote,
-  onPreVoteReply,
-  onTimeoutNow,
-  onVote,
-  onVoteReply,
-  retryTimeoutNow,
-} from './election.ts'
-import {
-  addForwards,
-  hearLeader,
-  loseLeader,
-  onAppend,
-  onHeartbeat,
-  onInstallSnapshot,
-  sendForwards,
-  tickFollower,
-  waitAsFollower,
-} from './follower.ts'
+import { handOn, sendDue } from './dispatch.ts'
+import { allowForDisks, campaign, countOwnVote, retryTimeoutNow } from './election.ts'
+import { addForwards, loseLeader, tickFollower, waitAsFollower } from './follower.ts'
 import type { ProposeAnswer } from './leader.ts'
 import {
+  abdicate,
   acknowledgeOwn,
   appendProposals,
   beginTransfer,
   changeMembership,
   heldIndex,
   loseFollower,
-  onAppendReply,
-  onHeartbeatReply,
   onSnapshotReport,
   probeFollower,
-  sendTurn,
   stepDown,
   tellCommit,
   tickLeader,
@@ -49,15 +29,18 @@ import {
 } from './leader.ts'
 import { isMember } from './membership.ts'
 import type { Message } from './message.ts'
-import { addRead, askLeader, onReadIndex, onReadIndexReply } from './reads.ts'
+import { addRead } from './reads.ts'
 import type { Ahead, Ready } from './ready.ts'
-import type { Contradiction, RaftState, RaftStatus, Restored } from './state.ts'
-import { changedHardState, changedRoleView, checkInvariants, createState, metaAt, stampNow, statusOf } from './state.ts'
+import type { Contradiction, RaftState, Restored } from './state.ts'
+import { changedHardState, changedRoleView, checkInvariants, createState, metaAt, stampNow } from './state.ts'
+import type { RaftStatus } from './status.ts'
+import { statusOf } from './status.ts'
 import { admitEarlierTerm, admitLaterTerm } from './terms.ts'
 import type { Entry, Index, MemberId, Membership, MembershipChange, Proposal, SnapshotMeta, Term } from './types.ts'
 
 export type { ProposeAnswer } from './leader.ts'
-export type { Contradiction, FollowerStatus, RaftStatus, Restored } from './state.ts'
+export type { Contradiction, Restored } from './state.ts'
+export type { FollowerStatus, RaftStatus } from './status.ts'
 
 const NO_ENTRIES: readonly Entry[] = []
 
@@ -65,11 +48,13 @@ const NO_ENTRIES: readonly Entry[] = []
  * One member's part in deciding what the log is.
  *
  * One batch at a time: between `ready()` and `written()` inputs may come in, but `ready()` may not be called again.
- * A leader may call `ahead()` meanwhile.
+ * `ahead()` may be called meanwhile.
  */
 export class Raft {
   readonly #state: RaftState
   #writing = false
+  /** The last batch holds a snapshot. */
+  #isInstalling = false
 
   /** Starts as a follower from what the disk holds. Fails when that contradicts itself. */
   constructor(config: RaftConfig, restored: Restored) {
@@ -91,6 +76,10 @@ export class Raft {
   /** Up to here the log is committed, as far as this member knows. */
   get commitIndex(): Index {
     return this.#state.log.commitIndex
+  }
+
+  get lastIndex(): Index {
+    return this.#state.log.lastIndex
   }
 
   /** Leader: what comes after this index some follower that is being heard will still ask for. Else infinite. */
@@ -140,10 +129,17 @@ export class Raft {
     checkInvariants(state)
   }
 
-  /** Monotonic milliseconds, 0 or more, since the last call. Only a leader's clock moves by it. */
-  advanceClock(elapsedMs: number): void {
+  /**
+   * Monotonic milliseconds, 0 or more, since the last call. Only a leader's clock moves by it.
+   *
+   * @param aheadMsMax How far it may get ahead of an entry that waits for its commit. Nobody can renew a key in that time.
+   */
+  advanceClock(elapsedMs: number, aheadMsMax = Number.POSITIVE_INFINITY): void {
     assert(Number.isFinite(elapsedMs) && elapsedMs >= 0, 'monotonic time never goes back')
-    if (this.#state.role === 'leader') this.#state.clockMs += elapsedMs
+    const { role, log, clockMs } = this.#state
+    if (role !== 'leader') return
+    const leftMs = log.commitIndex < log.lastIndex ? log.stampAt(log.commitIndex + 1) + aheadMsMax - clockMs : elapsedMs
+    this.#state.clockMs += Math.max(0, Math.min(elapsedMs, leftMs))
   }
 
   /** A message from a peer, decoded and checked. One for somebody else is ignored. */
@@ -152,7 +148,7 @@ export class Raft {
     if (message.to !== state.id || message.from === state.id) return
     if (message.term > state.term && !admitLaterTerm(state, message)) return
     if (message.term < state.term && !admitEarlierTerm(state, message)) return
-    this.#handOn(message)
+    handOn(state, message)
     checkInvariants(state)
   }
 
@@ -190,6 +186,17 @@ export class Raft {
   stepDown(): void {
     if (this.#state.role === 'leader') stepDown(this.#state)
     checkInvariants(this.#state)
+  }
+
+  /** A leader whose disk holds it up makes way for another voter. Returns the messages for that, which may leave at once. */
+  abdicate(): readonly Message[] {
+    abdicate(this.#state)
+    return this.#state.messages.splice(0)
+  }
+
+  /** Saving a vote took so many ticks: the election gets more time. */
+  allowForDisks(ticks: number): void {
+    allowForDisks(this.#state, ticks)
   }
 
   /** A connection to a member was opened. A leader sends heartbeats now, because one that starts serves nobody before it hears them. */
@@ -246,12 +253,7 @@ export class Raft {
   ready(): Ready | undefined {
     assert(!this.#writing, 'the batch before must be written first')
     const state = this.#state
-    if (state.role === 'leader') {
-      sendTurn(state)
-    } else if (state.role === 'follower') {
-      askLeader(state)
-      sendForwards(state)
-    }
+    sendDue(state)
     const hardState = changedHardState(state)
     const roleView = changedRoleView(state)
     const { log, messages, promises, readsReady, readsDropped, snapshot } = state
@@ -282,6 +284,7 @@ export class Raft {
     if (hardState !== undefined) state.handedHardState = hardState
     if (roleView !== undefined) state.handedRoleView = roleView
     this.#writing = true
+    this.#isInstalling = snapshot !== undefined
     return {
       hardState,
       entries,
@@ -296,25 +299,25 @@ export class Raft {
     }
   }
 
-  /** Whether `ahead` would hand out something: the caller knows that this member leads, and neither members nor leader are changing. */
+  /** Whether `ahead` would hand out something: the caller knows who leads, and that is not changing. */
   get mayGoAhead(): boolean {
     const state = this.#state
-    if (state.role !== 'leader' || changedRoleView(state) !== undefined) return false
-    return state.membershipIndex <= state.log.appliedIndex && state.transferTarget === undefined
+    return state.leader !== undefined && changedRoleView(state) === undefined && state.transferTarget === undefined
   }
 
   /**
-   * What a leader may send and apply while the last batch is still being written (thesis, 10.2.1). The entries themselves and the commit
-   * index go to its disk with the next batch.
+   * What may be sent and applied while the last batch is still being written (thesis, 10.2.1). New entries and the commit index go to the
+   * disk with the next batch.
    */
   ahead(): Ahead | undefined {
     if (!this.mayGoAhead) return undefined
     const state = this.#state
-    sendTurn(state)
+    sendDue(state)
     const { log, config } = state
+    const waitsForTurn = this.#isInstalling || log.hasUnappliedMembership()
     return {
       messages: state.messages.splice(0),
-      committed: log.takeCommitted(config.appliedBytesMax, config.appliedCountMax),
+      committed: waitsForTurn ? NO_ENTRIES : log.takeCommitted(config.appliedBytesMax, config.appliedCountMax),
       reads: state.readsReady.splice(0),
       readsDropped: state.readsDropped.splice(0),
     }
@@ -334,53 +337,5 @@ export class Raft {
   /** A copy of the state, for statistics, tests and scripts. */
   status(): RaftStatus {
     return statusOf(this.#state)
-  }
-
-  #handOn(message: Message): void {
-    const state = this.#state
-    const leads = state.role === 'leader'
-    switch (message.kind) {
-      case 'preVote':
-        onPreVote(state, message)
-        break
-      case 'preVoteReply':
-        onPreVoteReply(state, message)
-        break
-      case 'vote':
-        onVote(state, message)
-        break
-      case 'voteReply':
-        onVoteReply(state, message)
-        break
-      case 'timeoutNow':
-        onTimeoutNow(state)
-        break
-      case 'append':
-        if (hearLeader(state, message.from)) onAppend(state, message)
-        break
-      case 'heartbeat':
-        if (hearLeader(state, message.from)) onHeartbeat(state, message)
-        break
-      case 'installSnapshot':
-        if (hearLeader(state, message.from)) onInstallSnapshot(state, message)
-        break
-      case 'appendReply':
-        if (isClaim(message)) onClaim(state, message)
-        else if (leads) onAppendReply(state, message)
-        break
-      case 'heartbeatReply':
-        if (leads) onHeartbeatReply(state, message)
-        break
-      case 'propose':
-        // What it refuses is dropped: the origin's waiter times out, as it does when a message is lost.
-        if (leads) appendProposals(state, message.proposals)
-        break
-      case 'readIndex':
-        if (leads) onReadIndex(state, message)
-        break
-      case 'readIndexReply':
-        if (!leads) onReadIndexReply(state, message)
-        break
-    }
   }
 }

@@ -34,7 +34,9 @@ export function becomeFollower(state: RaftState, term: Term, leader: MemberId | 
 export function becomePreCandidate(state: RaftState): void {
   assert(state.role !== 'leader', 'a leader does not stand')
   dropReads(state)
+  const votes = new Map(state.votes)
   leaveRole(state)
+  state.votes = votes
   state.role = 'preCandidate'
   state.leader = undefined
   drawElectionTimeout(state)
@@ -54,7 +56,7 @@ export function becomeCandidate(state: RaftState): void {
 
 /** Leads in the present term, and appends the entry by whose commit everything before it becomes committed (5.4.2). */
 export function becomeLeader(state: RaftState): void {
-  assert(state.role === 'candidate', 'only a candidate is elected')
+  assert(state.role !== 'leader' && state.vote === state.id, 'only a candidate of this term is elected')
   leaveRole(state)
   state.role = 'leader'
   state.leader = state.id
@@ -125,6 +127,8 @@ function dropReads(state: RaftState): void {
 
 function leaveRole(state: RaftState): void {
   state.votes.clear()
+  state.preVotes.clear()
+  state.awaitsSlowVotes = false
   state.standWhenApplied = false
   state.electionElapsed = 0
   state.heartbeatElapsed = 0

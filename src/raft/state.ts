@@ -9,7 +9,7 @@ import type { RaftConfig } from './config.ts'
 import { RaftLog } from './log.ts'
 import { isMember, isVoter } from './membership.ts'
 import type { Message } from './message.ts'
-import type { Progress, ProgressState } from './progress.ts'
+import type { Progress } from './progress.ts'
 import type { ReadReady, RoleView } from './ready.ts'
 import type { Entry, HardState, Index, MemberId, Membership, Proposal, Role, SnapshotMeta, Term } from './types.ts'
 
@@ -99,8 +99,12 @@ export interface RaftState {
   heartbeatElapsed: number
   /** Leader: a heartbeat interval has passed; heartbeats go out at the end of the turn. */
   heartbeatDue: boolean
-  /** Candidates: who answered what. */
+  /** Who answered what to this member's candidacy in this term. Kept while it asks around for the next: slow disks vote late. */
   votes: Map<MemberId, boolean>
+  /** The same for the latest round of asking around. */
+  preVotes: Map<MemberId, boolean>
+  /** This member has just saved its vote, slowly. It supports no other election until this one has had its time. */
+  awaitsSlowVotes: boolean
   /** The leader asked this member to stand, and it has to apply a membership change first. */
   standWhenApplied: boolean
 
@@ -154,38 +158,6 @@ export interface RaftState {
   checkedCommitIndex: Index
 }
 
-/** A read-only view for statistics, tests and scripts. */
-export interface RaftStatus {
-  readonly id: MemberId
-  readonly role: Role
-  readonly term: Term
-  readonly vote: MemberId | undefined
-  readonly leader: MemberId | undefined
-  readonly commitIndex: Index
-  /** Up to here entries were handed out for applying. */
-  readonly appliedIndex: Index
-  readonly lastIndex: Index
-  /** The first entry that is still kept; one more than `lastIndex` when none is. */
-  readonly firstIndex: Index
-  /** The replicated clock in whole milliseconds. */
-  readonly clockMs: number
-  readonly membership: Membership
-  /** On a leader every other member; else empty. */
-  readonly progress: readonly FollowerStatus[]
-}
-
-/** One follower as its leader sees it. */
-export interface FollowerStatus {
-  readonly id: MemberId
-  readonly state: ProgressState
-  readonly matchIndex: Index
-  readonly nextIndex: Index
-  readonly recentActive: boolean
-  /** It has answered a heartbeat since the latest one was sent. */
-  readonly answers: boolean
-  readonly paused: boolean
-}
-
 /** A follower of nobody, with what the disk holds. */
 export function createState(config: RaftConfig, restored: Restored): RaftState {
   const { hardState, snapshot, isLeaving = false } = restored
@@ -213,6 +185,8 @@ export function createState(config: RaftConfig, restored: Restored): RaftState {
     heartbeatElapsed: 0,
     heartbeatDue: false,
     votes: new Map(),
+    preVotes: new Map(),
+    awaitsSlowVotes: false,
     standWhenApplied: false,
     progress: new Map(),
     own: undefined,
@@ -321,32 +295,6 @@ export function changedRoleView(state: RaftState): RoleView | undefined {
   const { role, term, leader, handedRoleView: handed } = state
   if (role === handed.role && term === handed.term && leader === handed.leader) return undefined
   return { role, term, leader }
-}
-
-/** A copy of what others may see. */
-export function statusOf(state: RaftState): RaftStatus {
-  return {
-    id: state.id,
-    role: state.role,
-    term: state.term,
-    vote: state.vote,
-    leader: state.leader,
-    commitIndex: state.log.commitIndex,
-    appliedIndex: state.log.appliedIndex,
-    lastIndex: state.log.lastIndex,
-    firstIndex: state.log.firstIndex,
-    clockMs: stampNow(state),
-    membership: state.membership,
-    progress: state.followers.map((follower) => ({
-      id: follower.id,
-      state: follower.state,
-      matchIndex: follower.matchIndex,
-      nextIndex: follower.nextIndex,
-      recentActive: follower.recentActive,
-      answers: !follower.mayRepeat,
-      paused: follower.isPaused,
-    })),
-  }
 }
 
 /** Asserts what must hold between steps. Takes time in the number of members only. */

@@ -44,7 +44,7 @@ export interface ReplicaParts {
   readonly log: Log
   /** First request number of this process; far from those of earlier ones. */
   readonly firstSeq: number
-  /** Called when there is something to do and no turn is under way, or a leader may `overlap` it. */
+  /** Called when there is something to do and no turn is under way, or the replica may `overlap` it. */
   readonly wake: () => void
   /** Called when something is owed to followers that may wait a moment: `tellCommit` pays it. Without it the next tick does. */
   readonly later?: (commitIndex: number) => void

@@ -4,8 +4,10 @@
  * Owns: the order of a turn. Synchronous and free of I/O; `driver.ts` is the loop around it. A turn is `poll`,
  * `answer` (while the disk works), `written`; inputs may come at any time between these calls.
  */
+
 import assert from 'node:assert'
 import type { InstallSnapshot, Message, Propose } from '../raft/message.ts'
+import { isVote } from '../raft/message.ts'
 import { Raft, type RaftStatus } from '../raft/raft.ts'
 import type { Ready, RoleView } from '../raft/ready.ts'
 import type { Index, MemberId, SnapshotMeta, Term } from '../raft/types.ts'
@@ -33,7 +35,7 @@ import { LogRetention } from './saving/log-retention.ts'
 import { Applier } from './turn/applier.ts'
 import { Inbox } from './turn/inbox.ts'
 import { Outbox } from './turn/outbox.ts'
-import { type OverlapParts, overlap } from './turn/overlap.ts'
+import { mayOverlap, type OverlapParts, overlap } from './turn/overlap.ts'
 import { type DiskWrite, TurnWriter } from './turn/turn.ts'
 import { TurnTime } from './turn/turn-time.ts'
 
@@ -110,20 +112,24 @@ export class Replica implements PeerEvents {
     this.#leader = new LeaderView({ id, clock, log, clockAheadMsMax: settings.awayMsMax, term, stats: this.stats })
     this.#time = new TurnTime({
       ...{ clock, log, raft: this.#raft, leader: this.#leader },
-      ...{ awayMsMax: settings.awayMsMax, electionTicks: settings.raft.electionTicks },
+      ...{
+        awayMsMax: settings.awayMsMax,
+        electionTicks: settings.raft.electionTicks,
+        diskMsMax: settings.requestMsMax,
+      },
     })
     this.#overlap = {
       ...{ ...saving, time: this.#time, inbox: this.#inbox, outbox: this.#outbox },
-      ...{ proposer: this.#proposer, applier: this.#applier },
+      ...{ proposer: this.#proposer, applier: this.#applier, leader: this.#leader, log },
     }
     if (members.isAlone) this.#raft.campaign()
   }
 
   // Inputs from clients
 
-  /** Proposes `command`. `done` is called once: now when it is refused, else in `answer`. */
-  write(command: Command, done: (answer: WriteAnswer) => void): void {
-    if (this.#requests.write(command, done)) this.#wakeUp()
+  /** Proposes `command`. `done` is called once: now when it is refused, else in `answer`. See `Requests.write`. */
+  write(command: Command, done: (answer: WriteAnswer) => void, hasRoom = false): void {
+    if (this.#requests.write(command, done, hasRoom)) this.#wakeUp()
   }
 
   /** Calls `done(undefined)` once the tree may be read linearizably; see `write` for when. */
@@ -185,10 +191,7 @@ export class Replica implements PeerEvents {
     this.#wakeUp()
   }
 
-  /**
-   * One unit of logical time. It passes for those who wait and for a leader's office also while the disk does not answer; nothing is
-   * sent before it has.
-   */
+  /** One unit of logical time. It also passes while the disk does not answer. */
   tick(): void {
     const nowMs = this.#clock.monotonicMs()
     this.#inbox.tick(this.#time.ticksUntil(nowMs))
@@ -238,7 +241,7 @@ export class Replica implements PeerEvents {
     return this.#writer.build(ready, generation)
   }
 
-  /** A leader goes on while its disk writes (`overlap.ts`). Returns whether it did; `answer` is due then. */
+  /** Goes on while the disk writes (`overlap.ts`). Returns whether it did; `answer` is due then. */
   overlap(): boolean {
     return this.#turnOpen && overlap(this.#overlap)
   }
@@ -253,6 +256,8 @@ export class Replica implements PeerEvents {
   written(): void {
     assert(this.#turnOpen, 'written() ends a turn that poll() began')
     this.#turnOpen = false
+    if (this.#leader.role.role === 'candidate') this.#time.resume()
+    if (this.#time.isSlow && this.#promises.some(isVote)) this.#raft.allowForDisks(this.#inbox.ticks)
     if (this.#raftTurnOpen) this.#raft.written()
     this.#raftTurnOpen = false
     const promises = this.#promises
@@ -330,7 +335,7 @@ export class Replica implements PeerEvents {
   }
 
   #wakeUp(): void {
-    if (!this.#turnOpen || this.#raft.mayGoAhead) this.#wake()
+    if (!this.#turnOpen || mayOverlap(this.#overlap)) this.#wake()
   }
 
   #tickRaft(): void {

@@ -393,8 +393,8 @@ const READS_AND_CLOCK: readonly Bug[] = [
   {
     name: 'the clock of keys goes on where nobody leads',
     file: RAFT,
-    find: "if (this.#state.role === 'leader') this.#state.clockMs += elapsedMs",
-    put: 'this.#state.clockMs += elapsedMs',
+    find: "    if (role !== 'leader') return\n",
+    put: '',
     risks: 'data',
   },
 ]

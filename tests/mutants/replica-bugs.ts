@@ -185,7 +185,7 @@ const TIME: readonly Bug[] = [
   {
     name: 'a change of members is applied beside an open turn',
     file: 'src/raft/raft.ts',
-    find: 'state.membershipIndex <= state.log.appliedIndex && ',
+    find: ' || log.hasUnappliedMembership()',
     put: '',
     risks: 'data',
   },

@@ -427,10 +427,11 @@ describe('a disk that hangs', () => {
   test('costs a leader its office: the others elect one, and serve what was asked of them', async () => {
     const world = await calmWorld(SEED)
     const { leader, followers } = roles(world)
+    await world.run(ELECTION_MS)
     world.diskSpeeds[world.members.indexOf(leader)] = HANGS
     // The first write meets the hung disk. The followers' disks are a majority, and commit it.
     expect(await write(world, leader, setCommand('/first', 'x'))).toMatchObject({ ok: true })
-    await world.run(ELECTION_MS / 5)
+    await world.run(1.2 * ELECTION_MS)
     const here = world.ask(leader, setCommand('/here', 'x'))
     const there = followers.map((member) => world.ask(member, setCommand(`/at/${member.name}`, 'x')))
     await world.mustReach('no answer', () => there.every(({ answer }) => answer !== undefined), 4 * ELECTION_MS)

@@ -159,7 +159,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'src/server/running.ts',
       'src/server/server.ts',
     ],
-    types: [],
+    types: ['src/api.ts'],
     node: 'any',
     packages: ['commander', 'diff'],
     says: 'bin/ imports what its commands run; never raft/, store/, replica/, peer/ or http/',
@@ -218,11 +218,11 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
   ['message.ts', 'config.ts'],
   ['ready.ts', 'log.ts', 'progress.ts', 'membership.ts'],
   ['state.ts'],
-  ['replication.ts'],
+  ['replication.ts', 'status.ts'],
   ['roles.ts', 'reads.ts'],
   ['contradiction.ts'],
   ['election.ts', 'follower.ts', 'leader.ts'],
-  ['terms.ts'],
+  ['terms.ts', 'dispatch.ts'],
   ['raft.ts', 'describe.ts'],
 ]
 

@@ -27,6 +27,10 @@ export type WarningCode =
   | 'MUSTER_CLOCK_DIFFERS'
   /** A member is refused because it is of another founding, or one of the two disks is not the one that voted. */
   | 'MUSTER_FOREIGN_DATA'
+  /** For some seconds this member could not confirm that its data is current. */
+  | 'MUSTER_STALE'
+  /** Most instances of a service have stopped renewing. */
+  | 'MUSTER_MASS_EXPIRY'
 
 export interface Alarm {
   readonly code: AlarmCode | WarningCode

@@ -51,10 +51,10 @@ export class Requests {
     return this.#stopped
   }
 
-  /** A write. Returns whether it waits; otherwise `done` was called. */
-  write(command: Command, done: (answer: WriteAnswer) => void): boolean {
+  /** A write. Returns whether it waits; otherwise `done` was called. @param hasRoom Room was set aside for it in a full store. */
+  write(command: Command, done: (answer: WriteAnswer) => void, hasRoom = false): boolean {
     const { clock, waiters, waitMsMax, hasSpace, store } = this.#parts
-    if (hasSpace?.() === false && growsStore(command, store.tree)) {
+    if (!hasRoom && hasSpace?.() === false && growsStore(command, store.tree)) {
       done(condition('MUSTER_NO_SPACE'))
       return false
     }

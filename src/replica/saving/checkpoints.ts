@@ -69,8 +69,7 @@ export class Checkpoints {
 
   /** Once a turn: cuts the state if that is due. */
   take(store: StateMachine, membership: Membership): PendingCheckpoint | undefined {
-    const { entries, bytes } = this.#bounds
-    const load = Math.max(this.#entries / entries, Math.max(this.#bytes, store.unsavedBytes) / bytes)
+    const load = this.#load(store)
     const isWanted = load >= 1 || this.#needsWhole || this.#waiting.length > 0
     if (!isWanted || (load < OVERDUE && (this.#underWay > 0 || store.sweeping))) return undefined
     const waiting = this.#waiting
@@ -85,6 +84,16 @@ export class Checkpoints {
     this.#bytes = 0
     this.#underWay += 1
     return { ...cut, membership, ended: (isSaved) => this.#ended(cut, isSaved, waiting) }
+  }
+
+  /** Whether nothing more may be applied before the next turn. */
+  isOverdue(store: StateMachine): boolean {
+    return this.#load(store) >= OVERDUE
+  }
+
+  #load(store: StateMachine): number {
+    const { entries, bytes } = this.#bounds
+    return Math.max(this.#entries / entries, Math.max(this.#bytes, store.unsavedBytes) / bytes)
   }
 
   #ended({ marks, isWhole, saved }: Omit<Checkpoint, 'membership'>, isSaved: boolean, waiting: (() => void)[]): void {

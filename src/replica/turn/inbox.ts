@@ -45,19 +45,32 @@ export class Inbox {
     return messages
   }
 
-  /** Whether every message that waits is of `term`. */
-  isAllOf(term: Term): boolean {
-    return this.#messages.every((message) => message.term === term)
+  /** Those that `isWanted` picks, in order. The others wait on. */
+  takeSome(isWanted: (message: Message) => boolean): readonly Message[] {
+    const messages = this.take()
+    if (messages.every(isWanted)) return messages
+    this.#messages = messages.filter((message) => !isWanted(message))
+    return messages.filter(isWanted)
+  }
+
+  /** Whether somebody has begun a later term. A pre-vote only asks about one. */
+  hasLaterThan(term: Term): boolean {
+    return this.#messages.some((message) => message.term > term && !message.kind.startsWith('preVote'))
+  }
+
+  /** Those that wait. */
+  get ticks(): number {
+    return this.#ticks
   }
 
   tick(ticks: number): void {
     this.#ticks += ticks
   }
 
-  /** Units of logical time since the last call. */
-  takeTicks(): number {
-    const ticks = this.#ticks
-    this.#ticks = 0
+  /** Units of logical time since the last call, but for `kept` of them. */
+  takeTicks(kept = 0): number {
+    const ticks = Math.max(0, this.#ticks - kept)
+    this.#ticks -= ticks
     return ticks
   }
 

@@ -1,0 +1,62 @@
+/** What others may see of the core's state. */
+import type { ProgressState } from './progress.ts'
+import { type RaftState, stampNow } from './state.ts'
+import type { Index, MemberId, Membership, Role, Term } from './types.ts'
+
+/** A read-only view for statistics, tests and scripts. */
+export interface RaftStatus {
+  readonly id: MemberId
+  readonly role: Role
+  readonly term: Term
+  readonly vote: MemberId | undefined
+  readonly leader: MemberId | undefined
+  readonly commitIndex: Index
+  /** Up to here entries were handed out for applying. */
+  readonly appliedIndex: Index
+  readonly lastIndex: Index
+  /** The first entry that is still kept; one more than `lastIndex` when none is. */
+  readonly firstIndex: Index
+  /** The replicated clock in whole milliseconds. */
+  readonly clockMs: number
+  readonly membership: Membership
+  /** On a leader every other member; else empty. */
+  readonly progress: readonly FollowerStatus[]
+}
+
+/** One follower as its leader sees it. */
+export interface FollowerStatus {
+  readonly id: MemberId
+  readonly state: ProgressState
+  readonly matchIndex: Index
+  readonly nextIndex: Index
+  readonly recentActive: boolean
+  /** It has answered a heartbeat since the latest one was sent. */
+  readonly answers: boolean
+  readonly paused: boolean
+}
+
+/** A copy of what others may see. */
+export function statusOf(state: RaftState): RaftStatus {
+  return {
+    id: state.id,
+    role: state.role,
+    term: state.term,
+    vote: state.vote,
+    leader: state.leader,
+    commitIndex: state.log.commitIndex,
+    appliedIndex: state.log.appliedIndex,
+    lastIndex: state.log.lastIndex,
+    firstIndex: state.log.firstIndex,
+    clockMs: stampNow(state),
+    membership: state.membership,
+    progress: state.followers.map((follower) => ({
+      id: follower.id,
+      state: follower.state,
+      matchIndex: follower.matchIndex,
+      nextIndex: follower.nextIndex,
+      recentActive: follower.recentActive,
+      answers: !follower.mayRepeat,
+      paused: follower.isPaused,
+    })),
+  }
+}
