@@ -720,6 +720,23 @@ paths:
           $ref: "#/components/responses/Refusal"
         "503":
           $ref: "#/components/responses/Refusal"
+  /muster/v1/clients:
+    get:
+      tags:
+        - monitoring
+      operationId: getClients
+      summary: List the busiest and the refused clients
+      responses:
+        "200":
+          description: The clients of this member.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Clients"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
   /muster/v1/export:
     get:
       tags:
@@ -1488,6 +1505,8 @@ components:
       type: object
       required: [index, events]
       properties:
+        staleMs: { type: integer, description: "Only from a stale member: how old its data may be." }
+        membersChanged: { type: boolean, description: Only in the first line after the list of members has changed. }
         index: { type: integer, description: Every event up to here has been sent. }
         events: { type: array, items: { $ref: "#/components/schemas/Change" } }
     HistoryPage:
@@ -1714,6 +1733,22 @@ components:
         dataBytes: { type: [integer, "null"] }
         alarms: { type: array, items: { $ref: "#/components/schemas/Alarm" } }
         digest: { type: string }
+    Clients:
+      type: object
+      required: [seconds, busiest, refused]
+      properties:
+        seconds: { type: integer, description: The time that the counts cover. }
+        busiest: { type: array, items: { $ref: "#/components/schemas/Client" } }
+        refused: { type: array, items: { $ref: "#/components/schemas/Client" } }
+    Client:
+      type: object
+      required: [address, requests, refused]
+      properties:
+        address: { type: string }
+        user: { type: string, description: The last user who logged in from this address. }
+        requests: { type: integer }
+        refused: { type: integer }
+        limit: { type: string, description: The last limit that refused it. }
     LoadingStatus:
       type: object
       required: [version, member, role, loading]

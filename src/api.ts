@@ -107,3 +107,22 @@ export interface StoreStatsJson {
   expireCount: number
   watchers: number
 }
+
+/** One address that asks a member. */
+export interface ClientJson {
+  readonly address: string
+  /** The last user who logged in from there. */
+  user?: string
+  requests: number
+  refused: number
+  /** The last limit that refused it. */
+  limit?: string
+}
+
+/** Body of `/muster/v1/clients`. */
+export interface ClientsJson {
+  /** The time that the counts cover. */
+  readonly seconds: number
+  readonly busiest: readonly ClientJson[]
+  readonly refused: readonly ClientJson[]
+}

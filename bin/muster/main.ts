@@ -63,6 +63,7 @@ const FILES: readonly CommandFile[] = [
     commands: ['ambassador'],
     add: async (program) => (await import('./services/ambassador.ts')).addAmbassador(program),
   },
+  { commands: ['expire'], add: async (program) => (await import('./services/expire.ts')).addExpire(program) },
   { commands: ['dns'], add: async (program) => (await import('./services/dns.ts')).addDns(program) },
   { commands: ['agent'], add: async (program) => (await import('./services/agent.ts')).addAgent(program) },
   { commands: ['lock'], add: async (program) => (await import('./locks/lock.ts')).addLock(program) },

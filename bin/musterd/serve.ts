@@ -157,6 +157,6 @@ function asksForJson(): boolean {
 
 /** Ends the process once its log is written. */
 async function end(status: 0 | 1): Promise<never> {
-  await output.flush()
+  if (!(await output.flush())) (await import('../../src/platform/log.ts')).endWithoutLog()
   process.exit(status)
 }

@@ -574,3 +574,54 @@ tests:
       - eval_time: 30m
         alertname: MusterVersionsDiffer
         exp_alerts: []
+
+  - name: most instances of a service stop renewing
+    interval: 1m
+    input_series:
+      - series: 'muster_mass_expiry_services{job="muster", instance="m1"}'
+        values: "0x5 2x5"
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: MusterMassExpiry
+        exp_alerts: []
+      - eval_time: 9m
+        alertname: MusterMassExpiry
+        exp_alerts:
+          - exp_labels: { job: muster, severity: critical }
+            exp_annotations:
+              summary: Most instances have stopped renewing in 2 of the services
+              runbook: docs/monitoring.md#mustermassexpiry
+
+  - name: the disk of a follower hangs
+    interval: 1m
+    input_series:
+      - series: 'muster_data_age_seconds{job="muster", instance="m1"}'
+        values: "0.5x5 60x5"
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: MusterMemberStale
+        exp_alerts: []
+      - eval_time: 9m
+        alertname: MusterMemberStale
+        exp_alerts:
+          - exp_labels: { job: muster, instance: m1, severity: warning }
+            exp_annotations:
+              summary: The data of m1 may be 60 seconds old
+              runbook: docs/monitoring.md#mustermemberstale
+
+  - name: the first name server is down
+    interval: 1m
+    input_series:
+      - series: 'muster_slow_host_names{job="muster", instance="m1"}'
+        values: "0x5 2x5"
+    alert_rule_test:
+      - eval_time: 4m
+        alertname: MusterNameLookupsSlow
+        exp_alerts: []
+      - eval_time: 9m
+        alertname: MusterNameLookupsSlow
+        exp_alerts:
+          - exp_labels: { job: muster, instance: m1, severity: warning }
+            exp_annotations:
+              summary: DNS look-ups of m1 run into timeouts
+              runbook: docs/monitoring.md#musternamelookupsslow

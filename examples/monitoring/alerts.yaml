@@ -174,6 +174,29 @@ groups:
           summary: "{{ $value }} more services than an hour ago have no instance that takes connections"
           runbook: docs/monitoring.md#musterservicesdown
 
+      - alert: MusterMassExpiry
+        expr: max by (job) (muster_mass_expiry_services{job="muster"}) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: Most instances have stopped renewing in {{ $value }} of the services
+          runbook: docs/monitoring.md#mustermassexpiry
+
+      - alert: MusterMemberStale
+        expr: muster_data_age_seconds{job="muster"} > 10
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: The data of {{ $labels.instance }} may be {{ $value }} seconds old
+          runbook: docs/monitoring.md#mustermemberstale
+
+      - alert: MusterNameLookupsSlow
+        expr: muster_slow_host_names{job="muster"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: DNS look-ups of {{ $labels.instance }} run into timeouts
+          runbook: docs/monitoring.md#musternamelookupsslow
+
       - alert: MusterVersionsDiffer
         expr: count by (job) (count by (job, version) (muster_build_info{job="muster"})) > 1
         for: 1h

@@ -4,8 +4,9 @@
  * Owns: where each layout has a service, putting addresses and records together, which instances count, their order. Pure.
  * Leaves to others: fetching keys and following them (`discover.ts`).
  */
+
 import type { LayoutName } from './layouts/layout.ts'
-import { metaDirectory, readInstance, serviceDirectory } from './layouts/services.ts'
+import { metaDirectory, readInstance, serviceDirectory, UNCONFIRMED_SUFFIX, withMark } from './layouts/services.ts'
 import { skydns2Directory, skydns2PlainDirectory } from './layouts/skydns2.ts'
 import { serviceName } from './names.ts'
 import { isRoutable, type ServiceInstance } from './record.ts'
@@ -69,7 +70,10 @@ export function topOf(options: LookOptions): string {
 export function instancesIn(place: ServicePlace, addresses: Values, records: Values): readonly ServiceInstance[] {
   const instances: ServiceInstance[] = []
   for (const id of new Set([...addresses.keys(), ...records.keys()])) {
-    const instance = readInstance(place.name, id, addresses.get(id), records.get(id))
+    const instance = withMark(
+      readInstance(place.name, id, addresses.get(id), records.get(id)),
+      records.get(id + UNCONFIRMED_SUFFIX),
+    )
     if (instance === undefined || (place.healthyOnly && !isRoutable(instance))) continue
     if (place.tags?.every((tag) => instance.tags.includes(tag)) ?? true) instances.push(instance)
   }

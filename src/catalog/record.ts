@@ -40,6 +40,8 @@ export interface ServiceInstance {
   readonly reason?: string
   /** The check that says so, without anything secret. Missing beside the reason of a drain. */
   readonly check?: string
+  /** It has stopped renewing, as most of its service have, and a member keeps it listed (`--hold-mass-expiry`). */
+  readonly unconfirmed?: true
 }
 
 /** Length of a record's text. Larger ones are neither written nor read. */

@@ -4,9 +4,11 @@
  * Owns: the port that `http.ts` has, the head of an answer, redirects, bounds of answers. Leaves to others: connections (wire,
  * short-wire).
  */
+
 import type { Readable } from 'node:stream'
 import { type Endpoints, originOf } from './endpoints.ts'
-import { ClientError } from './errors.ts'
+import type { LoginVerdict } from './errors.ts'
+import { ClientError, LOGIN_VERDICTS } from './errors.ts'
 
 export interface Ask {
   readonly method: 'GET' | 'HEAD' | 'PUT' | 'POST' | 'DELETE'
@@ -30,6 +32,8 @@ export interface Ask {
   readonly waits?: boolean
   /** An answer of 5xx is an answer like any other. */
   readonly anyStatus?: boolean
+  /** Without the login: nobody knows yet whose server this is. */
+  readonly isAnonymous?: boolean
 }
 
 /** Bytes of an answer that is taken as a whole: a value of 10 MiB, twice, with every character escaped. */
@@ -71,6 +75,9 @@ export interface OpenAnswer {
   readonly body: AnswerBody
   /** Its `Content-Length`; infinite without one. */
   readonly bytes: number
+  /** The server says that its data may be old. */
+  readonly isStale: boolean
+  readonly login: LoginVerdict
 }
 
 /** An answer as it is on a connection. */
@@ -98,6 +105,8 @@ export async function openAnswer(
         raftIndex: Number(headers['x-raft-index'] ?? 0),
         raftTerm: Number(headers['x-raft-term'] ?? 0),
         clusterId: String(headers['x-etcd-cluster-id'] ?? ''),
+        isStale: 'x-muster-stale-ms' in headers,
+        login: LOGIN_VERDICTS.find((verdict) => verdict === headers['x-muster-login']),
         endpoint,
         body,
         bytes: Number(headers['content-length'] ?? Number.POSITIVE_INFINITY),

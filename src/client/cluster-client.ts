@@ -44,7 +44,7 @@ export class ClusterClient extends Keys {
     super(http, new Prefix(''))
     this.#http = http
     this.members = new Members(http)
-    this.#sync = new EndpointSync(http, this.members)
+    this.#sync = new EndpointSync(http, this.members, options)
   }
 
   /** Where this client asks: the given URLs first, then those that the cluster told of. */

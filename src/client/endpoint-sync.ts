@@ -1,47 +1,108 @@
 /**
- * Endpoints from the cluster itself.
+ * Endpoints from the cluster itself, and from `findEndpoints`.
  *
- * Owns: asking now and, where that is wanted, time and again. Leaves to others: which URLs are taken (endpoints).
+ * Owns: when they are asked for, and which published URLs are believed. Leaves to others: the list (endpoints).
+ *
+ * A published URL may lead elsewhere from here: `localhost`, or an address inside a container network. So unless the program has asked for
+ * syncing, a URL is used only once it has answered as a member of this cluster.
  */
+import type { MemberJson } from '../api.ts'
+import { ENDPOINTS_MAX } from './endpoints.ts'
 import type { Http } from './http.ts'
 import type { CallOptions } from './keys.ts'
 import type { Members } from './members.ts'
+import type { ClientOptions } from './options.ts'
+
+/** Before the first round, and after a sign of change. A program that asks one thing and ends makes none. */
+const SOON_MS = 1_000
+const MEMBERS = '/v2/members'
+const LOOPBACK = /^https?:\/\/(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(?:[:/]|$)/
 
 /** Keeps the endpoints of one client. */
 export class EndpointSync {
   readonly #http: Http
   readonly #members: Members
-  readonly #timer: NodeJS.Timeout | undefined
+  readonly #options: Pick<ClientOptions, 'syncMs' | 'findEndpoints'>
+  #timer: NodeJS.Timeout | undefined
+  #soon: NodeJS.Timeout | undefined
+  #published: readonly string[] = []
+  #found: readonly string[] = []
   #isAsking = false
 
-  constructor(http: Http, members: Members) {
+  constructor(http: Http, members: Members, options: ClientOptions) {
     this.#http = http
     this.#members = members
+    this.#options = options
     const { syncMs } = http.settings
     if (syncMs === 0) return
-    // It holds nobody: a program that has nothing else to do ends.
+    // They hold nobody: a program that has nothing else to do ends.
     this.#timer = setInterval(() => void this.#again(), syncMs).unref()
-    void this.#again()
+    http.doubtMembers = () => this.#askSoon()
+    if (options.syncMs === undefined) this.#askSoon()
+    else void this.#again()
   }
 
   /** @throws ClientError. */
   async now(options: CallOptions): Promise<void> {
-    this.#http.endpoints.learn(await this.#members.clientUrls(options))
+    this.#published = await this.#members.clientUrls(options)
+    this.#learn()
   }
 
   close(): void {
     clearInterval(this.#timer)
+    clearTimeout(this.#soon)
+  }
+
+  #learn(): void {
+    this.#http.endpoints.learn([...this.#published, ...this.#found])
+  }
+
+  #askSoon(): void {
+    this.#soon ??= setTimeout(() => {
+      this.#soon = undefined
+      void this.#again()
+    }, SOON_MS).unref()
   }
 
   async #again(): Promise<void> {
-    if (this.#isAsking) return
+    if (this.#http.over.aborted) return
+    if (this.#isAsking) return this.#askSoon()
     this.#isAsking = true
-    try {
-      await this.now({})
-    } catch (error) {
-      this.#http.settings.logger?.debug({ err: error }, 'the list of members could not be fetched')
-    } finally {
-      this.#isAsking = false
+    const members = this.#options.syncMs === undefined ? this.#askWarily() : this.now({})
+    for (const result of await Promise.allSettled([members, this.#find()])) {
+      if (result.status === 'rejected')
+        this.#http.settings.logger?.debug({ err: result.reason }, 'the list of members could not be fetched')
     }
+    this.#isAsking = false
+  }
+
+  async #find(): Promise<void> {
+    const found = (await this.#options.findEndpoints?.()) ?? []
+    if (found.length === 0) return
+    this.#found = found
+    this.#learn()
+  }
+
+  async #askWarily(): Promise<void> {
+    const { current, urls } = this.#http.endpoints
+    for (const endpoint of new Set([current, ...urls])) {
+      const answer = await this.#http.probe(endpoint, MEMBERS, false)
+      if (answer === undefined || answer.clusterId === '') continue
+      const { members } = JSON.parse(answer.text) as { readonly members: readonly Partial<MemberJson>[] }
+      const published = members.flatMap(({ clientURLs }) => clientURLs ?? []).slice(0, ENDPOINTS_MAX)
+      this.#published = published.filter((url) => urls.includes(url))
+      // A lone member is where we have just asked. And all that run with the defaults have the same id.
+      const unknown = members.length < 2 ? [] : published.filter((url) => !urls.includes(url))
+      await Promise.all(unknown.map((url) => this.#verify(url, endpoint, answer.clusterId)))
+      return this.#learn()
+    }
+  }
+
+  async #verify(url: string, teller: string, clusterId: string): Promise<void> {
+    if (url.startsWith('https:') !== teller.startsWith('https:') || (LOOPBACK.test(url) && !LOOPBACK.test(teller)))
+      return
+    if ((await this.#http.probe(url, MEMBERS, true))?.clusterId !== clusterId) return
+    this.#published = [...this.#published, url]
+    this.#learn()
   }
 }

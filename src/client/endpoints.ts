@@ -20,6 +20,8 @@ interface Endpoint {
   failures: number
   /** It knew of no leader when it was last asked. */
   isLeaderless: boolean
+  /** Its last answer about keys said that its data may be old. */
+  isStale: boolean
   /** Until then it is tried last. Milliseconds of `performance.now()`. */
   awayUntilMs: number
 }
@@ -92,7 +94,7 @@ export class Endpoints {
     const current = this.#current
     if (current.url === url && current.failures === 0) return
     const endpoint = this.#find(url)
-    if (endpoint === undefined) return
+    if (endpoint === undefined || endpoint.isStale) return
     endpoint.failures = 0
     endpoint.awayUntilMs = 0
     if (!isNamed) this.#current = endpoint
@@ -111,6 +113,14 @@ export class Endpoints {
   ledOrNot(url: string, isLed: boolean): void {
     const endpoint = this.#find(url)
     if (endpoint !== undefined) endpoint.isLeaderless = !isLed
+  }
+
+  /** Notes what that one says of its data. Returns whether it has only now become stale. */
+  turnsStale(url: string, isStale: boolean): boolean {
+    const endpoint = this.#find(url)
+    if (endpoint === undefined || endpoint.isStale === isStale) return false
+    endpoint.isStale = isStale
+    return isStale
   }
 
   /** Whether what that one says may be old: it knew of no leader when it was last asked. */
@@ -147,7 +157,7 @@ export class Endpoints {
 }
 
 function fresh(url: string): Endpoint {
-  return { url, failures: 0, isLeaderless: false, awayUntilMs: 0 }
+  return { url, failures: 0, isLeaderless: false, isStale: false, awayUntilMs: 0 }
 }
 
 function shuffled(texts: readonly string[]): readonly string[] {

@@ -45,6 +45,11 @@ export class ClientError extends Error {
   }
 }
 
+export const LOGIN_VERDICTS = ['accepted', 'refused'] as const
+
+/** With status 401: `accepted`, a right is missing; `refused`, the password is wrong; undefined, the server does not say. */
+export type LoginVerdict = (typeof LOGIN_VERDICTS)[number] | undefined
+
 /** The server answered no. `code` is the API's number; 0 where the answer carried none (401 of a proxy, say). */
 export class ApiError extends ClientError {
   override readonly name = 'ApiError'
@@ -56,6 +61,8 @@ export class ApiError extends ClientError {
   readonly reason: string
   /** The server's own words. */
   readonly sentence: string
+  /** A guest counts as accepted. */
+  login: LoginVerdict
 
   /**
    * @param earlier The same call was sent before, with a fate that nobody knows: then neither is this one's.
@@ -102,4 +109,9 @@ function isRefusal(message: string): boolean {
 
 function keyLimitOf(reason: string): string | undefined {
   return /\((key\w+Max) reached\)/.exec(reason)?.[1]
+}
+
+/** Whether the server knows who we are, and denies us. After a wrong password nobody knows what we may read. */
+export function isForbidden(error: unknown): boolean {
+  return error instanceof ApiError && error.status === 401 && error.login === 'accepted'
 }

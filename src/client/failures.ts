@@ -3,7 +3,9 @@
  *
  * Owns: reading answers with a bad status, and what undici and Node.js throw.
  */
+
 import { ErrorCode } from '../api.ts'
+import type { LoginVerdict } from './errors.ts'
 import { ApiError, ClientError } from './errors.ts'
 import { tlsSentence } from './tls-failures.ts'
 
@@ -17,10 +19,15 @@ export interface BadAnswer {
   readonly reads: boolean
   /** An earlier request of this call failed without saying whether it was applied. */
   readonly earlier: ClientError | undefined
+  readonly login?: LoginVerdict
 }
 
 /** The error that an answer with a bad status stands for. */
-export function errorOf({ status, text, index, reads, earlier }: BadAnswer): ApiError {
+export function errorOf(answer: BadAnswer): ApiError {
+  return Object.assign(parseError(answer), { login: answer.login })
+}
+
+function parseError({ status, text, index, reads, earlier }: BadAnswer): ApiError {
   // The answer to a HEAD has no body, and a watch begins with one.
   if (status === 401 && text === '') {
     const message = 'The request requires user authentication'
@@ -66,4 +73,11 @@ function describe(thrown: unknown): { readonly code: string; readonly message: s
   const code = 'code' in thrown && typeof thrown.code === 'string' ? thrown.code : ''
   // A name with several addresses gives an AggregateError without a message of its own.
   return { code, message: tlsSentence(thrown) ?? (thrown.message === '' ? code : thrown.message) }
+}
+
+export function staleError(endpoint: string): ClientError {
+  return new ClientError('MUSTER_CLIENT_NO_LEADER', `${endpoint} is behind, or has no leader: its data may be stale`, {
+    definite: true,
+    retriable: true,
+  })
 }

@@ -207,7 +207,7 @@ async function readTree(
       return { node: nodeOf(answer, prefix), index: answer.index, clusterId: answer.clusterId }
     } catch (error) {
       if (isOver()) return undefined
-      if (!(error instanceof ClientError) || !error.retriable) throw error
+      if (!(error instanceof ClientError) || !http.isPassing(error)) throw error
       onContact?.(error)
       await http.rest({ method: 'GET', target, signal }, failures, error)
     }

@@ -7,13 +7,15 @@
  * A request is sent again when it surely was not applied, or when `repeatable` says that a second time does no harm. Nothing
  * else is ever sent twice.
  */
+
 import { backoffMs, pause } from '../platform/backoff.ts'
 import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { Endpoints } from './endpoints.ts'
+import type { LoginVerdict } from './errors.ts'
 import { ApiError, ClientError } from './errors.ts'
-import { asClientError, closedError, errorOf } from './failures.ts'
+import { asClientError, closedError, errorOf, staleError } from './failures.ts'
 import { LeaderCheck } from './leader-check.ts'
-import { type ClientOptions, checkMs, type Settings, settingsOf } from './options.ts'
+import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from './options.ts'
 import { StreamSupport } from './stream-support.ts'
 
 export interface Answer {
@@ -32,6 +34,7 @@ export interface Answer {
   readonly reads: boolean
   /** An earlier request of this call failed without saying whether it was applied. */
   readonly earlier: ClientError | undefined
+  readonly login: LoginVerdict
 }
 
 /** All requests of one client. */
@@ -41,6 +44,8 @@ export class Http {
   /** Where polls wait. */
   readonly leaderCheck: LeaderCheck
   readonly streams: StreamSupport
+  /** Called when the list of members may be another one. */
+  doubtMembers = (): void => {}
   readonly #wire: Carrier
   readonly #over = new AbortController()
   #requests = 0
@@ -68,9 +73,9 @@ export class Http {
     return this.#run(ask, async (endpoint, attempt, earlier) => {
       const open = await this.#send(endpoint, ask, attempt)
       const text = await readAll(open, ask)
-      const { status, index, raftIndex, raftTerm, clusterId } = open
+      const { status, index, raftIndex, raftTerm, clusterId, login } = open
       const reads = isRead(ask)
-      const answer = { status, index, raftIndex, raftTerm, clusterId, endpoint, text, reads, earlier }
+      const answer = { status, index, raftIndex, raftTerm, clusterId, endpoint, text, reads, earlier, login }
       if (status >= 500 && ask.anyStatus !== true) throw errorOf(answer)
       return answer
     })
@@ -84,9 +89,33 @@ export class Http {
     return this.#run(ask, async (endpoint, attempt) => {
       const answer = await this.#send(endpoint, ask, attempt)
       if (answer.status === 200) return answer
-      const { status, index } = answer
-      throw errorOf({ status, text: await readAll(answer, ask), index, reads: true, earlier: undefined })
+      const { status, index, login } = answer
+      throw errorOf({ status, text: await readAll(answer, ask), index, reads: true, earlier: undefined, login })
     })
+  }
+
+  /** A GET of the client's own, which no hook hears of and which changes no choice of server. Undefined: it was not answered with 200. */
+  async probe(
+    endpoint: string,
+    target: string,
+    isAnonymous: boolean,
+  ): Promise<Pick<Answer, 'text' | 'clusterId'> | undefined> {
+    const ask = { method: 'GET', target, isAnonymous } as const
+    try {
+      const open = await this.#wire.send(endpoint, ask, CONNECT_MS_MAX, this.endpoints)
+      const text = await readAll(open, ask)
+      return open.status === 200 ? { text, clusterId: open.clusterId } : undefined
+    } catch {
+      return undefined
+    }
+  }
+
+  /** Whether a loop should wait a failure out. A refused login ends when the password file is renewed. */
+  isPassing(error: ClientError): boolean {
+    return (
+      error.retriable ||
+      (error instanceof ApiError && error.login === 'refused' && this.settings.credentials.hasPasswordFile)
+    )
   }
 
   /** Rests before a retry, and tells the hook. Ends early when the signal aborts or the client is closed. */
@@ -143,6 +172,7 @@ export class Http {
   /** That server failed: another is asked from now on, if there is one. */
   leave(endpoint: string, error: ClientError): void {
     this.streams.doubt()
+    this.doubtMembers()
     const before = this.endpoints.current
     this.endpoints.failed(endpoint)
     const { current } = this.endpoints
@@ -217,7 +247,22 @@ export class Http {
     }
   }
 
-  async #send(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
+  async #send(endpoint: string, ask: Ask, attempt: number, mayLogInAgain = true): Promise<OpenAnswer> {
+    const { credentials } = this.settings
+    const { authorization } = credentials
+    const answer = await this.#sendOnce(endpoint, ask, attempt)
+    // Only the first time: where all members are stale, reads would hop between their pasts.
+    if (answer.index > 0 && this.endpoints.turnsStale(endpoint, answer.isStale))
+      this.leave(endpoint, staleError(endpoint))
+    if (answer.status !== 401) return answer
+    if (authorization === undefined) return { ...answer, login: 'accepted' }
+    if (mayLogInAgain) credentials.rereadPassword()
+    if (!mayLogInAgain || credentials.authorization === authorization) return answer
+    await answer.body.dump()
+    return this.#send(endpoint, ask, attempt, false)
+  }
+
+  async #sendOnce(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
     const { hooks, timeoutMs } = this.settings
     if (hooks.request === undefined) return this.#wire.send(endpoint, ask, ask.timeoutMs ?? timeoutMs, this.endpoints)
     const { method, target } = ask
@@ -225,7 +270,16 @@ export class Http {
     try {
       const answer = await this.#wire.send(endpoint, ask, ask.timeoutMs ?? timeoutMs, this.endpoints)
       const durationMs = performance.now() - beganMs
-      this.tell('request', { method, target, endpoint, status: answer.status, durationMs, attempt, error: undefined })
+      this.tell('request', {
+        method,
+        target,
+        endpoint,
+        status: answer.status,
+        durationMs,
+        attempt,
+        error: undefined,
+        ...(answer.isStale && { stale: true }),
+      })
       return answer
     } catch (thrown) {
       const durationMs = performance.now() - beganMs

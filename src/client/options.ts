@@ -3,31 +3,22 @@
  *
  * Owns: the options, their defaults and bounds. Leaves to others: living by them (http, endpoints, watch).
  */
+
 import type { Duplex } from 'node:stream'
+import { type ClientLogin, type ClientTls, Credentials } from './credentials.ts'
 
 /** A server that has no connection for us after this long is left for the next. Milliseconds. */
 export const CONNECT_MS_MAX = 3_000
 /** Longer than a member lets any request wait (7 s by default). Milliseconds. */
 const TIMEOUT_MS_DEFAULT = 10_000
 const LEADER_LOOK_MS_DEFAULT = 5_000
+const SYNC_MS_DEFAULT = 30_000
 const CONNECTIONS_DEFAULT = 64
 const REQUESTS_MAX_DEFAULT = 10_000
 const WATCHES_MAX_DEFAULT = 1_000
 /** Timers of Node.js that are longer run out at once. */
 export const TIMER_MS_MAX = 2 ** 31 - 1
 const RETRY_DEFAULT: Retry = { attemptsMax: 6, delayMsMin: 50, delayMsMax: 2_000 }
-
-/** PEM texts. */
-export interface ClientTls {
-  /** CAs that may have signed the servers' certificates, instead of those that Node.js and this machine know. */
-  readonly ca?: string
-  readonly cert?: string
-  readonly key?: string
-  /** The name that the servers' certificates must bear, instead of the host of the endpoint. */
-  readonly servername?: string
-  /** `false`: whoever answers is taken for a server of the cluster, as Node.js has it. */
-  readonly rejectUnauthorized?: boolean
-}
 
 /**
  * A new connection to a server.
@@ -66,6 +57,8 @@ export interface RequestSeen {
   /** 1 for the first of a call. */
   readonly attempt: number
   readonly error: Error | undefined
+  /** The server said that its data may be old. */
+  readonly stale?: true
 }
 
 /** A call, or the next request of a watch, is sent again after a pause. */
@@ -109,15 +102,20 @@ export interface ClientOptions {
   /** In which order they are tried; at random by default, so that many clients spread over the members. */
   readonly order?: 'random' | 'given'
   /** Whom to log in as; a text is `USER:PASSWORD`. */
-  readonly auth?: string | { readonly username: string; readonly password: string }
+  readonly auth?: ClientLogin
   readonly tls?: ClientTls
   /** Other ways to servers than over TCP. */
   readonly connect?: Connect
   /** For how long an answer, or its next byte, is waited for. Milliseconds; 10 s by default. */
   readonly timeoutMs?: number
   readonly retry?: Partial<Retry>
-  /** Ask the cluster for its members so often, and use their URLs too. Milliseconds; 0, the default: only by `sync()`. */
+  /**
+   * Ask the cluster for its members so often, and use their URLs too. Milliseconds; 0: only by `sync()`.
+   * By default every 30 s and after a change, and a URL is used only once it has answered as a member of this cluster.
+   */
   readonly syncMs?: number
+  /** Further endpoints that may change, as from SRV records. Called at each sync; if it rejects, its last answer stays. */
+  readonly findEndpoints?: () => Promise<readonly string[]>
   /**
    * Ask the server at which watches wait so often whether it knows of a leader, and wait at another if it does not: one that is cut off
    * from the others hears of no change. Milliseconds; 5 s by default; 0: never.
@@ -137,8 +135,7 @@ export interface ClientOptions {
 
 /** The same with everything decided. */
 export interface Settings {
-  readonly authorization: string | undefined
-  readonly tls: ClientTls
+  readonly credentials: Credentials
   readonly connect: Connect
   readonly timeoutMs: number
   readonly retry: Retry
@@ -153,14 +150,9 @@ export interface Settings {
 
 /** Takes the options, but for the endpoints. @throws RangeError on what makes no sense. */
 export function settingsOf(options: ClientOptions): Settings {
-  const { auth, tls = {}, retry, logger, hooks = {} } = options
-  // A name ends at the first colon, so this one would log in as somebody else.
-  if (typeof auth === 'object' && auth.username.includes(':'))
-    throw new RangeError('a user name must not contain a colon')
-  const words = typeof auth === 'object' ? `${auth.username}:${auth.password}` : auth
+  const { retry, logger, hooks = {} } = options
   return {
-    authorization: words === undefined ? undefined : `Basic ${Buffer.from(words).toString('base64')}`,
-    tls,
+    credentials: new Credentials(options),
     connect: options.connect ?? (() => undefined),
     timeoutMs: whole('timeoutMs', options.timeoutMs, TIMEOUT_MS_DEFAULT, 1, TIMER_MS_MAX),
     retry: {
@@ -168,7 +160,7 @@ export function settingsOf(options: ClientOptions): Settings {
       delayMsMin: whole('retry.delayMsMin', retry?.delayMsMin, RETRY_DEFAULT.delayMsMin, 1, TIMER_MS_MAX),
       delayMsMax: whole('retry.delayMsMax', retry?.delayMsMax, RETRY_DEFAULT.delayMsMax, 1, TIMER_MS_MAX),
     },
-    syncMs: whole('syncMs', options.syncMs, 0, 0, TIMER_MS_MAX),
+    syncMs: whole('syncMs', options.syncMs, options.connect === undefined ? SYNC_MS_DEFAULT : 0, 0, TIMER_MS_MAX),
     leaderLookMs: whole('leaderLookMs', options.leaderLookMs, LEADER_LOOK_MS_DEFAULT, 0, TIMER_MS_MAX),
     connectionsMax: whole('connectionsMax', options.connectionsMax, CONNECTIONS_DEFAULT, 1),
     requestsMax: whole('requestsMax', options.requestsMax, REQUESTS_MAX_DEFAULT, 1),

@@ -62,7 +62,7 @@ export async function pollOnce(http: Http, path: string, options: PollOptions): 
   try {
     const target = keyTarget(path, { wait: true, recursive, waitIndex: waitIndex === 0 ? undefined : waitIndex })
     const ask = { method: 'GET', target, signal: over.signal, bodyTimeoutMs: 0, waits: true } as const
-    const { index, clusterId, body, endpoint } = await http.open(ask)
+    const { index, clusterId, body, endpoint, isStale } = await http.open(ask)
     if (isShort(index, knownIndex)) {
       body.on('error', () => {}).destroy()
       return { index, event: undefined, closed: false, clusterId }
@@ -74,7 +74,7 @@ export async function pollOnce(http: Http, path: string, options: PollOptions): 
       },
       led: () => onWaiting?.(),
     })
-    if (!http.endpoints.isLeaderless(endpoint)) onWaiting?.()
+    if (!isStale && !http.endpoints.isLeaderless(endpoint)) onWaiting?.()
     let text = ''
     try {
       timer = setTimeout(end, pollMs)

@@ -4,12 +4,15 @@
  * Owns: connections by Node.js's own http, which is loaded in a tenth of the time that undici takes: most of what a `muster get` costs.
  * Everything that lives longer has the wire, with its pools. Errors are undici's where Node.js has none of its own.
  */
+
 import type { Agent, IncomingMessage } from 'node:http'
 import process from 'node:process'
+import { hostNames } from '../platform/host-names.ts'
 import type { Ask } from './carrier.ts'
 import { type AnswerBody, type Carrier, type OpenAnswer, openAnswer, type RawHead } from './carrier.ts'
+import type { ClientTls } from './credentials.ts'
 import { type Endpoints, originOf } from './endpoints.ts'
-import { type ClientTls, CONNECT_MS_MAX, type Settings } from './options.ts'
+import { CONNECT_MS_MAX, type Settings } from './options.ts'
 import { refusalOf } from './tls-failures.ts'
 
 /** Not by `import`, which would look at all that the module has, and so load a browser's web sockets. */
@@ -46,7 +49,7 @@ export class ShortWire implements Carrier {
 
   /** @param trusted Credentials may be shown to this server. */
   async #request(origin: string, path: string, ask: Ask, timeoutMs: number, trusted: boolean): Promise<RawHead> {
-    const { authorization } = this.#settings
+    const { authorization } = this.#settings.credentials
     const { method, form, signal, contentType = 'application/x-www-form-urlencoded' } = ask
     const { protocol, hostname, port } = new URL(origin)
     const isSecure = protocol === 'https:'
@@ -57,8 +60,9 @@ export class ShortWire implements Carrier {
         // An address of IPv6 stands in brackets in a URL, and nowhere else.
         ...{ host: hostname.replace(/^\[|\]$/g, ''), port: port || (isSecure ? 443 : 80), path, method },
         agent,
+        lookup: hostNames.lookup,
         headers: {
-          ...(trusted && authorization !== undefined ? { authorization } : {}),
+          ...(trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization } : {}),
           ...(form === undefined ? {} : { 'content-type': contentType, 'content-length': Buffer.byteLength(form) }),
         },
         ...(signal === undefined ? {} : { signal }),
@@ -97,7 +101,9 @@ export class ShortWire implements Carrier {
     const kind = isSecure ? 'https' : 'http'
     const known = this.#agents.get(kind)
     if (known !== undefined) return known
-    const agent = isSecure ? secureAgent(this.#settings.tls) : Promise.resolve(new (modules.http().Agent)(KEPT))
+    const agent = isSecure
+      ? secureAgent(this.#settings.credentials.tls())
+      : Promise.resolve(new (modules.http().Agent)(KEPT))
     this.#agents.set(kind, agent)
     return agent
   }

@@ -4,10 +4,11 @@
  * Owns: its lines, noticing that it has gone silent, and telling a server without streams from one that fails. Leaves to others: servers and
  * fail-over (http), going on (watch).
  */
+
 import { STREAM_KEYS_MAX } from '../api.ts'
 import { ANSWER_BYTES_MAX, type OpenAnswer } from './carrier.ts'
 import { ApiError, type ClientError } from './errors.ts'
-import { asClientError } from './failures.ts'
+import { asClientError, staleError } from './failures.ts'
 import { isShort, type Position } from './history.ts'
 import type { Http } from './http.ts'
 import { badAnswer, type ChangeJson } from './node.ts'
@@ -41,7 +42,10 @@ export class NoStreams extends Error {
   }
 }
 
-export type StreamOptions = PollOptions & { readonly pollMs: number }
+export type StreamOptions = PollOptions & {
+  readonly pollMs: number
+  readonly onStale?: ((error: ClientError) => void) | undefined
+}
 
 function streamTarget(paths: readonly string[], { recursive, waitIndex, pollMs }: StreamOptions): string {
   const heartbeatMs = Math.round(Math.min(HEARTBEAT_MS.max, Math.max(HEARTBEAT_MS.min, pollMs / 3)))
@@ -83,8 +87,13 @@ export async function* streamOnce(
       led: () => onWaiting?.(),
     })
     for await (const line of linesOf(answer, Math.max(pollMs, 3 * HEARTBEAT_MS.min), end)) {
-      const { index: seenTo, events } = parseLine(line)
-      if (!http.endpoints.isLeaderless(endpoint)) onWaiting?.()
+      const { index: seenTo, events, isStale, membersChanged } = parseLine(line)
+      if (membersChanged) http.doubtMembers()
+      const isNews = http.endpoints.turnsStale(endpoint, isStale)
+      // Where there is no better server, what this one still hears is better than nothing.
+      if (isNews || (isStale && http.endpoints.current !== endpoint)) throw staleError(endpoint)
+      if (isStale) options.onStale?.(staleError(endpoint))
+      else if (!http.endpoints.isLeaderless(endpoint)) onWaiting?.()
       yield { index: Math.max(index, seenTo), clusterId, events, seenTo }
     }
     return true
@@ -144,10 +153,18 @@ async function* linesOf(
   }
 }
 
-function parseLine(line: string): { readonly index: number; readonly events: readonly ChangeJson[] } {
+interface Line {
+  readonly index: number
+  readonly events: readonly ChangeJson[]
+  readonly isStale: boolean
+  readonly membersChanged: boolean
+}
+
+function parseLine(line: string): Line {
   try {
-    const { index, events } = JSON.parse(line)
-    if (typeof index === 'number' && Array.isArray(events)) return { index, events }
+    const { index, events, staleMs, membersChanged = false } = JSON.parse(line)
+    if (typeof index === 'number' && Array.isArray(events))
+      return { index, events, isStale: staleMs !== undefined, membersChanged }
   } catch (error) {
     throw badAnswer(`not JSON: ${line.slice(0, 100)}`, error)
   }

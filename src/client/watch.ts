@@ -104,7 +104,15 @@ export async function* watchBatches(
         history.note(now)
         next = now.index + 1
       }
-      const asked = { recursive, waitIndex: next, pollMs, knownIndex: lags ? 0 : history.index, signal, onWaiting }
+      const asked = {
+        recursive,
+        waitIndex: next,
+        pollMs,
+        knownIndex: lags ? 0 : history.index,
+        signal,
+        onWaiting,
+        onStale: onContact,
+      }
       for await (const heard of askOnce(http, fulls, asked, pollTimeout)) {
         if (heard === 'closed') {
           failures += 1
@@ -133,7 +141,7 @@ export async function* watchBatches(
       if (isOver()) return
       if (!(error instanceof ClientError)) throw error
       const isLost = error instanceof ApiError && error.code === 401
-      if (!isLost && !error.retriable) throw error
+      if (!isLost && !http.isPassing(error)) throw error
       if (isLost) {
         next = error.index + 1
         history.restart({ index: error.index, clusterId: '' })

@@ -3,14 +3,16 @@
  *
  * Owns: connections, TLS, headers. Leaves to others: redirects (carrier), what a failure means and what comes next (http).
  */
+
 import type { Socket } from 'node:net'
-import type { Duplex } from 'node:stream'
 import { Agent, buildConnector, type Dispatcher, errors } from 'undici'
+import { hostNames } from '../platform/host-names.ts'
 import { systemCaContext } from '../platform/system-cas.ts'
 import type { Ask } from './carrier.ts'
 import { type Carrier, type OpenAnswer, openAnswer } from './carrier.ts'
+import type { ClientTls, Credentials } from './credentials.ts'
 import { type Endpoints, originOf } from './endpoints.ts'
-import { type ClientTls, CONNECT_MS_MAX, type Connect, type Settings } from './options.ts'
+import { CONNECT_MS_MAX, type Connect, type Settings } from './options.ts'
 import { refusalOf } from './tls-failures.ts'
 
 /** The kernel looks after a silent connection from then on. Milliseconds. */
@@ -21,18 +23,18 @@ export class Wire implements Carrier {
   readonly #agent: Agent
   /** Polls hold a connection for as long as they wait, and must not take those of a heartbeat. */
   readonly #waiting: Agent
-  readonly #headers: Readonly<Record<string, string>>
+  readonly #credentials: Credentials
   /** What came while a connection was made, before anything could be sent on it. */
   readonly #neverSent = new WeakSet<object>()
 
-  constructor({ authorization, tls, connect, connectionsMax, watchesMax }: Settings) {
-    const options = { pipelining: 1, keepAliveTimeout: 30_000, connect: connectorOf(tls, connect) }
+  constructor({ credentials, connect, connectionsMax, watchesMax }: Settings) {
+    const options = { pipelining: 1, keepAliveTimeout: 30_000, connect: connectorOf(credentials, connect) }
     this.#agent = new Agent({ ...options, connections: connectionsMax })
     this.#waiting = new Agent({ ...options, connections: watchesMax })
     for (const agent of [this.#agent, this.#waiting]) {
       agent.on('connectionError', (_origin, _targets, error) => this.#neverSent.add(error))
     }
-    this.#headers = authorization === undefined ? {} : { authorization }
+    this.#credentials = credentials
   }
 
   isNeverSent(thrown: unknown): boolean {
@@ -64,7 +66,8 @@ export class Wire implements Carrier {
     trusted: boolean,
   ): Promise<Dispatcher.ResponseData> {
     const { form, signal, contentType = 'application/x-www-form-urlencoded' } = ask
-    const own = trusted ? this.#headers : {}
+    const { authorization } = this.#credentials
+    const own = trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization } : {}
     const limit = new AbortController()
     const timer = setTimeout(() => limit.abort(new errors.HeadersTimeoutError()), timeoutMs)
     try {
@@ -86,26 +89,29 @@ export class Wire implements Carrier {
 }
 
 /** Makes connections as the client's own way tells, else over TCP. */
-function connectorOf(tls: ClientTls, connect: Connect): buildConnector.connector {
-  const options = { timeout: CONNECT_MS_MAX, keepAliveInitialDelay: KEEP_ALIVE_MS, ...tls }
-  let usual = buildConnector(options)
-  let trustsMachine = tls.ca !== undefined
-  return (target, done) => {
-    let made: Duplex | undefined
-    try {
-      made = connect(`${target.protocol}//${target.host}`)
-      if (made === undefined && target.protocol === 'https:' && !trustsMachine) {
-        usual = buildConnector({ ...options, secureContext: systemCaContext(tls) })
-        trustsMachine = true
-      }
-    } catch (error) {
-      queueMicrotask(() => done(error as Error, null))
-      return
+function connectorOf(credentials: Credentials, connect: Connect): buildConnector.connector {
+  const options = { timeout: CONNECT_MS_MAX, keepAliveInitialDelay: KEEP_ALIVE_MS, lookup: hostNames.lookup }
+  const plain = buildConnector(options)
+  let secure: { readonly tls: ClientTls; readonly connector: buildConnector.connector } | undefined
+  // A new connector has no TLS sessions, which would go on under the old certificate.
+  const secureConnector = (): buildConnector.connector => {
+    const tls = credentials.tls()
+    if (secure?.tls !== tls) {
+      const trust = tls.ca === undefined ? { secureContext: systemCaContext(tls) } : {}
+      secure = { tls, connector: buildConnector({ ...options, ...tls, ...trust }) }
     }
-    // Of a socket undici uses what every stream has. It is not ready to be called back at once.
-    if (made === undefined) usual(target, (...outcome) => done(...withItsRefusal(outcome)))
-    else queueMicrotask(() => done(null, made as Socket))
+    return secure.connector
   }
+  const open = async (target: buildConnector.Options, done: buildConnector.Callback): Promise<void> => {
+    const origin = `${target.protocol}//${target.host}`
+    const made = connect(origin)
+    // Of a socket undici uses what every stream has. It is not ready to be called back at once.
+    if (made !== undefined) return queueMicrotask(() => done(null, made as Socket))
+    await hostNames.prepare(origin, CONNECT_MS_MAX)
+    const connector = target.protocol === 'https:' ? secureConnector() : plain
+    connector(target, (...outcome) => done(...withItsRefusal(outcome)))
+  }
+  return (target, done) => void open(target, done).catch((error: Error) => done(error, null))
 }
 
 /**

@@ -42,6 +42,7 @@ export type {
 export { CoordinationError, type CoordinationErrorCode } from '../client/coordination/errors.ts'
 export type { Lock, LockOptions } from '../client/coordination/lock.ts'
 export type { Session, SessionOptions } from '../client/coordination/session.ts'
+export type { ClientTls } from '../client/credentials.ts'
 export { ApiError, ClientError, type ClientErrorCode } from '../client/errors.ts'
 export type { FollowOptions, FollowTogetherOptions, View } from '../client/follow.ts'
 export type { Position } from '../client/history.ts'
@@ -65,7 +66,6 @@ export type {
   ClientHooks,
   ClientLogger,
   ClientOptions,
-  ClientTls,
   Connect,
   FailoverSeen,
   RequestSeen,

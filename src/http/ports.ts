@@ -150,6 +150,14 @@ export interface HoldingBack {
   readonly isConnected: boolean
 }
 
+/** How old the data of a member may be. */
+export interface FreshnessView {
+  /** It has all that was acknowledged so many milliseconds ago. */
+  readonly ageMs: number
+  /** That is too long ago: clients should ask another member. */
+  readonly isStale: boolean
+}
+
 /** The member behind the routes. */
 export interface MemberPort {
   /** Lower-case hex without leading zeros. */
@@ -181,7 +189,10 @@ export interface MemberPort {
   readPast(index: number): AsyncIterable<readonly Event[]>
   /** Calls `done` once the store may be read linearizably (undefined), or with what got in the way. */
   quorumRead(done: (refusal: Refusal | undefined) => void): void
+  readonly freshness: FreshnessView
   members(): readonly MemberJson[]
+  /** Another number whenever that list may have changed. */
+  readonly membersVersion: number
   /** Ids of those among them that do not vote yet. */
   learners(): readonly string[]
   /** Bytes of the data directory a moment ago; undefined: not known yet. */

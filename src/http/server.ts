@@ -11,18 +11,18 @@ import { Cors, type CorsOption } from './access/cors.ts'
 import { Guard } from './access/guard.ts'
 import { bindsEveryClient, onlyHosts } from './access/host-whitelist.ts'
 import { EventStreams } from './changes/event-streams.ts'
+import { ClientTable } from './clients/client-table.ts'
+import { SharedLimit } from './clients/shared-limit.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
 import { Waiters } from './consul/waiters.ts'
 import { registerMemberMetrics } from './etcd/metrics.ts'
 import { plainHandler } from './fast-path/keys.ts'
-import { ConcurrencyLimit } from './keys/concurrency-limit.ts'
 import { KeysHandler } from './keys/handler.ts'
 import { LargeWork } from './keys/large-work.ts'
 import { Slices } from './keys/slices.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import type { LoadingServer } from './loading-server.ts'
 import type { HttpLog, MemberPort } from './ports.ts'
-import { BodyBudget } from './request/body.ts'
 import { sendNotFound } from './response/send.ts'
 import type { OptionalResources } from './routing/app.ts'
 import { buildApp } from './routing/app.ts'
@@ -69,30 +69,43 @@ export class HttpServer {
     const { member, log } = options
     const limits = { ...HTTP_LIMITS, ...options.limits }
     const cors = new Cors(options.cors)
-    const budget = new BodyBudget(limits.bodiesBytesMax)
+    const clients = new ClientTable(log, this.#end.signal)
+    const share = (limit: keyof HttpLimits): SharedLimit => new SharedLimit(limits[limit], limit, clients)
+    const budget = share('bodiesBytesMax')
     const context: RouteContext = {
       member,
       log,
       limits,
       budget,
-      guard: new Guard({ member, log, limits, clientCertAuth: options.clientCertAuth ?? false }),
+      clients,
+      share,
+      guard: new Guard({ member, log, limits, clients, clientCertAuth: options.clientCertAuth ?? false }),
       meter: options.metrics?.requests ?? new RequestMeter(),
       version: options.version ?? '0.0.0',
       slices: new Slices(limits.sliceMsMax),
-      inFlight: new ConcurrencyLimit(limits.inFlightMax),
+      inFlight: share('inFlightMax'),
       large: new LargeWork(limits, budget),
       closing: this.#end.signal,
     }
     this.#keys = new KeysHandler(context)
-    this.#streams = new EventStreams(member, limits, context.slices)
-    this.#waiters = new Waiters(limits.watchersMax)
+    this.#streams = new EventStreams(context)
+    this.#waiters = new Waiters(share('watchersMax'))
     if (options.metrics !== undefined) registerMemberMetrics(options.metrics, member, () => this.watchers)
     this.app = buildApp(context, { ...options, keys: this.#keys, streams: this.#streams, waiters: this.#waiters })
-    const front = requestListener(cors, this.app.routing, () => this.#closing !== undefined)
+    options.metrics?.counter(
+      'muster_refused_total',
+      'Requests and connections that a limit has refused.',
+      () => clients.refusals,
+    )
+    const route = requestListener(cors, this.app.routing, () => this.#closing !== undefined)
+    const front: Listener = (request, response) => {
+      clients.asked(request.socket)
+      route(request, response)
+    }
     this.answer = (request, response) => void this.app.ready().then(() => front(request, response))
     const hosts = options.hostWhitelist ?? []
     const listener = onlyHosts(hosts, front, { ownNames: options.ownNames, cors })
-    const parts = { limits, log, makeSecureServer: options.makeSecureServer, answersHalfClosed: true }
+    const parts = { limits, log, clients, makeSecureServer: options.makeSecureServer, answersHalfClosed: true }
     // Others are told apart by headers that a plain request has no use for.
     const isPlain = !bindsEveryClient(hosts) && (options.cors === undefined || options.cors.length === 0)
     const servePlain = isPlain ? plainHandler(this.#keys, context) : undefined
@@ -141,6 +154,18 @@ export class HttpServer {
   /** Watches that wait or stream. */
   get watchers(): number {
     return this.#keys.watches.count + this.#streams.count + this.#waiters.count
+  }
+
+  /** This member is stale, and whoever waits for a change should go to another. Streams are told; plain watches can only be closed. */
+  sendWaitersAway(): void {
+    this.#keys.watches.closeAll()
+    this.#streams.flushAll()
+    this.#waiters.lookAgain()
+  }
+
+  /** Streams hear that the list of members has changed. */
+  membersChanged(): void {
+    this.#streams.flushAll()
   }
 
   /** One more connection for clients, from within this process. @returns the client's end. @throws Error when nobody is served. */

@@ -4,9 +4,11 @@
  * Owns: the use of undici, the deadline of an attempt, telling refusals apart. Leaves to others: when to try, and where
  * (`remote.ts`). A `Client` serves one attempt; after the upgrade the socket is no longer its own.
  */
+
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Client, type Dispatcher } from 'undici'
+import { hostNames } from '../platform/host-names.ts'
 import type { MemberId } from '../raft/types.ts'
 import { PeerError } from './errors.ts'
 import {
@@ -42,6 +44,7 @@ export interface DialOptions {
 export function dial(options: DialOptions, done: (answer: DialAnswer) => void): () => void {
   const { url, to, identity, timeoutMs, tls } = options
   let client: Client | undefined
+  let deadline: NodeJS.Timeout | undefined
   let isOver = false
   const finish = (answer: DialAnswer | undefined): void => {
     if (isOver) return
@@ -50,10 +53,6 @@ export function dial(options: DialOptions, done: (answer: DialAnswer) => void): 
     client?.destroy().catch(() => {})
     if (answer !== undefined) done(answer)
   }
-  const deadline = setTimeout(() => {
-    finish({ error: new PeerError('MUSTER_PEER_UNREACHABLE', `${url} did not answer within ${timeoutMs} ms`) })
-  }, timeoutMs)
-
   let status = 0
   const answer: Buffer[] = []
   const handler: Dispatcher.DispatchHandler = {
@@ -78,16 +77,21 @@ export function dial(options: DialOptions, done: (answer: DialAnswer) => void): 
       finish({ error: connectError(url, error, tls) })
     },
   }
-  try {
+  const connect = (): void => {
+    if (isOver) return
+    deadline = setTimeout(() => {
+      finish({ error: new PeerError('MUSTER_PEER_UNREACHABLE', `${url} did not answer within ${timeoutMs} ms`) })
+    }, timeoutMs)
     client = openClient(url, tls)
     client.dispatch(
       { path: STREAM_PATH, method: 'GET', upgrade: STREAM_PROTOCOL, headers: greetingHeaders(identity, to) },
       handler,
     )
-  } catch (error) {
-    const cause = error instanceof Error ? error : new Error(String(error))
-    setImmediate(() => finish({ error: connectError(url, cause, tls) }))
   }
+  hostNames
+    .prepare(url, timeoutMs)
+    .then(connect)
+    .catch((error: Error) => finish({ error: connectError(url, error, tls) }))
   return () => finish(undefined)
 }
 
@@ -98,7 +102,12 @@ export function openClient(url: string, tls: PeerTls | undefined, answerBytesMax
     headersTimeout: 0,
     bodyTimeout: 0,
     maxResponseSize: answerBytesMax,
-    connect: { ...(url.startsWith('https:') ? tls?.connectOptions() : {}), timeout: 0, allowH2: false },
+    connect: {
+      ...(url.startsWith('https:') ? tls?.connectOptions() : {}),
+      lookup: hostNames.lookup,
+      timeout: 0,
+      allowH2: false,
+    },
   })
 }
 

@@ -4,8 +4,10 @@
  * Owns: the request, its limits, the list's bytes, whose ids are numbers of 64 bits. Leaves to others: whom to ask, and what
  * follows from the answer (`replica/admission/`).
  */
+
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Client } from 'undici'
+import { hostNames } from '../platform/host-names.ts'
 import { memberId } from '../raft/types.ts'
 import type { Answer } from '../replica/admission/seeker.ts'
 import type { RosterData } from '../replica/membership/roster.ts'
@@ -29,7 +31,7 @@ export const CLUSTER_HEADER = 'x-etcd-cluster-id'
 /** Longest answer read, bytes: some 20,000 members. */
 export const LISTING_BYTES_MAX = 4 * 1024 * 1024
 
-/** Asks at `url`, and ends within `timeoutMs`, or when `over` does. Never rejects. */
+/** Asks at `url`, and ends within `timeoutMs` once its name is known, or when `over` does. Never rejects. */
 export async function lookAt(
   url: string,
   tls: PeerTls | undefined,
@@ -38,7 +40,9 @@ export async function lookAt(
 ): Promise<Answer> {
   let client: Client | undefined
   try {
+    await hostNames.prepare(url, timeoutMs)
     client = openClient(url, tls, LISTING_BYTES_MAX)
+    over?.throwIfAborted()
     const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(over === undefined ? [] : [over])])
     // A request that still connects does not hear its signal.
     signal.addEventListener('abort', () => void client?.destroy(new Error('it did not answer in time')).catch(() => {}))

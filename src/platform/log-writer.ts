@@ -34,14 +34,14 @@ export class LogWriter {
     if (!this.#writing) this.#writeNext()
   }
 
-  /** Resolves when everything is written, or after half a second. */
-  flush(): Promise<void> {
-    if (!this.#writing) return Promise.resolve()
+  /** Resolves when everything is written, or with false after half a second. */
+  flush(): Promise<boolean> {
+    if (!this.#writing) return Promise.resolve(true)
     return new Promise((done) => {
-      const timer = setTimeout(done, FLUSH_MS_MAX)
+      const timer = setTimeout(() => done(false), FLUSH_MS_MAX)
       this.#idle.push(() => {
         clearTimeout(timer)
-        done()
+        done(true)
       })
     })
   }

@@ -11,6 +11,9 @@ const COLOURS: Readonly<Record<number, string>> = { 20: '90', 30: '36', 40: '33'
 /** Fields that the pretty form shows in another way, or not at all. */
 const HIDDEN_FIELDS: ReadonlySet<string> = new Set(['level', 'time', 'pid', 'hostname', 'msg'])
 
+/** What a process gets after its last flush to set its exit status. */
+const LAST_STEPS_MS = 500
+
 export interface LogOptions {
   readonly level: string
   readonly format: 'pretty' | 'json'
@@ -23,8 +26,8 @@ export interface LogOptions {
 /** A log, and a way to have everything written before the process ends. */
 export interface ProcessLog {
   readonly log: pino.Logger
-  /** Resolves when all lines are written, or when their reader has had time enough. */
-  flush(): Promise<void>
+  /** Resolves when all lines are written, or with false when their reader has had time enough. */
+  flush(): Promise<boolean>
 }
 
 export function createLog({ level, format, descriptor, colours }: LogOptions): ProcessLog {
@@ -63,4 +66,15 @@ function fieldText(value: unknown): string {
   if (typeof value === 'object' && value !== null && 'stack' in value) return printableStack(String(value.stack))
   const isBare = typeof value === 'string' && /^[^\s"=]+$/.test(value)
   return printable(isBare ? value : JSON.stringify(value))
+}
+
+/**
+ * For a process that is about to end, and whose last flush has failed. Node.js waits for a write to a full pipe even in `process.exit`. Only
+ * becoming another program ends that write and keeps the exit status.
+ */
+export function endWithoutLog(): void {
+  process.once('exit', (status) => {
+    process.execve?.(process.execPath, [process.execPath, '-e', `process.exit(${status})`], {})
+  })
+  setTimeout(() => process.exit(), LAST_STEPS_MS).unref()
 }

@@ -53,7 +53,12 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const peerServer = buildPeerServer(context, replication, health, own)
   const catalog = new MemberCatalog(replica.store)
   const http = buildHttpServer(context, { member: port, cluster, catalog, metrics: telemetry.metrics })
-  const dns = new MemberDns(config, log, { catalog, store: replica.store, connect: () => http.connect() })
+  const dns = new MemberDns(config, log, {
+    catalog,
+    store: replica.store,
+    freshness: health.freshness,
+    connect: () => http.connect(),
+  })
   const serving = new Serving(context, { replica, port, http, dns, loading })
   const removal = new Removal({
     replica,
@@ -73,7 +78,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   handshakes.begin(log)
   transport.setRemotes(replica.members.remotes())
   driver.start(replica)
-  health.begin()
+  health.begin(http)
   scrub.begin()
   testTime?.attend({ clusterId, replica, wake: driver.wake })
   const { store, members } = replica

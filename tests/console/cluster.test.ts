@@ -164,3 +164,15 @@ test('an etcd, which knows nothing of this, shows what it tells', async () => {
   await page.getByText('This server is etcd 2.3.8').waitFor()
   await rowOf(page, url).getByText('leader').waitFor()
 })
+
+test('a mass expiry and the busiest clients are shown', async () => {
+  const { client, urls } = await startCluster({ members: 1, args: ['--hold-mass-expiry'] })
+  const value = JSON.stringify({ host: 'h', port: 80, ttl: 600, since: '2026-01-01T00:00:00Z' })
+  for (const id of 'abc') await client.put(urls[0], `/services/web/${id}`, { value, ttl: '200' })
+  const page = await openConsole(urls[0])
+  await page.getByRole('alert').getByText('stay listed as unconfirmed').waitFor()
+  await page.getByText('Busiest and refused clients').click()
+  await page.getByRole('region', { name: 'Clients', exact: true }).getByText('127.0.0.1').waitFor()
+  await page.getByRole('link', { name: 'Services' }).click()
+  await expect.poll(() => page.getByText('unconfirmed: it stopped renewing').count()).toBe(3)
+})

@@ -11,6 +11,7 @@ export type DnsAnswer = { readonly address: string } | { readonly host: string; 
 export interface DnsServer {
   /** `127.0.0.1:PORT`. */
   readonly server: string
+  isSilent: boolean
   close(): void
 }
 
@@ -19,12 +20,17 @@ const TYPE_SRV = 33
 const HEAD_BYTES = 12
 
 /** @param zone answers by lower-case name. @param port 0 takes a free one. */
-export async function startDns(zone: Readonly<Record<string, readonly DnsAnswer[]>>, port = 0): Promise<DnsServer> {
+export async function startDns(
+  zone: Readonly<Record<string, readonly DnsAnswer[]>>,
+  port = 0,
+  host = '127.0.0.1',
+): Promise<DnsServer> {
   const socket = createSocket('udp4')
-  socket.on('message', (question, from) => socket.send(reply(question, zone), from.port, from.address))
-  socket.bind(port, '127.0.0.1')
+  socket.on('message', (question, from) => dns.isSilent || socket.send(reply(question, zone), from.port, from.address))
+  socket.bind(port, host)
   await once(socket, 'listening')
-  return { server: `127.0.0.1:${socket.address().port}`, close: () => socket.close() }
+  const dns = { server: `${host}:${socket.address().port}`, isSilent: false, close: () => socket.close() }
+  return dns
 }
 
 function reply(question: Buffer, zone: Readonly<Record<string, readonly DnsAnswer[]>>): Buffer {

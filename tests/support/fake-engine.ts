@@ -30,7 +30,7 @@ export class FakeEngine {
   readonly paths: string[] = []
   /** What it tells of its version; undefined: nothing, as a proxy that lets little through. */
   version: object | undefined = { ApiVersion: '1.43', MinAPIVersion: '1.24' }
-  readonly #containers = new Map<string, Container>()
+  readonly containers = new Map<string, Container>()
   readonly #listeners = new Set<ServerResponse>()
   readonly #server: Server
   /** Lists are answered as by a proxy that does not let them through. */
@@ -73,44 +73,44 @@ export class FakeEngine {
   /** A container runs from now on; its id. @param tells whether there is an event. */
   run(container: FakeContainer, tells = true): string {
     const id = container.name.padEnd(64, '0')
-    this.#containers.set(id, inspection(id, container))
+    this.containers.set(id, inspection(id, container))
     if (tells) this.tell('start', id)
     return id
   }
 
   /** One that is described whole runs from now on. */
   runAs(container: Container): void {
-    this.#containers.set(container.Id, container)
+    this.containers.set(container.Id, container)
     this.tell('start', container.Id)
   }
 
   /** It ended. */
   die(id: string, exitCode: number, tells = true): void {
-    const container = this.#containers.get(id)
+    const container = this.containers.get(id)
     if (container !== undefined)
-      this.#containers.set(id, { ...container, State: { Running: false, ExitCode: exitCode } })
+      this.containers.set(id, { ...container, State: { Running: false, ExitCode: exitCode } })
     if (tells) this.tell('die', id)
   }
 
   /** It ended, and waits to be started anew, as with `--restart always`. */
   crash(id: string, exitCode: number): void {
-    const container = this.#containers.get(id)
+    const container = this.containers.get(id)
     if (container !== undefined)
-      this.#containers.set(id, { ...container, State: { Running: true, Restarting: true, ExitCode: exitCode } })
+      this.containers.set(id, { ...container, State: { Running: true, Restarting: true, ExitCode: exitCode } })
     this.tell('die', id)
   }
 
   /** It is removed. */
   destroy(id: string, tells = true): void {
-    this.#containers.delete(id)
+    this.containers.delete(id)
     if (tells) this.tell('destroy', id)
   }
 
   /** Its HEALTHCHECK says something else. */
   become(id: string, health: string): void {
-    const container = this.#containers.get(id)
+    const container = this.containers.get(id)
     if (container !== undefined) {
-      this.#containers.set(id, { ...container, State: { ...container.State, Health: { Status: health } } })
+      this.containers.set(id, { ...container, State: { ...container.State, Health: { Status: health } } })
     }
     this.tell(`health_status: ${health}`, id)
   }
@@ -146,7 +146,7 @@ export class FakeEngine {
     } else if (path === '/containers/json' && this.refusesLists) {
       response.writeHead(404).end('no')
     } else if (path === '/containers/json') {
-      const listed = [...this.#containers].map(([Id, { State }]) => ({
+      const listed = [...this.containers].map(([Id, { State }]) => ({
         Id,
         State: State?.Restarting ? 'restarting' : State?.Running ? 'running' : 'exited',
       }))
@@ -154,7 +154,7 @@ export class FakeEngine {
     } else {
       this.beforeInspect()
       const id = /^\/containers\/([^/]+)\/json$/.exec(path)?.[1] ?? ''
-      const container = this.#containers.get(id)
+      const container = this.containers.get(id)
       const silence = this.silences.get(id)
       if (silence === 'hangs') return
       // As Podman does.

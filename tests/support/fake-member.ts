@@ -162,6 +162,9 @@ export class FakeMember implements MemberPort {
     return this.knowsLeader ? MEMBER_ID : undefined
   }
 
+  freshness = { ageMs: 0, isStale: false }
+  membersVersion = 0
+
   healthy(done: (ok: boolean) => void): void {
     done(this.knowsLeader)
   }

@@ -17,8 +17,8 @@ export class TcpProxy {
     this.#server = createServer({ pauseOnConnect: true }, (near) => this.#onConnection(near))
   }
 
-  async listen(): Promise<this> {
-    await new Promise<void>((resolve) => this.#server.listen(0, '127.0.0.1', resolve))
+  async listen(port = 0, host = '127.0.0.1'): Promise<this> {
+    await new Promise<void>((resolve) => this.#server.listen(port, host, resolve))
     return this
   }
 

@@ -26,8 +26,10 @@ export interface ChildCommand {
   readonly exited: Promise<number>
   /** Ctrl-C on our terminal reaches it without us. */
   readonly sharesTerminal: boolean
-  /** Ignored when it is gone. Where it belongs to somebody else by now, as behind sudo, standard error says so, and it runs on. */
-  kill(signal: NodeJS.Signals): void
+  /** Ignored when it is gone. Where it belongs to somebody else by now, as behind sudo, standard error says so, and this returns false. */
+  kill(signal: NodeJS.Signals): boolean
+  /** Lets this process end without it. */
+  abandon(): void
 }
 
 /**
@@ -53,12 +55,20 @@ export function startChildCommand(
       done(code ?? BY_SIGNAL + (signal === null ? 0 : constants.signals[signal]))
     })
   })
-  const kill = (signal: NodeJS.Signals): void => {
+  const kill = (signal: NodeJS.Signals): boolean => {
     try {
       tree?.signal(signal)
+      return true
     } catch (error) {
       say(`the command cannot be signalled, and runs on: ${((error as Error).cause as Error).message}`)
+      return false
     }
   }
-  return { hasStarted: tree !== undefined, exited, kill, sharesTerminal: !isGroup && isatty(0) }
+  return {
+    hasStarted: tree !== undefined,
+    exited,
+    kill,
+    abandon: () => child.unref(),
+    sharesTerminal: !isGroup && isatty(0),
+  }
 }

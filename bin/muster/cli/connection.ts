@@ -8,9 +8,10 @@
  * `MUSTER_CA_FILE`, `MUSTER_CERT_FILE` and `MUSTER_KEY_FILE` are the server's and mean something else: they are not read here.
  */
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type ClientTls, readPassword } from '../../../src/client/credentials.ts'
 import { type ClientOptions, TIMER_MS_MAX } from '../../../src/client/options.ts'
 import { type EndpointFlags, endpointsIn, ourVariable, serversOf, variable } from './endpoints.ts'
 import { durationMs, withUnit } from './go-values.ts'
@@ -21,6 +22,7 @@ export interface ConnectionFlags extends EndpointFlags {
   /** `USER[:PASSWORD]`. */
   readonly username?: string
   readonly user?: string
+  readonly passwordFile?: string
   readonly caFile?: string
   readonly certFile?: string
   readonly keyFile?: string
@@ -57,6 +59,7 @@ export function addGlobalOptions(program: Command): Command {
     new Option('--endpoint <URLS>', 'the same as --endpoints').hideHelp(),
     new Option('-u, --username <USER[:PASSWORD]>', 'log in as this user; prompts if the password is missing'),
     new Option('--user <USER[:PASSWORD]>', 'the same as --username').hideHelp(),
+    new Option('--password-file <FILE>', "that user's password; read again when it changes"),
     new Option('--cacert, --ca-file <FILE>', 'CA certificate that verifies the servers (PEM)'),
     new Option('--cert, --cert-file <FILE>', 'client certificate (PEM)'),
     new Option('--key, --key-file <FILE>', 'private key of the client certificate (PEM)'),
@@ -83,7 +86,7 @@ export async function connectionOf(
   flags: ConnectionFlags,
   prompted: NodeJS.WriteStream = process.stderr,
 ): Promise<ClientOptions> {
-  const { endpoints, servername } = await serversOf(flags)
+  const { endpoints, servername, findEndpoints } = await serversOf(flags)
   const auth = await loginOf(flags, prompted)
   noteConnection({ hasLogin: auth !== undefined })
   const tls = {
@@ -93,6 +96,8 @@ export async function connectionOf(
   return {
     endpoints,
     tls,
+    ...(flags.sync === false ? { syncMs: 0 } : {}),
+    ...(findEndpoints === undefined ? {} : { findEndpoints }),
     ...(auth === undefined ? {} : { auth }),
     ...(flags.timeout === undefined || flags.timeout === 0 ? {} : { timeoutMs: timerMs(flags.timeout) }),
   }
@@ -116,7 +121,7 @@ export function tlsFilesOf(flags: ConnectionFlags): TlsFiles {
 export async function otherConnectionOf(flags: OtherClusterFlags, endpoints: string): Promise<ClientOptions> {
   const auth = flags.fromUsername === undefined ? undefined : await withPassword(flags.fromUsername, process.stderr)
   const tls = readTls({ caFile: flags.fromCaFile, certFile: flags.fromCertFile, keyFile: flags.fromKeyFile })
-  return { endpoints: endpointsIn(endpoints), tls, ...(auth === undefined ? {} : { auth }) }
+  return { endpoints: endpointsIn(endpoints), tls, syncMs: 0, ...(auth === undefined ? {} : { auth }) }
 }
 
 /** The flags for a second cluster. */
@@ -157,9 +162,16 @@ export function keyPath(text: string): string {
   throw new InvalidArgumentError('Expected a path that begins with "/" and has no empty, "." or ".." names.')
 }
 
-/** `USER:PASSWORD`; undefined: nobody logs in. */
-async function loginOf(flags: ConnectionFlags, prompted: NodeJS.WriteStream): Promise<string | undefined> {
+/** Undefined: nobody logs in. */
+async function loginOf(flags: ConnectionFlags, prompted: NodeJS.WriteStream): Promise<ClientOptions['auth']> {
   const given = flags.username || flags.user || (ourVariable('USERNAME') ?? variable('ETCDCTL_USERNAME'))
+  const passwordFile = flags.passwordFile || (given?.includes(':') ? undefined : ourVariable('PASSWORD_FILE'))
+  if (passwordFile !== undefined) {
+    const username = given ?? variable('ETCDCTL_USER')
+    if (username === undefined || username.includes(':'))
+      throw new RangeError('--password-file needs --username with a name and no password')
+    return isRereadable(passwordFile) ? { username, passwordFile } : { username, password: readPassword(passwordFile) }
+  }
   if (given !== undefined) return withPassword(given, prompted)
   // The later etcdctl has the password in a variable of its own.
   const user = variable('ETCDCTL_USER')
@@ -174,7 +186,7 @@ async function withPassword(user: string, prompted: NodeJS.WriteStream): Promise
   return `${user}:${await askPassword('Password: ', prompted)}`
 }
 
-function readTls({ caFile, certFile, keyFile }: TlsFiles): TlsTexts {
+function readTls({ caFile, certFile, keyFile }: TlsFiles): ClientTls {
   if ((certFile === undefined) !== (keyFile === undefined)) {
     // A file in another form is named first: whoever has one may have both in it.
     const lone = certFile ?? keyFile
@@ -183,7 +195,13 @@ function readTls({ caFile, certFile, keyFile }: TlsFiles): TlsTexts {
   }
   const texts = { ...readPem('ca', caFile), ...readPem('cert', certFile), ...readPem('key', keyFile) }
   checkPair(texts)
-  return texts
+  const files = Object.entries({ caFile, certFile, keyFile }).filter(([, file]) => isRereadable(file))
+  return { ...texts, ...Object.fromEntries(files) }
+}
+
+/** A pipe, as from `<(command)`, is not. */
+function isRereadable(file: string | undefined): boolean {
+  return file !== undefined && existsSync(file) && statSync(file).isFile()
 }
 
 /** Whatever else is wrong with them is told when a connection is made. @throws RangeError, in etcdctl's wording. */

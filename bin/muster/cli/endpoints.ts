@@ -26,10 +26,12 @@ export interface EndpointFlags {
   readonly peers?: string
   readonly discoverySrv?: string
   readonly insecureDiscovery?: boolean
+  /** No flag: where a command has found `endpoints` by flags of its own, and can do so again. */
+  readonly findEndpoints?: (() => Promise<readonly string[]>) | undefined
 }
 
 /** Servers, and the name that their certificates have to carry where it is not their own. */
-export interface Servers {
+export interface Servers extends Pick<EndpointFlags, 'findEndpoints'> {
   readonly endpoints: readonly string[]
   readonly servername: string | undefined
 }
@@ -53,7 +55,8 @@ export async function serversOf(flags: EndpointFlags): Promise<Servers> {
   const found = domain === undefined ? [] : await discover(domain, insecure)
   const endpoints = found.length > 0 ? found : endpointsIn(namedEndpoints(flags))
   noteConnection({ usesDefaults: !areServersGiven(flags) && !areServersInVariables() })
-  return { endpoints, servername: insecure ? undefined : domain }
+  const findEndpoints = domain === undefined ? flags.findEndpoints : () => discover(domain, insecure, false)
+  return { endpoints, findEndpoints, servername: insecure ? undefined : domain }
 }
 
 /**
@@ -124,7 +127,7 @@ function namedEndpoints(flags: EndpointFlags): string {
   return named ?? variable(...ENDPOINT_VARIABLES) ?? ENDPOINTS_DEFAULT
 }
 
-async function discover(domain: string, insecure: boolean): Promise<readonly string[]> {
+async function discover(domain: string, insecure: boolean, isFirst = true): Promise<readonly string[]> {
   const failures: string[] = []
   const endpoints: string[] = []
   for (const { name, scheme } of SERVICES) {
@@ -139,7 +142,7 @@ async function discover(domain: string, insecure: boolean): Promise<readonly str
   if (failures.length === SERVICES.length) throw new RangeError(`dns lookup errors: ${failures.join(' and ')}`)
   return endpoints.filter((endpoint) => {
     if (insecure || endpoint.startsWith('https:')) return true
-    process.stderr.write(`ignoring discovered insecure endpoint "${printable(endpoint)}"\n`)
+    if (isFirst) process.stderr.write(`ignoring discovered insecure endpoint "${printable(endpoint)}"\n`)
     return false
   })
 }

@@ -8,10 +8,8 @@ import type { Command } from 'commander'
 /** Everyday jobs first. A test checks that every command is listed once. */
 const JOBS: readonly (readonly [string, readonly string[]])[] = [
   ['Read and write keys', ['get', 'set', 'ls', 'rm', 'watch']],
-  [
-    'Find and register services',
-    ['discover', 'register', 'registrator', 'drain', 'undrain', 'agent', 'dns', 'ambassador'],
-  ],
+  ['Find services', ['discover', 'dns', 'ambassador']],
+  ['Register services', ['register', 'registrator', 'drain', 'undrain', 'expire', 'agent']],
   ['Manage configuration', ['apply', 'history', 'revert', 'render', 'env', 'exec-watch']],
   ['Operate the cluster', ['status', 'console', 'member', 'healthcheck', 'cluster-health', 'endpoint']],
   ['Back up and copy', ['snapshot', 'export', 'import', 'backup']],

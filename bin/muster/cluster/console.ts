@@ -3,6 +3,7 @@
  *
  * Owns: its flags, which of the two is meant, signals, exit status. Leaves to others: serving (`src/server/console-proxy/`).
  */
+
 import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,9 +11,9 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ListenAddress, parseListen } from '../../../src/agents/ambassador/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
+import type { ClientTls } from '../../../src/client/credentials.ts'
 import { Endpoints, originOf } from '../../../src/client/endpoints.ts'
 import { ClientError } from '../../../src/client/errors.ts'
-import type { ClientTls } from '../../../src/client/options.ts'
 import { packageFolder } from '../../../src/platform/package-version.ts'
 import type { ConsoleCluster } from '../../../src/server/console-proxy/console-server.ts'
 import { type ConnectionFlags, otherConnectionOf, tlsFilesOf } from '../cli/connection.ts'
@@ -101,7 +102,7 @@ function urlsOf(texts: readonly string[]): readonly string[] {
 async function openMember(flags: ConsoleFlags): Promise<number> {
   const { endpoints } = await serversOf(flags)
   const urls = urlsOf(endpoints)
-  await using client = new MusterClient({ endpoints: urls, tls: await tlsOf(flags) })
+  await using client = new MusterClient({ endpoints: urls, syncMs: 0, tls: await tlsOf(flags) })
   const failures: string[] = []
   for (const url of urls) {
     try {

@@ -1,4 +1,5 @@
 /** What `muster status` finds out: its JSON output, and the source of its table. Types only. */
+import type { ClientsJson } from '../../../src/api.ts'
 import type { Status } from '../../../src/client/status.ts'
 
 /** One member. */
@@ -20,6 +21,8 @@ export interface MemberReport {
   readonly storageBytes: number | undefined
   /** What is wrong with it; empty: nothing. */
   readonly problem: string
+  /** Missing: it did not tell, as to anybody but root. */
+  readonly clients?: ClientsJson | undefined
 }
 
 /** The cluster. */

@@ -5,8 +5,10 @@
  *
  * Works in part against etcd, which tells less: no term without a key, no memory of a member that hides its metrics.
  */
+
 import process from 'node:process'
 import type { Command } from 'commander'
+import type { ClientsJson } from '../../../src/api.ts'
 import { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { ShortWire } from '../../../src/client/short-wire.ts'
@@ -15,6 +17,7 @@ import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { PublishedUrls } from '../cli/endpoints.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { examples } from '../etcdctl/command.ts'
+import { renderClients } from './status-clients.ts'
 import type { ClusterReport, MemberReport } from './status-report.ts'
 import { NOT_ASKED, renderStatus } from './status-table.ts'
 
@@ -30,6 +33,7 @@ const UNASKED: ReadonlySet<unknown> = new Set(['MUSTER_CLIENT_UNREACHABLE', 'MUS
 
 interface StatusFlags extends ConnectionFlags {
   readonly json?: boolean
+  readonly clients?: boolean
 }
 
 const HELP = `
@@ -45,6 +49,7 @@ export function addStatus(program: Command): void {
     .command('status')
     .description('show the members, the leader and any problems')
     .option('--json', 'print one line of JSON; the same as -o json')
+    .option('--clients', 'also list the busiest clients of each member; for root')
     .addHelpText('after', HELP)
     .action(async () => {
       process.exitCode = await run(command.optsWithGlobals())
@@ -53,11 +58,18 @@ export function addStatus(program: Command): void {
 
 async function run(flags: StatusFlags): Promise<number> {
   try {
-    const options = { timeoutMs: TIMEOUT_MS_DEFAULT, ...(await connectionOf(flags)), retry: { attemptsMax: 3 } }
+    const options = {
+      timeoutMs: TIMEOUT_MS_DEFAULT,
+      ...(await connectionOf(flags)),
+      syncMs: 0,
+      retry: { attemptsMax: 3 },
+    }
     await using client = new ClusterClient(options, (settings) => new ShortWire(settings))
     const report = await reportOn(client, flags.sync === false ? undefined : new PublishedUrls(client.endpoints))
     const asJson = flags.json === true || flags.output === 'json'
-    process.stdout.write(asJson ? `${JSON.stringify(report)}\n` : renderStatus(report))
+    process.stdout.write(
+      asJson ? `${JSON.stringify(report)}\n` : renderStatus(report) + renderClients(report, flags.clients === true),
+    )
     return report.healthy ? EXIT.healthy : EXIT.unhealthy
   } catch (error) {
     if (!(error instanceof Error) || error instanceof TypeError) throw error
@@ -154,9 +166,13 @@ async function lookAt(
   status: Status,
 ): Promise<Asked> {
   const { endpoint } = status
-  const [healthy, sizes] = await Promise.all([isHealthy(client, endpoint), sizesOf(client, endpoint)])
+  const [healthy, sizes, clients] = await Promise.all([
+    isHealthy(client, endpoint),
+    sizesOf(client, endpoint),
+    clientsOf(client, endpoint),
+  ])
   const storageBytes = status.dataBytes ?? sizes.storageBytes
-  const own = { id, name, peerURLs, clientURLs, status, healthy, ...sizes, storageBytes }
+  const own = { id, name, peerURLs, clientURLs, status, healthy, ...sizes, storageBytes, clients }
   return { ...own, problem: problemOf(status, healthy) }
 }
 
@@ -191,6 +207,16 @@ async function sizesOf(
     return { memoryBytes, storageBytes: metric(text, 'etcd_mvcc_db_total_size_in_bytes') }
   } catch (error) {
     if (error instanceof ClientError) return { memoryBytes: undefined, storageBytes: undefined }
+    throw error
+  }
+}
+
+async function clientsOf(client: ClusterClient, endpoint: string): Promise<ClientsJson | undefined> {
+  try {
+    const { status, text } = await client.request('GET', '/muster/v1/clients', { endpoint })
+    return status === 200 ? JSON.parse(text) : undefined
+  } catch (error) {
+    if (error instanceof ClientError || error instanceof SyntaxError) return undefined
     throw error
   }
 }

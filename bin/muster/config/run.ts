@@ -15,7 +15,7 @@ const SENTENCES: ReadonlySet<number> = new Set([101, 401, 600])
 export async function withClient(command: Command, work: (client: ClusterClient) => Promise<number>): Promise<void> {
   try {
     await using client = new ClusterClient(
-      await connectionOf(command.optsWithGlobals()),
+      { ...(await connectionOf(command.optsWithGlobals())), syncMs: 0 },
       (settings) => new ShortWire(settings),
     )
     process.exitCode = await work(client)

@@ -3,24 +3,27 @@
  *
  * Owns: its flags, help, signals, exit status. Leaves to others: the work (`src/agents/render/`).
  */
+
 import process from 'node:process'
 import { type Command, Option } from 'commander'
 import type { Wait } from '../../../src/agents/render/duration.ts'
 import { EnvRunner } from '../../../src/agents/render/env-runner.ts'
 import { reasonOf } from '../../../src/agents/render/errors.ts'
 import { Follower } from '../../../src/agents/render/follower.ts'
-import { FetchedKeys, snapshotsOf } from '../../../src/agents/render/keys.ts'
-import { StoreHealth } from '../../../src/agents/render/store-health.ts'
+import { FetchedKeys } from '../../../src/agents/render/keys.ts'
 import { Supervised } from '../../../src/agents/render/supervised.ts'
 import type { RenderLog } from '../../../src/agents/render/template-job.ts'
+import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
+import type { CacheFlags } from '../cli/cache-flag.ts'
+import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { commandLog } from '../cli/log.ts'
 import { durationOf, killOptions, signalOf, waitOf } from './render-flags.ts'
 
-interface EnvFlags extends ConnectionFlags {
+interface EnvFlags extends ConnectionFlags, CacheFlags {
   readonly onetime?: boolean
   readonly signal?: NodeJS.Signals
   readonly restart?: boolean
@@ -75,6 +78,7 @@ export function addEnv(program: Command): void {
       'a further prefix, whose variables win over earlier ones; may be repeated',
     ).argParser((prefix: string, before: readonly string[] = []) => [...before, keyPath(prefix)]),
     new Option('--splay <DURATION>', 'after a change, wait a random time up to this').argParser(durationOf),
+    cacheOption(),
     ...killOptions(),
   ]
   for (const option of options) command.addOption(option)
@@ -111,7 +115,9 @@ async function run(
 ): Promise<number> {
   const [name = '', ...args] = argv
   const command = new Supervised({ command: name, args, killSignal: flags.killSignal, killMs: flags.killTimeout })
+  await using cache = cacheOf(flags, 'env', prefixes, log)
   const runner = new EnvRunner({
+    cache,
     prefixes,
     upcase: flags.upcase,
     splayMs: flags.splay ?? 0,
@@ -138,12 +144,13 @@ async function run(
   process.on('SIGINT', end).on('SIGTERM', end)
   for (const signal of FORWARDED) process.on(signal, pass)
   const store = new StoreHealth(log)
-  await using client = new MusterClient({ ...(await connectionOf(flags)), hooks: store.hooks })
+  await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks: store.hooks })
   if (flags.onetime === true) {
     const keys = new FetchedKeys(client)
     await keys.prepare(prefixes, over.signal)
-    runner.start(snapshotsOf(keys, prefixes) ?? [])
-    return command.done
+    if (over.signal.aborted) return 1
+    runner.start(keys)
+    return await command.done
   }
   const follower = new Follower(client, log)
   const status = await runner.follow(follower)

@@ -15,6 +15,8 @@ import { reasonOf } from '../../../src/agents/render/errors.ts'
 import { parseSignal } from '../../../src/agents/render/fields.ts'
 import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
 import type { HostPort } from '../../../src/catalog/names.ts'
+import type { CacheFlags } from '../cli/cache-flag.ts'
+import { cacheOption } from '../cli/cache-flag.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { ourVariable } from '../cli/endpoints.ts'
@@ -36,7 +38,7 @@ const MEANINGLESS = [
 ]
 
 /** What commander makes of the flags. */
-export interface RenderFlags extends ConnectionFlags {
+export interface RenderFlags extends ConnectionFlags, CacheFlags {
   readonly backend?: string
   readonly confdir?: string
   readonly configFile?: string
@@ -114,6 +116,7 @@ export function addRenderOptions(command: Command): Command {
       signalOf,
     ),
     new Option('--restart', 'restart COMMAND after a change instead'),
+    cacheOption(),
     ...killOptions(),
     new Option('--sync-only', 'write files without check_cmd and without reloading'),
     new Option('--keep-stage-file', 'keep the temporary file next to the written one'),
@@ -232,7 +235,7 @@ async function connectionFlags(flags: RenderFlags, file: ConfdSettings): Promise
   const password = flags.password ?? file.password
   return {
     ...flags,
-    ...(nodes.length === 0 ? {} : { endpoints: nodes.join(',') }),
+    ...(nodes.length === 0 ? {} : { endpoints: nodes.join(','), findEndpoints: () => nodesOf(flags, file) }),
     ...(caFile === undefined ? {} : { caFile }),
     ...(certFile === undefined ? {} : { certFile }),
     ...(keyFile === undefined ? {} : { keyFile }),

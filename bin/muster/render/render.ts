@@ -5,18 +5,20 @@
  * (render-flags).
  */
 
+import { resolve } from 'node:path'
 import process from 'node:process'
 import type { Command } from 'commander'
 import { Agent } from '../../../src/agents/render/agent.ts'
 import { KEYS_MAX, readDirectory } from '../../../src/agents/render/directory.ts'
 import { SYSTEM_NAMES } from '../../../src/agents/render/names.ts'
 import { renderPages } from '../../../src/agents/render/status-pages.ts'
-import { StoreHealth } from '../../../src/agents/render/store-health.ts'
 import { Supervised } from '../../../src/agents/render/supervised.ts'
 import type { JobSettings, RenderLog } from '../../../src/agents/render/template-job.ts'
 import { serveStatus } from '../../../src/agents/status-server.ts'
+import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
+import { cacheOf } from '../cli/cache-flag.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { commandLog } from '../cli/log.ts'
@@ -85,11 +87,14 @@ async function run(
     ...connection,
     ...(settings.isInsecure ? { tls: { ...connection.tls, rejectUnauthorized: false } } : {}),
     watchesMax: KEYS_MAX,
+    logger: log,
     hooks: store.hooks,
   })
   // Where nobody is told of anything, nobody need be named.
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
+  await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log)
   const agent = new Agent({
+    cache,
     source: client,
     load: () => readDirectory({ directory, prefix, wait: flags.wait, hasCommand }),
     settings: workSettings(flags, settings, child, log),

@@ -20,6 +20,7 @@ import { pause } from '../../../src/platform/backoff.ts'
 import type { ChildCommand } from '../cli/child-command.ts'
 import { commandLog } from '../cli/log.ts'
 import { type AgentFlags, runtimeFolder } from './agent-flags.ts'
+import { passOnQuit } from './quit-signal.ts'
 
 /** What an agent's services come from. */
 export interface Feed {
@@ -60,7 +61,10 @@ export interface AgentRun {
 /** Signals that end an agent. */
 const ENDING = ['SIGTERM', 'SIGINT'] as const
 /** Signals that are the command's alone, where there is one. */
-const PASSED_ON = ['SIGQUIT', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH', 'SIGHUP'] as const
+const PASSED_ON = ['SIGUSR1', 'SIGUSR2', 'SIGWINCH', 'SIGHUP'] as const
+
+/** For so long the end of a command is waited for that may not be signalled. */
+const UNSIGNALLED_MS_MAX = 5_000
 
 type End =
   | { readonly by: 'signal'; readonly signal: NodeJS.Signals }
@@ -82,7 +86,7 @@ export async function runAgent({
     descriptor: 2,
     colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
   })
-  await using client = new MusterClient({ ...connection, connectionsMax: 2 * STORE_REQUESTS_MAX })
+  await using client = new MusterClient({ ...connection, logger: log, connectionsMax: 2 * STORE_REQUESTS_MAX })
   const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
   const looksFirst = flags.once === true
   const follow = looksFirst ? undefined : client.followTogether.bind(client)
@@ -107,8 +111,14 @@ export async function runAgent({
     running = started
     if (started !== undefined) {
       for (const signal of PASSED_ON) signals.on(signal, () => started.kill(signal))
+      signals.on('SIGQUIT', () => {
+        if (flags.deregisterOnExit)
+          void passOnQuit(agent, started, { lingerMs, drainMsMax: flags.shutdownTimeout, over: over.signal })
+        else started.kill('SIGQUIT')
+      })
       void started.exited.then((status) => ended.resolve({ by: 'command', status }))
     } else {
+      signals.on('SIGQUIT', () => ended.resolve({ by: 'signal', signal: 'SIGQUIT' }))
       signals.on('SIGUSR1', () => resync(agent, source))
       signals.on('SIGUSR2', () => log.info({ instances: agent.status }, 'state'))
       signals.on('SIGHUP', () => log.info({}, 'nothing to read again'))
@@ -172,8 +182,12 @@ async function endCommand(
   await Promise.race([pause(lingerMs, over.signal), again.promise, running.exited])
   over.abort()
   // Ctrl-C on a terminal has reached the command already; a second one would be taken for impatience.
-  if (signal !== 'SIGINT' || !running.sharesTerminal) running.kill(signal)
-  return running.exited
+  if ((signal === 'SIGINT' && running.sharesTerminal) || running.kill(signal)) return running.exited
+  const ended = new AbortController()
+  const status = await Promise.race([running.exited, pause(UNSIGNALLED_MS_MAX, ended.signal).then(() => 1)])
+  ended.abort()
+  running.abandon()
+  return status
 }
 
 /** Handlers of this process's signals, one for each; the last one counts. */

@@ -11,16 +11,18 @@ import { type Balance, parseListen, parseListeners, settleServing } from '../../
 import { serveAmbassadorStatus } from '../../../src/agents/ambassador/status-pages.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
 import type { StatusServer } from '../../../src/agents/status-server.ts'
+import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import type { ClientHooks } from '../../../src/client/options.ts'
+import type { CacheFlags } from '../cli/cache-flag.ts'
+import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
 import { sayWhyItEnds } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { commandLog } from '../cli/log.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
-interface AmbassadorFlags extends ConnectionFlags, LookupFlags {
+interface AmbassadorFlags extends CacheFlags, ConnectionFlags, LookupFlags {
   readonly listen?: string
   readonly balance?: Balance
   /** Milliseconds, and so the other times. */
@@ -85,6 +87,7 @@ export function addAmbassador(program: Command): void {
       wholeNumber(1, CONNECTIONS_MAX),
     )
     .option('--status-addr <ADDRESS>', 'serve /status, /metrics and /health at this address')
+    .addOption(cacheOption())
     .option('--log-format <FORMAT>', 'pretty or json')
   addLookupOptions(command)
     .addHelpText('after', HELP)
@@ -112,20 +115,6 @@ async function run(names: readonly string[], flags: AmbassadorFlags): Promise<nu
   }
 }
 
-/** The ambassador reports only a store that it has lost. One that never answers, as with a wrong endpoint or CA, would go unnoticed. */
-function firstFailure(log: AgentLog): ClientHooks {
-  let isSettled = false
-  return {
-    request: ({ status }) => {
-      isSettled ||= status !== 0
-    },
-    retry: ({ error }) => {
-      if (!isSettled) log.warn({ reason: error.message }, 'no server answers yet: retrying')
-      isSettled = true
-    },
-  }
-}
-
 async function serve(names: readonly string[], flags: AmbassadorFlags, log: AgentLog): Promise<void> {
   const look = lookupOf(flags)
   const { listen, statusAddr } = flags
@@ -140,8 +129,10 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
     connectionsMax: flags.maxConnections,
   })
   const statusAt = statusAddr === undefined ? undefined : parseListen(statusAddr)
-  await using client = new MusterClient({ ...(await connectionOf(flags)), hooks: firstFailure(log) })
-  const ambassador = new Ambassador(listeners, { client, look, serving, log })
+  await using cache = cacheOf(flags, 'ambassador', [listeners.map(({ service }) => service), look], log)
+  const { hooks } = new StoreHealth(log, 'the last known instances stay in use, and this keeps trying')
+  await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks })
+  const ambassador = new Ambassador(listeners, { client, look, serving, log, cache })
   const told = Promise.withResolvers<void>()
   let isTold = false
   const stop = (): void => {

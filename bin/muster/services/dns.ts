@@ -3,19 +3,23 @@
  *
  * Owns: its flags, signals, exit status. Leaves to others: serving (`src/agents/dns/`).
  */
+
 import process from 'node:process'
 import type { Command } from 'commander'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { settleDns } from '../../../src/agents/dns/settings.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
+import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { MusterClient } from '../../../src/client/client.ts'
+import type { CacheFlags } from '../cli/cache-flag.ts'
+import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { commandLog } from '../cli/log.ts'
 
-interface DnsFlags extends ConnectionFlags {
+interface DnsFlags extends ConnectionFlags, CacheFlags {
   readonly listen?: string
   readonly domain?: string
   readonly datacenter?: string
@@ -50,6 +54,7 @@ export function addDns(program: Command): void {
     .option('--forward <SERVERS>', 'DNS servers for all other names, comma-separated (default: none)')
     .option('--ttl <DURATION>', 'how long clients may cache an answer (default: 5s)', spanMs)
     .option('--prefix <PATH>', 'directory of the services (default: /services)')
+    .addOption(cacheOption())
     .option('--log-format <FORMAT>', 'pretty or json')
     .addHelpText('after', HELP)
     .action(async (_options: object, self: Command) => {
@@ -78,12 +83,14 @@ async function run(flags: DnsFlags): Promise<number> {
 
 async function serve(flags: DnsFlags, log: AgentLog): Promise<void> {
   const settings = settleDns({ ...flags, ttlMs: flags.ttl })
-  await using client = new MusterClient(await connectionOf(flags))
+  await using cache = cacheOf(flags, 'dns', settings.prefix, log)
+  const { hooks } = new StoreHealth(log, 'names keep their last addresses, and this keeps trying')
+  await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks })
   const told = Promise.withResolvers<void>()
   const stop = (): void => told.resolve()
   process.on('SIGINT', stop).on('SIGTERM', stop)
   try {
-    const server = await DnsServer.open(settings, client, log)
+    const server = await DnsServer.open(settings, client, log, { cache })
     const { domains } = settings
     for (const address of server.addresses) log.info({ address: formatAddress(address), domains }, 'answering')
     await told.promise

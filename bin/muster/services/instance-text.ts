@@ -49,7 +49,7 @@ function tableText({ instances }: InstanceList): string {
   return columns([hasReasons ? [...HEADS, 'SINCE', 'REASON'] : HEADS, ...rows])
 }
 
-function columns(table: readonly (readonly string[])[]): string {
+export function columns(table: readonly (readonly string[])[]): string {
   const rows = table.map((cells) => cells.map(printable))
   const widths = rows[0]?.map((_, at) => rows.reduce((most, cells) => Math.max(most, cells[at]?.length ?? 0), 0))
   const lines = rows.map((cells) => cells.map((cell, at) => cell.padEnd(widths?.[at] ?? 0)).join('  '))

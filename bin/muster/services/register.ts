@@ -40,7 +40,8 @@ interface RegisterFlags extends AgentFlags, CheckFlags {
 
 const HELP = `
 With a COMMAND, the address is removed from the store before the command is stopped, and the exit status is that of
-the command. TERM and INT stop both. Other signals are passed on, but with --file, HUP reads the file again.
+the command. TERM and INT stop both. QUIT removes the address, and is then passed on. Other signals are passed on at
+once, but with --file, HUP reads the file again.
 Without a COMMAND, HUP reads --file again, USR1 compares with the store, and USR2 logs the status.
 
 CHECK is http://…, /path, tcp, tcp://HOST:PORT or cmd:COMMAND. With --check-server-name, --check-ca or
@@ -117,6 +118,8 @@ async function run(name: string, rest: readonly string[], flags: RegisterFlags):
       feed: (parts) => fileFeed(parts, services, file === undefined ? undefined : read),
       beside: program === undefined ? undefined : () => startChildCommand(program, args, besideEnvironment(services)),
       lingerMs: flags.linger,
+      // A command starts anew with its agent, and has to prove its health again.
+      takesOver: program === undefined,
     })
   } catch (error) {
     if (!(error instanceof Error)) throw error

@@ -15,6 +15,7 @@ import { isStale } from '../../parts/stale.tsx'
 import { cluster, isReadOnly, logins } from '../../state.ts'
 import { type Change, ChangeDialog } from './changes.tsx'
 import { Charts } from './charts.tsx'
+import { Clients } from './clients.tsx'
 import { EtcdView } from './etcd.tsx'
 import { findings, nameOf, quorum } from './findings.ts'
 import { History } from './history.ts'
@@ -76,6 +77,7 @@ export function ClusterPage() {
           {problem.value === '' && <Findings report={shown.report} />}
           <MemberTable report={shown.report} offer={offer} />
           <Charts report={shown.report} history={history} />
+          <Clients />
         </>
       )}
       {shown !== undefined && change.value !== undefined && (

@@ -4,7 +4,7 @@
  * Owns: which service and which instance a key belongs to, and the counts by state. How an address and a record make one instance is what
  * `muster discover` says, by the same code. Leaves to others: asking and following (`feed.ts`).
  */
-import { META_NAME, readInstance } from '../../../src/catalog/layouts/services.ts'
+import { META_NAME, readInstance, UNCONFIRMED_SUFFIX, withMark } from '../../../src/catalog/layouts/services.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import type { InstanceStatus, ServiceInstance } from '../../../src/catalog/record.ts'
 import type { KeyEvent, Node } from '../../api/keys.ts'
@@ -102,7 +102,7 @@ export class Registry {
     entry.recordsIndex = index
     if (value === undefined) entry.records.delete(id)
     else entry.records.set(id, value)
-    this.#refresh(name, entry, id)
+    this.#refresh(name, entry, id.endsWith(UNCONFIRMED_SUFFIX) ? id.slice(0, -UNCONFIRMED_SUFFIX.length) : id)
   }
 
   /** Takes an event from below the directory. @returns the service whose instances have changed with it. */
@@ -162,7 +162,7 @@ export class Registry {
   #refresh(name: string, entry: Entry, id: string): void {
     const value = entry.addresses.get(id)
     const record = entry.records.get(id)
-    const instance = readInstance(name, id, value, record)
+    const instance = withMark(readInstance(name, id, value, record), entry.records.get(id + UNCONFIRMED_SUFFIX))
     entry.shown = undefined
     const wasThere = entry.instances.delete(id)
     if (wasThere) this.#count -= 1

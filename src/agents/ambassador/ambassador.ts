@@ -4,11 +4,15 @@
  * Owns: opening them, feeding each with its service's lists for ever, their end. Leaves to others: one listener (`listener.ts`), finding
  * instances (`catalog/discover.ts`).
  */
+
+import type { InstanceList } from '../../catalog/discover.ts'
 import { discover } from '../../catalog/discover.ts'
 import type { LookOptions } from '../../catalog/instance-list.ts'
 import type { Keys } from '../../client/keys.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
+import type { StateCache } from '../state-cache.ts'
+import { CACHE_PATIENCE_MS } from '../state-cache.ts'
 import { Listener } from './listener.ts'
 import type { ListenerSettings, ServingSettings } from './settings.ts'
 
@@ -20,6 +24,7 @@ export interface AmbassadorParts {
   readonly look: LookOptions
   readonly serving: ServingSettings
   readonly log: AgentLog
+  readonly cache?: StateCache | undefined
 }
 
 export class Ambassador {
@@ -44,7 +49,7 @@ export class Ambassador {
       await this.close(0)
       throw error
     }
-    for (const listener of this.listeners) this.#feeds.push(this.#feed(listener))
+    for (const listener of this.listeners) this.#feeds.push(this.#feed(listener), this.#startFromCache(listener))
   }
 
   /** Accepts no more; resolves when all connections are over, at the latest after so many milliseconds. */
@@ -60,15 +65,26 @@ export class Ambassador {
     for (const listener of this.listeners) listener.reset()
   }
 
+  async #startFromCache(listener: Listener): Promise<void> {
+    const { cache } = this.#parts
+    const cached = cache?.get<InstanceList>(listener.settings.service)
+    if (cached === undefined) return
+    await pause(CACHE_PATIENCE_MS, this.#over.signal)
+    if (listener.list !== undefined || this.#over.signal.aborted) return
+    cache?.used()
+    listener.replace({ ...cached, stale: true })
+  }
+
   async #feed(listener: Listener): Promise<void> {
     const { signal } = this.#over
-    const { client, look, log } = this.#parts
+    const { client, look, log, cache } = this.#parts
     const { service } = listener.settings
     for (let failures = 1; !signal.aborted; failures += 1) {
       try {
         for await (const list of discover(client, service, { ...look, healthyOnly: true, signal })) {
           if (list.stale !== (listener.list?.stale ?? false)) say(log, service, list.stale)
           listener.replace(list)
+          if (!list.stale) cache?.set(service, list)
           failures = 1
         }
         return

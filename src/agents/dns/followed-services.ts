@@ -29,9 +29,9 @@ export class FollowedServices implements ServiceSource {
 
   /** @param prefix Clean path of the directory of all services. */
   constructor(prefix: string, options: Omit<SubtreeOptions, 'onChange'>, onChange: (isStructural: boolean) => void) {
-    const { client, signal } = options
+    const { client, signal, cache } = options
     this.#prefix = prefix
-    this.#records = new HiddenDirectories({ client, signal, onChange: () => onChange(false) })
+    this.#records = new HiddenDirectories({ client, signal, cache, onChange: () => onChange(false) })
     this.#subtree = new Subtree(prefix, { ...options, onChange: (changes) => onChange(this.#update(changes)) })
     this.done = this.#subtree.done
   }

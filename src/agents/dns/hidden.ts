@@ -4,11 +4,13 @@
  * Owns: reading them ahead, so that they are known when the store goes away; again when something beside them has changed; and now
  * and then while they are asked for. Leaves to others: which directories, what the values mean.
  */
+
 import { isDeepStrictEqual } from 'node:util'
+import { isForbidden } from '../../client/errors.ts'
 import { isNothingThere, type Keys } from '../../client/keys.ts'
 import type { NodeJson } from '../../client/node.ts'
 import { emptyFolder, type Folder } from '../../client/view-folders.ts'
-import { isDenied } from './errors.ts'
+import type { StateCache } from '../state-cache.ts'
 
 const FRESH_MS_DEFAULT = 10_000
 /** An answer waits for a reading no longer; then it goes without. Milliseconds. */
@@ -31,6 +33,7 @@ interface Kept {
 export interface HiddenOptions {
   readonly client: Keys
   readonly signal: AbortSignal
+  readonly cache?: StateCache | undefined
   /** Values are others than before. */
   readonly onChange: () => void
   /** Only whether a directory is there is kept, and nothing of what is in it. */
@@ -83,12 +86,21 @@ export class HiddenDirectories {
   }
 
   forgetOthers(paths: ReadonlySet<string>): void {
-    for (const path of this.#kept.keys()) if (!paths.has(path)) this.#kept.delete(path)
+    for (const path of this.#kept.keys()) if (!paths.has(path)) this.#forget(path)
   }
 
   /** Directories that are remembered. */
   get size(): number {
     return this.#kept.size
+  }
+
+  #cacheKey(path: string): string {
+    return `${this.#options.isShallow === true ? 'shallow' : 'hidden'} ${path}`
+  }
+
+  #forget(path: string): void {
+    this.#kept.delete(path)
+    this.#options.cache?.set(this.#cacheKey(path), undefined)
   }
 
   async #readAhead(): Promise<void> {
@@ -105,10 +117,16 @@ export class HiddenDirectories {
   #of(path: string): Kept {
     let kept = this.#kept.get(path)
     if (kept === undefined) {
-      kept = { entry: undefined, readAtMs: -Infinity, changes: 1, seen: 0, reading: undefined }
+      kept = {
+        entry: this.#options.cache?.get<Entry>(this.#cacheKey(path)),
+        readAtMs: -Infinity,
+        changes: 1,
+        seen: 0,
+        reading: undefined,
+      }
       this.#kept.set(path, kept)
       const [oldest = path] = this.#kept.keys()
-      if (this.#kept.size > (this.#options.keptMax ?? Infinity)) this.#kept.delete(oldest)
+      if (this.#kept.size > (this.#options.keptMax ?? Infinity)) this.#forget(oldest)
     }
     return kept
   }
@@ -124,6 +142,7 @@ export class HiddenDirectories {
       kept.seen = sees
       if (read === undefined || isDeepStrictEqual(read.entry, kept.entry)) return kept.entry
       kept.entry = read.entry
+      if (this.#kept.get(path) === kept) this.#options.cache?.set(this.#cacheKey(path), read.entry)
       this.#options.onChange()
       return read.entry
     })
@@ -139,7 +158,7 @@ export class HiddenDirectories {
       const { node } = await client.get(path, { signal: soon, quorum, recursive: !isShallow })
       return { entry: entryOf(isShallow ? { ...node, nodes: [] } : node) }
     } catch (error) {
-      return isNothingThere(error) || isDenied(error) ? { entry: undefined } : undefined
+      return isNothingThere(error) || isForbidden(error) ? { entry: undefined } : undefined
     }
   }
 }

@@ -4,8 +4,10 @@
  * Owns: asking the servers for other names, or else this machine; remembering what they said for as long as they allow. Leaves to others: who is asked for
  * (`zone.ts`), passing on questions of clients (`forward.ts`).
  */
-import { lookup, Resolver } from 'node:dns/promises'
+
+import { Resolver } from 'node:dns/promises'
 import { formatAddress } from '../../catalog/names.ts'
+import { hostNames } from '../../platform/host-names.ts'
 import type { DnsAddress } from './settings.ts'
 
 /** Names that are remembered; the oldest goes first. */
@@ -31,13 +33,14 @@ export class Hosts {
     this.#resolver.setServers(servers.map((server) => formatAddress(server)))
   }
 
-  /** Undefined: nobody answers. Never rejects. */
+  /** The last answer stands while nobody answers; undefined: there is none. Never rejects. */
   lookUp(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
     const key = `${family} ${host.toLowerCase()}`
     const known = this.#known.get(key)
     if (known !== undefined && known.untilMs > performance.now()) return known.addresses
+    const before = known?.addresses
     const asked: Known = {
-      addresses: this.#ask(host, family, (untilMs) => (asked.untilMs = untilMs)),
+      addresses: this.#ask(host, family, (untilMs) => (asked.untilMs = untilMs)).then((found) => found ?? before),
       untilMs: Infinity,
     }
     this.#known.delete(key)
@@ -75,8 +78,9 @@ export class Hosts {
 function askMachine(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
   return new Promise((done, failed) => {
     const timer = setTimeout(() => done(undefined), 2 * TIMEOUT_MS).unref()
-    lookup(host, { family, all: true })
-      .then((found) => done(found.map(({ address }) => address)), failed)
+    hostNames
+      .lookUp(host)
+      .then((found) => done(found.filter((one) => one.family === family).map(({ address }) => address)), failed)
       .finally(() => clearTimeout(timer))
   })
 }

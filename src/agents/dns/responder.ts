@@ -21,6 +21,7 @@ export interface ResponderOptions {
   readonly zone: Zone
   readonly forwarder: Forwarder
   readonly log: AgentLog
+  readonly isTooOld?: (() => boolean) | undefined
 }
 
 export class Responder {
@@ -53,6 +54,7 @@ export class Responder {
     const { zone } = this.#options
     const domain = zone.domainOf(question.name)
     if (domain === undefined) return this.#passOn(question, from, isTcp)
+    if (this.#options.isTooOld?.() === true) return writeRefusal(question, RCODE.failed)
     const answer = zone.ask({ name: question.name, domain, type: question.type }, to)
     if (answer instanceof Promise) return answer.then((late) => this.#write(question, late, from, isTcp))
     return this.#write(question, answer, from, isTcp)

@@ -7,6 +7,7 @@
 import type { Keys } from '../../client/keys.ts'
 import { emptyFolder, type Folder } from '../../client/view-folders.ts'
 import type { AgentLog } from '../log.ts'
+import type { StateCache } from '../state-cache.ts'
 import { ADDRESSES_MAX } from './datagrams.ts'
 import { FollowedServices } from './followed-services.ts'
 import { FORWARDED_MAX, Forwarder } from './forward.ts'
@@ -32,6 +33,14 @@ export function dnsFilesMax({ listen, forward }: Pick<DnsSettings, 'listen' | 'f
   return listen.length * (CONNECTIONS_MAX + 2) + ownSockets + (forward.length === 0 ? 0 : FORWARDED_MAX)
 }
 
+export interface DnsExtras {
+  /** Missing: the services are followed through the client, as the records of SkyDNS always are. */
+  readonly openServices?: OpenServices
+  /** While it says so, names of ours get SERVFAIL, and resolvers ask their next server. */
+  readonly isTooOld?: () => boolean
+  readonly cache?: StateCache | undefined
+}
+
 export class DnsServer {
   readonly #over: AbortController
   readonly #sockets: readonly DnsSockets[]
@@ -55,14 +64,13 @@ export class DnsServer {
 
   /**
    * Listens at once. Until the store was read, names of ours are answered by SERVFAIL, upon which clients ask again.
-   * @param openServices Missing: the services are followed through the client, as the records of SkyDNS always are.
    * @throws DnsError `MUSTER_DNS_LISTEN`
    */
   static async open(
     settings: DnsSettings,
     client: Keys,
     log: AgentLog,
-    openServices?: OpenServices,
+    { openServices, isTooOld, cache }: DnsExtras = {},
   ): Promise<DnsServer> {
     const over = new AbortController()
     const { signal } = over
@@ -73,8 +81,8 @@ export class DnsServer {
     const onChange = (): void => zone.forget()
     const services = new ServiceNames(() => sources?.services as ServiceSource, ttl)
     const followed = (): Folder => sources?.skydns.top ?? emptyFolder()
-    const hidden = new HiddenDirectories({ client, signal, onChange, keptMax: HIDDEN_MAX })
-    const above = new HiddenDirectories({ client, signal, onChange, keptMax: HIDDEN_MAX, isShallow: true })
+    const hidden = new HiddenDirectories({ client, signal, cache, onChange, keptMax: HIDDEN_MAX })
+    const above = new HiddenDirectories({ client, signal, cache, onChange, keptMax: HIDDEN_MAX, isShallow: true })
     const zone: Zone = new Zone(settings, {
       services,
       skydns: followed,
@@ -87,7 +95,7 @@ export class DnsServer {
       },
       lookUp: (host, family) => hosts.lookUp(host, family),
     })
-    const responder = new Responder({ zone, forwarder, log })
+    const responder = new Responder({ zone, forwarder, log, isTooOld })
     const sockets: DnsSockets[] = []
     try {
       for (const address of settings.listen) sockets.push(await DnsSockets.open(address, responder))
@@ -105,10 +113,10 @@ export class DnsServer {
       zone.forget()
     }
     sources = {
-      skydns: new Subtree(SKYDNS, { client, log, signal, onChange: skydnsChanged }),
+      skydns: new Subtree(SKYDNS, { client, log, cache, signal, onChange: skydnsChanged }),
       services:
         openServices?.(signal, servicesChanged) ??
-        new FollowedServices(prefix, { client, log, signal }, servicesChanged),
+        new FollowedServices(prefix, { client, log, cache, signal }, servicesChanged),
     }
     return new DnsServer(over, sockets, [sources.skydns.done, sources.services.done], forwarder, hosts)
   }

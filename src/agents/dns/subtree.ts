@@ -1,16 +1,21 @@
 /**
  * A directory of the store that is followed, for as long as the server of names runs.
  *
- * Owns: going on whatever happens: what is known stands while no server can be asked. Without the right to read it, it is forgotten
- * and asked for again, since rights come back. Leaves to others: fail-over and lost events (the client), what the keys mean.
+ * Owns: going on whatever happens: what is known stands while no server can be asked or the login is refused. Without the right to read it,
+ * it is forgotten and asked for again, since rights come back. Leaves to others: fail-over and lost events (the client), what the keys mean.
  */
 
 import type { FollowListener } from '../../catalog/followed-directory.ts'
 import { FollowedDirectory } from '../../catalog/followed-directory.ts'
+import type { ApiError } from '../../client/errors.ts'
+import { isForbidden } from '../../client/errors.ts'
 import type { Keys } from '../../client/keys.ts'
+import type { Folder } from '../../client/view-folders.ts'
 import { emptyFolder } from '../../client/view-folders.ts'
 import { pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
+import type { StateCache } from '../state-cache.ts'
+import { CACHE_PATIENCE_MS } from '../state-cache.ts'
 import { isDenied } from './errors.ts'
 
 /** How long a refusal stands before the store is asked again. Milliseconds. */
@@ -29,6 +34,7 @@ export interface SubtreeOptions {
   readonly client: Keys
   readonly log: AgentLog
   readonly signal: AbortSignal
+  readonly cache?: StateCache | undefined
   /** Undefined: anything may have changed. */
   readonly onChange: (changes: Changes | undefined) => void
 }
@@ -44,12 +50,24 @@ export class Subtree extends FollowedDirectory {
     this.done = this.#run(options)
   }
 
-  async #run({ client, signal, log, onChange }: SubtreeOptions): Promise<void> {
+  async #startFrom(cache: StateCache, signal: AbortSignal, onChange: SubtreeOptions['onChange']): Promise<void> {
+    await pause(CACHE_PATIENCE_MS, signal)
+    const cached = cache.get<{ readonly top: Folder; readonly index: number }>(this.path)
+    if (this.isKnown || cached === undefined || signal.aborted) return
+    cache.used()
+    this.top = cached.top
+    this.highestIndex = cached.index
+    this.isKnown = true
+    onChange(undefined)
+  }
+
+  async #run({ client, signal, log, cache, onChange }: SubtreeOptions): Promise<void> {
     const directory = this.path
     let toldReason: string | undefined
     const listener: FollowListener = {
       onView: ({ fresh, events, index }, isStructural) => {
         toldReason = undefined
+        cache?.set(directory, { top: this.top, index })
         this.highestIndex = Math.max(this.highestIndex, index)
         const from = directory === '/' ? 1 : directory.length + 1
         const folders = events.map(({ node: { key = '/' } }) => key.slice(from, key.lastIndexOf('/')))
@@ -60,16 +78,21 @@ export class Subtree extends FollowedDirectory {
         else log.warn({ directory, reason: failure.message }, 'no server answers: serving the last known DNS records')
       },
     }
+    if (cache !== undefined) void this.#startFrom(cache, signal, onChange)
     while (!signal.aborted) {
       try {
         await this.follow(client, { signal }, listener)
       } catch (error) {
         if (signal.aborted) return
+        // Where the server does not say why it denies, only what was never read counts as empty.
+        const isNew = !this.isKnown && cache?.get(directory) === undefined
+        const isEmpty = isForbidden(error) || (isNew && isDenied(error) && (error as ApiError).login !== 'refused')
         const reason = error instanceof Error ? error.message : String(error)
-        if (reason !== toldReason) log.warn({ directory, reason }, isDenied(error) ? DENIED : FAILED)
+        if (reason !== toldReason) log.warn({ directory, reason }, isEmpty ? DENIED : FAILED)
         toldReason = reason
-        this.isKnown = true
-        if (isDenied(error)) {
+        this.isKnown ||= isEmpty || !isDenied(error)
+        if (isEmpty) {
+          cache?.set(directory, { top: emptyFolder(), index: this.highestIndex })
           this.top = emptyFolder()
           onChange(undefined)
         }

@@ -4,8 +4,10 @@
  * Owns: which there should be and which there are, one at a time under each id, the bounds on what goes on at once. Leaves to
  * others: each announcement; where the services come from (files, containers, the command line).
  */
+
 import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress } from '../../catalog/names.ts'
+import type { ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import type { AgentLog } from '../log.ts'
 import { Announcement, type AnnouncementStatus } from './announcement.ts'
@@ -13,9 +15,10 @@ import type { CheckResult } from './checks/check.ts'
 import type { AgentContext } from './context.ts'
 import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
 import { OutageLog } from './outage-log.ts'
+import { watchAddresses } from './own-address.ts'
 import type { KeyStore } from './ports.ts'
 import { Semaphore } from './semaphore.ts'
-import { keyOfInstance, type Service } from './service.ts'
+import { keyOfInstance, movedService, type Service } from './service.ts'
 
 /** Instances of one agent. One more is refused, with a line in the log. */
 export const INSTANCES_MAX = 10_000
@@ -52,6 +55,12 @@ export class Agent {
   readonly #told = new Map<string, CheckResult>()
   /** Keys of instances that are drained, so that one that starts anew is, too. */
   readonly #drained = new Set<string>()
+  readonly #stopWatching = watchAddresses(() => {
+    for (const service of this.#wanted.values()) {
+      const moved = movedService(service, this.#around.log)
+      if (moved !== undefined) this.add(moved)
+    }
+  })
   #closed = false
 
   constructor({ store, settings, log, follow, shutdownMs, looksFirst = false, takesOver = false }: AgentOptions) {
@@ -111,6 +120,12 @@ export class Agent {
     return [...this.#live.values()].map(({ status }) => status)
   }
 
+  get undrained(): readonly ServiceInstance[] {
+    return [...this.#live.values()].flatMap(({ service, status }) =>
+      status.status === 'draining' ? [] : [service.instance],
+    )
+  }
+
   /** Takes new connections away from an instance, or gives them back; resolves with its status when the store says so. @throws RegisterError as `find`. */
   async drain(name: string, id: string | undefined, drained: boolean): Promise<AnnouncementStatus> {
     const found = this.#find(name, id)
@@ -134,6 +149,7 @@ export class Agent {
   /** Ends everything; resolves within the time for it, true when nothing of ours is left in the store. */
   async close(deregister: boolean): Promise<boolean> {
     this.#closed = true
+    this.#stopWatching()
     this.#wanted.clear()
     const live = [...this.#live.values()]
     this.#live.clear()

@@ -32,7 +32,8 @@ export function clientStore(client: KeysClient, timeoutMs: number): KeyStore {
   async function read(path: string, signal: AbortSignal): Promise<StoredKey | undefined> {
     try {
       const { node } = await client.get(path, { ...call(signal), quorum: true })
-      return { value: node.value ?? '', directory: node.dir === true, permanent: node.ttl === undefined }
+      const key = { value: node.value ?? '', directory: node.dir === true, permanent: node.ttl === undefined }
+      return node.ttl === undefined ? key : { ...key, renewal: { index: node.modifiedIndex ?? 0, ttl: node.ttl } }
     } catch (error) {
       if (isNothingThere(error)) return undefined
       throw error

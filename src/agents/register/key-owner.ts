@@ -2,10 +2,13 @@
  * Whose registration stands under an id.
  *
  * Owns: the values that an instance has written lately, and which of its keys tell. Of two registrations under one id the later
- * one counts, so whatever we have not written ourselves is a successor's. Leaves to others: giving way (registration).
+ * one counts while it is renewed. What we have not written is a successor's, unless its date is before ours, as in a restored backup.
+ * Leaves to others: giving way (registration).
  */
+
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import type { LayoutName } from '../../catalog/layouts/layout.ts'
+import { parseRecord } from '../../catalog/record.ts'
 import { isRefusal } from './outage-log.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
 
@@ -25,6 +28,10 @@ export class KeyOwner {
   /** The layout that decides: were there several, two that begin at once could each find the other's in one of them, and both give way. */
   readonly #deciding: LayoutName | undefined
   readonly #written = new Map<string, readonly string[]>()
+  /** The date of our first record; empty: there is none. */
+  #since = ''
+  /** The last renewal that was seen of a successor. */
+  #renewal: StoredKey['renewal']
 
   constructor(store: KeyStore, layouts: readonly LayoutName[]) {
     this.#store = store
@@ -33,6 +40,7 @@ export class KeyOwner {
 
   /** Remembers a value that is about to be written. */
   note({ path, value }: PlacedKey): void {
+    this.#since ||= sinceOf(value)
     const others = (this.#written.get(path) ?? []).filter((other) => other !== value)
     this.#written.set(path, [value, ...others].slice(0, WRITTEN_MAX))
   }
@@ -46,7 +54,8 @@ export class KeyOwner {
   anotherAt(key: PlacedKey, { value, directory, permanent }: StoredKey): OtherOwner | undefined {
     if (!this.tells(key) || isByHand(key, permanent)) return undefined
     if (!directory && (value === '' || this.#isWritten(key.path, value))) return undefined
-    return { path: key.path, value }
+    const since = sinceOf(value)
+    return since !== '' && since < this.#since ? undefined : { path: key.path, value }
   }
 
   /** Looks for another registration at these keys. @throws ClientError; the signal's reason. */
@@ -65,11 +74,11 @@ export class KeyOwner {
     return undefined
   }
 
-  /** Whether no registration stands at those of the keys that tell. @throws ClientError; the signal's reason. */
+  /** Whether no living registration stands at those of the keys that tell. @throws ClientError; the signal's reason. */
   async isFree(keys: readonly PlacedKey[], signal: AbortSignal): Promise<boolean> {
     for (const key of keys) {
       const found = this.tells(key) ? await this.#store.read(key.path, signal) : undefined
-      if (found !== undefined && !isByHand(key, found.permanent)) return false
+      if (found !== undefined && !isByHand(key, found.permanent) && this.#isRenewed(found)) return false
     }
     return true
   }
@@ -84,6 +93,14 @@ export class KeyOwner {
     return value === inside.value || this.#isWritten(inside.path, value)
   }
 
+  /** Agents renew three times in a TTL. It is measured on the cluster's clock, which stands still while nobody can renew. */
+  #isRenewed({ value, renewal }: StoredKey): boolean {
+    if (renewal === undefined) return true
+    if (this.#renewal?.index !== renewal.index) this.#renewal = renewal
+    const ttl = parseRecord('', '', value)?.ttl || this.#renewal.ttl
+    return this.#renewal.ttl - renewal.ttl <= Math.max(1, ttl / 2)
+  }
+
   #isWritten(path: string, value: string): boolean {
     return this.#written.get(path)?.includes(value) === true
   }
@@ -92,4 +109,8 @@ export class KeyOwner {
 /** What stands inside a directory of an agent lives with that, without a TTL of its own. */
 function isByHand({ kind }: PlacedKey, permanent: boolean): boolean {
   return permanent && kind === 'own'
+}
+
+function sinceOf(value: string): string {
+  return parseRecord('', '', value)?.since ?? ''
 }

@@ -3,11 +3,14 @@
  *
  * Owns: the lines in the log. Hundreds of instances notice an outage within a second, and each would say so.
  */
+
 import { ApiError } from '../../client/errors.ts'
 import type { AgentLog } from '../log.ts'
+import { Outage } from '../outage.ts'
 
 /** An outage is over when nothing has failed for so long: while one server hangs and others answer, both happen at once. Milliseconds. */
 const QUIET_MS = 2_000
+const EXPIRY = 'If the cluster is up, the instances expire after their TTL, unless it has --hold-mass-expiry'
 /** Keys whose refusal is remembered. More: the oldest is forgotten, and may be told again. */
 const REFUSALS_MAX = 10_000
 
@@ -19,27 +22,24 @@ export function isRefusal(error: unknown): error is ApiError {
 export class OutageLog {
   readonly #log: AgentLog
   readonly #refused = new Set<string>()
-  #isAway = false
+  readonly #outage: Outage
   #failedAtMs = 0
 
   constructor(log: AgentLog) {
     this.#log = log
+    this.#outage = new Outage(log, `the store is unreachable: retrying. ${EXPIRY}`)
   }
 
   /** A request failed. A refusal is an answer; which key it is about is told by `keyRefused`. */
   failed(error: Error): void {
     if (isRefusal(error)) return this.answered()
     this.#failedAtMs = performance.now()
-    if (this.#isAway) return
-    this.#isAway = true
-    this.#log.warn({ reason: error.message }, 'the store is unreachable: everything stays as it is')
+    this.#outage.failed(error.message)
   }
 
   /** A request was answered. */
   answered(): void {
-    if (!this.#isAway || performance.now() - this.#failedAtMs < QUIET_MS) return
-    this.#isAway = false
-    this.#log.info({}, 'the store answers again')
+    if (performance.now() - this.#failedAtMs >= QUIET_MS) this.#outage.end()
   }
 
   /** The store will not have a key. */
@@ -52,7 +52,9 @@ export class OutageLog {
     this.#refused.add(path)
     this.#log.warn(
       { path, reason: error.message },
-      'the store refuses this key: continuing with the others, and trying again',
+      error.login === 'refused'
+        ? `the store refuses the login: check the password. Retrying. ${EXPIRY}`
+        : 'the store refuses this key: continuing with the others, and trying again',
     )
   }
 

@@ -7,6 +7,8 @@ import { BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { RegisterError } from '../../catalog/errors.ts'
 
+const LOOK_MS = 1_000
+
 /** Where to look. With both, the address has to fit both. */
 export interface AddressChoice {
   /** As `eth1`. */
@@ -76,4 +78,25 @@ function subnetOf(text: string): BlockList {
 
 function wrong(message: string): RegisterError {
   return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
+}
+
+/** Where to move from an address. Undefined: the machine still has that one, or nothing better. */
+export function nextAddress(present: string, choice: AddressChoice): string | undefined {
+  const addresses = chosen(choice)
+  return addresses.length === 0 || addresses.some(({ address }) => address === present) ? undefined : ownAddress(choice)
+}
+
+/** Calls back when the addresses of this machine may have changed, since no event tells. Returns what ends that. */
+export function watchAddresses(onChange: () => void): () => void {
+  let known = ''
+  const timer = setInterval(() => {
+    try {
+      const now = JSON.stringify(networkInterfaces())
+      if (now !== known) onChange()
+      known = now
+    } catch {
+      // Without a free descriptor the system does not tell. The addresses stay until the next look.
+    }
+  }, LOOK_MS).unref()
+  return () => clearInterval(timer)
 }

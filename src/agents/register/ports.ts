@@ -18,6 +18,8 @@ export interface StoredKey {
   readonly directory: boolean
   /** It has no TTL, or had none before a heartbeat gave it one: somebody wrote it by hand, for agents give TTLs. */
   readonly permanent: boolean
+  /** Of a key with a TTL, where it was read: the index of its last write or renewal, and the seconds that it has left. */
+  readonly renewal?: { readonly index: number; readonly ttl: number }
 }
 
 /** A key as a heartbeat finds it. */

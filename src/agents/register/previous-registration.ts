@@ -3,9 +3,10 @@
  *
  * Owns: telling whether others are still routed to it, so that a new agent goes on from there: its own checks have said nothing yet.
  */
+
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import { parseRecord, type ServiceInstance } from '../../catalog/record.ts'
-import type { KeyStore } from './ports.ts'
+import type { KeyStore, StoredKey } from './ports.ts'
 
 /** Whether its address stands at one of these keys, the ones that it has when it is healthy. @throws ClientError; the signal's reason. */
 export async function wasHealthyBefore(
@@ -23,4 +24,10 @@ export async function wasHealthyBefore(
     if (found?.value === value || (record?.host === host && record.port === port)) return true
   }
   return false
+}
+
+/** Whether what stands at one of its keys is the address of this instance. A record of an earlier agent has another date. */
+export function isLeftBehind({ value }: PlacedKey, found: StoredKey): boolean {
+  const [ours, theirs] = [value, found.value].map((text) => parseRecord('', '', text))
+  return found.value === value || (ours !== undefined && ours.host === theirs?.host && ours.port === theirs.port)
 }

@@ -3,6 +3,7 @@
  *
  * Owns: the library's surface, what waiting calls end by. Leaves to others: everything it does (announcement).
  */
+
 import { type AnnounceOptions, settleAnnouncing } from '../../catalog/settings.ts'
 import { ApiError } from '../../client/errors.ts'
 import { closedError } from '../../client/failures.ts'
@@ -12,8 +13,9 @@ import { Announcement, type AnnouncementStatus } from './announcement.ts'
 import { clientStore, type KeysClient, requestTimeoutMs } from './client-store.ts'
 import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
 import { OutageLog } from './outage-log.ts'
+import { watchAddresses } from './own-address.ts'
 import { Semaphore } from './semaphore.ts'
-import { type ServiceOptions, settleService } from './service.ts'
+import { movedService, type ServiceOptions, settleService } from './service.ts'
 
 export interface RegisterOptions extends ServiceOptions, AnnounceOptions {
   /** Gives up while the first announcement is under way; has no meaning afterwards. */
@@ -84,10 +86,16 @@ export async function register(client: RegisterClient, options: RegisterOptions)
     outages,
     log: logger,
   })
+  const move = (): void => {
+    const moved = movedService(announcement.service, logger)
+    if (moved !== undefined) announcement.change(moved)
+  }
+  const stopWatching = options.host === undefined ? watchAddresses(move) : undefined
   // Nothing can be asked any more, and timers that try would hold the process for ever.
-  const end = (): void => void announcement.close(false, CLOSE_MS_MAX)
+  const end = (): void => void close(false, CLOSE_MS_MAX)
   const close = (deregister: boolean, timeoutMs: number): Promise<boolean> => {
     client.closed.removeEventListener('abort', end)
+    stopWatching?.()
     return announcement.close(deregister, timeoutMs)
   }
   if (client.closed.aborted) end()

@@ -7,6 +7,7 @@
  * All requests of one registration go one after the other, so that nothing overtakes: an address never comes before its
  * metadata, and a removal never before the write that it takes back. That holds within each layout; one that fails holds up no other.
  */
+
 import { keysOf, type PlacedKey } from '../../catalog/layouts/keys.ts'
 import type { LayoutName } from '../../catalog/layouts/layout.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
@@ -19,6 +20,7 @@ import { type Held, HeldKeys } from './held-keys.ts'
 import { KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
 import type { BeatenKey, KeyStore, StoreState } from './ports.ts'
+import { isLeftBehind } from './previous-registration.ts'
 import type { Semaphore } from './semaphore.ts'
 
 /** Once closing begins, so long for what is under way before it is cut off. Milliseconds. */
@@ -148,8 +150,8 @@ export class Registration {
     const { refreshMs, resyncMs } = this.#settings
     // Spread over the interval: hundreds that begin together do not beat together.
     this.#beatAtMs = performance.now() + refreshMs * (0.3 + 0.7 * Math.random())
-    // An earlier registrator may have left the address of one that is not healthy.
-    const mayBeLeft = this.#instance !== undefined && this.#instance.agent !== '' && !isRoutable(this.#instance)
+    // An earlier agent may have left the address of one that is not healthy.
+    const mayBeLeft = this.#instance !== undefined && !isRoutable(this.#instance)
     this.#resyncAtMs = performance.now() + (mayBeLeft ? 0 : resyncMs * (0.5 + Math.random() / 2))
     while (!this.#stopped) {
       try {
@@ -171,8 +173,8 @@ export class Registration {
     const nowMs = performance.now()
     // Also while a wish cannot be granted: what stands there has to live on.
     if (nowMs >= this.#beatAtMs) {
+      if (!this.#hasYielded) await this.#beat(signal)
       if (this.#hasYielded) await this.#lookWhetherGone(signal)
-      else await this.#beat(signal)
       this.#beatAtMs = nowMs + this.#settings.refreshMs
     }
     let failures = await this.#reconcile(signal)
@@ -317,12 +319,12 @@ export class Registration {
     if (wanted !== undefined && held?.sure !== true) return
     const found = await this.#store.read(path, signal)
     if (wanted === undefined) {
-      // An address that should not be there: a write of ours that came late, if it is ours.
+      // An address that should not be there: a write of ours that came late, or one of an earlier agent.
       const isLate =
         kind === 'directory'
           ? found?.directory === true && (await this.#isWithin(key, signal)) === true
-          : kind === 'own' && found?.directory === false && found.value === key.value
-      if (isLate) this.#held.set(path, { key, sure: false, values: [key.value] })
+          : kind === 'own' && found?.directory === false && isLeftBehind(key, found)
+      if (isLate) this.#held.set(path, { key, sure: false, values: [found?.value ?? ''] })
     } else if (found === undefined || (found.value !== wanted.value && (kind === 'own' || kind === 'inside'))) {
       const another = found === undefined ? undefined : this.#keyOwner.anotherAt(wanted, found)
       if (another !== undefined) return this.#yield(another)

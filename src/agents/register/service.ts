@@ -4,12 +4,15 @@
  * Owns: defaults and checks of one description; the address and id that are not given. Leaves to others: where descriptions come
  * from (command line, file, containers, programs).
  */
+
 import { hostname } from 'node:os'
 import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, instanceId, parseAddress, serviceName, tidyName } from '../../catalog/names.ts'
 import { makeInstance, type ServiceInstance } from '../../catalog/record.ts'
+import type { AgentLog } from '../log.ts'
 import { type Check, type CheckOptions, checkOptionsOf, settleCheck } from './checks/check.ts'
-import { isChosen, ownAddress } from './own-address.ts'
+import type { AddressChoice } from './own-address.ts'
+import { isChosen, nextAddress, ownAddress } from './own-address.ts'
 
 /** What is registered. */
 export interface ServiceOptions {
@@ -18,9 +21,9 @@ export interface ServiceOptions {
   /** Where others reach it, with a port where that is another one; else this machine's first address that is not loopback. */
   readonly host?: string
   /** Instead of `host`: this machine's address on that interface, as `eth1`. */
-  readonly interface?: string
+  readonly interface?: string | undefined
   /** Instead of `host`: this machine's address in that subnet, as `10.1.0.0/16`. */
-  readonly subnet?: string
+  readonly subnet?: string | undefined
   /** Else `<host name>:<name>:<port>`. */
   readonly id?: string
   readonly proto?: 'tcp' | 'udp'
@@ -56,6 +59,8 @@ export interface Service {
   readonly initialStatus: 'passing' | 'critical'
   /** Name and id under which releases up to 0.1.0 registered it. */
   readonly legacyNames: Pick<ServiceInstance, 'name' | 'id'>
+  /** Where the host is this machine's address: how it was chosen, and the check as it was described. */
+  readonly follows?: AddressChoice & { readonly check: CheckOptions | undefined }
 }
 
 /**
@@ -97,6 +102,26 @@ export function settleService(options: ServiceOptions, ttl: number, hostName = h
     checkedElsewhere,
     initialStatus: settled?.initialStatus ?? (checkedElsewhere ? (options.initialStatus ?? 'critical') : 'passing'),
     legacyNames: { name: formerName, id: options.id ?? idOf(formerName) },
+    ...(options.host === undefined
+      ? { follows: { interface: options.interface, subnet: options.subnet, check: checkOptions } }
+      : {}),
+  }
+}
+
+/** The service at the address that this machine has now. Undefined: it stays where it is. */
+export function movedService(service: Service, log: AgentLog): Service | undefined {
+  const { follows, check } = service
+  const host = follows && nextAddress(service.instance.host, follows)
+  if (host === undefined) return undefined
+  const instance = { ...service.instance, host }
+  log.info(
+    { from: service.instance.host },
+    `the address of this machine has changed: announcing ${describeInstance(instance)}`,
+  )
+  return {
+    ...service,
+    instance,
+    check: check && follows?.check && { ...check, target: settleCheck(follows.check, instance).target },
   }
 }
 

@@ -21,7 +21,7 @@ import { readTextFile } from '../../platform/text-file.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
 import { HTTP_OPTIONS, type HttpCheckOptions } from './checks/http-target.ts'
-import { type AddressChoice, isChosen, ownAddress } from './own-address.ts'
+import { type AddressChoice, isChosen } from './own-address.ts'
 import { keyOfInstance, type Service, type ServiceOptions, settleService } from './service.ts'
 
 const SERVICES_MAX = 10_000
@@ -48,7 +48,11 @@ export async function readServices(
   try {
     const services = servicesIn(parse(path, readTextFile(path))).map((options) => {
       const isPlaced = options.host !== undefined || isChosen(options)
-      return settleService(isPlaced ? options : { ...options, host: ownAddress(choice) }, ttl, hostName)
+      return settleService(
+        isPlaced ? options : { ...options, interface: choice.interface, subnet: choice.subnet },
+        ttl,
+        hostName,
+      )
     })
     const keys = new Set<string>()
     for (const { instance } of services) {

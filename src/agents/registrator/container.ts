@@ -5,12 +5,16 @@
  * Source: the engine's HTTP API, `GET /containers/{id}/json` and `GET /events`.
  */
 
+import { constants } from 'node:os'
+
 export interface Container {
   readonly Id: string
   /** With a leading slash. */
   readonly Name?: string
   readonly Config?: {
     readonly Image?: string
+    /** A name or a number. Missing: SIGTERM. */
+    readonly StopSignal?: unknown
     readonly Env?: readonly string[] | null
     readonly Labels?: Readonly<Record<string, string>> | null
     readonly ExposedPorts?: Readonly<Record<string, unknown>> | null
@@ -27,6 +31,7 @@ export interface Container {
     readonly Running: boolean
     /** It has ended and waits to be started anew; Docker counts that as running, too. */
     readonly Restarting?: boolean
+    readonly Paused?: boolean
     readonly ExitCode?: number
     /** RFC 3339, of the last start. */
     readonly StartedAt?: string
@@ -53,6 +58,9 @@ export interface EngineEvent {
   /** The container that it is about; undefined: none. */
   readonly id: string | undefined
   readonly isRemoval: boolean
+  readonly isStart?: true
+  /** The number of a signal that was sent to it. */
+  readonly signal?: string
 }
 
 /** Whether its processes are there. One that crashes again and again is not, between its tries. */
@@ -64,4 +72,13 @@ export function isRunning({ State }: Container): boolean {
 export function healthOf({ State }: Container): string | undefined {
   const status = State.Health?.Status ?? State.Healthcheck?.Status
   return status === undefined || status === '' || status === 'none' ? undefined : status
+}
+
+/** Whether that signal is the one with which `docker stop` begins. Others, such as the HUP of a reload, end nothing. */
+export function isStopSignal({ Config }: Container, signal: string): boolean {
+  const given = Config?.StopSignal
+  const name =
+    (typeof given === 'string' || typeof given === 'number' ? `${given}` : '').toUpperCase().replace(/^SIG/, '') ||
+    'TERM'
+  return signal === `${constants.signals[`SIG${name}` as NodeJS.Signals] ?? name}`
 }

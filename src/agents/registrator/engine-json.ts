@@ -33,7 +33,15 @@ const CONTAINER_STATE = fields(
   {
     Id: name,
     State: fields(
-      { Running: flag, Restarting: flag, ExitCode: number, StartedAt: text, Health: health, Healthcheck: health },
+      {
+        Running: flag,
+        Restarting: flag,
+        Paused: flag,
+        ExitCode: number,
+        StartedAt: text,
+        Health: health,
+        Healthcheck: health,
+      },
       ['Running'],
     ),
   },
@@ -76,7 +84,10 @@ interface Said {
   readonly Type?: string
   /** `start`, `die`, `health_status: healthy`, … */
   readonly Action?: string
-  readonly Actor?: { readonly ID?: string; readonly Attributes?: { readonly container?: string } | null } | null
+  readonly Actor?: {
+    readonly ID?: string
+    readonly Attributes?: { readonly container?: string; readonly signal?: unknown } | null
+  } | null
 }
 
 const ITEM = fields({ Id: name }, ['Id'])
@@ -99,7 +110,10 @@ export function eventOf(said: unknown): EngineEvent {
   // have any name.
   const actor = Actor?.ID ?? event.id
   const id = (Type === 'network' ? (Actor?.Attributes?.container ?? actor) : actor) || undefined
-  return { id, isRemoval: Type === 'container' && (Action === 'destroy' || Action === 'remove') }
+  const isRemoval = Type === 'container' && (Action === 'destroy' || Action === 'remove')
+  if (Action === 'start') return { id, isRemoval, isStart: true }
+  const signal = Actor?.Attributes?.signal
+  return Action === 'kill' && typeof signal === 'string' ? { id, isRemoval, signal } : { id, isRemoval }
 }
 
 /** The answer to a listing. @throws Nonsense when it is no list */

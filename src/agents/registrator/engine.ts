@@ -23,7 +23,20 @@ const EVENT_CHARS_MAX = 1024 * 1024
 /** Podman before 4.4 knows no `die`, but `died`, and it says `remove` for `destroy`. */
 const EVENT_FILTERS = {
   type: ['container', 'network'],
-  event: ['start', 'die', 'died', 'destroy', 'remove', 'rename', 'health_status', 'connect', 'disconnect'],
+  event: [
+    'start',
+    'die',
+    'died',
+    'destroy',
+    'remove',
+    'rename',
+    'health_status',
+    'connect',
+    'disconnect',
+    'pause',
+    'unpause',
+    'kill',
+  ],
 }
 
 export class Engine {

@@ -7,13 +7,14 @@
  *
  * While the engine is away everything stays registered: containers live on without it, and an empty list would be a lie.
  */
+
 import { RegisterError } from '../../catalog/errors.ts'
 import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import { SILENT } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
 import { Semaphore } from '../register/semaphore.ts'
-import { type Container, type EngineEvent, healthOf, isRunning } from './container.ts'
+import { type Container, type EngineEvent, healthOf, isRunning, isStopSignal } from './container.ts'
 import type { Engine } from './engine.ts'
 import { Nonsense } from './engine-json.ts'
 import { type Described, Holders } from './holders.ts'
@@ -37,6 +38,8 @@ export interface FollowOptions extends InspectRules {
 const BACK_OFF_MS_MAX = 10_000
 const LOOK_MS_MAX = 10_000
 const AGAIN_MS = 30_000
+/** A container that outlives its stop signal by so long has ignored it. The next listing registers it again. */
+const STOPPING_MS_MAX = 300_000
 /** Signals are numbered 1 to this; an exit status of 128 and that number says that one ended it, as `docker stop` does. */
 const SIGNAL_MAX = 64
 
@@ -48,6 +51,8 @@ export class Follower {
   readonly #turn = new Semaphore(1)
   readonly #holders = new Holders()
   readonly #failed = new Set<string>()
+  /** Containers that were told to stop, with the start that this was meant for. */
+  readonly #stopping = new Map<string, { readonly StartedAt: string | undefined; readonly atMs: number }>()
   /** Containers of which the engine told nothing, or nonsense, when it was asked last. */
   readonly #unseen = new Set<string>()
   /** Whether items of the last list were nonsense: any container may be missing from it. */
@@ -135,9 +140,11 @@ export class Follower {
         this.#passOver(event)
         continue
       }
-      const { id, isRemoval } = event
+      const { id, isRemoval, signal } = event
       if (id === undefined) continue
-      await this.#turn.run(async () => (isRemoval ? this.#forget(id) : this.#look(id)))
+      // After a quick restart the signal was for an earlier life than the one that the look has found.
+      if (event.isStart === true) this.#stopping.delete(id)
+      await this.#turn.run(async () => (isRemoval ? this.#forget(id) : this.#look(id, signal)))
     }
   }
 
@@ -174,7 +181,7 @@ export class Follower {
         'the list of containers is incomplete: those missing from it stay registered while they exist',
       )
     this.#listsNonsense = nonsense !== undefined
-    for (const id of new Set([...this.#holders.ids, ...this.#unseen])) {
+    for (const id of new Set([...this.#holders.ids, ...this.#unseen, ...this.#stopping.keys()])) {
       const runs = containers.get(id)
       if (runs === undefined) await (nonsense === undefined ? this.#forget(id) : this.#look(id))
       else if (!runs && !this.#failed.has(id)) await this.#look(id)
@@ -187,19 +194,32 @@ export class Follower {
     for (const id of [...this.#unseen]) await this.#turn.run(() => this.#look(id))
   }
 
-  /** Brings the announcements of one container to what it says now. */
-  async #look(id: string): Promise<void> {
+  /** Brings the announcements of one container to what it says now. @param signal was just sent to it. */
+  async #look(id: string, signal?: string): Promise<void> {
     const looked = await this.#ask(id)
     if (looked === 'unseen') return
     if (looked === undefined) return this.#forget(id)
     const { container, services } = looked
     if (!isRunning(container)) return this.#died(id, container)
     this.#failed.delete(id)
+    if (this.#isStopping(id, container, signal) || container.State.Paused === true) return this.#announce(id, undefined)
     const told = healthOf(container)
     const status = told === 'healthy' ? 'passing' : 'critical'
     const health = told === undefined ? undefined : ({ status, output: `HEALTHCHECK: ${told}` } as const)
     const startedAtMs = Date.parse(container.State.StartedAt ?? '')
     this.#announce(id, { services, health, isStarting: told === 'starting', startedAtMs })
+  }
+
+  /** The engine shows a container as running until it has ended, so only the signal tells. */
+  #isStopping(id: string, container: Container, signal: string | undefined): boolean {
+    const { StartedAt } = container.State
+    const nowMs = performance.now()
+    if (signal !== undefined && isStopSignal(container, signal)) this.#stopping.set(id, { StartedAt, atMs: nowMs })
+    const stopping = this.#stopping.get(id)
+    if (stopping !== undefined && stopping.StartedAt === StartedAt && nowMs - stopping.atMs < STOPPING_MS_MAX)
+      return true
+    this.#stopping.delete(id)
+    return false
   }
 
   /** What the engine tells of one container; `unseen`: nothing in time, or nonsense, and it is asked again later. */
@@ -242,6 +262,7 @@ export class Follower {
   }
 
   #forget(id: string): void {
+    this.#stopping.delete(id)
     this.#failed.delete(id)
     this.#unseen.delete(id)
     this.#announce(id, undefined)

@@ -4,7 +4,9 @@
  * Owns: once, every so often, or at each change; reading the directory again; what is said of it. Leaves to others: the files (file-group),
  * the store (follower), signals and words (the command).
  */
+
 import { pause } from '../../platform/backoff.ts'
+import type { StateCache } from '../state-cache.ts'
 import { Backoff } from './backoff.ts'
 import type { BrokenResource, ResourceDirectory } from './directory.ts'
 import { reasonOf } from './errors.ts'
@@ -12,6 +14,7 @@ import type { FeedSource } from './feed.ts'
 import { FileGroup } from './file-group.ts'
 import { Follower } from './follower.ts'
 import { FetchedKeys, FollowedKeys, type Keys } from './keys.ts'
+import { LastGood } from './last-good.ts'
 import { groupByReaders, readersOf } from './readers.ts'
 import type { TemplateResource } from './resource.ts'
 import { type JobSettings, type RenderLog, TemplateJob } from './template-job.ts'
@@ -25,9 +28,11 @@ export interface AgentOptions {
   readonly load: () => ResourceDirectory
   readonly settings: JobSettings
   readonly log: RenderLog
+  readonly cache?: StateCache | undefined
 }
 
 export class Agent {
+  readonly lastGood: LastGood
   readonly #options: AgentOptions
   readonly #follower: Follower
   #jobs: readonly TemplateJob[] = []
@@ -49,6 +54,7 @@ export class Agent {
 
   constructor(options: AgentOptions) {
     this.#options = options
+    this.lastGood = new LastGood(options.log, options.cache)
     this.#follower = new Follower(options.source, options.log)
   }
 
@@ -84,7 +90,7 @@ export class Agent {
     this.#fetchAll(this.#take(this.#options.load()))
     const backoff = new Backoff()
     while (!signal.aborted) {
-      const good = await this.#round(signal)
+      const good = (await this.#round(signal)) && !this.lastGood.isInUse
       if (good) backoff.reset()
       await this.#rereading
       if (!this.#isNew) await this.#nap(good ? intervalMs : Math.min(intervalMs, backoff.next()), signal)
@@ -168,6 +174,7 @@ export class Agent {
       for (const job of group.jobs) {
         const feeds = job.resource.keys.flatMap((key) => this.#follower.peek(key) ?? [])
         this.#unlisten.push(...feeds.map((feed) => feed.listen(() => group.change(job))))
+        this.#unlisten.push(this.lastGood.afterPatience(job.resource.dest, job.resource.keys, () => group.change(job)))
         group.change(job)
       }
     }
@@ -182,13 +189,16 @@ export class Agent {
   /** Each job takes on what the one before it, for the same file, has come to: that one has to be stopped by now. */
   #arrange(resources: readonly TemplateResource[], keys: Keys): void {
     const { settings } = this.#options
+    this.lastGood.rearrange()
     const states = new Map(this.#jobs.map(({ resource, state }) => [resource.dest, state]))
     this.#jobs = resources.map((resource) => new TemplateJob(resource, settings, states.get(resource.dest)))
     const readers = ({ resource }: TemplateJob): readonly string[] => readersOf(resource, settings)
     const after = (): void => this.#looked()
     // Files without a reload of their own go first: the reload of another file may read them.
     const isPlain = (job: TemplateJob): boolean => readers(job).length === 0 && job.resource.checkCommand === undefined
-    const plain = this.#jobs.filter(isPlain).map((job) => new FileGroup([job], keys, settings, { after }))
+    const plain = this.#jobs
+      .filter(isPlain)
+      .map((job) => new FileGroup([job], keys, settings, { after }, this.lastGood))
     const others = groupByReaders(
       this.#jobs.filter((job) => !isPlain(job)),
       readers,
@@ -196,7 +206,7 @@ export class Agent {
       const before = async (): Promise<void> => {
         await Promise.all(plain.filter(({ wait }) => wait.minMs <= group.wait.minMs).map((one) => one.hurry()))
       }
-      const group = new FileGroup(jobs, keys, settings, { before, after })
+      const group = new FileGroup(jobs, keys, settings, { before, after }, this.lastGood)
       return group
     })
     this.#groups = [...plain, ...others]

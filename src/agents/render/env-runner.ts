@@ -4,14 +4,17 @@
  * Owns: when it is started, restarted or signalled. Leaves to others: the variables (environment), the process (supervised),
  * the keys.
  */
+
 import { pause } from '../../platform/backoff.ts'
+import type { StateCache } from '../state-cache.ts'
 import { Debounce } from './debounce.ts'
 import type { Wait } from './duration.ts'
 import { type Environment, environmentOf, isSameEnvironment, mergeEnvironments } from './environment.ts'
 import { reasonOf } from './errors.ts'
 import type { Snapshot } from './feed.ts'
 import type { Follower } from './follower.ts'
-import { FollowedKeys, snapshotsOf } from './keys.ts'
+import { FollowedKeys, type Keys } from './keys.ts'
+import { LastGood } from './last-good.ts'
 import type { Supervised } from './supervised.ts'
 import type { RenderLog } from './template-job.ts'
 
@@ -28,10 +31,16 @@ export interface EnvRunnerOptions {
   readonly env: NodeJS.ProcessEnv
   readonly command: Supervised
   readonly log: RenderLog
+  readonly cache?: StateCache | undefined
 }
+
+const READER = 'env'
+/** An environment with which the command has run for so long is good. */
+const TRIAL_MS = 3_000
 
 export class EnvRunner {
   readonly #options: EnvRunnerOptions
+  readonly #lastGood: LastGood
   #present: Environment | undefined
   #problem: string | undefined
   readonly #missing = new Set<string>()
@@ -40,13 +49,17 @@ export class EnvRunner {
 
   constructor(options: EnvRunnerOptions) {
     this.#options = options
+    this.#lastGood = new LastGood(options.log, options.cache)
   }
 
-  /** Starts the command with these keys, one snapshot for each prefix. @throws RenderError when no process could have them. */
-  start(snapshots: readonly Snapshot[]): void {
+  /** Starts the command with keys that were read once. @throws RenderError when no process could have them. */
+  start(keys: Keys): void {
+    const { prefixes } = this.#options
+    const snapshots = this.#lastGood.read(READER, keys, prefixes) ?? []
     const environment = this.#environment(snapshots)
     this.#present = environment
     this.#options.command.start(this.#whole(environment))
+    this.#lastGood.keep(READER, prefixes, snapshots)
   }
 
   /** Follows the prefixes until the command has ended; resolves with its status. */
@@ -55,8 +68,11 @@ export class EnvRunner {
     await follower.follow(new Set(prefixes))
     const keys = new FollowedKeys(follower)
     const over = new AbortController()
-    const debounce = new Debounce(wait, () => this.#look(() => snapshotsOf(keys, prefixes), over.signal))
+    const debounce = new Debounce(wait, () =>
+      this.#look(() => this.#lastGood.read(READER, keys, prefixes), over.signal),
+    )
     const unlisten = prefixes.map((prefix) => follower.peek(prefix)?.listen(() => debounce.change()))
+    unlisten.push(this.#lastGood.afterPatience(READER, prefixes, () => debounce.change()))
     debounce.change()
     const status = await command.done
     for (const end of unlisten) end?.()
@@ -67,15 +83,18 @@ export class EnvRunner {
   }
 
   #look(read: () => readonly Snapshot[] | undefined, over: AbortSignal): void {
-    const { splayMs, log } = this.#options
+    const { prefixes, splayMs, log } = this.#options
     this.#busy = this.#busy.then(async () => {
       try {
-        let news = this.#newsIn(read())
+        let snapshots = read()
+        let news = this.#newsIn(snapshots)
         if (news !== undefined && this.#present !== undefined && splayMs > 0) {
           await pause(Math.random() * splayMs, over)
-          news = over.aborted ? undefined : this.#newsIn(read())
+          snapshots = over.aborted ? undefined : read()
+          news = this.#newsIn(snapshots)
         }
         if (news !== undefined) await this.#take(news.environment, news.index)
+        if (snapshots !== undefined) this.#lastGood.keep(READER, prefixes, snapshots, TRIAL_MS)
         this.#problem = undefined
       } catch (error) {
         const problem = reasonOf(error)

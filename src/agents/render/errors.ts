@@ -10,6 +10,8 @@ export type RenderErrorCode =
   | 'MUSTER_RENDER_CONFIG'
   /** A key that a template names is not in the store. */
   | 'MUSTER_RENDER_KEY_MISSING'
+  /** A name server did not answer a look-up of the template. */
+  | 'MUSTER_RENDER_LOOKUP'
   /** `check_cmd` said no. */
   | 'MUSTER_RENDER_CHECK'
   /** The file cannot be written. */

@@ -26,6 +26,8 @@ export interface Snapshot {
   readonly index: number
   /** Nothing is there, not even a directory. */
   readonly missing: boolean
+  /** It is followed and empty, and no event says how it came to be so. */
+  readonly isReread?: true
   readonly values: ReadonlyMap<string, string>
 }
 
@@ -95,7 +97,9 @@ export class Feed {
   snapshot(): Snapshot | undefined {
     if (this.#problem !== undefined) throw this.#problem
     if (this.#ahead !== undefined) return this.#ahead
-    return this.#view && snapshotOf(this.path, this.#view)
+    if (this.#view === undefined) return undefined
+    const snapshot = snapshotOf(this.path, this.#view)
+    return this.#view.fresh && snapshot.values.size === 0 ? { ...snapshot, isReread: true } : snapshot
   }
 
   /** Calls back at each change, also the first. Returns what ends that. */

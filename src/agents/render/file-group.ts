@@ -4,12 +4,14 @@
  * Owns: when they are looked at, which of them a change touches, and trying again. Leaves to others: one template (`template-job.ts`), putting
  * files in place (`exchange.ts`).
  */
+
 import { Backoff } from './backoff.ts'
 import { Debounce } from './debounce.ts'
 import type { Wait } from './duration.ts'
 import { type Draft, Exchange } from './exchange.ts'
 import type { Snapshot } from './feed.ts'
-import { type Keys, snapshotsOf } from './keys.ts'
+import type { Keys } from './keys.ts'
+import { LastGood } from './last-good.ts'
 import type { JobSettings, TemplateJob } from './template-job.ts'
 
 /** How long a check or reload that is under way may still take when all ends: half a reload is worse than none. */
@@ -36,6 +38,7 @@ export class FileGroup {
   /** The longest of its templates'. */
   readonly wait: Wait
   readonly #keys: Keys
+  readonly #lastGood: LastGood
   readonly #settings: JobSettings
   readonly #hooks: GroupHooks
   readonly #debounce: Debounce
@@ -49,7 +52,14 @@ export class FileGroup {
   #changed = false
   #retryTimer: NodeJS.Timeout | undefined
 
-  constructor(jobs: readonly TemplateJob[], keys: Keys, settings: JobSettings, hooks: GroupHooks = {}) {
+  constructor(
+    jobs: readonly TemplateJob[],
+    keys: Keys,
+    settings: JobSettings,
+    hooks: GroupHooks = {},
+    lastGood = new LastGood(settings.log),
+  ) {
+    this.#lastGood = lastGood
     this.jobs = jobs
     this.#keys = keys
     this.#settings = settings
@@ -132,8 +142,10 @@ export class FileGroup {
     if (this.#kill.signal.aborted) return false
     for (const [job, snapshots] of works) {
       const failure = failures.get(job)
-      if (failure === undefined) job.succeeded(snapshots)
-      else {
+      if (failure === undefined) {
+        job.succeeded(snapshots)
+        if (!this.#settings.noop) this.#lastGood.keep(job.resource.dest, job.resource.keys, snapshots)
+      } else {
         const { error, blamed, standings } = failure
         job.failed(error, { snapshots, standing: standings.get(job), culprit: blamed === job ? undefined : blamed })
         this.#due.add(job)
@@ -148,7 +160,7 @@ export class FileGroup {
     let isAllRead = true
     for (const job of this.jobs.filter((one) => this.#due.has(one))) {
       try {
-        const snapshots = snapshotsOf(this.#keys, job.resource.keys)
+        const snapshots = this.#lastGood.read(job.resource.dest, this.#keys, job.resource.keys)
         if (snapshots === undefined) continue
         works.push([job, snapshots])
         this.#due.delete(job)

@@ -1,13 +1,15 @@
 /**
  * Names of hosts for templates, asked of the system.
  */
-import { lookup, resolveSrv } from 'node:dns/promises'
+
+import { resolveSrv } from 'node:dns/promises'
+import { hostNames } from '../../platform/host-names.ts'
 import type { NameResolver } from './functions/surroundings.ts'
 
 /** As Go's resolver answers: addresses by the system's own rules, targets of services with a dot at their end. */
 export const SYSTEM_NAMES: NameResolver = {
   async addresses(host) {
-    return (await lookup(host, { all: true })).map(({ address }) => address)
+    return (await hostNames.lookUp(host)).map(({ address }) => address)
   },
   async services(name) {
     const records = await resolveSrv(name)

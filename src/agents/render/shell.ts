@@ -3,12 +3,17 @@
  *
  * Owns: one command by the shell: its time, its output, and that nothing of it is left when its time is over.
  */
+
 import { spawn } from 'node:child_process'
+import type { Readable } from 'node:stream'
 
 /** Characters of output that are kept; of more, the end. */
 const OUTPUT_CHARS_MAX = 16 * 1024
 /** How long output is waited for after the end: what a command leaves running in the background may hold it open for ever. */
 const OUTPUT_MS_MAX = 100
+
+/** How long its end is waited for after it was killed. */
+const KILL_MS_MAX = 2_000
 
 export interface CommandResult {
   /** It ended with status 0, in time. */
@@ -26,6 +31,7 @@ export function runCommand(command: string, timeoutMs: number, signal?: AbortSig
     const child = spawn('/bin/sh', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'], detached: true })
     let output = ''
     let why: string | undefined
+    let giveUp: NodeJS.Timeout | undefined
     const take = (text: string): void => {
       output = (output + text).slice(-OUTPUT_CHARS_MAX)
     }
@@ -34,7 +40,10 @@ export function runCommand(command: string, timeoutMs: number, signal?: AbortSig
     child.stderr?.setEncoding('utf8').on('data', take)
     const kill = (reason: string): void => {
       why ??= reason
-      if (child.pid !== undefined) killGroup(child.pid)
+      if (child.pid === undefined) return
+      killGroup(child.pid)
+      // It may belong to another user by now, as behind sudo.
+      giveUp ??= setTimeout(() => finish(false, `${why}, and cannot be killed: it runs on`), KILL_MS_MAX)
     }
     const stop = (): void => kill('was interrupted')
     const timer = setTimeout(() => kill(`took longer than ${timeoutMs / 1000} s`), timeoutMs)
@@ -42,8 +51,12 @@ export function runCommand(command: string, timeoutMs: number, signal?: AbortSig
     const finish = (ok: boolean, how: string): void => {
       clearTimeout(timer)
       signal?.removeEventListener('abort', stop)
-      child.stdout?.destroy()
-      child.stderr?.destroy()
+      clearTimeout(giveUp)
+      child.unref()
+      for (const pipe of [child.stdout, child.stderr]) {
+        if (child.pid !== undefined && pipe?.readable === true) keepReading(pipe)
+        pipe?.destroy()
+      }
       done({ ok, how, output: output.trim() })
     }
     child.once('error', (error) => finish(false, `could not start: ${error.message}`))
@@ -59,10 +72,20 @@ export function runCommand(command: string, timeoutMs: number, signal?: AbortSig
   })
 }
 
+/**
+ * A daemon that the command has started still has this pipe, and would die of SIGPIPE at its next line. So a `cat` takes our end, which
+ * outlives us and ends with the daemon.
+ */
+function keepReading(pipe: Readable): void {
+  spawn('cat', { stdio: [pipe, 'ignore', 'ignore'], detached: true, cwd: '/' })
+    .on('error', () => {})
+    .unref()
+}
+
 function killGroup(pid: number): void {
   try {
     process.kill(-pid, 'SIGKILL')
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH')) throw error
+  } catch {
+    // It is gone, or not ours to kill. Its exit tells which.
   }
 }

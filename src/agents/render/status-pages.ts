@@ -2,8 +2,8 @@
 
 import type { Metric, StatusPages } from '../status-server.ts'
 import { indentedJson } from '../status-server.ts'
+import type { StoreHealth } from '../store-health.ts'
 import type { Agent } from './agent.ts'
-import type { StoreHealth } from './store-health.ts'
 import type { TemplateJob } from './template-job.ts'
 
 export function renderPages(agent: Agent, store: StoreHealth): StatusPages {
@@ -11,13 +11,18 @@ export function renderPages(agent: Agent, store: StoreHealth): StatusPages {
     status: () => indentedJson(statusOf(agent, store)),
     health() {
       const isGood = agent.broken.length === 0 && agent.jobs.every(({ state }) => state.error === undefined)
-      const isHealthy = isGood && store.state.reachable !== false
+      const isHealthy = isGood && store.state.reachable !== false && !agent.lastGood.isInUse
       return { isHealthy, json: `{"health":"${isHealthy}"}\n` }
     },
     metricsPrefix: 'muster_render_',
     metrics: () => [
       ['store_reachable', '1 if the last request to the store was answered.', Number(store.state.reachable === true)],
       ['resyncs_total', 'Times all keys were read again because events were lost (error 401).', agent.resyncs],
+      [
+        'last_good_in_use',
+        '1 while keys from the cache, or keys that the store has lost, are in use.',
+        Number(agent.lastGood.isInUse),
+      ],
       ['broken', 'Template resources that cannot be read.', agent.broken.length],
       ...ROWS.map(
         ([name, help, of]): Metric => [name, help, agent.jobs.map((job) => [{ template: job.resource.name }, of(job)])],

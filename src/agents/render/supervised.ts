@@ -13,6 +13,7 @@ import { reasonOf } from './errors.ts'
 /** Status of a command that cannot be started, and of one that is not there: the shell's. */
 const STATUS_NOT_EXECUTABLE = 126
 const STATUS_NOT_FOUND = 127
+const STATUS_LEFT_BEHIND = 1
 const STATUS_SIGNAL_BASE = 128
 /**
  * So long after its start it is told of nothing: a signal kills a program that has no handler yet. Milliseconds; those that start
@@ -126,15 +127,20 @@ export class Supervised {
     if (!this.#isEnding) this.start(env)
   }
 
-  /** Ends it for good; resolves when it is gone. One that we may not signal is waited for, and that is said. */
+  /** Ends it for good; resolves when it is gone. One that we may not signal gets the same time, and is then left behind. */
   async end(): Promise<void> {
     this.#isEnding = true
     try {
       await this.#stop()
       this.#ended(this.#status)
     } catch (error) {
-      process.stderr.write(`muster: ${printable(reasonOf(error))}: waiting until it ends\n`)
+      process.stderr.write(
+        `muster: ${printable(reasonOf(error))}: waiting until it ends, for ${this.#options.killMs / 1000} s at most\n`,
+      )
+      const timer = setTimeout(() => this.#ended(STATUS_LEFT_BEHIND), this.#options.killMs)
       await this.done
+      clearTimeout(timer)
+      this.#child?.unref()
     }
   }
 

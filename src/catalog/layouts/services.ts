@@ -8,13 +8,23 @@
  *
  * Owns: both layouts and the reading of either. Leaves to others: fetching keys, following changes (discover).
  */
+
 import { formatAddress, parseAddress } from '../names.ts'
-import { isRoutable, makeInstance, parseRecord, renderRecord, type ServiceInstance } from '../record.ts'
+import {
+  isRoutable,
+  makeInstance,
+  parseRecord,
+  REASON_CHARS_MAX,
+  renderRecord,
+  type ServiceInstance,
+} from '../record.ts'
 import type { Layout } from './layout.ts'
 
 /** Name of the hidden directory within a service's that holds the records. */
 export const META_NAME = '_meta'
 
+/** After an id in that directory, it marks an instance that a member holds back from expiry. The value says until when. */
+export const UNCONFIRMED_SUFFIX = '~unconfirmed'
 /** Characters of a service's name, an id and a bare address together. Longer ones are nobody's registration, and fit no record. */
 const BARE_CHARS_MAX = 8 * 1024
 
@@ -65,4 +75,11 @@ export function readInstance(
   if (told !== undefined) return { ...told, ...address }
   if (service.length + id.length + value.length > BARE_CHARS_MAX) return undefined
   return makeInstance({ name: service, id, ...address, ttl: 0 })
+}
+
+/** @param mark The value of its mark, if it has one. */
+export function withMark(instance: ServiceInstance | undefined, mark: string | undefined): ServiceInstance | undefined {
+  if (instance === undefined || mark === undefined || !isRoutable(instance)) return instance
+  const reason = `unconfirmed: it stopped renewing, and stays listed until ${mark}`.slice(0, REASON_CHARS_MAX)
+  return { ...instance, unconfirmed: true, reason }
 }

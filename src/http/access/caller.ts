@@ -4,6 +4,7 @@ import type { Socket } from 'node:net'
 import type { KeyQuestion } from '../../auth/access.ts'
 import { isRoot, mayGuest, mayUser, mayWriteAnything } from '../../auth/access.ts'
 import type { AuthRecords, User } from '../../auth/records.ts'
+import { clientOf } from '../clients/client-table.ts'
 import { Rejection } from '../routing/errors.ts'
 import { verifiedCommonName } from './client-certificate.ts'
 
@@ -35,7 +36,7 @@ export class Caller {
 
   /** For the history: the user, or the name in the certificate, or else the address. */
   get author(): string {
-    return this.user?.user ?? verifiedCommonName(this.#socket) ?? addressOf(this.#socket)
+    return this.user?.user ?? verifiedCommonName(this.#socket) ?? clientOf(this.#socket)
   }
 
   may(question: KeyQuestion): boolean {
@@ -57,9 +58,4 @@ export class Caller {
     if (access === 'writer') return mayWriteAnything(this.#records, user)
     return access === 'reader' || (user !== undefined && (access === 'user' || isRoot(user)))
   }
-}
-
-/** Without the prefix that a socket for both families gives to IPv4. A client within this process has none. */
-function addressOf({ remoteAddress = 'local' }: Socket): string {
-  return remoteAddress.startsWith('::ffff:') ? remoteAddress.slice('::ffff:'.length) : remoteAddress
 }

@@ -10,6 +10,7 @@ import type { FastifyRequest } from 'fastify'
 import { isRoot } from '../../auth/access.ts'
 import { LOGIN_LIMITS, Logins } from '../../auth/logins.ts'
 import { AuthRecords, type User } from '../../auth/records.ts'
+import type { ClientTable } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { HttpLog, MemberPort } from '../ports.ts'
 import type { Access } from './caller.ts'
@@ -22,6 +23,7 @@ export interface GuardOptions {
   /** Whether the common name of a verified client certificate names a user. */
   readonly clientCertAuth: boolean
   readonly limits: HttpLimits
+  readonly clients?: ClientTable
 }
 
 /** Judges the requests of one member. */
@@ -30,9 +32,11 @@ export class Guard {
   readonly logins: Logins
   readonly #member: Pick<MemberPort, 'store'>
   readonly #log: HttpLog
+  readonly #clients: ClientTable | undefined
   readonly #clientCertAuth: boolean
 
-  constructor({ member, log, clientCertAuth, limits }: GuardOptions) {
+  constructor({ member, log, clientCertAuth, limits, clients }: GuardOptions) {
+    this.#clients = clients
     this.#member = member
     this.#log = log
     this.#clientCertAuth = clientCertAuth
@@ -49,6 +53,7 @@ export class Guard {
   identifyAtOnce(socket: Socket, header: string): Caller | undefined {
     if (!this.enabled) return new Caller('unchecked', socket, this.records)
     const identity = header === '' ? (this.#userOfCertificate(socket) ?? 'guest') : this.logins.remembered(header)
+    if (typeof identity === 'object') this.#clients?.loggedIn(socket, identity.user)
     return identity && new Caller(identity, socket, this.records)
   }
 
@@ -60,6 +65,7 @@ export class Guard {
     const isGone = (): boolean => socket.destroyed
     this.logins.find(authorization, address, isGone, (login) => {
       if (login === 'wrong') this.#log.debug({ address }, 'credentials were refused')
+      if (login === 'busy') this.#clients?.refused(socket, 'passwordsWaitingMax')
       done(new Caller(login, socket, this.records))
     })
   }

@@ -56,11 +56,11 @@ export class Call {
 
   async #inFlight<T>(begin: (done: (result: T) => void) => void): Promise<T> {
     const { inFlight } = this.#context
-    if (!inFlight.take()) throw overloaded('inFlightMax')
+    if (!inFlight.take(this.reply.request.socket)) throw overloaded('inFlightMax')
     try {
       return await new Promise<T>(begin)
     } finally {
-      inFlight.leave()
+      inFlight.give(this.reply.request.socket)
     }
   }
 }

@@ -4,12 +4,14 @@
  * Owns: gathering events until the loop has a turn for them, the bound of what waits, signs of life. `index` says that every event up to
  * there has been sent. So a client has all of a transaction once it has read an `index` of its `lastIndex` or more.
  */
+
 import type { ServerResponse } from 'node:http'
 import type { AuthSource } from '../../auth/ports.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Watcher, WatchRequest } from '../../store/watches/watcher.ts'
 import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
+import type { MemberPort } from '../ports.ts'
 import { closeIfUnread } from '../response/send.ts'
 import { renderStreamed } from './event-json.ts'
 
@@ -48,6 +50,7 @@ export class Flushes {
 export interface EventStreamParts extends Pick<HttpLimits, 'streamBufferBytesMax' | 'stallMsMax'> {
   readonly auth: Pick<AuthSource, 'index'>
   readonly flushes: Flushes
+  readonly member: Pick<MemberPort, 'freshness' | 'membersVersion'>
 }
 
 export class EventStream {
@@ -55,6 +58,7 @@ export class EventStream {
   readonly #parts: EventStreamParts
   /** Of the users and roles by which it was let in. */
   readonly #authIndex: number
+  #membersVersion: number
   #watcher: Watcher | undefined
   #heartbeat: NodeJS.Timeout | undefined
   #events: string[] = []
@@ -85,6 +89,7 @@ export class EventStream {
     this.#response = response
     this.#parts = parts
     this.#authIndex = parts.auth.index
+    this.#membersVersion = parts.member.membersVersion
   }
 
   /** Sends a first line at once. The head has to be written by now. */
@@ -109,13 +114,21 @@ export class EventStream {
       response.end()
       return
     }
-    const line = `{"index":${this.#watcher?.position()},"events":[${this.#events.join(',')}]}\n`
+    const line = `{"index":${this.#watcher?.position()},"events":[${this.#events.join(',')}]${this.#news()}}\n`
     this.#events = []
     this.#chars = 0
     this.#heartbeat?.refresh()
     if (!response.write(line)) closeIfUnread(response, this.#parts.stallMsMax)
     this.#wake?.()
     this.#wake = undefined
+  }
+
+  /** Fields that most lines do without. */
+  #news(): string {
+    const { freshness, membersVersion } = this.#parts.member
+    const changed = membersVersion === this.#membersVersion ? '' : ',"membersChanged":true'
+    this.#membersVersion = membersVersion
+    return freshness.isStale ? `${changed},"staleMs":${freshness.ageMs}` : changed
   }
 
   #isFull(): boolean {

@@ -6,13 +6,14 @@
 
 import type { ServerResponse } from 'node:http'
 import { ErrorCode, STREAM_KEYS_MAX } from '../../api.ts'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import { invalidField, overloaded, Refused } from '../keys/refused.ts'
 import { successPairs } from '../keys/reply.ts'
-import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { sendHead } from '../response/send.ts'
+import type { RouteContext } from '../routing/context.ts'
 import type { Call } from './call.ts'
 import { pathOf } from './call.ts'
 import { EventStream, Flushes } from './event-stream.ts'
@@ -25,10 +26,12 @@ export class EventStreams {
   readonly #member: MemberPort
   readonly #limits: HttpLimits
   readonly #flushes: Flushes
-  readonly #open = new Set<ServerResponse>()
+  readonly #open = new Map<ServerResponse, EventStream>()
+  readonly #places: SharedLimit
   #isEnded = false
 
-  constructor(member: MemberPort, limits: HttpLimits, slices: Slices) {
+  constructor({ member, limits, slices, share }: RouteContext) {
+    this.#places = share('watchersMax')
     this.#member = member
     this.#limits = limits
     this.#flushes = new Flushes(slices)
@@ -41,7 +44,12 @@ export class EventStreams {
   /** Closes the connections of all streams. Clients take that for "ask again". */
   end(): void {
     this.#isEnded = true
-    for (const response of this.#open) response.destroy()
+    for (const response of this.#open.keys()) response.destroy()
+  }
+
+  /** All streams send a line soon, which says how this member is. */
+  flushAll(): void {
+    for (const stream of this.#open.values()) this.#flushes.add(stream)
   }
 
   /** @throws Refused */
@@ -52,10 +60,16 @@ export class EventStreams {
       throw invalidField(`the query: at most ${STREAM_KEYS_MAX} keys are allowed`)
     for (const each of [path, ...morePaths]) rights.demand('read', each, recursive)
     if (this.#isEnded || response.destroyed) return void response.destroy()
-    if (this.#open.size >= this.#limits.watchersMax) throw overloaded('watchersMax')
+    if (!this.#places.take(response.req.socket)) throw overloaded('watchersMax')
+    response.once('close', () => this.#places.give(response.req.socket))
 
     const { store } = this.#member
-    const stream = new EventStream(response, { ...this.#limits, auth: store.auth, flushes: this.#flushes })
+    const stream = new EventStream(response, {
+      ...this.#limits,
+      member: this.#member,
+      auth: store.auth,
+      flushes: this.#flushes,
+    })
     const paths = morePaths.length === 0 ? { path } : { path, morePaths }
     const answer = store.watchers.watch({ ...paths, recursive, since, stream: true, ...stream.sink })
     if (answer.kind === 'cleared') {
@@ -64,7 +78,7 @@ export class EventStreams {
     }
     if (answer.kind !== 'registered') throw overloaded('watchersMax')
     reply.hijack()
-    this.#open.add(response)
+    this.#open.set(response, stream)
     response.on('close', () => this.#open.delete(response))
     // The first pair of a success is its type.
     sendHead(response, 200, [...STREAM_PAIRS, ...successPairs(this.#member, answer.index).slice(2)])

@@ -3,19 +3,23 @@
  *
  * Owns: how many there may be at a time. Each may read all past events, with a turn of the loop between two blocks.
  */
+
 import { setImmediate as nextPass } from 'node:timers/promises'
 import type { Event } from '../../store/events/event.ts'
-import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
+import type { Peer } from '../clients/client-table.ts'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import { overloaded } from '../keys/refused.ts'
 import type { MemberPort } from '../ports.ts'
 
 export class Past {
   readonly #member: Pick<MemberPort, 'readPast'>
-  readonly #searches: ConcurrencyLimit
+  readonly #peer: Peer
+  readonly #searches: SharedLimit
 
-  constructor(member: Pick<MemberPort, 'readPast'>, searchesMax: number) {
+  constructor(member: Pick<MemberPort, 'readPast'>, searches: SharedLimit, peer: Peer) {
     this.#member = member
-    this.#searches = new ConcurrencyLimit(searchesMax)
+    this.#searches = searches
+    this.#peer = peer
   }
 
   /**
@@ -24,7 +28,7 @@ export class Past {
    * @returns whether it did. @throws Refused
    */
   async search(before: number, look: (event: Event) => boolean): Promise<boolean> {
-    if (!this.#searches.take()) throw overloaded('historyReadsMax')
+    if (!this.#searches.take(this.#peer)) throw overloaded('historyReadsMax')
     try {
       for await (const events of this.#member.readPast(before)) {
         if (events.some(look)) return true
@@ -32,7 +36,7 @@ export class Past {
       }
       return false
     } finally {
-      this.#searches.leave()
+      this.#searches.give(this.#peer)
     }
   }
 

@@ -21,7 +21,7 @@ export async function changeRoutes(
   app: FastifyInstance,
   context: RouteContext & { readonly streams: EventStreams },
 ): Promise<void> {
-  const past = new Past(context.member, context.limits.historyReadsMax)
+  const searches = context.share('historyReadsMax')
   const reads = { access: 'reader', bodyBytesMax: 0 } as const
   // A body is JSON whatever its type says, so that `curl -d` will do: `access/csrf.ts` has kept pages of other sites out.
   const writes = { access: 'writer', bodyBytesMax: context.limits.bodyBytesMax } as const
@@ -34,9 +34,9 @@ export async function changeRoutes(
     context.streams.serve(new Call(context, reply), query),
   )
   app.get<{ Querystring: HistoryQuery }>('/muster/v1/history', { schema: HISTORY, config: reads }, ({ query }, reply) =>
-    serveHistory(new Call(context, reply), query, past),
+    serveHistory(new Call(context, reply), query, new Past(context.member, searches, reply.request.socket)),
   )
   app.post<{ Body: RevertBody }>('/muster/v1/revert', { schema: REVERT, config: writes }, ({ body }, reply) =>
-    serveRevert(new Call(context, reply), body, past),
+    serveRevert(new Call(context, reply), body, new Past(context.member, searches, reply.request.socket)),
   )
 }

@@ -4,7 +4,10 @@
  * Owns: the count, closing those that are too many, saying so without filling the log, and saying when the files of this process
  * run out, whoever has them.
  */
+
 import type { Duplex } from 'node:stream'
+import type { ClientTable } from '../clients/client-table.ts'
+import { clientOf, type Peer } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { HttpLog } from '../ports.ts'
 
@@ -13,6 +16,11 @@ const WARNING_MS = 1000
 /** With fewer descriptors left than this, the next connections may find none. */
 const FILES_LEFT_MIN = 4
 
+/** Of the limit. When that is reached, a client with more loses its oldest connection to a client with less. */
+const SHARE = 1 / 4
+
+type Connection = Duplex & Peer
+
 /** The open connections of one server. */
 export class ConnectionLimit {
   readonly #connectionsMax: number
@@ -20,9 +28,18 @@ export class ConnectionLimit {
   readonly #refused: RareWarning
   readonly #filesOut: RareWarning
   readonly #failed: RareWarning
+  readonly #clients: ClientTable | undefined
+  readonly #byClient = new Map<string, Set<Connection>>()
+  /** The connections of each client that has more than its share. */
+  readonly #heavy = new Set<Set<Connection>>()
   #open = 0
 
-  constructor({ connectionsMax, openFilesMax }: Pick<HttpLimits, 'connectionsMax' | 'openFilesMax'>, log: HttpLog) {
+  constructor(
+    { connectionsMax, openFilesMax }: Pick<HttpLimits, 'connectionsMax' | 'openFilesMax'>,
+    log: HttpLog,
+    clients?: ClientTable,
+  ) {
+    this.#clients = clients
     this.#connectionsMax = connectionsMax
     this.#openFilesMax = openFilesMax
     this.#refused = new RareWarning((refused) => {
@@ -45,19 +62,36 @@ export class ConnectionLimit {
   }
 
   /** A listener has accepted one: it is counted while it lasts, or closed at once. */
-  take(socket: Duplex): void {
+  take(socket: Connection): void {
+    const own = this.#byClient.get(clientOf(socket)) ?? new Set()
     if (this.#open >= this.#connectionsMax) {
-      socket.destroy()
+      const [heavy = []] = own.size < this.#share ? this.#heavy : []
+      const [loser = socket] = heavy
+      this.#forget(loser)
+      loser.destroy()
       this.#refused.happened()
-      return
+      this.#clients?.refused(loser, 'connectionsMax')
+      if (loser === socket) return
     }
     this.#open += 1
-    socket.on('close', () => {
-      this.#open -= 1
-    })
+    this.#byClient.set(clientOf(socket), own.add(socket))
+    if (own.size > this.#share) this.#heavy.add(own)
+    socket.on('close', () => this.#forget(socket))
     // What cannot be accepted for want of a descriptor is reset by libuv without a word. But the system gives the lowest number
     // that is free, so one near the limit says that all below are taken.
     if (descriptorOf(socket) >= this.#openFilesMax - FILES_LEFT_MIN) this.#filesOut.happened()
+  }
+
+  #forget(socket: Connection): void {
+    const own = this.#byClient.get(clientOf(socket))
+    if (own?.delete(socket) !== true) return
+    this.#open -= 1
+    if (own.size <= this.#share) this.#heavy.delete(own)
+    if (own.size === 0) this.#byClient.delete(clientOf(socket))
+  }
+
+  get #share(): number {
+    return Math.ceil(this.#connectionsMax * SHARE)
   }
 
   /** A listener that listens could not accept one. */

@@ -11,6 +11,7 @@ import type { ServerResponse } from 'node:http'
 import { createServer, type Server, type ServerOptions } from 'node:http'
 import { type AddressInfo, Socket } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
+import type { ClientTable } from '../clients/client-table.ts'
 import { PlainConnections, type PlainHandler, type Successor } from '../fast-path/connections.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { HttpLog } from '../ports.ts'
@@ -36,6 +37,8 @@ export interface ListenersOptions {
   readonly listener: Listener
   readonly limits: HttpLimits
   readonly log: HttpLog
+  /** Hears whose connections were refused. */
+  readonly clients?: ClientTable
   /** Missing: https URLs cannot be listened at. */
   readonly makeSecureServer?: MakeSecureServer | undefined
   /** Serves plain requests. Missing: they are like any other. */
@@ -60,12 +63,20 @@ export class Listeners {
   /** Our ends of connections from within this process. */
   readonly #inner = new Set<Duplex>()
 
-  constructor({ listener, limits, log, makeSecureServer, servePlain, answersHalfClosed = false }: ListenersOptions) {
+  constructor({
+    clients,
+    listener,
+    limits,
+    log,
+    makeSecureServer,
+    servePlain,
+    answersHalfClosed = false,
+  }: ListenersOptions) {
     this.#answersHalfClosed = answersHalfClosed
     this.#listener = inOrder(listener, limits.pipelinedMax)
     this.#limits = limits
     this.#log = log
-    this.#connections = new ConnectionLimit(limits, log)
+    this.#connections = new ConnectionLimit(limits, log, clients)
     this.#makeSecureServer = makeSecureServer
     this.#plain = servePlain && new PlainConnections({ serve: servePlain, limits, log })
   }

@@ -5,10 +5,11 @@
  * Store indexes are the same on all members, so a client may take it to any of them.
  */
 
+import type { Socket } from 'node:net'
 import type { FastifyReply } from 'fastify'
 import type { Guard } from '../access/guard.ts'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
-import type { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
 import type { MemberPort } from '../ports.ts'
 import { HttpError } from '../routing/errors.ts'
 import type { Listing } from './listings.ts'
@@ -28,7 +29,7 @@ export interface QueryParts {
   readonly datacenter: string
   readonly waiters: Waiters
   readonly bodies: SharedBodies
-  readonly inFlight: ConcurrencyLimit
+  readonly inFlight: SharedLimit
 }
 
 /** @param path Of the request. @throws HttpError */
@@ -43,7 +44,7 @@ export async function answerListing(
   const { store } = member
   const judgedAt = store.auth.index
   let reader = readerOf(request.caller, catalog.directory)
-  const isFresh = await catchUp(parts, query)
+  let isFresh = await catchUp(parts, query, request.socket)
   await catalog.current()
 
   const indexNow = (): number => {
@@ -53,10 +54,12 @@ export async function answerListing(
   }
   // The index of another cluster, or of this one before it was restored from a backup, would not be reached for a long time.
   const isForeign = isFresh && query.index > store.storeIndex
-  const isDue = (): boolean => indexNow() > query.index
-  if (!isDue() && !isForeign) {
+  const isDue = (): boolean => indexNow() > query.index || member.freshness.isStale
+  if (indexNow() <= query.index && !isForeign) {
     endWithClient(response)
     await parts.waiters.wait(catalog, name, { response, ms: query.waitMs * (1 + JITTER * Math.random()), isDue })
+    if (response.destroyed) return
+    isFresh = await catchUp(parts, query, request.socket)
     await catalog.current()
   }
   if (store.auth.index !== judgedAt) {
@@ -71,7 +74,8 @@ export async function answerListing(
     ...['Content-Type', 'application/json', 'X-Consul-Index', `${index}`],
     ...['X-Consul-Effective-Consistency', isFresh ? 'consistent' : 'stale'],
     // Go's client fails without these two.
-    ...['X-Consul-Knownleader', `${member.leader() !== undefined}`, 'X-Consul-Lastcontact', '0'],
+    ...['X-Consul-Knownleader', `${member.leader() !== undefined && !member.freshness.isStale}`],
+    ...['X-Consul-Lastcontact', `${isFresh ? 0 : member.freshness.ageMs}`],
   ]
   const audience = name === undefined ? reader.key : reader.mayRead(name)
   const key = JSON.stringify([
@@ -88,20 +92,27 @@ export async function answerListing(
 }
 
 /**
- * Waits until this member has all that was acknowledged before the request. Without a leader only `consistent` fails: a proxy is better
+ * Waits until this member has all that was acknowledged before the request. Without a leader only `consistent` and `max_stale` fail: a proxy is better
  * off with the last known instances than with none.
  *
  * @returns whether the leader has confirmed it.
  */
-async function catchUp({ member, inFlight }: QueryParts, { consistency, index }: ConsulQuery): Promise<boolean> {
+async function catchUp(
+  { member, inFlight }: QueryParts,
+  { consistency, index, ageMsMax }: ConsulQuery,
+  socket: Socket,
+): Promise<boolean> {
   if (consistency === 'stale' && index <= member.store.storeIndex) return false
-  if (!inFlight.take()) throw new HttpError(429, 'too many requests are in flight at this member: retry later')
+  if (!inFlight.take(socket)) throw new HttpError(429, 'too many requests are in flight at this member: retry later')
   try {
-    if (consistency !== 'consistent') return await new Promise((done) => member.healthy(done))
+    if (consistency !== 'consistent') {
+      const isFresh = await new Promise<boolean>((done) => member.healthy(done))
+      if (isFresh || member.freshness.ageMs <= ageMsMax) return isFresh
+    }
     if ((await new Promise((done) => member.quorumRead(done))) === undefined) return true
     throw new HttpError(500, 'No cluster leader: retry, or leave out consistent and max_stale')
   } finally {
-    inFlight.leave()
+    inFlight.give(socket)
   }
 }
 

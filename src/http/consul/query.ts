@@ -20,6 +20,8 @@ export interface ConsulQuery {
   readonly index: number
   readonly waitMs: number
   readonly consistency: 'default' | 'stale' | 'consistent'
+  /** An answer that may be older is refused. */
+  readonly ageMsMax: number
   readonly isPretty: boolean
 }
 
@@ -59,6 +61,7 @@ export function readQuery(params: URLSearchParams, filters: readonly Filter[], d
     index: Number(index),
     waitMs: Math.min(WAIT_MS.max, spanMs(params, 'wait') || WAIT_MS.fallback),
     consistency: consistencyOf(params),
+    ageMsMax: spanMs(params, 'max_stale') || Number.POSITIVE_INFINITY,
     isPretty: params.has('pretty'),
   }
 }
@@ -74,9 +77,8 @@ function consistencyOf(params: URLSearchParams): ConsulQuery['consistency'] {
   const isStale = isOn(params, 'stale')
   const isConsistent = isOn(params, 'consistent')
   if (isStale && isConsistent) throw bad('stale and consistent contradict each other: give one of them')
-  // Nobody measures how old a member's state is, but a consistent answer keeps any bound.
-  if (isConsistent || spanMs(params, 'max_stale') > 0) return 'consistent'
-  return isStale ? 'stale' : 'default'
+  if (isConsistent) return 'consistent'
+  return isStale && spanMs(params, 'max_stale') === 0 ? 'stale' : 'default'
 }
 
 function isOn(params: URLSearchParams, name: string): boolean {

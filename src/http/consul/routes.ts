@@ -49,7 +49,7 @@ const LOGIN_ERRORS: Readonly<Record<string, { readonly status: number; readonly 
 
 /** Register it with the prefix `/v1`. */
 export async function consulRoutes(app: FastifyInstance, context: ConsulContext): Promise<void> {
-  const parts = { ...context, bodies: new SharedBodies(context.slices, context.limits) }
+  const parts = { ...context, bodies: new SharedBodies(context) }
   const read = (request: FastifyRequest, filters: readonly Filter[]): ConsulQuery =>
     readQuery(new URLSearchParams(queryOf(request)), filters, context.datacenter)
 

@@ -7,9 +7,12 @@
 
 import type { FastifyReply } from 'fastify'
 import type { HeaderPairs } from '../access/cors.ts'
+import type { Peer } from '../clients/client-table.ts'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
 import { closeIfUnread, sendHead } from '../response/send.ts'
+import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 
 /** Characters that are gathered before they become bytes. */
@@ -24,6 +27,8 @@ export interface Receiver {
 }
 
 interface Body {
+  /** Who asked first. Its bytes count for that client. */
+  readonly owner: Peer
   /** Undefined: it is complete. */
   pieces: Iterator<string> | undefined
   text: string
@@ -39,9 +44,10 @@ export class SharedBodies {
   readonly #slices: Slices
   readonly #limits: HttpLimits
   readonly #bodies = new Map<string, Body>()
-  #bytes = 0
+  readonly #memory: SharedLimit
 
-  constructor(slices: Slices, limits: HttpLimits) {
+  constructor({ slices, limits, share }: RouteContext) {
+    this.#memory = share('catalogBytesMax')
     this.#slices = slices
     this.#limits = limits
   }
@@ -49,7 +55,7 @@ export class SharedBodies {
   /** @param key Equal for equal bodies only. */
   send(key: string, render: () => Iterable<string>, receiver: Receiver): void {
     if (receiver.reply.raw.destroyed) return
-    const body = this.#bodies.get(key) ?? newBody(render())
+    const body = this.#bodies.get(key) ?? newBody(render(), receiver.reply.request.socket)
     this.#bodies.set(key, body)
     body.users += 1
     receiver.reply.raw.on('close', () => {
@@ -88,12 +94,11 @@ export class SharedBodies {
     if (next.done !== true && body.text.length < CHUNK_CHARS) return
     const chunk = Buffer.from(body.text)
     body.text = ''
-    body.chunks.push(chunk)
-    body.bytes += chunk.length
-    this.#bytes += chunk.length
-    if (this.#bytes > this.#limits.catalogBytesMax) {
+    if (!this.#memory.take(body.owner, chunk.length)) {
       throw new HttpError(503, 'this member has no memory for the answer now: retry, or ask for fewer instances')
     }
+    body.chunks.push(chunk)
+    body.bytes += chunk.length
   }
 
   #write({ chunks, bytes }: Body, { reply, pairs, sent }: Receiver): void {
@@ -109,10 +114,10 @@ export class SharedBodies {
   #forget(key: string, body: Body): void {
     if (this.#bodies.get(key) !== body) return
     this.#bodies.delete(key)
-    this.#bytes -= body.bytes
+    this.#memory.give(body.owner, body.bytes)
   }
 }
 
-function newBody(pieces: Iterable<string>): Body {
-  return { pieces: pieces[Symbol.iterator](), text: '', chunks: [], bytes: 0, waiting: new Set(), users: 0 }
+function newBody(pieces: Iterable<string>, owner: Peer): Body {
+  return { owner, pieces: pieces[Symbol.iterator](), text: '', chunks: [], bytes: 0, waiting: new Set(), users: 0 }
 }

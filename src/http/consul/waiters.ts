@@ -5,19 +5,20 @@
  */
 
 import type { ServerResponse } from 'node:http'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import { HttpError } from '../routing/errors.ts'
 import type { CatalogPort } from './ports.ts'
 
 export class Waiters {
-  readonly #countMax: number
+  readonly #places: SharedLimit
   /** Under undefined: those who wait for any service. */
   readonly #byName = new Map<string | undefined, Set<() => void>>()
   #count = 0
   #stopListening: (() => void) | undefined
   #isEnded = false
 
-  constructor(countMax: number) {
-    this.#countMax = countMax
+  constructor(places: SharedLimit) {
+    this.#places = places
   }
 
   get count(): number {
@@ -27,6 +28,11 @@ export class Waiters {
   /** Lets all of them be answered now. After an error Prometheus would rest for 15 seconds. */
   end(): void {
     this.#isEnded = true
+    this.lookAgain()
+  }
+
+  /** Asks each whether it is due. */
+  lookAgain(): void {
     this.#wake(undefined)
   }
 
@@ -42,7 +48,7 @@ export class Waiters {
     { response, ms, isDue }: { readonly response: ServerResponse; readonly ms: number; readonly isDue: () => boolean },
   ): Promise<void> {
     if (this.#isEnded || response.destroyed) return Promise.resolve()
-    if (this.#count >= this.#countMax) {
+    if (!this.#places.take(response.req.socket)) {
       throw new HttpError(429, 'too many queries wait at this member: ask another one, or raise --max-watchers')
     }
     const { promise, resolve } = Promise.withResolvers<void>()
@@ -55,6 +61,7 @@ export class Waiters {
       response.off('close', finish)
       waiting.delete(look)
       if (waiting.size === 0) this.#byName.delete(name)
+      this.#places.give(response.req.socket)
       this.#count -= 1
       if (this.#count === 0) this.#stopListening?.()
       resolve()

@@ -11,9 +11,8 @@ import { decideDisable, decideEnable } from '../../auth/flag.ts'
 import type { Role } from '../../auth/records.ts'
 import { decideRoleDelete, decideRolePut } from '../../auth/roles.ts'
 import { decideUserDelete, decideUserPut } from '../../auth/users.ts'
-import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
+import { SharedLimit } from '../clients/shared-limit.ts'
 import { type Pieces, sendPieces } from '../keys/pieces.ts'
-import { BodyBudget } from '../request/body.ts'
 import { emptyForm, readPairs } from '../request/form.ts'
 import { decodeUtf8 } from '../request/text.ts'
 import { JSON_TYPE } from '../response/send.ts'
@@ -37,14 +36,14 @@ interface Named {
 export async function authRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
   const { member, guard, slices, limits } = context
   const { records } = guard
-  const config = { access: 'root', bodyBytesMax: BODY_BYTES_MAX, budget: new BodyBudget(BODIES_BYTES_MAX) } as const
-  const listings = new ConcurrencyLimit(LISTINGS_MAX)
+  const config = { access: 'root', bodyBytesMax: BODY_BYTES_MAX, budget: new SharedLimit(BODIES_BYTES_MAX) } as const
+  const listings = new SharedLimit(LISTINGS_MAX)
   const list = (reply: FastifyReply, pieces: Pieces): void => {
     checkQuery(reply.request)
-    if (!listings.take()) throw new HttpError(503, 'too many listings of users and roles at a time')
+    if (!listings.take(reply.request.socket)) throw new HttpError(503, 'too many listings of users and roles at a time')
     const pairs = ['Content-Type', JSON_TYPE, 'X-Etcd-Cluster-Id', member.clusterId]
     const options = { pairs, slices, stallMsMax: limits.stallMsMax, isSmall: false }
-    stream(reply, (response) => sendPieces(response, pieces, options, () => listings.leave()))
+    stream(reply, (response) => sendPieces(response, pieces, options, () => listings.give(reply.request.socket)))
   }
   const change = (
     reply: FastifyReply,

@@ -7,9 +7,9 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { MemberJson } from '../../api.ts'
+import { SharedLimit } from '../clients/shared-limit.ts'
 import { jsonString } from '../keys/json.ts'
 import type { MemberChangeAnswer, MemberPort } from '../ports.ts'
-import { BodyBudget } from '../request/body.ts'
 import { decodeUtf8 } from '../request/text.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -30,7 +30,7 @@ export async function memberRoutes(app: FastifyInstance, { member }: RouteContex
   const setHeaders = async (_: FastifyRequest, reply: FastifyReply): Promise<void> => {
     reply.type(JSON_TYPE).header('x-etcd-cluster-id', member.clusterId)
   }
-  const config = { access: 'root', bodyBytesMax: BODY_BYTES_MAX, budget: new BodyBudget(BODIES_BYTES_MAX) } as const
+  const config = { access: 'root', bodyBytesMax: BODY_BYTES_MAX, budget: new SharedLimit(BODIES_BYTES_MAX) } as const
 
   // etcd has one handler for all paths below, with these methods in this order.
   for (const url of ['/v2/members', '/v2/members/*']) {
@@ -39,7 +39,8 @@ export async function memberRoutes(app: FastifyInstance, { member }: RouteContex
       if (!below) return `{"members":[${member.members().map(renderMember).join(',')}]}\n`
       if (below !== 'leader') throw new HttpError(404, 'Not found')
       const leader = member.members().find(({ id }) => id === member.leader())
-      if (leader === undefined) throw new HttpError(503, 'During election')
+      // Clients ask this to find out whether they should wait at another member.
+      if (leader === undefined || member.freshness.isStale) throw new HttpError(503, 'During election')
       return `${renderMember(leader)}\n`
     })
     app.post(url, { config, preParsing: [setHeaders, checkType] }, async (request, reply) => {

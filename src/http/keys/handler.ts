@@ -9,12 +9,12 @@ import type { Socket } from 'node:net'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
 import type { Caller } from '../access/caller.ts'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { Refusal, WriteAnswer } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { ConcurrencyLimit } from './concurrency-limit.ts'
 import { isShort, renderEvent, renderEventInPieces, renderFileInPieces } from './json.ts'
 import { exceededKeyLimit, withinValueLimit } from './key-limits.ts'
-import { isSmallListing, sendListing } from './listing.ts'
+import { isSmallListing, isTinyListing, sendListing } from './listing.ts'
 import type { KeysMethod, ReadRequest, WatchKeyRequest, WriteRequest } from './parse.ts'
 import { parseKeysRequest } from './parse.ts'
 import type { Pieces } from './pieces.ts'
@@ -68,12 +68,12 @@ interface Exchange<C = RoutedClient | PlainClient> {
 export class KeysHandler {
   readonly watches: Watches
   readonly #context: RouteContext
-  readonly #listings: ConcurrencyLimit
+  readonly #listings: SharedLimit
 
   constructor(context: RouteContext) {
     this.#context = context
-    this.watches = new Watches(context.member, context.limits)
-    this.#listings = new ConcurrencyLimit(context.limits.listingsMax)
+    this.watches = new Watches(context.member, context.limits, context.share('watchersMax'))
+    this.#listings = context.share('listingsMax')
   }
 
   handle({ method, path, query, body }: KeysInput, caller: Caller, client: RoutedClient | PlainClient): void {
@@ -128,21 +128,24 @@ export class KeysHandler {
   #list(exchange: Exchange<RoutedClient>, request: ReadRequest, directory: Node, hasTurn: boolean): void {
     const { member, slices, limits } = this.#context
     const { recursive, sorted } = request
-    if (!this.#listings.take()) return this.#finish(exchange, overloadAnswer(member, 'listingsMax'))
-    if (!hasTurn && !isSmallListing(directory, recursive)) return slices.add(() => this.#readInTurn(exchange, request))
+    const isTiny = isTinyListing(directory, recursive)
+    if (!isTiny && !this.#listings.take(exchange.client.socket))
+      return this.#finish(exchange, overloadAnswer(member, 'listingsMax'))
+    if (!isTiny && !hasTurn && !isSmallListing(directory, recursive))
+      return slices.add(() => this.#readInTurn(exchange, request))
     member.store.countGet(true)
     const pairs = successPairs(member, member.store.storeIndex)
     const listing = { directory, recursive, sorted, clockMs: member.clockNowMs(), pairs }
     exchange.client.stream((response) => {
       sendListing(response, listing, slices, limits.stallMsMax, () => {
-        this.#listings.leave()
+        if (!isTiny) this.#listings.give(exchange.client.socket)
         if (!response.destroyed) this.#count(exchange, 200)
       })
     })
   }
 
   #readInTurn(exchange: Exchange, request: ReadRequest): true {
-    this.#listings.leave()
+    this.#listings.give(exchange.client.socket)
     try {
       if (!exchange.client.socket.destroyed) this.#read(exchange, request, true)
     } catch (error) {
@@ -189,10 +192,10 @@ export class KeysHandler {
   /** Holds a place among the requests that wait for the cluster. */
   #inFlight<T>(exchange: Exchange, begin: (done: (result: T) => void) => void, then: (result: T) => void): void {
     const { inFlight, member } = this.#context
-    if (!inFlight.take()) return this.#finish(exchange, overloadAnswer(member, 'inFlightMax'))
+    if (!inFlight.take(exchange.client.socket)) return this.#finish(exchange, overloadAnswer(member, 'inFlightMax'))
     try {
       begin((result) => {
-        inFlight.leave()
+        inFlight.give(exchange.client.socket)
         try {
           then(result)
         } catch (error) {
@@ -202,7 +205,7 @@ export class KeysHandler {
       })
     } catch (error) {
       // The member has not taken it, so no result will come.
-      inFlight.leave()
+      inFlight.give(exchange.client.socket)
       throw error
     }
   }
@@ -218,6 +221,8 @@ export class KeysHandler {
   }
 
   #finish(exchange: Exchange, answer: Answer): void {
+    // Other requests are counted on their way to a route.
+    if ('decline' in exchange.client) this.#context.clients.asked(exchange.client.socket)
     exchange.client.answer(answer)
     this.#count(exchange, answer.status)
   }

@@ -5,9 +5,11 @@
  * their bodies (body), and what they ask for (routes). A large value costs every member milliseconds of its only thread, and a place
  * on its disk behind which all others wait: many at once would be a stall.
  */
+
 import type { ServerResponse } from 'node:http'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { HttpLimits } from '../limits.ts'
-import { type BodyBudget, SMALL_BYTES_MAX } from '../request/body.ts'
+import { SMALL_BYTES_MAX } from '../request/body.ts'
 import { guarded } from '../response/internal-errors.ts'
 
 export type LargeWorkLimits = Pick<HttpLimits, 'largeBytesMax' | 'largeWaitMsMax'>
@@ -24,7 +26,7 @@ interface Waiting {
 
 export class LargeWork {
   readonly #limits: LargeWorkLimits
-  readonly #budget: BodyBudget
+  readonly #budget: SharedLimit
   /** In order of arrival. */
   readonly #waiting = new Set<Waiting>()
   /** Bytes of the bodies whose requests are carried out, by their responses. */
@@ -33,7 +35,7 @@ export class LargeWork {
   #scheduled = false
 
   /** @param budget Counts the bodies that wait, beside those that are being received. */
-  constructor(limits: LargeWorkLimits, budget: BodyBudget) {
+  constructor(limits: LargeWorkLimits, budget: SharedLimit) {
     this.#limits = limits
     this.#budget = budget
   }
@@ -52,7 +54,7 @@ export class LargeWork {
       begin()
       return
     }
-    if (!this.#budget.take(bytes)) {
+    if (!this.#budget.take(response.req.socket, bytes)) {
       refuse('bodiesBytesMax')
       return
     }
@@ -79,7 +81,7 @@ export class LargeWork {
   #remove(waiting: Waiting): void {
     if (!this.#waiting.delete(waiting)) return
     clearTimeout(waiting.timer)
-    this.#budget.give(waiting.bytes)
+    this.#budget.give(waiting.response.req.socket, waiting.bytes)
   }
 
   /** In a pass of the loop of its own: reading a large form takes a while. */

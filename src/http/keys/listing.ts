@@ -15,6 +15,9 @@ import type { Slices } from './slices.ts'
 
 /** A directory of so many children is listed in well under a millisecond. */
 const SMALL_NODES_MAX = 1000
+const TINY_CHARS_MAX = 16 * 1024
+/** About what a node takes in JSON, beside its key and value. */
+const NODE_CHARS = 100
 /** Nodes rendered between two looks at the clock. */
 const NODES_PER_LOOK = 64
 /** A piece also ends after so much text, or a few long values would be copied all at once. */
@@ -36,6 +39,22 @@ export function isSmallListing(directory: Node, recursive: boolean): boolean {
   const { children } = directory
   if (children === undefined || children.size > SMALL_NODES_MAX) return false
   return !recursive || children.directories === undefined
+}
+
+/** Whether it takes no more memory than the answer for one key may, and so needs no place among the listings. */
+export function isTinyListing(directory: Node, recursive: boolean): boolean {
+  let leftChars = TINY_CHARS_MAX
+  const directories = [directory]
+  // The list grows while it is gone through.
+  for (const { children } of directories) {
+    leftChars -= (children?.size ?? 0) * NODE_CHARS
+    if (leftChars < 0) return false
+    for (const node of children?.visible() ?? []) {
+      leftChars -= node.key.length + (node.value?.length ?? 0)
+      if (node.dir && recursive) directories.push(node)
+    }
+  }
+  return leftChars >= 0
 }
 
 /**

@@ -38,7 +38,7 @@ export interface Answer {
 
 /** Headers of a success: `index` is the store index it speaks of. */
 export function successPairs(member: MemberPort, index: number): HeaderPairs {
-  return [
+  return withAge(member, [
     'Content-Type',
     'application/json',
     'X-Etcd-Cluster-Id',
@@ -49,7 +49,11 @@ export function successPairs(member: MemberPort, index: number): HeaderPairs {
     `${member.raftIndex}`,
     'X-Raft-Term',
     `${member.raftTerm}`,
-  ]
+  ])
+}
+
+function withAge({ freshness }: MemberPort, pairs: HeaderPairs): HeaderPairs {
+  return freshness.isStale ? [...pairs, 'X-Muster-Stale-Ms', `${freshness.ageMs}`] : pairs
 }
 
 /** A file as it is now; undefined: its value is too long to be sent in one go. */
@@ -89,7 +93,13 @@ export function overloadAnswer(member: MemberPort, limit: string): Answer {
 /** To a caller who may not have the key. */
 export function deniedAnswer(member: MemberPort, { identity }: Caller): Answer {
   if (identity === 'busy') return overloadAnswer(member, 'passwordsWaitingMax')
-  return errorAnswer(member, ErrorCode.unauthorized, 'Insufficient credentials')
+  const answer = errorAnswer(member, ErrorCode.unauthorized, 'Insufficient credentials')
+  return { ...answer, pairs: [...answer.pairs, ...loginPairs({ identity })] }
+}
+
+/** etcd has one error for a wrong password and for a missing right. An agent must keep what it knows after the first, and not the second. */
+export function loginPairs({ identity }: Pick<Caller, 'identity'>): HeaderPairs {
+  return identity === 'guest' ? [] : ['X-Muster-Login', identity === 'wrong' ? 'refused' : 'accepted']
 }
 
 export function sendAnswer(response: ServerResponse, { status, pairs, body }: Answer): void {
@@ -97,7 +107,14 @@ export function sendAnswer(response: ServerResponse, { status, pairs, body }: An
 }
 
 export function errorPairs(member: MemberPort, index: number): HeaderPairs {
-  return ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', member.clusterId, 'X-Etcd-Index', `${index}`]
+  return withAge(member, [
+    'Content-Type',
+    'application/json',
+    'X-Etcd-Cluster-Id',
+    member.clusterId,
+    'X-Etcd-Index',
+    `${index}`,
+  ])
 }
 
 export function causeOf({ condition, limit }: Refusal): string {

@@ -8,6 +8,7 @@
 import type { ServerResponse } from 'node:http'
 import { ErrorCode } from '../../api.ts'
 import type { Watcher } from '../../store/watches/watcher.ts'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
@@ -21,13 +22,13 @@ import { errorAnswer, overloadAnswer, sendAnswer, successPairs } from './reply.t
 /** The watches of one server. */
 export class Watches {
   readonly #member: MemberPort
-  readonly #watchersMax: number
+  readonly #places: SharedLimit
   readonly #fanOut: FanOut
   readonly #open = new Set<ServerResponse>()
 
-  constructor(member: MemberPort, limits: HttpLimits) {
+  constructor(member: MemberPort, limits: HttpLimits, places: SharedLimit) {
     this.#member = member
-    this.#watchersMax = limits.watchersMax
+    this.#places = places
     this.#fanOut = new FanOut(limits.streamBufferBytesMax, limits.stallMsMax)
   }
 
@@ -39,7 +40,7 @@ export class Watches {
   /** Answers a watch: at once with an error or a past event, else with headers now and events as they come. */
   start(response: ServerResponse, request: WatchKeyRequest): void {
     const member = this.#member
-    if (this.#open.size >= this.#watchersMax) {
+    if (!this.#places.take(response.req.socket)) {
       sendAnswer(response, overloadAnswer(member, 'watchersMax'))
       return
     }
@@ -61,6 +62,7 @@ export class Watches {
       closed: () => response.destroy(),
       ready: () => this.#fanOut.ready(sink),
     })
+    if (answer.kind !== 'registered') this.#places.give(response.req.socket)
     switch (answer.kind) {
       case 'cleared': {
         const cause = `the requested history has been cleared [${answer.oldest}/${answer.requested}]`
@@ -93,6 +95,7 @@ export class Watches {
     endWithClient(response)
     response.on('close', () => {
       this.#open.delete(response)
+      this.#places.give(response.req.socket)
       watcher.cancel()
     })
   }

@@ -8,7 +8,6 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import { cleanPath, ROOT } from '../../store/tree/path.ts'
-import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
 import { renderNode } from '../keys/json.ts'
 import { sendListing } from '../keys/listing.ts'
 import { refusedAnswer, sendAnswer, successPairs } from '../keys/reply.ts'
@@ -34,25 +33,28 @@ const schema = {
   },
 }
 
-export async function exportRoutes(app: FastifyInstance, { member, slices, limits }: RouteContext): Promise<void> {
-  const running = new ConcurrencyLimit(limits.exportsMax)
+export async function exportRoutes(
+  app: FastifyInstance,
+  { member, slices, limits, share }: RouteContext,
+): Promise<void> {
+  const running = share('exportsMax')
   const render = (response: ServerResponse, path: string): void => {
-    if (response.destroyed) return running.leave()
+    if (response.destroyed) return running.give(response.req.socket)
     const found = member.store.tree.get(path)
     const pairs = successPairs(member, member.store.storeIndex)
     const clockMs = member.clockNowMs()
     if ('ok' in found || !found.dir) {
-      running.leave()
+      running.give(response.req.socket)
       if ('ok' in found) return sendAnswer(response, refusedAnswer(member, found))
       return send(response, 200, pairs, `{"action":"get","node":${renderNode(found, clockMs)}}\n`)
     }
     // A part of the keys is no copy of them.
     if (path === ROOT) response.on('finish', () => member.exported())
     const listing = { directory: found, recursive: true, sorted: false, hidden: true, clockMs, pairs }
-    sendListing(response, listing, slices, limits.stallMsMax, () => running.leave())
+    sendListing(response, listing, slices, limits.stallMsMax, () => running.give(response.req.socket))
   }
   app.get<{ Querystring: { path: string } }>('/muster/v1/export', { ...FOR_ROOT, schema }, ({ query }, reply) => {
-    if (!running.take()) throw new HttpError(503, 'too many exports (exportsMax reached)')
+    if (!running.take(reply.request.socket)) throw new HttpError(503, 'too many exports (exportsMax reached)')
     slices.add(() => {
       stream(reply, (response) => render(response, cleanPath(`/${query.path}`)))
       return true

@@ -8,7 +8,6 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
-import { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
 import { refusedAnswer, successPairs } from '../keys/reply.ts'
 import type { Refusal, SavedState } from '../ports.ts'
 import { closeIfUnread, sendHead, sendMessage } from '../response/send.ts'
@@ -41,9 +40,9 @@ const schema = {
 
 export async function snapshotRoutes(
   app: FastifyInstance,
-  { member, guard, limits, log }: RouteContext,
+  { member, guard, limits, log, share }: RouteContext,
 ): Promise<void> {
-  const sending = new ConcurrencyLimit(limits.exportsMax)
+  const sending = share('exportsMax')
   // Any other word than `false` has always asked for a quorum.
   const lenient = { ...FOR_ROOT, schema, attachValidation: true }
   app.get<{ Querystring: { quorum: unknown } }>('/muster/v1/snapshot', lenient, async (request, reply) => {
@@ -52,7 +51,7 @@ export async function snapshotRoutes(
       if (refusal !== undefined) return replyWith(reply, refusedAnswer(member, refusal))
       await guard.admitAgain(request, 'root')
     }
-    if (!sending.take()) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
+    if (!sending.take(request.socket)) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
     const response = reply.hijack().raw
     const opened = ({ index }: SavedState): void =>
       sendHead(response, 200, successPairs(member, index).with(1, 'application/octet-stream'))
@@ -64,7 +63,7 @@ export async function snapshotRoutes(
       if (response.headersSent) response.destroy()
       else sendMessage(response, 500, [], 'Internal Server Error')
     } finally {
-      sending.leave()
+      sending.give(request.socket)
     }
   })
 }

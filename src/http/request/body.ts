@@ -4,32 +4,13 @@
  * Owns: what is kept and what is thrown away unread, the limit of one body, and of all bodies being received at a time.
  * Leaves to others: what the body says (form, parse).
  */
+
 import type { IncomingMessage } from 'node:http'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import { hasBody } from './has-body.ts'
 
 /** Bodies up to this are not counted against the total, and their requests wait for no others (large-work). Bytes. */
 export const SMALL_BYTES_MAX = 16 * 1024
-
-/** How much body this server keeps at a time, over all requests that are still being received. */
-export class BodyBudget {
-  readonly #bytesMax: number
-  #bytes = 0
-
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax
-  }
-
-  /** False: not now. */
-  take(bytes: number): boolean {
-    if (this.#bytes + bytes > this.#bytesMax) return false
-    this.#bytes += bytes
-    return true
-  }
-
-  give(bytes: number): void {
-    this.#bytes -= bytes
-  }
-}
 
 /** Why there is no body. */
 export interface BodyFault {
@@ -50,9 +31,10 @@ const OVER_BUDGET: BodyFault = { limit: 'bodiesBytesMax' }
 export function readBody(
   request: IncomingMessage,
   bytesMax: number,
-  budget: BodyBudget,
+  budget: SharedLimit,
   done: (body: string | BodyFault) => void,
 ): void {
+  const { socket } = request
   const announced = request.headers['content-length']
   const length = announced === undefined ? -1 : Number(announced)
   let text = ''
@@ -60,7 +42,7 @@ export function readBody(
   let taken = 0
   let over = false
   const giveBack = (): void => {
-    if (taken > 0) budget.give(taken)
+    if (taken > 0) budget.give(socket, taken)
     taken = 0
   }
   const finish = (result: string | BodyFault): void => {
@@ -86,7 +68,7 @@ export function readBody(
       return
     }
     if (bytes > SMALL_BYTES_MAX) {
-      if (!budget.take(bytes - taken)) {
+      if (!budget.take(socket, bytes - taken)) {
         finish(OVER_BUDGET)
         return
       }

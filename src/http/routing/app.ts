@@ -3,6 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import type { EventStreams } from '../changes/event-streams.ts'
 import { changeRoutes } from '../changes/routes.ts'
+import { clientRoutes } from '../clients/routes.ts'
 import type { CatalogPort } from '../consul/ports.ts'
 import { consulRoutes } from '../consul/routes.ts'
 import type { Waiters } from '../consul/waiters.ts'
@@ -16,7 +17,7 @@ import { memberRoutes } from '../etcd/members.ts'
 import { statsRoutes } from '../etcd/stats.ts'
 import type { KeysHandler } from '../keys/handler.ts'
 import { Refused } from '../keys/refused.ts'
-import { errorPairs } from '../keys/reply.ts'
+import { errorPairs, loginPairs } from '../keys/reply.ts'
 import { keysRoutes } from '../keys/routes.ts'
 import { type ClusterPort, clusterReportRoutes } from '../muster/cluster-report.ts'
 import { type ConsoleMode, consoleRoutes } from '../muster/console.ts'
@@ -55,9 +56,13 @@ export function buildApp(context: RouteContext, resources: Resources): FastifyIn
   const { keys, streams, waiters, cluster, consul, setLogLevel = () => {} } = resources
   return baseApp().register(async (app) => {
     enforceDeclarations(app, context)
-    app.setErrorHandler((error, _request, reply) => {
+    app.setErrorHandler((error, request, reply) => {
       if (!(error instanceof Refused)) throw error
-      replyWithError(reply, { status: error.status, pairs: errorPairs(context.member, error.index), body: error.body })
+      const pairs = [
+        ...errorPairs(context.member, error.index),
+        ...(error.status === 401 ? loginPairs(request.caller) : []),
+      ]
+      replyWithError(reply, { status: error.status, pairs, body: error.body })
     })
     app.register(keysRoutes, { ...context, keys })
     app.register(authRoutes, { ...context, prefix: '/v2/auth' })
@@ -69,6 +74,7 @@ export function buildApp(context: RouteContext, resources: Resources): FastifyIn
     app.register(changeRoutes, { ...context, streams })
     app.register(statusRoutes, context)
     if (cluster !== undefined) app.register(clusterReportRoutes, { cluster })
+    app.register(clientRoutes, context)
     app.register(exportRoutes, context)
     app.register(snapshotRoutes, context)
     app.register(storeIndexRoutes, context)

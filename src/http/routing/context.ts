@@ -2,12 +2,12 @@
 
 import type { RequestMeter } from '../../platform/metrics.ts'
 import type { Guard } from '../access/guard.ts'
-import type { ConcurrencyLimit } from '../keys/concurrency-limit.ts'
+import type { ClientTable } from '../clients/client-table.ts'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { LargeWork } from '../keys/large-work.ts'
 import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { HttpLog, MemberPort } from '../ports.ts'
-import type { BodyBudget } from '../request/body.ts'
 
 export interface RouteContext {
   readonly member: MemberPort
@@ -20,8 +20,11 @@ export interface RouteContext {
   /** Where long answers are rendered. */
   readonly slices: Slices
   /** For writes and quorum reads that wait for their answer. */
-  readonly inFlight: ConcurrencyLimit
-  readonly budget: BodyBudget
+  readonly inFlight: SharedLimit
+  readonly budget: SharedLimit
+  readonly clients: ClientTable
+  /** Makes a limit of that size, whose refusals are counted. */
+  readonly share: (limit: keyof HttpLimits) => SharedLimit
   readonly large: LargeWork
   /** Aborted when the server closes. */
   readonly closing: AbortSignal

@@ -2,8 +2,8 @@
 
 import type { FastifyInstance, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify'
 import type { Access, Caller } from '../access/caller.ts'
+import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { LargeWork } from '../keys/large-work.ts'
-import type { BodyBudget } from '../request/body.ts'
 import { readBody } from '../request/body.ts'
 import { parseBoundedJson } from '../request/bounded-json.ts'
 import type { RouteContext } from './context.ts'
@@ -20,7 +20,7 @@ declare module 'fastify' {
     /** With 0 a body is thrown away unread. */
     readonly bodyBytesMax: number
     /** For all its bodies together, instead of the server's. A flood of large values then does not lock the route out. */
-    readonly budget?: BodyBudget
+    readonly budget?: SharedLimit
   }
   interface FastifyRequest {
     /** Not set where `access` is `anyone`. */
@@ -61,7 +61,7 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
 /** Reads a body within its route's bound. */
 export function receiveBody(
   request: FastifyRequest,
-  shared: BodyBudget,
+  shared: SharedLimit,
   done: (error: Error | null, body?: string) => void,
 ): void {
   const { bodyBytesMax, budget = shared } = request.routeOptions.config

@@ -3,8 +3,10 @@
  *
  * Owns: which of Node's functions answers which question. Names are resolved as by any program, so that `/etc/hosts` counts.
  */
-import { Resolver as DnsResolver, lookup } from 'node:dns/promises'
+
+import { Resolver as DnsResolver } from 'node:dns/promises'
 import { isIP } from 'node:net'
+import { hostNames } from '../../platform/host-names.ts'
 import type { Resolver } from './srv.ts'
 
 /** @param servers for tests; empty: those of the machine, and names by way of the system. */
@@ -19,7 +21,7 @@ export function systemResolver(servers: readonly string[] = []): Resolver {
     addresses: async (host) => {
       if (isIP(host) !== 0) return [host]
       if (servers.length > 0) return resolver.resolve4(host)
-      return (await lookup(host, { all: true })).map(({ address }) => address)
+      return (await hostNames.lookUp(host)).map(({ address }) => address)
     },
   }
 }

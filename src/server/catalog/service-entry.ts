@@ -4,7 +4,7 @@
  * Owns: its instances and their counts, and telling a change from a write that changes nothing. An instance holds the two strings that the
  * tree holds anyway, so a large catalog takes little memory.
  */
-import { META_NAME, readInstance } from '../../catalog/layouts/services.ts'
+import { META_NAME, readInstance, UNCONFIRMED_SUFFIX, withMark } from '../../catalog/layouts/services.ts'
 import { type InstanceStatus, isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { ListedInstance, ListedService } from '../../http/consul/ports.ts'
 import type { Node } from '../../store/tree/node.ts'
@@ -16,9 +16,16 @@ class InstanceEntry implements ListedInstance {
   readonly modifiedIndex: number
   readonly value: string | undefined
   readonly record: string | undefined
+  readonly mark: string | undefined
   readonly #service: string
 
-  constructor({ name, id, status }: ServiceInstance, address: Node | undefined, record: Node | undefined) {
+  constructor(
+    { name, id, status }: ServiceInstance,
+    address: Node | undefined,
+    record: Node | undefined,
+    mark: string | undefined,
+  ) {
+    this.mark = mark
     this.#service = name
     this.id = id
     this.status = status
@@ -29,7 +36,7 @@ class InstanceEntry implements ListedInstance {
   }
 
   read(): ServiceInstance {
-    return readInstance(this.#service, this.id, this.value, this.record) as ServiceInstance
+    return withMark(readInstance(this.#service, this.id, this.value, this.record), this.mark) as ServiceInstance
   }
 }
 
@@ -68,10 +75,12 @@ export class ServiceEntry implements ListedService {
   /** Reads one instance anew from the service's directory. @returns whether readers see a difference. */
   update(id: string, directory: Node | undefined): boolean {
     const address = fileOf(directory?.children?.get(id))
-    const record = fileOf(directory?.children?.get(META_NAME)?.children?.get(id))
+    const records = directory?.children?.get(META_NAME)?.children
+    const record = fileOf(records?.get(id))
+    const mark = records?.get(id + UNCONFIRMED_SUFFIX)?.value
     const before = this.#byId.get(id)
-    if (before?.value === address?.value && before?.record === record?.value) return false
-    const instance = readInstance(this.name, id, address?.value, record?.value)
+    if (before?.value === address?.value && before?.record === record?.value && before?.mark === mark) return false
+    const instance = withMark(readInstance(this.name, id, address?.value, record?.value), mark)
     const old = before?.read()
     if (old === instance || (old !== undefined && JSON.stringify(old) === JSON.stringify(instance))) return false
     // One that recovers says so before it gets its address. Prometheus would drop it for a while if it were missing in between.
@@ -81,7 +90,7 @@ export class ServiceEntry implements ListedService {
     if (instance === undefined) this.#byId.delete(id)
     else {
       this.#count(instance, 1)
-      this.#byId.set(id, new InstanceEntry(instance, address, record))
+      this.#byId.set(id, new InstanceEntry(instance, address, record, mark))
     }
     this.#sorted = undefined
     return true

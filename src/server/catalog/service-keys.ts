@@ -3,7 +3,7 @@
  *
  * Owns: which service and which instance an event concerns, and what the recent past says about when each service changed last.
  */
-import { META_NAME } from '../../catalog/layouts/services.ts'
+import { META_NAME, UNCONFIRMED_SUFFIX } from '../../catalog/layouts/services.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
 import type { History } from '../../store/events/history.ts'
 import { isHiddenName } from '../../store/tree/children.ts'
@@ -29,7 +29,8 @@ export function concernOf(event: Event): Concern | undefined {
   const slash = dir ? key.length : key.lastIndexOf('/')
   const directory = key.slice(0, slash)
   const name = (directory.endsWith(RECORDS) ? directory.slice(0, -RECORDS.length) : directory).slice(BELOW.length)
-  const id = dir ? undefined : key.slice(slash + 1)
+  const isMark = directory.endsWith(RECORDS) && key.endsWith(UNCONFIRMED_SUFFIX)
+  const id = dir ? undefined : key.slice(slash + 1, isMark ? -UNCONFIRMED_SUFFIX.length : undefined)
   if (name === '' || isHiddenName(name) || name.includes('/_') || isHiddenName(id ?? '')) return undefined
   return { name, id }
 }

@@ -13,13 +13,13 @@ import { WriteGate } from './write-gate.ts'
 export function buildMemberPort(
   { config, log, clock, clusterId, usage, version }: MemberContext,
   { replica, settings, driver, transport, agreedLevel }: Replication,
-  { memory, time }: Health,
+  { memory, time, freshness }: Health,
   metrics: Metrics,
 ): EndingMemberPort {
   const { name, strictReconfigCheck: isStrict } = config
   const { requestBytesMax: heldBytesMax, requestMsMax: waitMsMax } = settings
   return memberPort({
-    ...{ replica, transport, clock, clusterId, name, time, agreedLevel, data: usage },
+    ...{ replica, transport, clock, clusterId, name, time, freshness, agreedLevel, data: usage },
     readPast: (index) => driver.readPast(index),
     metricsText: () => metrics.text(),
     writes: new WriteGate({ replica, memory, clock, heldBytesMax, waitMsMax }),

@@ -3,6 +3,7 @@
  *
  * Owns: how the replica's words become the API's. Decides nothing.
  */
+
 import type { MemberJson, StoreStatsJson } from '../../api.ts'
 import type { DiskUsage } from '../../disk/usage.ts'
 import type {
@@ -27,6 +28,7 @@ import type { Replica } from '../../replica/replica.ts'
 import type { Command } from '../../store/commands/command.ts'
 import { Level } from '../../store/commands/level.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
+import type { Freshness } from '../health/freshness.ts'
 import { TrafficMeter } from '../metrics/traffic-rates.ts'
 
 const STATES = {
@@ -58,6 +60,7 @@ export interface MemberPortOptions {
   readonly openSavedState: () => Promise<SavedState>
   readonly readPast: MemberPort['readPast']
   readonly agreedLevel: AgreedLevel
+  readonly freshness: Freshness
 }
 
 /** A port with a life: it measures traffic until it is ended. */
@@ -74,6 +77,7 @@ class ReplicaPort implements EndingMemberPort {
   readonly clusterId: string
   readonly memberId: string
   readonly memberChanges: MemberChangesPort
+  readonly freshness: Freshness
   exportedWallMs = 0
   readonly #name: string
   readonly #replica: Replica
@@ -93,6 +97,7 @@ class ReplicaPort implements EndingMemberPort {
     this.clusterId = options.clusterId
     this.memberId = options.replica.id
     this.memberChanges = options.memberChanges
+    this.freshness = options.freshness
     this.#name = options.name
     this.#writes = options.writes
     this.#replica = options.replica
@@ -162,6 +167,10 @@ class ReplicaPort implements EndingMemberPort {
     return this.#replica.store.members.list()
   }
 
+  get membersVersion(): number {
+    return this.#replica.store.members.version
+  }
+
   learners(): readonly string[] {
     const { learners } = this.#replica.members.membership
     // One that was removed is a learner for a moment, and no member.
@@ -179,7 +188,7 @@ class ReplicaPort implements EndingMemberPort {
 
   healthy(done: (ok: boolean) => void): void {
     if (this.#replica.roleView.leader === undefined) done(false)
-    else this.#replica.quorumRead((refused) => done(refused === undefined), HEALTH_MS_MAX)
+    else this.freshness.confirm(done, HEALTH_MS_MAX)
   }
 
   alarms(): readonly AlarmView[] {

@@ -11,6 +11,7 @@ import { condition, type WriteAnswer } from '../../replica/requests/waiters.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
 import { addedBytes } from '../../store/commands/command-table.ts'
 import type { MemoryWatch } from '../health/memory.ts'
+import { RegistrationReserve } from './registration-reserve.ts'
 
 export interface WriteGateParts {
   readonly replica: Pick<Replica, 'write' | 'store'>
@@ -37,6 +38,7 @@ export class WriteGate {
   /** The line. Empty unless a write that was let through waits for its answer. That answer moves the line on. */
   #first: Held | undefined
   #last: Held | undefined
+  readonly #reserve = new RegistrationReserve()
   #heldBytes = 0
   #isMoving = false
 
@@ -69,14 +71,27 @@ export class WriteGate {
       return true
     }
     const verdict = isBehindOthers ? 'later' : memory.reserve(bytes)
-    if (verdict === 'refused') done(condition('MUSTER_NO_MEMORY'))
+    if (verdict === 'refused') this.#useReserve(command, bytes, condition('MUSTER_NO_MEMORY'), done)
     if (verdict !== 'reserved') return verdict === 'refused'
     replica.write(command, (answer) => {
       memory.release(bytes, !('condition' in answer && answer.condition.startsWith('MUSTER_TIMEOUT')))
-      done(answer)
+      if (answer.ok) this.#reserve.reset()
+      if ('condition' in answer && answer.condition === 'MUSTER_NO_SPACE')
+        this.#useReserve(command, bytes, answer, done)
+      else done(answer)
       if (this.#first !== undefined) this.#moveOn()
     })
     return true
+  }
+
+  #useReserve(command: Command, bytes: number, refusal: WriteAnswer, done: Done): void {
+    const { replica } = this.#parts
+    const answered: Done = (answer) => {
+      this.#reserve.release(bytes)
+      done(answer)
+    }
+    if (this.#reserve.take(command, bytes, replica.store.tree.bytes)) replica.write(command, answered, true)
+    else done(refusal)
   }
 
   #moveOn(): void {

@@ -25,6 +25,7 @@ const GROUP_TITLES: Readonly<Record<OptionGroup, string>> = {
   'Client TLS': 'TLS towards clients:',
   'Peer TLS': 'TLS between members:',
   Proxy: 'A proxy in place of a member:',
+  Services: 'Registered services:',
   DNS: 'Registered services as names:',
   Timing: 'Timing (the same on all members):',
   History: 'Log and history:',

@@ -64,6 +64,10 @@ export interface Config {
   readonly dnsDomain: string
   readonly dnsDatacenter: string
   readonly dnsForward: string
+  /** 0: no limit. */
+  readonly dnsMaxStaleMs: number
+  readonly holdMassExpiry: boolean
+  readonly holdMassExpiryMs: number
   readonly leaveApi3Keys: boolean
   readonly console: 'on' | 'read-only' | 'off'
   readonly legacyEndpoints: boolean

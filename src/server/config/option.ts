@@ -24,6 +24,7 @@ export type OptionGroup =
   | 'Client TLS'
   | 'Peer TLS'
   | 'Proxy'
+  | 'Services'
   | 'DNS'
   | 'Timing'
   | 'History'

@@ -4,6 +4,7 @@
  * Owns: putting the groups of rows together. Command line, environment, `--help` and `docs/options.md` are made from them, so
  * they cannot drift. Leaves to others: reading values (`values.ts`), rules that span options (`checks.ts`).
  */
+
 import type { Option } from './option.ts'
 import { CLUSTER_ROWS } from './rows/cluster.ts'
 import { DISCOVERY_ROWS } from './rows/discovery.ts'
@@ -13,6 +14,7 @@ import { LOG_ROWS } from './rows/log.ts'
 import { MEMBER_ROWS } from './rows/member.ts'
 import { PROXY_ROWS } from './rows/proxy.ts'
 import { SECURITY_ROWS } from './rows/security.ts'
+import { SERVICE_ROWS } from './rows/services.ts'
 import { TIMING_ROWS } from './rows/timing.ts'
 
 export const OPTIONS = {
@@ -21,6 +23,7 @@ export const OPTIONS = {
   ...DISCOVERY_ROWS,
   ...SECURITY_ROWS,
   ...PROXY_ROWS,
+  ...SERVICE_ROWS,
   ...DNS_ROWS,
   ...TIMING_ROWS,
   ...LIMIT_ROWS,

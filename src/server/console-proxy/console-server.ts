@@ -9,11 +9,11 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { hostname, networkInterfaces } from 'node:os'
 import { consoleHostOf } from '../../http/access/csrf.ts'
 import { onlyHosts } from '../../http/access/host-whitelist.ts'
+import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import { consoleRoutes } from '../../http/muster/console.ts'
 import type { HttpLog } from '../../http/ports.ts'
-import { BodyBudget } from '../../http/request/body.ts'
 import { send, sendEarly, sendNotFound, TEXT_PAIRS } from '../../http/response/send.ts'
 import { baseApp } from '../../http/routing/base-app.ts'
 import { collectBody } from '../proxy/body.ts'
@@ -42,7 +42,7 @@ export interface ConsoleServerOptions {
 /** Serves the console and, below `/clusters/NAME/`, what its pages ask of each cluster. */
 export class ConsoleServer {
   readonly #clusters: ReadonlyMap<string, UpstreamCluster>
-  readonly #held = new BodyBudget(LIMITS.bodiesBytesMax)
+  readonly #held = new SharedLimit(LIMITS.bodiesBytesMax)
   readonly #log: HttpLog
   readonly #app = baseApp()
   #listeners: Listeners | undefined
@@ -112,7 +112,7 @@ export class ConsoleServer {
         return
       }
       const { body } = answer
-      const giveBack = (): void => this.#held.give(body?.length ?? 0)
+      const giveBack = (): void => this.#held.give(request.socket, body?.length ?? 0)
       if (response.destroyed) giveBack()
       else {
         response.once('close', giveBack)

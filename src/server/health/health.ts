@@ -1,15 +1,19 @@
 /** Builds the checks that a member makes with the others, and starts and stops them together. */
+
 import type { Database } from '../../disk/database.ts'
 import { roomOf } from '../../disk/usage.ts'
 import { correctDate } from '../../http/response/date.ts'
 import type { PeerIdentity } from '../../peer/options.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { Replica } from '../../replica/replica.ts'
+import { MassExpiry } from '../catalog/mass-expiry.ts'
 import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
 import { ClusterTime } from './cluster-time.ts'
 import { COMPARISON_PACE, ConsistencyCheck } from './consistency-check.ts'
 import { SpaceWatch } from './disk-space.ts'
+import type { FreshnessListener } from './freshness.ts'
+import { Freshness } from './freshness.ts'
 import { MemoryWatch } from './memory.ts'
 import { PeerVitals } from './peer-vitals.ts'
 
@@ -25,6 +29,8 @@ export class Health {
   readonly time: ClusterTime
   readonly consistency: ConsistencyCheck
   readonly vitals: PeerVitals
+  readonly freshness: Freshness
+  readonly massExpiry: MassExpiry
 
   constructor(context: MemberContext, disk: Database, { replica, transport, peerOptions }: Checked) {
     const { config, log, home, memoryBytes } = context
@@ -34,11 +40,16 @@ export class Health {
     this.space = new SpaceWatch({ disk, room, replica, log, quotaBytes: config.quotaBackendBytes, changed })
     this.memory = new MemoryWatch({ memoryBytes, replica, changed })
     this.time = new ClusterTime(systemClock, replica.alarms, correctDate)
+    this.freshness = new Freshness(replica, systemClock, config.electionTimeoutMs)
+    const holdMs = config.holdMassExpiry ? config.holdMassExpiryMs : 0
+    this.massExpiry = new MassExpiry({ replica, log, holdMs, freshness: this.freshness, clock: context.clock })
     this.consistency = new ConsistencyCheck({ ...withOthers, transport, log, pace })
     this.vitals = new PeerVitals({ ...withOthers, space: this.space, memory: this.memory, time: this.time })
   }
 
-  begin(): void {
+  begin(clients: FreshnessListener): void {
+    this.freshness.begin(clients)
+    this.massExpiry.begin()
     this.consistency.begin()
     this.space.begin()
     this.memory.begin()
@@ -46,6 +57,8 @@ export class Health {
   }
 
   end(): void {
+    this.freshness.end()
+    this.massExpiry.end()
     this.consistency.end()
     this.space.end()
     this.memory.end()

@@ -4,12 +4,16 @@
  * Owns: the names, and reading each value when somebody scrapes. Leaves to others: what etcd's rules and dashboards ask of the
  * port (`http/etcd/metrics.ts`), and damage on the disk (`health/scrub.ts`).
  */
+
 import { join } from 'node:path'
 import { lastSnapshotMs, NOTE_KEY } from '../../disk/backup/last-snapshot.ts'
 import { DiskUsage } from '../../disk/usage.ts'
+import type { FreshnessView } from '../../http/ports.ts'
 import { ROOM_STAGES } from '../../peer/vitals.ts'
+import { hostNames } from '../../platform/host-names.ts'
 import type { Metrics } from '../../platform/metrics.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
+import type { MassExpiry } from '../catalog/mass-expiry.ts'
 import type { MemberCatalog } from '../catalog/member-catalog.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import type { SpaceWatch } from '../health/disk-space.ts'
@@ -30,6 +34,8 @@ export interface MetricSources {
   readonly space: Pick<SpaceWatch, 'boundBytes' | 'stage'>
   readonly memory: Pick<MemoryWatch, 'memoryBytes' | 'limitBytes' | 'stage'>
   readonly time: Pick<ClusterTime, 'aheadMs'>
+  readonly freshness: FreshnessView
+  readonly massExpiry: Pick<MassExpiry, 'totals'>
 }
 
 /** Registers these metrics. */
@@ -66,7 +72,36 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
   metrics.gauge('muster_watchers_catching_up', 'Watches that are catching up on past events.', () => {
     return store.watchers.catchingUp
   })
+  metrics.gauge(
+    'muster_data_age_seconds',
+    'How old the data of this member may be.',
+    () => measured.freshness.ageMs / 1000,
+  )
+  metrics.gauge(
+    'muster_slow_host_names',
+    'Names whose look-up took a second or more in the last ten minutes.',
+    () => hostNames.slowCount,
+  )
+  measureRenewals(metrics, measured.massExpiry)
   measureServices(metrics, new ServiceCounts(measured.catalog, store.auth))
+}
+
+function measureRenewals(metrics: Metrics, watch: MetricSources['massExpiry']): void {
+  metrics.gauge(
+    'muster_instances_overdue',
+    'Instances that have missed a renewal, and will expire.',
+    () => watch.totals.overdue,
+  )
+  metrics.gauge(
+    'muster_instances_unconfirmed',
+    'Instances that --hold-mass-expiry keeps listed.',
+    () => watch.totals.unconfirmed,
+  )
+  metrics.gauge(
+    'muster_mass_expiry_services',
+    'Services in which most instances have stopped renewing.',
+    () => watch.totals.services,
+  )
 }
 
 function measureDisk(

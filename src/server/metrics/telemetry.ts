@@ -34,11 +34,16 @@ export class Telemetry {
     this.stats.synced(ms)
   }
 
-  begin({ store }: Replica, { space, memory, time }: Health, scrub: Scrub, catalog: MemberCatalog): void {
+  begin(
+    { store }: Replica,
+    { space, memory, time, freshness, massExpiry }: Health,
+    scrub: Scrub,
+    catalog: MemberCatalog,
+  ): void {
     const { version, clusterId, usage, directory, tls } = this.#context
     this.stats.begin()
     scrub.measure(this.metrics)
-    const parts = { store, catalog, data: usage, tls, space, memory, time }
+    const parts = { store, catalog, data: usage, tls, space, memory, time, freshness, massExpiry }
     registerMetrics(this.metrics, { version, clusterId, directory, ...parts })
   }
 

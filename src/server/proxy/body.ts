@@ -4,8 +4,9 @@
  *
  * Owns: the bounds, of one body and of all that are held.
  */
+
 import type { IncomingMessage } from 'node:http'
-import type { BodyBudget } from '../../http/request/body.ts'
+import type { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { hasBody } from '../../http/request/has-body.ts'
 
 /** `too large`: longer than one may be. `too many`: all together are as large as they may be. */
@@ -19,9 +20,10 @@ export type BodyAnswer = { readonly body: Buffer | undefined } | { readonly faul
 export function collectBody(
   request: IncomingMessage,
   bytesMax: number,
-  held: BodyBudget,
+  held: SharedLimit,
   done: (answer: BodyAnswer) => void,
 ): void {
+  const { socket } = request
   const length = request.headers['content-length']
   if (!hasBody(request)) {
     done({ body: undefined })
@@ -32,7 +34,7 @@ export function collectBody(
   let isOver = false
   const refuse = (fault: 'too large' | 'too many'): void => {
     isOver = true
-    held.give(bytes)
+    held.give(socket, bytes)
     chunks.length = 0
     request.resume()
     done({ fault })
@@ -44,7 +46,7 @@ export function collectBody(
   request.on('data', (chunk: Buffer) => {
     if (isOver) return
     if (bytes + chunk.length > bytesMax) refuse('too large')
-    else if (!held.take(chunk.length)) refuse('too many')
+    else if (!held.take(socket, chunk.length)) refuse('too many')
     else {
       bytes += chunk.length
       chunks.push(chunk)
@@ -58,6 +60,6 @@ export function collectBody(
   request.on('close', () => {
     if (isOver) return
     isOver = true
-    held.give(bytes)
+    held.give(socket, bytes)
   })
 }

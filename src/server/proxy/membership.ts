@@ -14,6 +14,8 @@ export interface ListedMember {
 export interface MembershipOptions {
   /** Where to begin: at least one. */
   readonly peerUrls: readonly string[]
+  /** Where the settings say that members are, now. Asked when none of the known ones answers. */
+  readonly findPeers?: (() => Promise<readonly string[]>) | undefined
   readonly refreshMs: number
   /** Asks at one peer URL. Rejects when there is no answer. */
   readonly list: (peerUrl: string) => Promise<readonly ListedMember[]>
@@ -33,7 +35,8 @@ export class Membership {
   #peerUrls: readonly string[]
   #known = ''
   #hasClients = false
-  #isSilent = false
+  /** Why nobody answered in the last round, as the log has it. */
+  #silence = ''
   #isAsking = false
   #lastAskedMs = 0
   #timer: NodeJS.Timeout | undefined
@@ -68,24 +71,36 @@ export class Membership {
   async #ask(): Promise<void> {
     this.#isAsking = true
     this.#lastAskedMs = performance.now()
-    const members = await this.#firstAnswer()
+    const reasons: string[] = []
+    const members =
+      (await this.#firstAnswer(this.#peerUrls, reasons)) ?? (await this.#firstAnswer(await this.#otherPeers(), reasons))
     this.#isAsking = false
     if (this.#stopped) return
     if (members !== undefined) this.#take(members)
-    else if (!this.#isSilent) {
-      this.#options.log.warn({ peerUrls: this.#peerUrls }, 'no member says who is in the cluster: asking again')
+    else if (reasons.join('; ') !== this.#silence) {
+      this.#options.log.warn(
+        { peerUrls: this.#peerUrls, reason: reasons.join('; ') },
+        'no member says who is in the cluster: asking again',
+      )
     }
-    this.#isSilent = members === undefined
+    this.#silence = members === undefined ? reasons.join('; ') : ''
     this.#later(this.#hasClients ? this.#options.refreshMs : HURRY_MS)
   }
 
-  async #firstAnswer(): Promise<readonly ListedMember[] | undefined> {
-    for (const peerUrl of this.#peerUrls) {
+  async #otherPeers(): Promise<readonly string[]> {
+    if (this.#stopped) return []
+    const found = (await this.#options.findPeers?.().catch(() => [])) ?? []
+    return found.filter((url) => !this.#peerUrls.includes(url))
+  }
+
+  async #firstAnswer(peerUrls: readonly string[], reasons: string[]): Promise<readonly ListedMember[] | undefined> {
+    for (const peerUrl of peerUrls) {
       try {
         const members = await this.#options.list(peerUrl)
         if (members.length > 0) return members
-      } catch {
-        // The next one may answer; that none did is said once, above.
+        reasons.push(`${peerUrl} lists no members`)
+      } catch (error) {
+        reasons.push((error as Error).message)
       }
       if (this.#stopped) return undefined
     }

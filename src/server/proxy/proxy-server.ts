@@ -9,10 +9,10 @@ import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Cors, type CorsOption } from '../../http/access/cors.ts'
 import { onlyHosts } from '../../http/access/host-whitelist.ts'
+import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners, type MakeSecureServer } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../http/limits.ts'
 import type { HttpLog } from '../../http/ports.ts'
-import { BodyBudget } from '../../http/request/body.ts'
 import { send, sendEarly, TEXT_PAIRS, TEXT_TYPE } from '../../http/response/send.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
@@ -28,6 +28,8 @@ export interface ProxyServerOptions {
   readonly isReadonly: boolean
   /** Where the members are asked who they are, to begin with. */
   readonly peerUrls: readonly string[]
+  /** See `MembershipOptions`. */
+  readonly findPeers?: () => Promise<readonly string[]>
   readonly failureWaitMs: number
   readonly refreshMs: number
   readonly dialMsMax: number
@@ -71,7 +73,7 @@ export class ProxyServer {
   readonly #failover: Failover
   readonly #listeners: Listeners
   readonly #cors: Cors
-  readonly #held: BodyBudget
+  readonly #held: SharedLimit
   readonly #metrics = new Metrics()
   readonly #requests = new Map<string, number>()
   readonly #dropped = new Map<string, number>()
@@ -90,7 +92,7 @@ export class ProxyServer {
     this.#options = options
     this.#limits = { ...HTTP_LIMITS, ...options.limits }
     this.#cors = new Cors(options.cors)
-    this.#held = new BodyBudget(this.#limits.bodiesBytesMax)
+    this.#held = new SharedLimit(this.#limits.bodiesBytesMax)
     this.#endpoints = new Endpoints({
       failureWaitMs: options.failureWaitMs,
       nowMs: () => performance.now(),
@@ -105,6 +107,7 @@ export class ProxyServer {
     this.#membership = new Membership({
       peerUrls: options.peerUrls,
       refreshMs: options.refreshMs,
+      findPeers: options.findPeers,
       list: options.list,
       learned: (clientUrls, peerUrls) => {
         this.#endpoints.set(clientUrls)
@@ -197,7 +200,7 @@ export class ProxyServer {
     let bytes = 0
     response.once('close', () => {
       this.#inFlight -= 1
-      this.#held.give(bytes)
+      this.#held.give(request.socket, bytes)
     })
     collectBody(request, this.#limits.bodyBytesMax, this.#held, (answer) => {
       if ('fault' in answer) {
@@ -208,7 +211,7 @@ export class ProxyServer {
       }
       bytes = answer.body?.length ?? 0
       if (response.destroyed) {
-        this.#held.give(bytes)
+        this.#held.give(request.socket, bytes)
         bytes = 0
         return
       }

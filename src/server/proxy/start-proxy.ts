@@ -56,6 +56,7 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
   const proxy = new ProxyServer({
     isReadonly: config.proxy === 'readonly',
     peerUrls,
+    findPeers: config.discoverySrv === '' ? async () => peerUrls : () => resolvePeers(config, { log }),
     failureWaitMs: config.proxyFailureWaitMs,
     refreshMs: config.proxyRefreshIntervalMs,
     dialMsMax: config.proxyDialTimeoutMs,

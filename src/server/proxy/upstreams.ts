@@ -4,9 +4,11 @@
  * Owns: making and retiring pools, what is told to sockets, and ending those that take no bytes. Leaves to others: which
  * member is asked (`endpoints.ts`), requests (`exchange.ts`).
  */
+
 import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { buildConnector, type Dispatcher, Pool } from 'undici'
+import { hostNames } from '../../platform/host-names.ts'
 import { systemCaContext } from '../../platform/system-cas.ts'
 
 /** TLS towards the members: what is asked of `tls/`. Asked for each connection, since certificates change. */
@@ -86,15 +88,19 @@ export class Upstreams {
     const { dialMsMax, tls } = this.#options
     const secure =
       target.protocol === 'https:' ? (tls?.connectOptions() ?? { secureContext: systemCaContext() }) : undefined
-    const connect = buildConnector({ ...secure, timeout: dialMsMax, allowH2: false })
-    connect(target, (...answer) => {
+    const connect = buildConnector({ ...secure, lookup: hostNames.lookup, timeout: dialMsMax, allowH2: false })
+    const connected: buildConnector.Callback = (...answer) => {
       const [error, socket] = answer
       if (error === null) {
         this.#sockets.set(socket, { waiting: 0, written: 0 })
         socket.once('close', () => this.#sockets.delete(socket))
       }
       done(...answer)
-    })
+    }
+    hostNames
+      .prepare(`${target.protocol}//${target.host}`, dialMsMax || undefined)
+      .then(() => connect(target, connected))
+      .catch((error: Error) => done(error, null))
   }
 
   /** A socket with bytes to write that has written none since the last look. */

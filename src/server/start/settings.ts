@@ -3,7 +3,9 @@
  *
  * Owns: where milliseconds become ticks, and the bounds that no flag moves.
  */
+
 import { SEGMENT_BYTES } from '../../disk/database.ts'
+import { withReserve } from '../../http/clients/shared-limit.ts'
 import { RAFT_DEFAULTS } from '../../raft/config.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
@@ -18,6 +20,7 @@ import { memorySharesOf } from '../health/memory-rules.ts'
 const TICKS_PER_HEARTBEAT_MAX = 5
 /** Bytes of applied log kept for slow followers, and of memory for them. */
 const LOG_BYTES_MAX = 64 * 1024 * 1024
+const OWN_REQUESTS_MAX = 1024
 const INBOX_MESSAGES_MAX = 100_000
 /**
  * What a restart may have to replay; see `CheckpointBounds`. The log cannot be trimmed beyond a checkpoint, so these are never more than
@@ -72,7 +75,8 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number,
       entries: Math.max(CHECKPOINT_ENTRIES_MIN, Math.min(CHECKPOINT_ENTRIES_MAX, config.snapshotCount)),
       bytes: Math.min(CHECKPOINT_BYTES_MAX, logBytesMax * CHECKPOINT_PART),
     },
-    requestsMax: config.maxRequestsInFlight,
+    // The member's own requests need places too.
+    requestsMax: withReserve(config.maxRequestsInFlight) + OWN_REQUESTS_MAX,
     requestBytesMax: Math.min(REQUEST_BYTES_MAX, shares.queue),
     large: LARGE,
     requestMsMax: REQUEST_MS_BASE + 2 * config.electionTimeoutMs,
@@ -92,7 +96,7 @@ export function storeSettings(config: Config, disk: HistoryReader, diskBytes: nu
   const eventsBytesMax = Math.min(config.eventHistoryBytes, shareOf(diskBytes, config.quotaBackendBytes))
   return {
     history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: config.eventHistory, eventsBytesMax },
-    watchersMax: config.maxWatchers,
+    watchersMax: withReserve(config.maxWatchers),
     historyReader: disk,
   }
 }

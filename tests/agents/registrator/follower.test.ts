@@ -262,3 +262,29 @@ test('closing does not wait for the next try to reach an engine that is away', a
   await new Promise((done) => setImmediate(done))
   await follower.close()
 })
+
+test('a container is dropped while it is paused or stopping, and not for a reload', async () => {
+  const { fake, store, follower, has, lacks } = await followerRig()
+  const key = '/services/web/h1:web:80'
+  const id = fake.run(WEB)
+  const container = fake.containers.get(id)
+  const kill = (signal) => fake.tellText(JSON.stringify({ Action: 'kill', Actor: { ID: id, Attributes: { signal } } }))
+  container.Config.StopSignal = 'SIGQUIT'
+  await follower.start()
+  await has(key)
+  container.State.Paused = true
+  fake.tell('pause', id)
+  await lacks(key)
+  kill('1')
+  container.State.Paused = false
+  fake.tell('unpause', id)
+  await has(key)
+  kill('3')
+  await lacks(key)
+  fake.tell('health_status: healthy', id)
+  fake.run({ name: 'later', ports: { '80/tcp': 9_000 } })
+  await has('/services/later/h1:later:80')
+  expect(store.keys.has(key)).toBe(false)
+  fake.tell('start', id)
+  await has(key)
+})

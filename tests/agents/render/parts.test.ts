@@ -96,7 +96,7 @@ describe('names of hosts', () => {
         if (round.length === 0) queueMicrotask(() => rounds.push(round.splice(0).toSorted()))
         round.push(host)
         return host === 'none'
-          ? Promise.reject(new Error('no such host'))
+          ? Promise.reject(Object.assign(new Error('no such host'), { code: 'ENOTFOUND' }))
           : Promise.resolve([`::1`, `10.0.0.${host.length}`])
       },
       services: (name: string) => {

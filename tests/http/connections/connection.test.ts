@@ -267,9 +267,9 @@ describe('a limit', () => {
     const first = await http.connect()
     await first.send(requestText('GET', '/version')).answer()
     for (const port of [...ports, ...ports]) await (await RawConnection.open(port)).untilClosed()
-    expect(warnings.map(({ refused }) => refused)).toEqual([1])
-    await eventually('the second line', () => warnings.length === 2)
-    expect(warnings[1]?.refused).toBe(3)
+    expect(warnings).toMatchObject([{ refused: 1 }, { client: '127.0.0.1', limit: 'connectionsMax' }])
+    await eventually('the second line', () => warnings.length === 3)
+    expect(warnings[2]?.refused).toBe(3)
   })
 
   test('of patience: a request that is only half sent is given up', async () => {
@@ -293,6 +293,7 @@ test('answers are counted, refused ones as failures', async () => {
   http = await startHttp({ metrics, limits })
   await http.ask('PUT', '/v2/keys/k', 'value=x')
   await http.ask('GET', '/v2/keys/k')
+  http.member.apply({ kind: 'set', path: '/long', value: 'x'.repeat(20_000), dir: false, refresh: false })
   await http.ask('GET', '/v2/keys/')
   await http.ask('GET', '/v2/keys/a/b/c')
   await http.ask('GET', '/v2/keys/k?sorted=maybe')

@@ -128,6 +128,13 @@ test('an index of another member is kept, one of another cluster is answered at 
   expect((await get('health/service/web?index=99999&stale')).index).toBe(index)
   member.knowsLeader = false
   member.refusal = 'MUSTER_NO_LEADER'
+  member.freshness = { ageMs: 2500, isStale: false }
+  const { status, headers } = await get('health/service/web?max_stale=3s')
+  expect([status, headers.get('x-consul-lastcontact'), headers.get('x-consul-effective-consistency')]).toEqual([
+    200,
+    '2500',
+    'stale',
+  ])
   const answer = await get('health/service/web')
   expect([idsOf(answer), answer.headers.get('x-consul-knownleader')]).toEqual(['a', 'false'])
   for (const query of ['consistent', 'max_stale=1s']) expect((await get(`catalog/services?${query}`)).status).toBe(500)

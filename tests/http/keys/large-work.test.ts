@@ -1,11 +1,12 @@
 /** Writes of large values: a few at a time, and small requests between them. */
+
 import { EventEmitter } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
+import { SharedLimit } from '../../../src/http/clients/shared-limit.ts'
 import { LargeWork } from '../../../src/http/keys/large-work.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../../src/http/limits.ts'
-import { BodyBudget } from '../../../src/http/request/body.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer, type RawConnection } from '../../support/raw-http.ts'
@@ -66,12 +67,13 @@ test('those that fit go together', async () => {
 
 test('a pass of the loop begins several, up to a bound', async () => {
   await start()
-  const large = new LargeWork(HTTP_LIMITS, new BodyBudget(HTTP_LIMITS.bodiesBytesMax))
+  const large = new LargeWork(HTTP_LIMITS, new SharedLimit(HTTP_LIMITS.bodiesBytesMax))
   let begun = 0
   const count = (): void => {
     begun += 1
   }
-  for (let n = 0; n < 10; n++) large.add(new EventEmitter() as ServerResponse, 32 * 1024, count, () => {})
+  for (let n = 0; n < 10; n++)
+    large.add(Object.assign(new EventEmitter(), { req: { socket: {} } }) as ServerResponse, 32 * 1024, count, () => {})
   await nextPass()
   expect(begun).toBe(8)
   await nextPass()

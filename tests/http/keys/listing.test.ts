@@ -76,11 +76,12 @@ describe('a large listing', () => {
       connection.send(requestText('GET', '/v2/keys/all?recursive=true'))
     }
     const refused = await eventually('a refusal', async () => {
-      const answer = await http.ask('GET', '/v2/keys/all')
-      return answer.status === 500 && answer
+      const answer = await http.ask('HEAD', '/v2/keys/all?recursive=true')
+      return answer.status === 500 && http.ask('GET', '/v2/keys/all?recursive=true')
     })
     expect(JSON.parse(refused.body)).toMatchObject({ errorCode: 300, cause: expect.stringContaining('listingsMax') })
-    await eventually('room', async () => (await http.ask('GET', '/v2/keys/all')).status === 200)
+    expect((await http.ask('GET', '/v2/keys/all')).status).toBe(200)
+    await eventually('room', async () => (await http.ask('HEAD', '/v2/keys/all?recursive=true')).status === 200)
     // Room shows that one was given up. The other may still be in time to read its own to the end.
     for (const connection of stalled) connection.socket.resume()
     const cut = await Promise.race(stalled.map((connection) => connection.untilClosed()))
@@ -139,7 +140,7 @@ describe('a large listing', () => {
     const remove = () => http.member.apply({ kind: 'delete', path: '/all', dir: true, recursive: true })
     meanwhile(remove)
     expect((await http.ask('GET', '/v2/keys/all?recursive=true')).status).toBe(404)
-    put('/all/sub/k', 'v')
+    put('/all/sub/k', 'v'.repeat(20_000))
     meanwhile(() => {
       remove()
       put('/all', 'file')

@@ -93,3 +93,23 @@ test('a member that stops answers the longest line', () => {
   answerAll(condition('MUSTER_STOPPED'))
   expect(answers).toEqual({ MUSTER_STOPPED: 20_000 })
 })
+
+test.each(['memory', 'disk'])('a store without %s takes registrations, up to a reserve', (lacking) => {
+  const rig = new StoreRig()
+  const write = (asked, done, hasRoom) => done(hasRoom ? rig.apply(asked) : condition('MUSTER_NO_SPACE'))
+  const memory = { reserve: () => (lacking === 'memory' ? 'refused' : 'reserved'), release() {} }
+  const gate = new WriteGate({ replica: { store: rig.store, write }, memory })
+  const takes = (path, value, ttl) => {
+    gate.write({ ...command.set(path, value), ttl }, () => {})
+    return rig.store.tree.find(path) !== undefined
+  }
+  const ttl = { ms: 30_000, expirationMs: Date.now() }
+  expect([takes('/a', 'text', ttl), takes('/b', 'h:80'), takes('/services/web/a', 'h:80', ttl)]).toEqual([
+    false,
+    false,
+    true,
+  ])
+  const record = JSON.stringify({ host: 'h', port: 80, text: VALUE })
+  for (let at = 0; at < 600; at++) takes(`/skydns/${at}`, record, ttl)
+  expect(rig.store.tree.bytes / KIB / KIB).toBeCloseTo(2, 1)
+})

@@ -90,6 +90,7 @@ test('a member tells of its version, disk, history, watches and services, whatev
   registerMetrics(metrics, {
     ...{ clusterId: 'c', version: '1.2.3', store: member.store, directory, data, tls },
     ...{ space: { boundBytes: 1e9, stage: 'low' }, time: { aheadMs: -3_600_000 } },
+    ...{ freshness: { ageMs: 0 }, massExpiry: { totals: { overdue: 0, unconfirmed: 0, services: 0 } } },
     catalog: new MemberCatalog(member.store),
     memory: { memoryBytes: 2e9, limitBytes: 5e8, stage: 'full' },
   })

@@ -8,12 +8,15 @@ import type { CheckResult } from './check.ts'
 
 /** Characters of its output that are kept, the last ones; the rest is read and dropped. */
 const OUTPUT_CHARS_MAX = 1_024
+/** How long its end is waited for after it was killed. */
+const KILL_MS_MAX = 2_000
 
 /** Runs once. Never rejects; resolves when the command's own process is gone. */
 export function checkCommand(command: string, signal: AbortSignal): Promise<CheckResult> {
   return new Promise((done) => {
     const child = spawn('/bin/sh', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'], detached: true })
     let output = ''
+    let giveUp: NodeJS.Timeout | undefined
     const take = (piece: string): void => {
       output = (output + piece).slice(-OUTPUT_CHARS_MAX)
     }
@@ -25,8 +28,9 @@ export function checkCommand(command: string, signal: AbortSignal): Promise<Chec
       try {
         process.kill(-child.pid, 'SIGKILL')
       } catch {
-        // Gone already.
+        // Gone already, or it belongs to another user by now.
       }
+      giveUp = setTimeout(() => finish('critical', 'timed out, and cannot be killed'), KILL_MS_MAX)
     }
     signal.addEventListener('abort', kill, { once: true })
     child.once('error', (error) => finish('critical', error.message))
@@ -38,6 +42,8 @@ export function checkCommand(command: string, signal: AbortSignal): Promise<Chec
 
     function finish(status: CheckResult['status'], text: string): void {
       signal.removeEventListener('abort', kill)
+      clearTimeout(giveUp)
+      child.unref()
       // What it left behind in its group may hold the pipes open for ever.
       child.stdout?.destroy()
       child.stderr?.destroy()

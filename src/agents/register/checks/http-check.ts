@@ -4,10 +4,12 @@
  * Owns: one request. Each goes over a connection of its own, as a new client's would. The body is never told: a health page may repeat the
  * request, with its secrets.
  */
+
 import { once } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https, { type RequestOptions } from 'node:https'
 import { isUnknownCa } from '../../../client/tls-failures.ts'
+import { hostNames } from '../../../platform/host-names.ts'
 import { systemCaContext } from '../../../platform/system-cas.ts'
 import type { CheckResult } from './check.ts'
 import type { HttpTarget } from './http-target.ts'
@@ -31,7 +33,7 @@ async function statusOf(target: HttpTarget, signal: AbortSignal): Promise<number
   const url = Object.assign(new URL(target.url), { username: '', password: '' })
   const host = serverName === undefined ? {} : { host: url.port === '' ? serverName : `${serverName}:${url.port}` }
   const headers = { 'user-agent': 'muster-check', connection: 'close', ...host, ...target.headers }
-  const options = { method, headers, signal, agent: false }
+  const options = { method, headers, signal, agent: false, lookup: hostNames.lookup }
   const request =
     url.protocol === 'https:' ? https.request(url, { ...options, ...tlsOf(target) }) : http.request(url, options)
   try {

@@ -3,13 +3,15 @@
  *
  * Owns: one connection, which is closed at once.
  */
+
 import { connect } from 'node:net'
+import { hostNames } from '../../../platform/host-names.ts'
 import type { CheckResult } from './check.ts'
 
 /** Connects once. Never rejects. */
 export function checkTcp(host: string, port: number, signal: AbortSignal): Promise<CheckResult> {
   return new Promise((done) => {
-    const socket = connect({ host, port })
+    const socket = connect({ host, port, lookup: hostNames.lookup })
     const finish = (status: CheckResult['status'], output: string): void => {
       signal.removeEventListener('abort', late)
       socket.destroy()

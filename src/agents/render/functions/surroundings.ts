@@ -4,7 +4,9 @@
  * Owns: the functions, and names asked for by one rendering. Templates run without waiting, names take time: a name that is not
  * known yet counts as empty and is noted, then asked for, and the template is run again (see `render/render-text.ts`).
  */
+
 import { existsSync } from 'node:fs'
+import { RenderError, reasonOf } from '../errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
 import { Moment } from '../template/moment.ts'
 import { compareBytes, Struct, type Value } from '../template/values.ts'
@@ -26,12 +28,19 @@ export interface SrvRecord {
   readonly weight: number
 }
 
-/** Asks for names. Rejects when there is no answer; the template then sees none, as in confd. */
+/** Asks for names. Rejects as `node:dns` does. A name that does not exist is empty for the template, as in confd. */
 export interface NameResolver {
   addresses(host: string): Promise<readonly string[]>
   services(name: string): Promise<readonly SrvRecord[]>
 }
 
+const NO_SUCH_NAME: ReadonlySet<unknown> = new Set([
+  'ENOTFOUND',
+  'ENODATA',
+  'EBADNAME',
+  'EINVAL',
+  'ERR_INVALID_ARG_VALUE',
+])
 /** Names that one rendering may ask for. */
 const NAMES_MAX = 1_000
 
@@ -63,13 +72,16 @@ export class Names {
     })
   }
 
-  /** Asks for all that is missing, at once. Never rejects. */
+  /** Asks for all that is missing, at once. @throws RenderError when a name server fails: an empty list would be a lie. */
   async ask(): Promise<void> {
     const wanted = [...this.#wanted]
     this.#wanted.clear()
     const answers = await Promise.allSettled(wanted.map(([, look]) => look()))
     wanted.forEach(([key], at) => {
       const answer = answers[at]
+      if (answer?.status === 'rejected' && !NO_SUCH_NAME.has(answer.reason?.code)) {
+        throw new RenderError('MUSTER_RENDER_LOOKUP', `a DNS look-up failed: ${reasonOf(answer.reason)}`, answer.reason)
+      }
       this.#answers.set(key, answer?.status === 'fulfilled' ? answer.value : [])
     })
   }

@@ -4,11 +4,14 @@
  * Owns: taking a place, waiting for the ones before it, keeping the place alive meanwhile, renewing, releasing. Leaves to others:
  * requests (`modules.ts`). There is no state here: a lock is its keys, and what a client left behind goes when its TTL ends.
  */
+
 import { ErrorCode } from '../../../api.ts'
 import type { Command, Ttl } from '../../../store/commands/command.ts'
 import type { Failure } from '../../../store/commands/outcome.ts'
 import type { Node } from '../../../store/tree/node.ts'
 import type { WatchAnswer } from '../../../store/watches/watch.ts'
+import type { Peer } from '../../clients/client-table.ts'
+import type { SharedLimit } from '../../clients/shared-limit.ts'
 import type { MemberPort, Refusal, WriteAnswer } from '../../ports.ts'
 import { firstPlace, numberOf, standing } from './queue.ts'
 
@@ -43,6 +46,7 @@ export interface AcquireRequest {
   /** Aborted when nobody can be told any more: the client is gone, or the member stops. */
   readonly gone: AbortSignal
   readonly author: string
+  readonly peer: Peer
 }
 
 type Waited = { readonly kind: 'acquired' } | Exclude<LockAnswer, { readonly kind: 'done' }>
@@ -52,23 +56,21 @@ const ENDED = { kind: 'lost', why: 'waiting ended before the lock was acquired' 
 /** All locks, as one member sees them. */
 export class Locks {
   readonly #member: MemberPort
-  readonly #locksMax: number
-  #waiting = 0
+  readonly #places: SharedLimit
 
-  /** @param locksMax How many requests may wait for locks. */
-  constructor(member: MemberPort, locksMax: number) {
+  /** @param places For requests that wait for locks. */
+  constructor(member: MemberPort, places: SharedLimit) {
     this.#member = member
-    this.#locksMax = locksMax
+    this.#places = places
   }
 
   /** Takes a place in the queue and waits until it is the first. The text is the number of the place. */
   async acquire(request: AcquireRequest): Promise<LockAnswer> {
-    if (this.#waiting >= this.#locksMax) return { kind: 'full', limit: 'locksMax' }
-    this.#waiting += 1
+    if (!this.#places.take(request.peer)) return { kind: 'full', limit: 'locksMax' }
     try {
       return await this.#acquire(request)
     } finally {
-      this.#waiting -= 1
+      this.#places.give(request.peer)
     }
   }
 

@@ -7,6 +7,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ErrorCode } from '../../../api.ts'
 import { cleanPath } from '../../../store/tree/path.ts'
+import type { Peer } from '../../clients/client-table.ts'
 import { endWithClient } from '../../connections/half-close.ts'
 import { exceededKeyLimit } from '../../keys/key-limits.ts'
 import { Refused } from '../../keys/refused.ts'
@@ -27,6 +28,7 @@ interface Call {
   readonly form: URLSearchParams
   readonly gone: AbortSignal
   readonly author: string
+  readonly peer: Peer
 }
 
 /** A parameter is wrong. */
@@ -38,8 +40,8 @@ interface Wrong {
 type Serve = (call: Call) => Promise<LockAnswer> | Wrong
 
 export async function moduleRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
-  const { member, limits } = context
-  const locks = new Locks(member, limits.locksMax)
+  const { member } = context
+  const locks = new Locks(member, context.share('locksMax'))
   // Read in a hook, because fastify parses no body of a GET. A body that is too long for a form counts for nothing.
   app.addContentTypeParser('*', (_request, _payload, done) => done(null))
   app.addHook('preValidation', (request, _reply, done) => {
@@ -84,14 +86,18 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
   })
 }
 
-function acquire(locks: Locks, { directory, form, gone, author }: Call, value: string): Promise<LockAnswer> | Wrong {
+function acquire(
+  locks: Locks,
+  { directory, form, gone, author, peer }: Call,
+  value: string,
+): Promise<LockAnswer> | Wrong {
   const timeout = form.get('timeout') ?? ''
   const timeoutSeconds = wholeNumber(timeout)
   if (timeout !== '' && timeoutSeconds === undefined) return { code: ErrorCode.timeoutNotNumber, cause: 'Acquire' }
   const ttlSeconds = wholeNumber(form.get('ttl'))
   if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Acquire' }
   const waitMsMax = timeoutSeconds === undefined ? undefined : timeoutSeconds * 1000
-  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone, author })
+  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone, author, peer })
 }
 
 function module(
@@ -116,7 +122,13 @@ function module(
       // Only a POST waits for a lock, and one that has gone must not get it.
       if (method === 'POST') endWithClient(reply.raw)
       const gone = AbortSignal.any([client.signal, closing])
-      const answer = await serve({ directory, form: formOf(request), author: caller.author, gone })
+      const answer = await serve({
+        directory,
+        form: formOf(request),
+        author: caller.author,
+        peer: request.socket,
+        gone,
+      })
       if ('code' in answer) throw new Refused(answer.code, answer.cause)
       if (answer.kind === 'done') reply.send(answer.text)
       else if (answer.kind === 'lost') reply.code(500).send(`${answer.why}\n`)

@@ -44,4 +44,17 @@ export const DNS_ROWS = {
     scope: 'member',
     help: 'The upstream DNS servers for all other names: a comma-separated list. Only clients with private addresses may use them.',
   },
+  dnsMaxStaleMs: {
+    flag: 'dns-max-stale',
+    kind: 'integer',
+    group: 'DNS',
+    placeholder: 'MS',
+    unit: 'milliseconds',
+    fallback: '0',
+    fallbackNote: 'no limit',
+    min: 0,
+    max: 86_400_000,
+    scope: 'member',
+    help: "Answer SERVFAIL while this member's data may be older than this, such as 10s, so that resolvers ask another member. Too low: names fail during an election. With any limit, they fail while the cluster has no majority.",
+  },
 } as const satisfies Readonly<Record<string, Option>>

@@ -1,0 +1,51 @@
+/** `muster expire`: ends the hold of unconfirmed instances (`--hold-mass-expiry`), for an operator who knows that they are dead. */
+
+import type { Command } from 'commander'
+import { removeUnconfirmed } from '../../../src/catalog/unconfirmed.ts'
+import { MusterClient } from '../../../src/client/client.ts'
+import { printable } from '../../../src/platform/printable.ts'
+import type { ConnectionFlags } from '../cli/connection.ts'
+import { connectionOf } from '../cli/connection.ts'
+import { failureText, say } from '../cli/exit.ts'
+
+/** Exit statuses; 4 as of `muster discover`. */
+const EXIT = { done: 0, failed: 1, nobody: 4 } as const
+
+const HELP = `
+Members with --hold-mass-expiry keep instances listed when most of a service stop renewing. This removes them now. An
+instance that has renewed meanwhile stays, and one whose agent comes back registers again.
+
+Exit status: 0 removed; 1 no server answered, or it refused; 4 there is no such unconfirmed instance.
+
+Examples:
+  muster expire web
+  muster expire web host1:web:8080`
+
+export function addExpire(program: Command): void {
+  program
+    .command('expire')
+    .description('remove the unconfirmed instances of a service')
+    .argument('<NAME>', 'name of the service')
+    .argument('[ID]', 'only this instance')
+    .addHelpText('after', HELP)
+    .action(async (name: string, id: string | undefined, _options: object, self: Command) => {
+      process.exitCode = await run(name, id, self.optsWithGlobals())
+    })
+}
+
+async function run(name: string, only: string | undefined, flags: ConnectionFlags): Promise<number> {
+  try {
+    await using client = new MusterClient(await connectionOf(flags))
+    let count = 0
+    for await (const id of removeUnconfirmed(client, name, only)) {
+      process.stdout.write(`${printable(id)}: removed\n`)
+      count += 1
+    }
+    if (count === 0) say(`there is no such unconfirmed instance: "muster discover ${name}" lists them`)
+    return count === 0 ? EXIT.nobody : EXIT.done
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    say(failureText(error))
+    return EXIT.failed
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * The last good state of one agent on its disk (`--cache-dir`), for a start while the store is away.
+ *
+ * Owns: the file, that only its user can read or replace it, and when it may be used. It is replaced whole, so its entries are of one moment.
+ * Leaves to others: what the entries are.
+ */
+
+import { createHash } from 'node:crypto'
+import { closeSync, constants, fstatSync, mkdirSync, openSync, readFileSync, type Stats, statSync } from 'node:fs'
+import { rename, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import process from 'node:process'
+import { deserialize, serialize } from 'node:v8'
+import { crc32 } from 'node:zlib'
+import { pause } from '../platform/backoff.ts'
+import type { AgentLog } from './log.ts'
+
+/** For so long a start waits for the store before it uses the cache. */
+export const CACHE_PATIENCE_MS = 2_000
+/** Between two writes of the file, at least. */
+const REST_MS = 1_000
+/** A large state is written more seldom: the rest is so many times as long as encoding it took. */
+const REST_FACTOR = 50
+const CHECKSUM_BYTES = 4
+
+export class StateCache implements AsyncDisposable {
+  readonly #file: string
+  readonly #log: AgentLog
+  #entries = new Map<string, unknown>()
+  #savedAt = ''
+  #isSaid = false
+  #problem = ''
+  #restMs = REST_MS
+  #isChanged = false
+  #saving: Promise<void> | undefined
+  readonly #closing = new AbortController()
+
+  /** @param identity What tells this agent from others that share the directory. @throws Error when that is not fit for secrets. */
+  constructor(directory: string, kind: string, identity: unknown, log: AgentLog) {
+    mkdirSync(directory, { recursive: true, mode: 0o700 })
+    const stats = statSync(directory)
+    // A volume of a container belongs to root, and all may write there. The owner of the file is what counts.
+    if (!isOurs(stats) && stats.uid !== 0)
+      throw new Error(`--cache-dir ${directory} belongs to another user: give this one a directory of its own`)
+    const hash = createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 16)
+    this.#file = join(directory, `${kind}-${hash}.cache`)
+    this.#log = log
+    try {
+      this.#load()
+    } catch (error) {
+      const { code, message: reason } = error as NodeJS.ErrnoException
+      if (code !== 'ENOENT') log.warn({ file: this.#file, reason }, 'cannot use the cache: waiting for the store')
+    }
+  }
+
+  get<T>(key: string): T | undefined {
+    return this.#entries.get(key) as T | undefined
+  }
+
+  /** Says once that the application gets what `get` has given. */
+  used(): void {
+    if (!this.#isSaid)
+      this.#log.warn(
+        { file: this.#file, savedAt: this.#savedAt },
+        'starting from the cache, until the store can be read',
+      )
+    this.#isSaid = true
+  }
+
+  /** @param value Plain data and maps. It is not copied before it is written. Undefined removes the entry. */
+  set(key: string, value: unknown): void {
+    if (value !== undefined) this.#entries.set(key, value)
+    else if (!this.#entries.delete(key)) return
+    this.#isChanged = true
+    this.#saving ??= this.#saveWhileChanged()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#closing.abort()
+    await this.#saving
+  }
+
+  #load(): void {
+    const descriptor = openSync(this.#file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
+    try {
+      const stats = fstatSync(descriptor)
+      if (!isOurs(stats) || (stats.mode & 0o002) !== 0) throw new Error('another user could have written it')
+      const bytes = readFileSync(descriptor)
+      const body = bytes.subarray(CHECKSUM_BYTES)
+      if (body.length === 0 || bytes.readUInt32BE() !== crc32(body)) throw new Error('it is damaged')
+      this.#entries = deserialize(body)
+      this.#savedAt = stats.mtime.toISOString()
+    } finally {
+      closeSync(descriptor)
+    }
+  }
+
+  async #saveWhileChanged(): Promise<void> {
+    const draft = `${this.#file}.${process.pid}`
+    while (this.#isChanged) {
+      try {
+        await this.#save(draft)
+        this.#problem = ''
+      } catch (error) {
+        const reason = (error as Error).message
+        if (reason !== this.#problem) this.#log.warn({ reason }, 'cannot write the cache: trying again')
+        this.#problem = reason
+        this.#isChanged = !this.#closing.signal.aborted
+        await rm(draft, { force: true }).catch(() => {})
+      }
+      await pause(this.#restMs, this.#closing.signal)
+    }
+    this.#saving = undefined
+  }
+
+  async #save(draft: string): Promise<void> {
+    await rm(draft, { force: true })
+    this.#isChanged = false
+    const beganMs = performance.now()
+    const body = serialize(this.#entries)
+    this.#restMs = Math.max(REST_MS, REST_FACTOR * (performance.now() - beganMs))
+    const checksum = Buffer.alloc(CHECKSUM_BYTES)
+    checksum.writeUInt32BE(crc32(body))
+    await writeFile(draft, [checksum, body], { flag: 'wx', mode: 0o600, flush: true })
+    await rename(draft, this.#file)
+  }
+}
+
+function isOurs({ uid }: Stats): boolean {
+  return uid === (process.geteuid?.() ?? uid)
+}

@@ -1,0 +1,17 @@
+/** `/muster/v1/clients`: who keeps this member busy, and whom it refuses. For root, since it shows addresses and users. */
+
+import type { FastifyInstance } from 'fastify'
+import type { RouteContext } from '../routing/context.ts'
+import { FOR_ROOT } from '../routing/declarations.ts'
+import { errorResponses, responseOf } from '../routing/schema.ts'
+
+const schema = {
+  tags: ['monitoring'],
+  operationId: 'getClients',
+  summary: 'List the busiest and the refused clients',
+  response: { 200: responseOf('The clients of this member.', ['Clients']), ...errorResponses('Refusal', 401, 503) },
+}
+
+export async function clientRoutes(app: FastifyInstance, { clients }: RouteContext): Promise<void> {
+  app.get('/muster/v1/clients', { ...FOR_ROOT, schema }, () => clients.report())
+}

@@ -1,0 +1,119 @@
+/**
+ * The addresses of host names, for all connections of this process.
+ *
+ * Owns: one look-up at a time for each name, and the last good answer. A look-up cannot be cancelled, and holds a thread of the pool that also
+ * writes to the disk. libuv gives look-ups two of its four. Names that were slow take turns on one of those, so the other stays free.
+ */
+import dns, { type LookupAddress } from 'node:dns'
+import { isIP, type LookupFunction } from 'node:net'
+
+/** An answer serves all connections that are made within so many milliseconds. */
+const FRESH_MS = 500
+/** A look-up that takes longer is slow, and whoever has an earlier answer goes on with that. */
+const SLOW_MS = 250
+/** The shortest timeout that a resolver can have, and how long one is reported. */
+const TIMED_OUT_MS = 1_000
+const REPORTED_MS = 10 * 60_000
+/** More: the name that was first asked for is forgotten. */
+const NAMES_MAX = 1_000
+
+type Addresses = readonly LookupAddress[]
+
+interface Name {
+  good?: Addresses
+  goodAtMs: number
+  isSlow: boolean
+  /** When a look-up last took so long that a name server must have timed out. */
+  timedOutAtMs?: number
+  asking?: Promise<Addresses> | undefined
+}
+
+export class HostNames {
+  readonly #ask: (host: string) => Promise<Addresses>
+  readonly #names = new Map<string, Name>()
+  #slowLine: Promise<unknown> = Promise.resolve()
+
+  constructor(ask = (host: string): Promise<Addresses> => dns.promises.lookup(host, { all: true })) {
+    this.#ask = ask
+  }
+
+  /** How many names have met a timeout lately. */
+  get slowCount(): number {
+    const sinceMs = performance.now() - REPORTED_MS
+    return [...this.#names.values()].filter(({ timedOutAtMs = sinceMs }) => timedOutAtMs > sinceMs).length
+  }
+
+  /** The present addresses if they come soon, and otherwise the last good ones. Rejects only where there never were any. */
+  async addressesOf(host: string): Promise<Addresses> {
+    const name = this.#nameOf(host)
+    const { good } = name
+    if (good !== undefined && performance.now() - name.goodAtMs < FRESH_MS) return good
+    const asking = this.lookUp(host)
+    if (good === undefined) return asking
+    const found = await within(
+      name.isSlow ? 0 : SLOW_MS,
+      asking.catch(() => good),
+    )
+    name.isSlow ||= found === undefined && name.asking !== undefined
+    return found ?? good
+  }
+
+  /** What the system says now, a failure too. */
+  lookUp(host: string): Promise<Addresses> {
+    const name = this.#nameOf(host)
+    if (name.asking !== undefined) return name.asking
+    name.asking = (name.isSlow ? this.#slowLine : Promise.resolve()).then(() => this.#askNow(host, name))
+    if (name.isSlow) this.#slowLine = name.asking.catch(() => {})
+    return name.asking
+  }
+
+  /**
+   * Resolves when a connection to that URL will not have to wait for its name. Call it before a connect timeout begins.
+   *
+   * @param waitMsMax After it this rejects. The look-up goes on, and serves the next attempt.
+   */
+  async prepare(url: string, waitMsMax?: number): Promise<void> {
+    const host = new URL(url).hostname
+    if (host.startsWith('[') || isIP(host) !== 0) return
+    const asking = this.addressesOf(host)
+    if (await (waitMsMax === undefined ? asking : within(waitMsMax, asking))) return
+    throw new Error(`the look-up of ${host} has not finished: check the name servers`)
+  }
+
+  /** For the option `lookup` of a socket. */
+  readonly lookup: LookupFunction = (host, { all }, done) => {
+    this.addressesOf(host).then(
+      (found) => (all === true ? done(null, [...found]) : done(null, found[0]?.address ?? '', found[0]?.family)),
+      (error: Error) => done(error, ''),
+    )
+  }
+
+  async #askNow(host: string, name: Name): Promise<Addresses> {
+    const beganMs = performance.now()
+    try {
+      name.good = await this.#ask(host)
+      name.goodAtMs = performance.now()
+      return name.good
+    } finally {
+      name.isSlow = performance.now() - beganMs > SLOW_MS
+      if (performance.now() - beganMs >= TIMED_OUT_MS) name.timedOutAtMs = performance.now()
+      name.asking = undefined
+    }
+  }
+
+  #nameOf(host: string): Name {
+    const name = this.#names.get(host) ?? { goodAtMs: 0, isSlow: false }
+    const [oldest = host] = this.#names.set(host, name).keys()
+    if (this.#names.size > NAMES_MAX) this.#names.delete(oldest)
+    return name
+  }
+}
+
+export const hostNames = new HostNames()
+
+function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+  return new Promise((done, failed) => {
+    const timer = setTimeout(() => done(undefined), ms)
+    work.then(done, failed).finally(() => clearTimeout(timer))
+  })
+}

@@ -1,0 +1,169 @@
+/**
+ * Notices when most instances of a service stop renewing. That is more often a broken way to the cluster than so many deaths.
+ *
+ * Owns: looking at all services in turn, and what the operator is told. Every member does both, so a new leader goes on at once. Leaves to
+ * others: one service (`renewals.ts`), keeping instances listed (`holds.ts`).
+ */
+
+import { setImmediate as nextPass } from 'node:timers/promises'
+import { mayGuest } from '../../auth/access.ts'
+import { AuthRecords } from '../../auth/records.ts'
+import type { FreshnessView } from '../../http/ports.ts'
+import type { Log } from '../../replica/ports.ts'
+import { Level } from '../../store/commands/level.ts'
+import type { Node } from '../../store/tree/node.ts'
+import type { HoldParts } from './holds.ts'
+import { writeHolds } from './holds.ts'
+import type { RenewalCensus } from './renewals.ts'
+import { isMassExpiry, Renewals } from './renewals.ts'
+import { SERVICES, servicesBelow } from './service-keys.ts'
+
+/** Between two looks, at least. A large fleet is looked at more seldom, so that this takes a fiftieth of a core. */
+const REST_MS = { min: 250, max: 3_000, perBusyMs: 50 } as const
+const SLICE_MS = 2
+/** A service that has lost its instances is reported for so long, unless they come back. */
+const REPORTED_MS = 15 * 60_000
+/** Services that the alarm names. */
+const NAMED_MAX = 5
+
+const WHAT = {
+  overdue:
+    'most instances have missed a renewal, and will expire: check whether their agents can reach the cluster and log in',
+  held: 'most instances stopped renewing, and stay listed as unconfirmed: check their agents, or run "muster expire NAME" if they are dead',
+  expired: 'most instances expired without deregistering: check their agents',
+} as const
+
+type Stage = keyof typeof WHAT
+
+export interface MassExpiryParts extends HoldParts {
+  readonly log: Log
+  readonly freshness: Pick<FreshnessView, 'ageMs'>
+}
+
+interface Watched {
+  readonly renewals: Renewals
+  stage?: Stage | undefined
+  /** How many instances it had when it lost most of them, and when that was. */
+  loss?: { readonly size: number; readonly atMs: number } | undefined
+}
+
+export class MassExpiry {
+  totals = { overdue: 0, unconfirmed: 0, services: 0 }
+  readonly #parts: MassExpiryParts
+  readonly #rights: AuthRecords
+  /** By the path of their directories. */
+  #services = new Map<string, Watched>()
+  #timer: NodeJS.Timeout | undefined
+  #hasEnded = false
+
+  constructor(parts: MassExpiryParts) {
+    this.#parts = parts
+    this.#rights = new AuthRecords(() => parts.replica.store.auth)
+  }
+
+  begin(busyMs = 0): void {
+    if (this.#hasEnded) return
+    const restMs = Math.min(REST_MS.max, Math.max(REST_MS.min, busyMs * REST_MS.perBusyMs))
+    this.#timer = setTimeout(async () => this.begin(await this.look()), restMs).unref()
+  }
+
+  end(): void {
+    this.#hasEnded = true
+    clearTimeout(this.#timer)
+  }
+
+  /** @returns for how many milliseconds it held the loop. */
+  async look(): Promise<number> {
+    const { replica, holdMs } = this.#parts
+    const services = new Map<string, Watched>()
+    const all: RenewalCensus[] = []
+    let busyMs = 0
+    let sliceFromMs = performance.now()
+    for (const directory of servicesIn(replica.store.tree.find(SERVICES))) {
+      const watched = this.#services.get(directory.key) ?? { renewals: new Renewals() }
+      const census = watched.renewals.look(directory, this.#clockMs())
+      this.#judge(directory.key, watched, census)
+      if (census.listed + census.expired > 0 || watched.stage !== undefined) services.set(directory.key, watched)
+      all.push(census)
+      if (performance.now() - sliceFromMs < SLICE_MS) continue
+      busyMs += performance.now() - sliceFromMs
+      await nextPass()
+      sliceFromMs = performance.now()
+    }
+    this.#services = services
+    this.#tell(all)
+    if (replica.roleView.role === 'leader' && replica.store.level >= Level.transactions) {
+      const overdue = holdMs === 0 ? [] : all.filter(isMassExpiry).flatMap((census) => census.overdue)
+      await writeHolds(
+        this.#parts,
+        overdue,
+        all.flatMap(({ spentMarks }) => spentMarks),
+      )
+    }
+    return busyMs
+  }
+
+  /** The time of this member's data: one that is behind has not seen the latest renewals. */
+  #clockMs(): number {
+    const { replica, freshness } = this.#parts
+    const behindMs = replica.roleView.role === 'leader' ? 0 : freshness.ageMs
+    return Math.max(replica.store.clockMs, replica.clockNowMs() - behindMs)
+  }
+
+  #judge(path: string, watched: Watched, census: RenewalCensus): void {
+    const { listed, overdue, unconfirmed, expired } = census
+    const isMass = isMassExpiry(census)
+    const nowMs = this.#clockMs()
+    if (isMass && expired > 0) watched.loss ??= { size: listed + expired, atMs: nowMs }
+    const { loss } = watched
+    if (!isMass && loss !== undefined && (2 * listed > loss.size || nowMs - loss.atMs > REPORTED_MS))
+      watched.loss = undefined
+    const stage = unconfirmed > 0 ? 'held' : watched.loss !== undefined ? 'expired' : isMass ? 'overdue' : undefined
+    if (stage === watched.stage) return
+    watched.stage = stage
+    const fields = { service: nameOf(path), listed, overdue: overdue.length, unconfirmed, expired }
+    if (stage === undefined) this.#parts.log.info(fields, 'the mass expiry of this service is over')
+    else this.#parts.log.warn(fields, WHAT[stage])
+  }
+
+  #tell(all: readonly RenewalCensus[]): void {
+    const { alarms } = this.#parts.replica
+    const hit = [...this.#services].filter(([, { stage }]) => stage !== undefined)
+    this.totals = {
+      overdue: all.reduce((sum, { overdue }) => sum + overdue.length, 0),
+      unconfirmed: all.reduce((sum, { unconfirmed }) => sum + unconfirmed, 0),
+      services: hit.length,
+    }
+    const sentences = Object.entries(WHAT).flatMap(([stage, what]) => {
+      const paths = hit.flatMap(([path, watched]) => (watched.stage === stage ? [path] : []))
+      return paths.length === 0 ? [] : [`in ${this.#namesOf(paths.sort())}, ${what}`]
+    })
+    if (hit.length === 0) alarms.clear('MUSTER_MASS_EXPIRY')
+    else alarms.warn('MUSTER_MASS_EXPIRY', sentences.join('; '))
+  }
+
+  /** Anybody can read alarms, so they name only what guests may read. */
+  #namesOf(paths: readonly string[]): string {
+    const isPublic = (key: string): boolean =>
+      !this.#parts.replica.store.auth.enabled || mayGuest(this.#rights, { key, write: false, recursive: true })
+    const names = paths
+      .filter(isPublic)
+      .slice(0, NAMED_MAX)
+      .map((path) => `"${nameOf(path)}"`)
+    const others = paths.length - names.length
+    if (others > 0) names.push(`${others} ${others === 1 ? 'service' : 'services'} named in the log`)
+    return names.join(', ')
+  }
+}
+
+function nameOf(path: string): string {
+  return path.slice(SERVICES.length + 1)
+}
+
+function* servicesIn(directory: Node | undefined): Generator<Node, void, void> {
+  for (const name of servicesBelow('', directory)) {
+    const service = directory?.children?.get(name) as Node
+    yield service
+    yield* servicesIn(service)
+  }
+}

@@ -1,0 +1,51 @@
+/** Records of other agents, addresses that were left behind, and what the log says of an outage. */
+import { expect, onTestFinished, test } from 'vitest'
+import { OutageLog } from '../../../src/agents/register/outage-log.ts'
+import { startServer, testClock } from '../../../src/entry/server.ts'
+import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
+
+const RECORD = '/services/web/_meta/a'
+const WEB = { name: 'web', id: 'a', host: '127.0.0.1', port: 80, ttl: 600, refresh: 0.1 }
+const recordOf = (since, port = 81) => JSON.stringify({ host: WEB.host, port, ttl: 600, since })
+
+async function start() {
+  const clock = testClock()
+  const server = await startServer({ clock })
+  onTestFinished(() => server.stop())
+  const client = server.client()
+  const isOurs = async () => JSON.parse((await client.get(RECORD)).node.value).port === 80
+  return { clock, client, isOurs }
+}
+
+test('an earlier record is overwritten, and a later one only once it is no longer renewed', async () => {
+  const { clock, client, isOurs } = await start()
+  await using registered = await client.register(WEB)
+  await client.set(RECORD, recordOf('2001-01-01T00:00:00Z'), { ttl: 600 })
+  await eventually('our record', isOurs)
+  await client.set(RECORD, recordOf('2999-01-01T00:00:00Z'), { ttl: 600 })
+  await eventually('giving way', () => registered.status.store === 'yielded')
+  expect(await isOurs()).toBe(false)
+  await clock.advance(400_000)
+  await eventually('our record, before the other expires', isOurs)
+})
+
+test.each(['registrator', 'json'])(
+  'the address that an earlier agent left of a dead instance goes at once (%s)',
+  async (layout) => {
+    const { client } = await start()
+    const port = await freePort()
+    await client.set('/services/web/a', layout === 'json' ? recordOf('2001', port) : `127.0.0.1:${port}`, { ttl: 600 })
+    await using _ = await client.register({ ...WEB, port, check: 'tcp', layouts: [layout], resync: 3600 })
+    await expect(client.get('/services/web/a')).rejects.toMatchObject({ code: 100 })
+  },
+)
+
+test('each new reason of an outage is logged once, with what will happen', () => {
+  const lines = []
+  const outages = new OutageLog({ warn: ({ reason }, message) => lines.push([reason, message]) })
+  for (const reason of ['refused', 'refused', 'expired certificate', 'refused']) outages.failed(new Error(reason))
+  expect(lines).toEqual(
+    ['refused', 'expired certificate'].map((reason) => [reason, expect.stringContaining('expire after their TTL')]),
+  )
+})

@@ -1,0 +1,94 @@
+/** What changes under a client that runs for years: members, passwords, certificates, and which member is current. */
+import { rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { Credentials } from '../../src/client/credentials.ts'
+import { TestAuthority } from '../support/certificates.ts'
+import { eventually } from '../support/eventually.ts'
+import { startHttp } from '../support/http-member.ts'
+import { clientOf, startOdd } from '../support/odd-server.ts'
+import { scratchDir } from '../support/scratch.ts'
+import { startWithUsersOn } from '../support/users-on.ts'
+
+test('published URLs are used once they answer for this cluster, and a stranger sees no password', async () => {
+  const logins = []
+  const serve = (clusterId, urls = []) =>
+    startOdd((request, response) => {
+      if (clusterId === 'other') logins.push(request.headers.authorization)
+      response
+        .setHeader('X-Etcd-Cluster-Id', clusterId)
+        .end(JSON.stringify({ members: urls.map((url) => ({ clientURLs: [url] })) }))
+    })
+  const [member, stranger, fromSrv] = [await serve('ours'), await serve('other'), await serve('ours')]
+  const balancer = await serve('ours', [stranger.url, member.url])
+  const pinned = clientOf([balancer.url], { syncMs: 0 })
+  const client = clientOf([balancer.url], { syncMs: undefined, auth: 'a:b', findEndpoints: async () => [fromSrv.url] })
+  await eventually('a sync', () => client.endpoints.includes(member.url) && logins.length > 0)
+  expect(client.endpoints).toEqual([balancer.url, fromSrv.url, member.url])
+  expect([logins, pinned.endpoints]).toEqual([[undefined], [balancer.url]])
+})
+
+test('a view outlives a change of the password, whether the file or the cluster gets it first', async () => {
+  const users = await startWithUsersOn(['/app*'])
+  const root = users.as('root:r')
+  const change = (password) => root.request('PUT', '/v2/auth/users/al', { body: { user: 'al', password } })
+  const passwordFile = join(await scratchDir(), 'password')
+  writeFileSync(passwordFile, '\ufeffa\r\n')
+  const client = clientOf([users.url], { auth: { username: 'al', passwordFile } })
+  const verdicts = []
+  const views = client.follow('/app', { onContact: (error) => verdicts.push(error?.login) })
+  await views.next()
+  await change('b')
+  await root.set('/app/k', '1')
+  await eventually('a refusal', () => verdicts.includes('refused'))
+  writeFileSync(passwordFile, 'b')
+  expect((await views.next()).value.nodes.get('/app/k').value).toBe('1')
+  writeFileSync(passwordFile, 'c')
+  await client.set('/app/k', '2')
+  await change('c')
+  await client.set('/app/k', '3')
+  await expect(client.get('/secret')).rejects.toMatchObject({ status: 401, login: 'accepted' })
+})
+
+test('certificates are replaced only by a whole pair', async () => {
+  const ca = new TestAuthority()
+  const { certFile, keyFile, trustedCaFile: caFile } = await ca.writeSide(await scratchDir())
+  const credentials = new Credentials({ tls: { certFile, keyFile, caFile } })
+  const before = credentials.tls()
+  const { cert, key } = ca.issue()
+  for (const step of [
+    () => rmSync(certFile),
+    () => writeFileSync(certFile, cert.slice(0, 99)),
+    () => writeFileSync(certFile, cert),
+  ]) {
+    step()
+    expect(credentials.tls()).toBe(before)
+  }
+  const nextCa = new TestAuthority().cert
+  writeFileSync(keyFile, key)
+  writeFileSync(caFile, nextCa)
+  expect(credentials.tls()).toEqual({ cert, key, ca: nextCa })
+})
+
+test('readers and streams leave a member that says that it is stale', async () => {
+  const members = [await startHttp(), await startHttp()]
+  const [stuck, current] = members
+  for (const member of members) {
+    onTestFinished(() => member.close())
+    await member.ask('PUT', '/v2/keys/k', 'value=old')
+  }
+  const open = () =>
+    clientOf(
+      members.map(({ server }) => server.addresses()[0].origin),
+      { order: 'given', leaderLookMs: 0 },
+    )
+  const views = open().follow('/k')
+  await views.next()
+  await eventually('the stream', () => stuck.server.watchers === 1)
+  await current.ask('PUT', '/v2/keys/k', 'value=new')
+  stuck.member.freshness = { ageMs: 6000, isStale: true }
+  stuck.server.sendWaitersAway()
+  expect((await views.next()).value.nodes.get('/k').value).toBe('new')
+  const reader = open()
+  expect([(await reader.get('/k')).node.value, (await reader.get('/k')).node.value]).toEqual(['old', 'new'])
+})

@@ -1,0 +1,136 @@
+/** Instances that stop renewing together are reported, and with the option kept for a bounded time. Everything else expires as ever. */
+import { expect, test } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
+import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
+import { Alarms } from '../../../src/replica/health/alarms.ts'
+import { MassExpiry } from '../../../src/server/catalog/mass-expiry.ts'
+import { StateMachine } from '../../../src/store/state-machine.ts'
+
+const FIVE = ['a', 'b', 'c', 'd', 'e']
+
+/** A service with a TTL of 30 s, on a store whose time passes a second at a time. */
+async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } = {}) {
+  const store = new StateMachine()
+  let seconds = 0
+  const apply = (command) => store.apply({ index: store.appliedIndex + 1, term: 1, stampMs: seconds * 1000 }, command)
+  const set = (path, value) =>
+    apply({ kind: 'set', path, value, dir: false, ttl: { ms: 30_000, expirationMs: Date.now() }, refresh: false })
+  apply({ kind: 'raiseLevel', to: 2 })
+  const replica = {
+    store,
+    alarms: new Alarms(SILENT),
+    roleView: { role: 'leader' },
+    clockNowMs: () => seconds * 1000,
+    write: (command, done) => done(apply(command)),
+  }
+  const newWatch = () =>
+    new MassExpiry({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness: { ageMs: 0 } })
+  const names = (path) => [...(store.tree.find(path)?.children.keys() ?? [])].sort()
+  const rig = {
+    ...{ apply, set, store, replica, newWatch, watch: newWatch(), renewing: ids },
+    listed: () => names('/services/web').filter((name) => name !== '_meta'),
+    marked: () =>
+      names('/services/web/_meta')
+        .filter((name) => name.includes('~'))
+        .map((name) => name[0]),
+    alarm: () => replica.alarms.list()[0]?.text,
+    renew(id) {
+      const record = renderRecord(makeInstance({ name: 'web', id, host: 'h', port: 80, ttl: 30, since: '2026' }))
+      if (hasRecords) set(`/services/web/_meta/${id}`, record)
+      set(`/services/web/${id}`, 'h:80')
+    },
+    async pass(count) {
+      for (let left = count; left > 0; left--) {
+        seconds += 1
+        for (const id of rig.renewing) if ((seconds + 2 * ids.indexOf(id)) % everyS === 0) rig.renew(id)
+        apply({ kind: 'expire', term: 1 })
+        await rig.watch.look()
+      }
+    },
+  }
+  await rig.pass(60)
+  expect([rig.listed(), rig.alarm()]).toEqual([ids, undefined])
+  return rig
+}
+
+test('without the option it is told before the first TTL runs out, and until the instances are back', async () => {
+  const rig = await fleet(FIVE, { holdMs: 0 })
+  rig.renewing = []
+  await rig.pass(14)
+  expect([rig.listed(), rig.alarm()]).toEqual([FIVE, expect.stringMatching(/"web".*missed a renewal/)])
+  await rig.pass(120)
+  expect([rig.listed(), rig.alarm()]).toEqual([[], expect.stringMatching(/expired without deregistering/)])
+  rig.renewing = FIVE
+  await rig.pass(10)
+  expect(rig.alarm()).toBeUndefined()
+})
+
+test.each([true, false])('they are held once, whoever leads, and then expire (records: %s)', async (hasRecords) => {
+  const rig = await fleet(FIVE, { hasRecords })
+  rig.renewing = ['e']
+  rig.set('/services/web/setting', 'no address')
+  await rig.pass(60)
+  expect([rig.listed(), rig.marked(), rig.watch.totals.unconfirmed]).toEqual([FIVE, ['a', 'b', 'c', 'd'], 4])
+  rig.watch = rig.newWatch()
+  await rig.pass(60)
+  expect(rig.listed()).toEqual(FIVE)
+  await rig.pass(11)
+  expect([rig.listed(), rig.marked()]).toEqual([['e'], []])
+  expect(rig.alarm()).toMatch(/expired/)
+  await rig.pass(901)
+  expect(rig.alarm()).toBeUndefined()
+})
+
+test('a renewal ends the hold, and brings the usual TTL back', async () => {
+  const rig = await fleet(FIVE)
+  rig.renewing = []
+  await rig.pass(40)
+  rig.renewing = FIVE
+  await rig.pass(10)
+  expect([rig.marked(), rig.alarm()]).toEqual([[], undefined])
+  rig.renewing = FIVE.slice(1)
+  await rig.pass(30)
+  expect(rig.listed()).toEqual(FIVE.slice(1))
+})
+
+test('a hold loses to a renewal that overtakes it', async () => {
+  const rig = await fleet(FIVE)
+  const { write } = rig.replica
+  rig.replica.write = (command, done) => {
+    for (const id of FIVE) rig.renew(id)
+    write(command, done)
+  }
+  rig.renewing = []
+  await rig.pass(14)
+  expect(rig.store.tree.find('/services/web/e').deadlineMs - rig.store.clockMs).toBeLessThanOrEqual(30_000)
+})
+
+test.each([
+  ['one of five', FIVE, 1],
+  ['both of two', ['a', 'b'], 2],
+  ['three of six', [...FIVE, 'f'], 3],
+  ['all who queue for a lock', ['1', '2', '3'].map((place) => place.padStart(20, '0')), 3],
+])('%s expire on time, without an alarm', async (_, ids, dead) => {
+  const rig = await fleet(ids)
+  rig.renewing = ids.slice(dead)
+  await rig.pass(30)
+  expect([rig.listed(), rig.alarm()]).toEqual([ids.slice(dead), undefined])
+})
+
+test('deregistering is no expiry, and renewing late in the TTL is no lapse', async () => {
+  const rig = await fleet(FIVE, { everyS: 24, hasRecords: false })
+  rig.replica.write = () => expect.unreachable('nothing is held')
+  await rig.pass(60)
+  rig.renewing = []
+  for (const id of FIVE) rig.apply({ kind: 'delete', path: `/services/web/${id}` })
+  await rig.pass(35)
+  expect(rig.alarm()).toBeUndefined()
+})
+
+test('the alarm names no service that guests may not read', async () => {
+  const rig = await fleet(FIVE)
+  rig.apply({ kind: 'auth', prevAuthIndex: 0, puts: [{ key: 'enabled', value: 'true' }] })
+  rig.renewing = []
+  await rig.pass(30)
+  expect(rig.alarm()).toMatch(/^in 1 service named in the log, /)
+})

@@ -1,0 +1,39 @@
+/** A member knows how old its data may be, and sends watchers away when that is too old. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
+import { Alarms } from '../../../src/replica/health/alarms.ts'
+import { Freshness } from '../../../src/server/health/freshness.ts'
+
+function member(isAlone) {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const reads = []
+  const replica = {
+    quorumRead: (done) => reads.push(done),
+    alarms: new Alarms(SILENT),
+    members: { isAlone },
+    store: { members: {} },
+  }
+  const freshness = new Freshness(replica, { monotonicMs: () => Date.now() }, 1000)
+  const sendWaitersAway = vi.fn()
+  freshness.begin({ sendWaitersAway })
+  return { freshness, reads, sendWaitersAway, alarms: replica.alarms }
+}
+
+test('the age counts from when a read was asked, not from its answer', () => {
+  const { freshness, reads, sendWaitersAway, alarms } = member(false)
+  vi.advanceTimersByTime(5000)
+  expect([freshness.isStale, reads.length]).toEqual([false, 1])
+  vi.advanceTimersByTime(6000)
+  expect(sendWaitersAway).toHaveBeenCalledTimes(2)
+  reads.pop()()
+  expect([freshness.ageMs, freshness.isStale, alarms.list()[0].code]).toEqual([10_500, true, 'MUSTER_STALE'])
+  reads.pop()()
+  expect([freshness.ageMs, freshness.isStale, alarms.list()]).toEqual([0, false, []])
+})
+
+test('a lone member is never behind anybody', () => {
+  const { freshness } = member(true)
+  vi.advanceTimersByTime(60_000)
+  expect([freshness.ageMs, freshness.isStale]).toEqual([0, false])
+})
