@@ -1,0 +1,203 @@
+/** The applications of a game day: three instances with sidecars, `render`, two DNS agents and Traefik, under steady requests. */
+import { Resolver } from 'node:dns/promises'
+import { once } from 'node:events'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import { join } from 'node:path'
+import { expect, onTestFinished } from 'vitest'
+import { writePair } from '../../support/certificates.ts'
+import { NODE } from '../../support/child.ts'
+import { MUSTER, MUSTERD } from '../../support/commands.ts'
+import { confd } from '../../support/confdir.ts'
+import { freePort } from '../../support/free-port.ts'
+import { DOMAIN, until } from './site.ts'
+
+export const TTL_S = 9
+const HOSTS = ['127.0.1.1', '127.0.1.2', '127.0.1.3']
+const REQUEST_EVERY_MS = 100
+const TEMPLATE = '{{len (getvs "/services/web/*")}} servers, version {{getv "/config/version"}}'
+
+export class Fleet {
+  failures = []
+  requests = 0
+  /** The agents have an old password, so no change can reach them. */
+  isLockedOut = false
+  #agents = new Map()
+  #version = 0
+
+  constructor(site) {
+    this.site = site
+  }
+
+  async open() {
+    const { site } = this
+    await site.administer('users/root', { user: 'root', password: 'r' })
+    await site.administer('roles/app', { role: 'app', permissions: { kv: { read: ['/*'], write: ['/services/*'] } } })
+    for (const user of ['agent', 'traefik'])
+      await site.administer(`users/${user}`, { user, password: 'first', roles: ['app'] })
+    await site.administer('enable')
+    await site.administer('roles/guest', undefined, 'DELETE')
+    mkdirSync(site.path('agent'))
+    this.writePassword('first')
+    await this.writeCertificate()
+    this.port = await freePort()
+    for (const host of HOSTS) {
+      const server = createServer((_, response) => response.end(host)).listen(this.port, host)
+      onTestFinished(() => server.close().closeAllConnections())
+      await once(server, 'listening')
+    }
+    this.dnsPorts = [await freePort(), await freePort()]
+    this.confdir = await confd('/', TEMPLATE)
+    await Promise.all([this.restartSidecars(), this.#startTraefik(), this.#write()])
+    await this.renewing()
+    await this.restartReaders()
+    await this.changeArrives()
+    this.#beginRequests()
+  }
+
+  writePassword(password) {
+    writeFileSync(this.site.path('agent/password'), `${password}\n`)
+  }
+
+  async writeCertificate(validToMs) {
+    const pair = this.site.ca.issue({ cn: 'fleet', validToMs })
+    await writePair(this.site.path('agent'), pair)
+    return pair
+  }
+
+  async restartSidecars() {
+    const flags = ['--port', `${this.port}`, '--ttl', `${TTL_S}`, '--check', '/', '--tags', routeTags('web').join()]
+    const restart = (host) =>
+      this.#restart(host, ['register', 'web', '--id', host, '--host', host, ...flags], /announcing/, 'relayed')
+    await Promise.all(HOSTS.map(restart))
+  }
+
+  /** `render` starts its program once its file is good. One DNS agent serves while the other restarts. */
+  async restartReaders() {
+    const cache = ['--cache-dir', this.site.path('cache')]
+    const program = ['sh', '-c', 'trap : HUP; echo program runs; while kill -0 $PPID; do sleep 0.2; done']
+    const render = this.#restart(
+      'render',
+      ['render', '--confdir', this.confdir, ...cache, '--', ...program],
+      /program runs/,
+    )
+    for (const port of this.dnsPorts) {
+      await this.#restart(`dns ${port}`, ['dns', '--listen', `127.0.0.1:${port}`, ...cache], /answering/)
+      await until('DNS', () => resolve(port, 'web'))
+    }
+    return render
+  }
+
+  /** Every instance is renewed by its agent, and none is listed only because it is held. */
+  async renewing() {
+    const { root } = this.site
+    const { index } = await until('a quorum read', () => root.get('/', { quorum: true }))
+    await until('renewals', async () => {
+      const { nodes } = (await root.get('/services/web')).node
+      return nodes.filter(({ modifiedIndex, ttl }) => modifiedIndex > index && ttl <= TTL_S).length === HOSTS.length
+    })
+  }
+
+  /** A new setting reaches the file, and a new service reaches DNS and Traefik. */
+  async changeArrives() {
+    const name = await this.#write()
+    await until(`${name} in Traefik`, () => this.#request(name))
+    if (this.isLockedOut) return
+    await until(`${name} in the file`, () => this.#file().endsWith(`version ${name}`))
+    for (const port of this.dnsPorts) await until(`${name} in DNS`, () => resolve(port, name))
+  }
+
+  async #write() {
+    const name = `v${++this.#version}`
+    const record = JSON.stringify({ host: HOSTS[0], port: this.port, tags: routeTags(name) })
+    const set = (key, value) => until(`a write to ${key}`, () => this.site.root.set(key, value))
+    await Promise.all([set('/config/version', name), set(`/services/${name}/only`, record)])
+    return name
+  }
+
+  async #restart(name, words, ready, way = 'direct') {
+    const { site } = this
+    await this.#agents.get(name)?.end()
+    const login = [
+      ...['--discovery-srv', DOMAIN, '-u', 'agent', '--password-file', site.path('agent/password')],
+      ...[
+        '--cacert',
+        site.tls.trustedCaFile,
+        '--cert',
+        site.path('agent/cert.pem'),
+        '--key',
+        site.path('agent/key.pem'),
+      ],
+    ]
+    const child = site.start(name, [NODE, MUSTER, ...login, ...words], { way })
+    this.#agents.set(name, child)
+    await child.untilOutput(ready)
+    return child
+  }
+
+  /** Traefik takes one address, so it gets a proxy. */
+  async #startTraefik() {
+    const { site } = this
+    const proxy = `127.0.0.1:${await freePort()}`
+    const flags = [
+      '--proxy',
+      'on',
+      '--proxy-refresh-interval',
+      '1s',
+      '--data-dir',
+      site.path('proxy'),
+      '--listen-client-urls',
+      `http://${proxy}`,
+    ]
+    await site
+      .start('proxy', [NODE, MUSTERD, ...flags, ...site.tlsFlags('peer-'), ...site.initialCluster])
+      .untilOutput(/is ready/)
+    this.traefik = `127.0.0.1:${await freePort()}`
+    const catalog = [
+      `endpoint.address=${proxy}`,
+      'endpoint.token=traefik:first',
+      'refreshInterval=1s',
+      'exposedByDefault=false',
+    ]
+    site.start('traefik', [
+      ...['traefik', `--entryPoints.web.address=${this.traefik}`, '--global.checkNewVersion=false'],
+      ...['--providers.providersThrottleDuration=100ms', ...catalog.map((flag) => `--providers.consulCatalog.${flag}`)],
+    ])
+  }
+
+  #beginRequests() {
+    const looks = {
+      Traefik: () => this.#request('web'),
+      DNS: async () =>
+        expect((await Promise.any(this.dnsPorts.map((port) => resolve(port, 'web')))).sort()).toEqual(HOSTS),
+      file: async () => expect(this.#file()).toMatch(/^3 servers/),
+    }
+    const timer = setInterval(() => {
+      this.requests += 1
+      for (const [what, look] of Object.entries(looks))
+        look().catch((error) => this.failures.push(`${new Date().toISOString()} ${what}: ${error.message}`))
+    }, REQUEST_EVERY_MS)
+    this.endRequests = () => clearInterval(timer)
+    onTestFinished(this.endRequests)
+  }
+
+  async #request(service) {
+    const text = await (await fetch(`http://${this.traefik}/${service}`)).text()
+    expect(HOSTS).toContain(text)
+    return text
+  }
+
+  #file() {
+    return readFileSync(join(this.confdir, 'out'), 'utf8')
+  }
+}
+
+function routeTags(name) {
+  return ['traefik.enable=true', `traefik.http.routers.${name}.rule=Path(\`/${name}\`)`]
+}
+
+function resolve(port, service) {
+  const resolver = new Resolver({ timeout: 5000, tries: 2 })
+  resolver.setServers([`127.0.0.1:${port}`])
+  return resolver.resolve4(`${service}.service.muster`)
+}
