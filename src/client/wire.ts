@@ -67,7 +67,10 @@ export class Wire implements Carrier {
   ): Promise<Dispatcher.ResponseData> {
     const { form, signal, contentType = 'application/x-www-form-urlencoded' } = ask
     const { authorization } = this.#credentials
-    const own = trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization } : {}
+    const own =
+      trusted && ask.isAnonymous !== true && authorization !== undefined
+        ? { authorization, 'x-muster-login': 'explain' }
+        : {}
     const limit = new AbortController()
     const timer = setTimeout(() => limit.abort(new errors.HeadersTimeoutError()), timeoutMs)
     try {

@@ -21,6 +21,8 @@ export type Identity = User | 'guest' | 'unchecked' | 'wrong' | 'busy'
 
 export class Caller {
   readonly identity: Identity
+  /** The request has `X-Muster-Login: explain`. Others are denied exactly as etcd denies them. */
+  asksWhy = false
   readonly #socket: Socket
   readonly #records: AuthRecords
 

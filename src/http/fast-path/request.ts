@@ -27,8 +27,8 @@ const PACKET_BYTES_MAX = SMALL_BYTES_MAX + 4096
 const REQUEST_LINE = /^(GET|PUT|POST|DELETE) (\/v2\/keys[!-~]*) HTTP\/1\.1\r\n/
 const HEADER = /^([A-Za-z0-9-]+): ([ -~]*)$/
 const LENGTH = /^(?:0|[1-9][0-9]{0,8})$/
-/** Nobody looks at these. */
-const WITHOUT_EFFECT = new Set(['accept', 'accept-encoding', 'cache-control'])
+/** Nobody looks at these. The last matters only to a user who is denied, and that request is declined. */
+const WITHOUT_EFFECT = new Set(['accept', 'accept-encoding', 'cache-control', 'x-muster-login'])
 
 /** What a head says that matters here. */
 interface Head {

@@ -84,12 +84,18 @@ export class KeysHandler {
       withinValueLimit(parseKeysRequest(method, path === '' ? '/' : cleanPath(path), query, body, member), limits)
     if (request.kind === 'invalid') return this.#finish(exchange, errorAnswer(member, request.code, request.cause))
     const question = { key: path, write: method !== 'GET' && method !== 'HEAD', recursive: request.recursive }
-    if (!caller.may(question)) this.#finish(exchange, deniedAnswer(member, caller))
+    if (!caller.may(question)) this.#deny(exchange, caller)
     else if (request.kind === 'watch') this.#watch(exchange, request)
     else if ('decline' in client && this.#willStream(request)) client.decline()
     else if (request.kind === 'write') this.#write(exchange, request, caller.author)
     else if (request.quorum) this.#readWithQuorum({ client, method: 'QGET', startMs: exchange.startMs }, request)
     else this.#read(exchange, request)
+  }
+
+  /** Only the route knows whether a user asks why. */
+  #deny(exchange: Exchange, caller: Caller): void {
+    if ('decline' in exchange.client && caller.identity !== 'guest') exchange.client.decline()
+    else this.#finish(exchange, deniedAnswer(this.#context.member, caller))
   }
 
   /** Long values go in pieces, also where an answer shows what was there before. */

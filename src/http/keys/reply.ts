@@ -91,15 +91,15 @@ export function overloadAnswer(member: MemberPort, limit: string): Answer {
 }
 
 /** To a caller who may not have the key. */
-export function deniedAnswer(member: MemberPort, { identity }: Caller): Answer {
-  if (identity === 'busy') return overloadAnswer(member, 'passwordsWaitingMax')
+export function deniedAnswer(member: MemberPort, caller: Caller): Answer {
+  if (caller.identity === 'busy') return overloadAnswer(member, 'passwordsWaitingMax')
   const answer = errorAnswer(member, ErrorCode.unauthorized, 'Insufficient credentials')
-  return { ...answer, pairs: [...answer.pairs, ...loginPairs({ identity })] }
+  return { ...answer, pairs: [...answer.pairs, ...loginPairs(caller)] }
 }
 
 /** etcd has one error for a wrong password and for a missing right. An agent must keep what it knows after the first, and not the second. */
-export function loginPairs({ identity }: Pick<Caller, 'identity'>): HeaderPairs {
-  return identity === 'guest' ? [] : ['X-Muster-Login', identity === 'wrong' ? 'refused' : 'accepted']
+export function loginPairs({ identity, asksWhy }: Caller): HeaderPairs {
+  return identity === 'guest' || !asksWhy ? [] : ['X-Muster-Login', identity === 'wrong' ? 'refused' : 'accepted']
 }
 
 export function sendAnswer(response: ServerResponse, { status, pairs, body }: Answer): void {

@@ -48,6 +48,7 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
     if (access === 'anyone') return
     const admit: onRequestHookHandler = (request, _reply, done) => {
       guard.identify(request.raw, (caller) => {
+        caller.asksWhy = request.headers['x-muster-login'] === 'explain'
         request.caller = caller
         done(access === 'perKey' ? undefined : caller.rejection(access))
       })
