@@ -31,3 +31,8 @@ export function isLeftBehind({ value }: PlacedKey, found: StoredKey): boolean {
   const [ours, theirs] = [value, found.value].map((text) => parseRecord('', '', text))
   return found.value === value || (ours !== undefined && ours.host === theirs?.host && ours.port === theirs.port)
 }
+
+/** False while a sidecar's instance is critical only because its check has not looked yet. It may well be healthy. */
+export function isJudged({ status, reason, agent }: ServiceInstance): boolean {
+  return status !== 'critical' || reason !== undefined || agent !== ''
+}

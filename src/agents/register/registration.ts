@@ -20,7 +20,7 @@ import { type Held, HeldKeys } from './held-keys.ts'
 import { KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
 import type { BeatenKey, KeyStore, StoreState } from './ports.ts'
-import { isLeftBehind } from './previous-registration.ts'
+import { isJudged, isLeftBehind } from './previous-registration.ts'
 import type { Semaphore } from './semaphore.ts'
 
 /** Once closing begins, so long for what is under way before it is cut off. Milliseconds. */
@@ -46,6 +46,7 @@ export class Registration {
   #stopped = false
   /** Whether the id has been ours: whoever stands there from then on came later. */
   #wasOurs = false
+  #wasJudged = false
   #hasYielded = false
   #state: StoreState = 'pending'
   #error: Error | undefined
@@ -91,6 +92,11 @@ export class Registration {
     this.#wanted = instance === undefined ? [] : this.#keysOf(instance)
     this.#wishes++
     this.#running ??= this.#run()
+    // An earlier agent may have left its address.
+    if (instance !== undefined && !this.#wasJudged && isJudged(instance)) {
+      this.#wasJudged = true
+      if (!isRoutable(instance)) this.resync()
+    }
     this.#alarm.poke()
   }
 
@@ -150,9 +156,7 @@ export class Registration {
     const { refreshMs, resyncMs } = this.#settings
     // Spread over the interval: hundreds that begin together do not beat together.
     this.#beatAtMs = performance.now() + refreshMs * (0.3 + 0.7 * Math.random())
-    // An earlier agent may have left the address of one that is not healthy.
-    const mayBeLeft = this.#instance !== undefined && !isRoutable(this.#instance)
-    this.#resyncAtMs = performance.now() + (mayBeLeft ? 0 : resyncMs * (0.5 + Math.random() / 2))
+    this.#resyncAtMs = performance.now() + resyncMs * (0.5 + Math.random() / 2)
     while (!this.#stopped) {
       try {
         await this.#gate.run(() => this.#step())

@@ -1,9 +1,11 @@
 /** Records of other agents, addresses that were left behind, and what the log says of an outage. */
+
 import { expect, onTestFinished, test } from 'vitest'
 import { OutageLog } from '../../../src/agents/register/outage-log.ts'
 import { startServer, testClock } from '../../../src/entry/server.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
+import { startOdd } from '../../support/odd-server.ts'
 
 const RECORD = '/services/web/_meta/a'
 const WEB = { name: 'web', id: 'a', host: '127.0.0.1', port: 80, ttl: 600, refresh: 0.1 }
@@ -37,7 +39,7 @@ test.each(['registrator', 'json'])(
     const port = await freePort()
     await client.set('/services/web/a', layout === 'json' ? recordOf('2001', port) : `127.0.0.1:${port}`, { ttl: 600 })
     await using _ = await client.register({ ...WEB, port, check: 'tcp', layouts: [layout], resync: 3600 })
-    await expect(client.get('/services/web/a')).rejects.toMatchObject({ code: 100 })
+    await expect.poll(async () => (await client.request('GET', '/v2/keys/services/web/a')).status).toBe(404)
   },
 )
 
@@ -48,4 +50,15 @@ test('each new reason of an outage is logged once, with what will happen', () =>
   expect(lines).toEqual(
     ['refused', 'expired certificate'].map((reason) => [reason, expect.stringContaining('expire after their TTL')]),
   )
+})
+
+test('the address stays while the first check has not answered', async () => {
+  const { client } = await start()
+  const port = Number(new URL((await startOdd(() => {})).url).port)
+  await client.set('/services/web/a', `127.0.0.1:${port}`, { ttl: 600 })
+  await using registered = await client.register({ ...WEB, port, check: '/', resync: 3600 })
+  expect([registered.status.status, (await client.get('/services/web/a')).node.value]).toEqual([
+    'critical',
+    `127.0.0.1:${port}`,
+  ])
 })
