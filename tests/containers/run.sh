@@ -162,6 +162,17 @@ stops_in_order() {
   $docker stop --time 10 "$1" && [ "$($docker inspect --format '{{.State.ExitCode}}' "$1")" = 0 ]
 }
 
+# As the first process, sleep ignores SIGTERM. So it is still running when its address has to be gone.
+pauses_and_stops() {
+  local key=services/slow/here:slow:80 address
+  $docker run --detach --name slow --no-healthcheck --publish 127.0.0.1::80 --env SERVICE_80_NAME=slow --entrypoint sleep muster 600 || return 1
+  address=$($docker port slow 80/tcp | head -1)
+  until_true holds "$1" $key "$address" && $docker pause slow && until_true lacks "$1" $key &&
+    $docker unpause slow && until_true holds "$1" $key "$address" || return 1
+  $docker stop --time 600 slow &
+  until_true lacks "$1" $key && $docker kill slow && wait $! && $docker rm --volumes slow
+}
+
 # A registrator outside of the containers, one member as its store, another as the service that comes and goes.
 registrator_follows() {
   local store url web port agent result=1
@@ -175,7 +186,7 @@ registrator_follows() {
   port=$($docker port "$web" 2379/tcp | head -1 | sed 's/.*://')
   # Its HEALTHCHECK decides when it has an address.
   if until_true holds "http://$url" services/web/here:web:2379 "127.0.0.1:$port" && $docker kill "$web" &&
-    until_true lacks "http://$url" services/web/here:web:2379; then result=0; fi
+    until_true lacks "http://$url" services/web/here:web:2379 && pauses_and_stops "http://$url"; then result=0; fi
   kill "$agent" && wait "$agent" && until_true lacks "http://$url" services/_agents/here || result=1
   [ $result = 0 ] || cat "$work/registrator.log"
   $docker rm --force --volumes "$store" "$web"

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { ROOT } from './child.ts'
 import { scratchDir } from './scratch.ts'
 
-const COMMITS = { '1.0.0': '801d593' } as const
+const COMMITS = { '1.0.0': '801d593', '1.1.0': '5aa6529' } as const
 const run = promisify(execFile)
 
 /** Its `musterd`, for the running test alone. Fails in a clone without history. */

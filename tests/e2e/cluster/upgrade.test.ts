@@ -1,8 +1,12 @@
-/** Members of release 1.0.0 and of this one work in one cluster, which is protected once all are new. */
+/** Members of earlier releases and of this one work in one cluster, which is protected once all are new. */
+
+import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { NODE } from '../../support/child.ts'
 import { planThree, REJOIN, type Three, wipe } from '../../support/comebacks.ts'
 import { MUSTERD } from '../../support/commands.ts'
 import { releasedServer } from '../../support/release.ts'
+import { startChild } from '../../support/scratch.ts'
 
 const NEW = { program: MUSTERD }
 
@@ -116,4 +120,27 @@ test.for(['new', 'old'] as const)('a member that is %s gets a snapshot with hist
   const past = await client.get(away.url, '/past', { wait: true, waitIndex: first.etcdIndex })
   expect(past.body?.node?.value).toBe(first.body?.node?.value)
   expect(past.body?.node?.modifiedIndex).toBe(first.etcdIndex)
+})
+
+test('a member of 1.1.0 applies a hold, and an agent of 1.1.0 ends it by renewing', async () => {
+  const program = await releasedServer('1.1.0')
+  const { cluster, members, again, start } = await planThree({ args: ['--hold-mass-expiry'] })
+  await Promise.all([members[0].start(), members[1].start()])
+  const old = again(members[2], { program, args: [] })
+  await start()
+  const file = `${cluster.folder}/services.json`
+  await writeFile(file, JSON.stringify({ services: [1, 2, 3].map((port) => ({ name: 'web', host: 'h', port })) }))
+  const words = [program.replace(/d\.ts$/, '.ts'), '--endpoints', old.url, 'register', '--file', file, '--ttl', '9']
+  const agent = startChild(NODE, words, { env: { MUSTER_RUNTIME_DIR: `${cluster.folder}/run` } })
+  const ttls = async () =>
+    (await cluster.client.json(old.url, '/v2/keys/services/web')).node.nodes.map(({ ttl }) =>
+      ttl > 9 ? 'held' : 'usual',
+    )
+  await expect.poll(ttls).toEqual(['usual', 'usual', 'usual'])
+  agent.kill('SIGSTOP')
+  await expect.poll(ttls).toEqual(['held', 'held', 'held'])
+  await cluster.untilEqual()
+  expect(await cluster.client.json(old.url, '/v1/health/service/web?passing')).toHaveLength(3)
+  agent.kill('SIGCONT')
+  await expect.poll(ttls).toEqual(['usual', 'usual', 'usual'])
 })

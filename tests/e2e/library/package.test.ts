@@ -95,10 +95,19 @@ test('the client loads nothing of the server, and of packages only undici', asyn
   const packages = loaded.flatMap((url) => /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1] ?? [])
   expect([...new Set(packages)].sort()).toEqual(['musterd', 'undici'])
   const folders = loaded.flatMap((url) => /\/musterd\/dist\/src\/((?:agents\/|platform\/)?[^/]+)/.exec(url)?.[1] ?? [])
-  const platform = ['system-cas', 'node-version', 'backoff', 'alarm', 'coded-error', 'text-file'].map(
+  const platform = ['system-cas', 'node-version', 'backoff', 'alarm', 'coded-error', 'text-file', 'host-names'].map(
     (name) => `platform/${name}.js`,
   )
-  const allowed = ['api.js', 'client', 'entry', 'catalog', 'agents/register', 'agents/log.js', ...platform]
+  const allowed = [
+    'api.js',
+    'client',
+    'entry',
+    'catalog',
+    'agents/register',
+    'agents/log.js',
+    'agents/outage.js',
+    ...platform,
+  ]
   expect(folders.filter((name) => !allowed.includes(name))).toEqual([])
 })
 

@@ -161,6 +161,6 @@ test.runIf(isRoot)('a sidecar follows the address of its machine, also when the 
   )
   await sidecar.untilOutput(/at 10.9.0.1:80/)
   ip('addr del 10.9.0.1/32 dev e0', 'addr add 10.9.0.2/32 dev e0')
-  await sidecar.untilOutput(/ECONNREFUSED 10.9.0.2:80/)
-  expect(sidecar.stderr).toContain('at 10.9.0.2:80')
+  // The check has moved too: the old address is unreachable, and only the new one can refuse.
+  await expect.poll(() => sidecar.stderr).toMatch(/at 10.9.0.2:80.*reason=ECONNREFUSED/s)
 })
