@@ -60,6 +60,8 @@ export class Announcement {
   #closing: Promise<boolean> | undefined
   #looking: Promise<void> | undefined
   #isTakingOver = false
+  /** The store did not say what an earlier agent has left. Only a check may then call the instance critical. */
+  #mayBeListed = false
 
   /**
    * @param drained whether new connections are kept away from the beginning
@@ -214,8 +216,8 @@ export class Announcement {
     ]
     const wasWell = await storeGate
       .run(() => wasHealthyBefore(store, instance, keys, this.#over.signal))
-      // Whom nobody answers has to look for itself.
-      .catch(() => false)
+      .catch(() => undefined)
+    this.#mayBeListed = wasWell === undefined
     this.#isTakingOver = false
     this.#looking = undefined
     if (this.#closed) return
@@ -266,6 +268,7 @@ export class Announcement {
   /** Not before the store has said whether the instance is drained: it would get traffic for a moment after each restart. */
   #tellStore(): void {
     if (this.#looking !== undefined || !this.#storedDrain.isKnown) return
+    if (this.#mayBeListed && this.#told === undefined && this.#status === 'critical' && this.#reason === '') return
     const { instance, exposedPort } = this.#service
     const shown: ServiceInstance = { ...instance, status: this.#status, since: this.#since, ...this.#why() }
     const wanted = this.#outOfTime ? undefined : shown

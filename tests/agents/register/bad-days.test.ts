@@ -1,9 +1,15 @@
 /** Records of other agents, addresses that were left behind, and what the log says of an outage. */
 
 import { expect, onTestFinished, test } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
+import { Agent } from '../../../src/agents/register/agent.ts'
+import { clientStore } from '../../../src/agents/register/client-store.ts'
 import { OutageLog } from '../../../src/agents/register/outage-log.ts'
+import { settleService } from '../../../src/agents/register/service.ts'
+import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { closedError } from '../../../src/client/failures.ts'
 import { startServer, testClock } from '../../../src/entry/server.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually, NEVER_MS } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { startOdd } from '../../support/odd-server.ts'
 
@@ -61,4 +67,22 @@ test('the address stays while the first check has not answered', async () => {
     'critical',
     `127.0.0.1:${port}`,
   ])
+})
+
+test('a restarted agent that cannot read what was left calls nothing critical before its check has', async () => {
+  const { client } = await start()
+  const checks = []
+  const port = Number(new URL((await startOdd((_, response) => checks.push(response))).url).port)
+  const written = []
+  const store = {
+    ...clientStore(client, NEVER_MS),
+    read: async (path) => (path === '/services/web/a' ? Promise.reject(closedError(true)) : undefined),
+    write: async (_, value) => void written.push(value),
+  }
+  const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 1000, takesOver: true })
+  onTestFinished(() => agent.close(false))
+  agent.add(settleService({ ...WEB, port, check: '/' }, 600))
+  const check = await eventually('a check', () => checks[0])
+  check.end()
+  expect(JSON.parse(await eventually('a record', () => written[0])).status).toBe('passing')
 })
