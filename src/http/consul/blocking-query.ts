@@ -59,7 +59,9 @@ export async function answerListing(
     endWithClient(response)
     await parts.waiters.wait(catalog, name, { response, ms: query.waitMs * (1 + JITTER * Math.random()), isDue })
     if (response.destroyed) return
-    isFresh = await catchUp(parts, query, request.socket)
+    isFresh = query.consistency !== 'stale' && (await parts.waiters.confirm(member))
+    const needsProof = query.consistency === 'consistent' || member.freshness.ageMs > query.ageMsMax
+    if (!isFresh && needsProof) isFresh = await catchUp(parts, query, request.socket)
     await catalog.current()
   }
   if (store.auth.index !== judgedAt) {

@@ -6,6 +6,7 @@
 
 import type { ServerResponse } from 'node:http'
 import type { SharedLimit } from '../clients/shared-limit.ts'
+import type { MemberPort } from '../ports.ts'
 import { HttpError } from '../routing/errors.ts'
 import type { CatalogPort } from './ports.ts'
 
@@ -16,6 +17,7 @@ export class Waiters {
   #count = 0
   #stopListening: (() => void) | undefined
   #isEnded = false
+  #confirming: Promise<boolean> | undefined
 
   constructor(places: SharedLimit) {
     this.#places = places
@@ -29,6 +31,17 @@ export class Waiters {
   end(): void {
     this.#isEnded = true
     this.lookAgain()
+  }
+
+  /** Whether the member is still current. One change may wake more queries than may be in flight, so they share the question. */
+  confirm(member: Pick<MemberPort, 'healthy'>): Promise<boolean> {
+    this.#confirming ??= new Promise((done) => {
+      setImmediate(() => {
+        this.#confirming = undefined
+        member.healthy(done)
+      })
+    })
+    return this.#confirming
   }
 
   /** Asks each whether it is due. */

@@ -38,22 +38,9 @@ export interface Answer {
 
 /** Headers of a success: `index` is the store index it speaks of. */
 export function successPairs(member: MemberPort, index: number): HeaderPairs {
-  return withAge(member, [
-    'Content-Type',
-    'application/json',
-    'X-Etcd-Cluster-Id',
-    member.clusterId,
-    'X-Etcd-Index',
-    `${index}`,
-    'X-Raft-Index',
-    `${member.raftIndex}`,
-    'X-Raft-Term',
-    `${member.raftTerm}`,
-  ])
-}
-
-function withAge({ freshness }: MemberPort, pairs: HeaderPairs): HeaderPairs {
-  return freshness.isStale ? [...pairs, 'X-Muster-Stale-Ms', `${freshness.ageMs}`] : pairs
+  const pairs = errorPairs(member, index)
+  pairs.push('X-Raft-Index', `${member.raftIndex}`, 'X-Raft-Term', `${member.raftTerm}`)
+  return pairs
 }
 
 /** A file as it is now; undefined: its value is too long to be sent in one go. */
@@ -106,15 +93,10 @@ export function sendAnswer(response: ServerResponse, { status, pairs, body }: An
   send(response, status, pairs, body)
 }
 
-export function errorPairs(member: MemberPort, index: number): HeaderPairs {
-  return withAge(member, [
-    'Content-Type',
-    'application/json',
-    'X-Etcd-Cluster-Id',
-    member.clusterId,
-    'X-Etcd-Index',
-    `${index}`,
-  ])
+export function errorPairs({ clusterId, freshness }: MemberPort, index: number): string[] {
+  const pairs = ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', clusterId, 'X-Etcd-Index', `${index}`]
+  if (freshness.isStale) pairs.push('X-Muster-Stale-Ms', `${freshness.ageMs}`)
+  return pairs
 }
 
 export function causeOf({ condition, limit }: Refusal): string {

@@ -211,3 +211,17 @@ test('a filter selects by names, tags and metadata, on every listing', async () 
     expect((await ask('catalog/services', filter)).status).toBe(400)
   }
 })
+
+test('more queries than may be in flight are woken and confirmed together', async () => {
+  const { get, announce, waiting } = await rig({ inFlightMax: 1 })
+  announce('web', 'a')
+  const { index } = await get('health/service/web')
+  const answers = []
+  for (const count of [1, 2, 3]) {
+    answers.push(get(`health/service/web?index=${index}`))
+    await waiting(count)
+  }
+  announce('web', 'b')
+  for (const { headers } of await Promise.all(answers))
+    expect(headers.get('x-consul-effective-consistency')).toBe('consistent')
+})
