@@ -101,12 +101,12 @@ async function run(place: string, flags: SaveFlags): Promise<number> {
         return EXIT.usageError
       }
       // Signals end it at once: there is nothing to clean up, and a write to a pipe that nobody reads cannot be called back.
-      client = new MusterClient({ ...(await connectionOf(flags)), syncMs: 0 })
+      client = await connect(flags)
       await saveToStream(client, place, flags, over.signal)
       return EXIT.done
     }
     process.on('SIGINT', stop).on('SIGTERM', stop)
-    client = new MusterClient({ ...(await connectionOf(flags)), syncMs: 0 })
+    client = await connect(flags)
     const isFolder =
       flags.every !== undefined || flags.keep !== undefined || isThereFolder(place) || place.endsWith('/')
     if (isFolder) await mkdir(place, { recursive: true, mode: 0o700 })
@@ -260,4 +260,9 @@ class Progress {
     const text = `${this.#isChecking ? 'checking' : 'saving'} ${bytesText(this.#bytes)}`
     process.stderr.write(this.#isTerminal ? `\r\x1b[K${text}` : `${text}\n`)
   }
+}
+
+/** `--local` means the member that was named, and no other. */
+async function connect(flags: SaveFlags): Promise<MusterClient> {
+  return new MusterClient(await connectionOf(flags.local === true ? { ...flags, sync: false } : flags))
 }

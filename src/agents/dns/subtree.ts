@@ -90,7 +90,7 @@ export class Subtree extends FollowedDirectory {
         const reason = error instanceof Error ? error.message : String(error)
         if (reason !== toldReason) log.warn({ directory, reason }, isEmpty ? DENIED : FAILED)
         toldReason = reason
-        this.isKnown ||= isEmpty || !isDenied(error)
+        this.isKnown ||= isEmpty || (isNew && !isDenied(error))
         if (isEmpty) {
           cache?.set(directory, { top: emptyFolder(), index: this.highestIndex })
           this.top = emptyFolder()
