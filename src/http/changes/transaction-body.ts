@@ -7,7 +7,6 @@
 
 import { TRANSACTION_LIMITS } from '../../api.ts'
 import type { KeyCondition, TransactionChange, TransactionCommand } from '../../store/commands/command.ts'
-import { parentPath, ROOT } from '../../store/tree/path.ts'
 import { exceededValueLimit } from '../keys/key-limits.ts'
 import { makeTtl } from '../keys/parse.ts'
 import type { Refused } from '../keys/refused.ts'
@@ -86,13 +85,22 @@ function readSet(
   return { kind: 'set', path, value, dir, ttl, refresh }
 }
 
+type Names = Map<string, Names>
+
+/** By their names: their whole paths can take a hundred times the memory of the request. */
 function hasMoreDirectories(changes: readonly TransactionChange[], countMax: number): boolean {
-  const directories = new Set<string>()
+  const root: Names = new Map()
+  let count = 0
   for (const { path } of changes) {
-    for (let above = parentPath(path); above !== ROOT && !directories.has(above); above = parentPath(above)) {
-      directories.add(above)
+    let names = root
+    for (const name of path.split('/').slice(1, -1)) {
+      if (!names.has(name)) {
+        names.set(name, new Map())
+        count += 1
+      }
+      names = names.get(name) as Names
     }
-    if (directories.size > countMax) return true
+    if (count > countMax) return true
   }
   return false
 }

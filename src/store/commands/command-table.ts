@@ -67,7 +67,7 @@ export const COMMANDS: { readonly [K in Command['kind']]: Row<K> } = {
 
 const BY_CODE = new Map(Object.values(COMMANDS).map(({ code, encoding }) => [code, encoding]))
 
-export function growsStore(command: Command, tree: Pick<Keyspace, 'find'>): boolean {
+export function growsStore(command: Command, tree: Pick<Keyspace, 'find' | 'walk'>): boolean {
   return rowOf(command).growth.grows(command, tree)
 }
 

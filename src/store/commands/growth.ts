@@ -16,7 +16,7 @@ const IN_ORDER_NAME = '0'.repeat(20)
 
 export interface Growth<C> {
   /** Whether the command is refused while a disk is full. */
-  grows(command: C, tree: Pick<Keyspace, 'find'>): boolean
+  grows(command: C, tree: Pick<Keyspace, 'find' | 'walk'>): boolean
   /** The memory that the store will take more (`footprint.ts`). Never 0 for a write that grows and succeeds. */
   addedBytes(command: C, tree: Pick<Keyspace, 'walk'>): number
 }
@@ -24,17 +24,64 @@ export interface Growth<C> {
 /** Also for users and members: they are small, and have to be looked after when there is no room. */
 export const NO_GROWTH: Growth<unknown> = { grows: () => false, addedBytes: () => 0 }
 
-export const KEY_GROWTH: Growth<KeyCommand> = {
-  grows,
-  addedBytes: (command, tree) => addedBy(command, tree, undefined),
-}
+export const KEY_GROWTH: Growth<KeyCommand> = { grows, addedBytes: addedBy }
 
 export const TRANSACTION_GROWTH: Growth<TransactionCommand> = {
-  grows: ({ changes }, tree) => changes.some((change) => grows(change, tree)),
-  addedBytes({ changes }, tree) {
-    const counted = new Set<string>()
-    return changes.reduce((bytes, change) => bytes + addedBy(change, tree, counted), 0)
-  },
+  grows: (command, tree) => addedByAll(command, tree) > 0,
+  addedBytes: addedByAll,
+}
+
+/** A path as the earlier changes of a transaction have left it. */
+interface Trace {
+  readonly below: Map<string, Trace>
+  /** What the tree has here may be gone, or something else. */
+  isReplaced: boolean
+  /** It was counted as a new directory. */
+  isCounted: boolean
+}
+
+/** An earlier change may clear the way for one that would fail now. What it deletes is not taken off: that memory comes back later. */
+function addedByAll({ changes }: TransactionCommand, tree: Pick<Keyspace, 'walk'>): number {
+  const root = newTrace()
+  let bytes = 0
+  for (const change of changes) {
+    const { kind, path } = change
+    const { node, blocked, rest } = tree.walk(path)
+    const mayCreate = kind === 'create' || (kind === 'set' && !change.refresh)
+    let trace = root
+    let isReplaced = false
+    let end = 0
+    for (const name of path.slice(1).split('/')) {
+      end += 1 + name.length
+      const next = trace.below.get(name) ?? newTrace()
+      trace.below.set(name, next)
+      trace = next
+      isReplaced ||= trace.isReplaced
+      const isMissing = isReplaced || (blocked === undefined && end > rest)
+      if (!mayCreate || !isMissing || trace.isCounted || end === path.length) continue
+      bytes += directoryBytes(path.slice(0, end))
+      trace.isCounted = true
+    }
+    if (kind === 'delete' || kind === 'compareAndDelete') {
+      trace.below.clear()
+      Object.assign(trace, { isReplaced: true, isCounted: false })
+      continue
+    }
+    const isDirectory = 'dir' in change && change.dir
+    const isNew = isReplaced || (mayCreate && node === undefined && blocked === undefined)
+    bytes += isNew ? newNodeBytes(path, isDirectory, change.value) : addedBy(change, tree)
+    trace.isReplaced ||= isNew || isDirectory
+    trace.isCounted ||= isDirectory
+  }
+  return bytes
+}
+
+function newTrace(): Trace {
+  return { below: new Map(), isReplaced: false, isCounted: false }
+}
+
+function newNodeBytes(path: string, isDirectory: boolean, value: string): number {
+  return isDirectory ? directoryBytes(path) : FILE_BYTES + textBytes(path) + textBytes(value)
 }
 
 function grows(command: KeyCommand, tree: Pick<Keyspace, 'find'>): boolean {
@@ -45,8 +92,7 @@ function grows(command: KeyCommand, tree: Pick<Keyspace, 'find'>): boolean {
   return !node.dir && command.value.length > (node.value?.length ?? 0)
 }
 
-/** @param counted The new directories that earlier changes of a transaction have paid for. */
-function addedBy(command: KeyCommand, tree: Pick<Keyspace, 'walk'>, counted: Set<string> | undefined): number {
+function addedBy(command: KeyCommand, tree: Pick<Keyspace, 'walk'>): number {
   const { kind } = command
   if (kind === 'delete' || kind === 'compareAndDelete') return 0
   const isRefresh = kind !== 'create' && command.refresh
@@ -58,11 +104,9 @@ function addedBy(command: KeyCommand, tree: Pick<Keyspace, 'walk'>, counted: Set
   const mayCreate = kind === 'create' || (kind === 'set' && !isRefresh)
   if (node === undefined || path !== command.path) {
     if (!mayCreate || blocked !== undefined) return 0
-    let bytes = isDirectory ? directoryBytes(path) : FILE_BYTES + textBytes(path) + textBytes(command.value)
+    let bytes = newNodeBytes(path, isDirectory, command.value)
     for (let slash = path.indexOf('/', rest); slash !== -1; slash = path.indexOf('/', slash + 1)) {
-      const directory = path.slice(0, slash)
-      if (counted?.has(directory) !== true) bytes += directoryBytes(directory)
-      counted?.add(directory)
+      bytes += directoryBytes(path.slice(0, slash))
     }
     return bytes
   }

@@ -1,9 +1,12 @@
 /** What is refused when there is no room, and what must go on: above all whatever keeps a service alive. */
+import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseKeysRequest } from '../../../src/http/keys/parse.ts'
 import { addedBytes, growsStore } from '../../../src/store/commands/command-table.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 import { FakeMember } from '../../support/fake-member.ts'
+import { cases, SEED } from '../../support/search.ts'
+import { command } from '../../support/store-rig.ts'
 
 const member = new FakeMember()
 
@@ -60,4 +63,31 @@ test('users and members are looked after all the same', () => {
   const putMember = { kind: 'putMember', id: '1', peerUrls: [], name: 'a', clientUrls: [] } as const
   expect(growsStore(putMember, tree)).toBe(false)
   expect(growsStore({ kind: 'auth', prevAuthIndex: 0, puts: [{ key: 'users/a', value: '{}' }] }, tree)).toBe(false)
+})
+
+test(`a transaction never adds more than it was counted for, whatever its changes do to each other (TEST_SEED=${SEED})`, () => {
+  const path = fc.array(fc.constantFrom('/a', '/b'), { minLength: 1, maxLength: 3 }).map((names) => names.join(''))
+  const change = fc
+    .tuple(path, fc.constantFrom('', 'x'.repeat(5000)), fc.boolean())
+    .chain(([key, value, dir]) =>
+      fc.constantFrom(
+        command.set(key, value, { dir }),
+        command.create(key, value),
+        command.update(key, value),
+        command.set(key, '', { dir, refresh: true }),
+        { kind: 'delete', path: key, dir, recursive: true },
+      ),
+    )
+  const changes = fc.array(change, { minLength: 1, maxLength: 4 })
+  const property = fc.property(changes, changes, (before, changes) => {
+    const store = new StateMachine()
+    const apply = (one) => store.apply({ index: store.appliedIndex + 1, term: 1, stampMs: 0 }, one)
+    before.forEach(apply)
+    store.sweep()
+    const transaction = { kind: 'transaction', conditions: [], changes, note: '' }
+    const bytesMax = store.tree.bytes + addedBytes(transaction, store.tree)
+    apply(transaction)
+    return store.tree.bytes <= bytesMax
+  })
+  fc.assert(property, { seed: SEED, numRuns: cases(20_000) })
 })
