@@ -17,7 +17,7 @@ const isTool = program === 'etcdctl' || program === 'muster'
 if (isTool || program === 'etcd' || program === 'musterd') process.argv.splice(2, 1)
 if (isTool) await import('./muster.ts')
 else {
-  const { raiseHeapLimit } = await import('./musterd/heap-limit.ts')
-  raiseHeapLimit()
+  const { setHeapLimit } = await import('./musterd/heap-limit.ts')
+  setHeapLimit()
   await (await import('./loading/from-sources.ts')).runServer(serverCacheFolder())
 }

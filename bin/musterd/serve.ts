@@ -11,6 +11,7 @@ import { printable, printableStack } from '../../src/platform/printable.ts'
 import type { ServiceManager } from '../../src/platform/supervisor/systemd-notify.ts'
 import type { Config } from '../../src/server/config/config.ts'
 import type { Running } from '../../src/server/running.ts'
+import { setHeapLimit } from './heap-limit.ts'
 import { keepPausesShort } from './short-pauses.ts'
 
 /** How long a stop may take before the process ends anyway. Supervisors commonly kill after 10 s. */
@@ -42,6 +43,7 @@ export async function serve(keepCompiledCode: () => void): Promise<void> {
 
   const loaded = await readOptions()
   config = loaded.config
+  if (config.memoryLimitBytes > 0) setHeapLimit(config.memoryLimitBytes)
   output = await openLog()
   for (const warning of loaded.warnings) output.log.warn(warning)
   if (process.env['NOTIFY_SOCKET']) {

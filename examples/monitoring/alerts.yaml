@@ -112,7 +112,7 @@ groups:
           runbook: docs/monitoring.md#musterclockdiffers
 
       - alert: MusterDataDamaged
-        expr: muster_alarm{job="muster", code="MUSTER_DATA_DAMAGED"} > 0
+        expr: muster_alarm{job="muster", code=~"MUSTER_DATA_DAMAGED|MUSTER_DATA_GONE"} > 0
         labels: { severity: critical }
         annotations:
           summary: Files of {{ $labels.instance }} have changed on its disk; it may not start on them again

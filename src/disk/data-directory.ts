@@ -8,23 +8,26 @@
  * same lock, and an older one says that a newer one wrote the data. The storage is the folder `store` in it.
  */
 
-import { existsSync } from 'node:fs'
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { refusePlugNPlay } from '../platform/plug-n-play.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
 import { StoreError } from '../store/errors.ts'
-import { ANY_KEY, dataDamaged, fileUnreadable, isDamage, isLocked, openFailed } from './errors.ts'
+import { ANY_KEY, dataDamaged, fileUnreadable, isDamage, isDiskFull, isLocked, openFailed } from './errors.ts'
 import type { OldDatabase } from './formats/migration.ts'
+import { appendRow, LOCKING_FOLDER, type Survey, survey, whileLocked } from './formats/old-database.ts'
 import { mend } from './formats/repair.ts'
+import { makeRoomToStart } from './garbage.ts'
 import { type LevelDb, levelAt } from './leveldb/level-table.ts'
-import { type CheckedFiles, checkFiles, type Place } from './leveldb/verify.ts'
+import { type CheckedFiles, CURRENT, checkFiles, namesIn, type Place } from './leveldb/verify.ts'
+import { systemFiles } from './system-files.ts'
 import { MARK_FILE, readMark } from './wal/sync-mark.ts'
 
 /** History: 1, rows in LevelDB. 2, with checksums, behind a ring. 3, a log of our own, and LevelDB as its checkpoint. */
 const FORMAT_VERSION = 3
 export const FORMAT_KEY: Buffer = Buffer.from('f')
 
+const FORMAT_VALUE = Buffer.from([0, 0, 0, FORMAT_VERSION])
 const FOLDER = 'db'
 export const STORE_FOLDER = join(FOLDER, 'store')
 /** Where the storage is until the row of the format says that it counts. */
@@ -48,9 +51,18 @@ export async function lockDirectory(directory: string, makeStore: MakeStore): Pr
   refusePlugNPlay()
   await prepareDirectory(directory)
   const place = { directory, folder: FOLDER }
+  const has = async (folder: string): Promise<boolean> => (await namesIn(place)).includes(basename(folder))
+  const lock = async (): Promise<LevelDb> =>
+    ((await has(STORE_FOLDER)) ? await openCurrent(place) : await bringUp(place, makeStore)) ?? renew(place)
   try {
-    const db = existsSync(join(directory, STORE_FOLDER)) ? await openCurrent(place) : await bringUp(place, makeStore)
-    return db ?? (await renew(place))
+    return await lock().catch(async (error: unknown) => {
+      // LevelDB writes a few small files before it lets anybody keep its lock.
+      if (!isDiskFull(error)) throw error
+      if (await has(STORE_FOLDER)) await makeRoomToStart(systemFiles(directory, STORE_FOLDER), () => checkLock(place))
+      else if (await has(UNFINISHED)) await checkLock(place).then(() => discardUnfinished(place))
+      else throw error
+      return lock()
+    })
   } catch (error) {
     throw openFailed(directory, error)
   }
@@ -62,21 +74,22 @@ async function openCurrent(place: Place): Promise<LevelDb | undefined> {
     if (!isDamage(error)) throw error
   })
   if (checked === undefined || checked.isNew || checked.mendings.length > 0) return undefined
-  return keptIf(place, false, async (db) => {
-    const version = await versionOf(place, db)
-    if (version === undefined || version === FORMAT_VERSION) return version !== undefined && (await isBare(db))
+  const found = await survey(place)
+  const version = versionOf(place, found)
+  if (version !== undefined && version !== FORMAT_VERSION) {
     throw new StoreError(
       'MUSTER_DATA_DIR_UNUSABLE',
       `cannot open the data in "${place.directory}": ${FOLDER} holds data of format ${version}, and ${STORE_FOLDER} holds others. An old copy ` +
         'was put over newer data, or an older muster has run here. Put one complete copy into an empty directory',
     )
-  })
+  }
+  return found.rowCount === 1 ? keptIf(place, false, (db) => db.has(FORMAT_KEY)) : undefined
 }
 
 /** As `openCurrent`, where there is no storage yet. */
 async function bringUp(place: Place, makeStore: MakeStore): Promise<LevelDb | undefined> {
   const { directory } = place
-  const [folder, unfinished] = [join(directory, FOLDER), join(directory, UNFINISHED)]
+  const folder = join(directory, FOLDER)
   const noted = await readMark(folder).catch((error: unknown) => {
     throw fileUnreadable(directory, join(FOLDER, MARK_FILE), error)
   })
@@ -84,32 +97,73 @@ async function bringUp(place: Place, makeStore: MakeStore): Promise<LevelDb | un
   if (isNew && noted !== undefined && noted.count > 0) {
     throw dataDamaged(directory, { file: FOLDER, what: `it is empty, and had ${noted.count} writes`, missing: ANY_KEY })
   }
-  if (mendings.length > 0) await checkLock(place)
+  if (!isNew || mendings.length > 0) await checkLock(place)
   for (const mending of mendings) await mend(folder, mending)
+  if (!isNew && (await whileLocked(place, () => convert(place, makeStore)))) return undefined
   return keptIf(place, isNew, async (db) => {
-    const version = await versionOf(place, db)
-    if (version !== FORMAT_VERSION) {
-      await rm(unfinished, { recursive: true, force: true })
-      await mkdir(unfinished, { mode: 0o700 })
-      await makeStore(UNFINISHED, version === undefined ? undefined : { place, db, version })
-      await Promise.all([syncFolder(folder), syncFolder(directory)])
-      // From here on older releases refuse the directory, so nothing can be added to the old rows any more.
-      await putFormat(db)
-    } else if (!existsSync(unfinished)) {
-      throw dataDamaged(directory, { file: STORE_FOLDER, what: 'it is missing', missing: ANY_KEY })
-    }
-    await rename(unfinished, join(directory, STORE_FOLDER))
-    await syncFolder(folder)
-    return isBare(db)
+    await build(
+      place,
+      () => makeStore(UNFINISHED, undefined),
+      () => putFormat(db),
+    )
+    await finish(place)
+    return true
   })
+}
+
+/** Migrates `db`, or ends a migration that was cut short. False: it has no rows. */
+async function convert(place: Place, makeStore: MakeStore): Promise<boolean> {
+  const found = await survey(place)
+  const version = versionOf(place, found)
+  if (version === undefined) return false
+  if (version !== FORMAT_VERSION) {
+    await build(
+      place,
+      () => makeStore(UNFINISHED, { ...found, place, version }),
+      () => appendRow(place, FORMAT_KEY, FORMAT_VALUE),
+    )
+  } else if (!(await namesIn(place)).includes(basename(UNFINISHED))) {
+    throw dataDamaged(place.directory, { file: STORE_FOLDER, what: 'it is missing', missing: ANY_KEY })
+  }
+  await finish(place)
+  return true
+}
+
+async function build(place: Place, make: () => Promise<void>, writeFormat: () => Promise<void>): Promise<void> {
+  const { directory, folder } = place
+  const unfinished = join(directory, UNFINISHED)
+  await rm(unfinished, { recursive: true, force: true })
+  await mkdir(unfinished, { mode: 0o700 })
+  try {
+    await make()
+    await Promise.all([syncFolder(join(directory, folder)), syncFolder(directory)])
+    // From here on older releases refuse the directory, so nothing can be added to the old rows any more.
+    await writeFormat()
+  } catch (error) {
+    // The older release may need the room. The first error is the one that says why.
+    await discardUnfinished(place).catch(() => {})
+    throw error
+  }
+}
+
+async function finish({ directory, folder }: Place): Promise<void> {
+  await rename(join(directory, UNFINISHED), join(directory, STORE_FOLDER))
+  await syncFolder(join(directory, folder))
+}
+
+/** Unless the row of the format says that it counts. */
+async function discardUnfinished(place: Place): Promise<void> {
+  if (versionOf(place, await survey(place)) === FORMAT_VERSION) return
+  await rm(join(place.directory, UNFINISHED), { recursive: true, force: true })
 }
 
 /** Replaces `db` by one that holds the row of the format and nothing else. */
 async function renew(place: Place): Promise<LevelDb> {
   const folder = join(place.directory, place.folder)
   await checkLock(place)
-  const names = (await readdir(folder)).filter((name) => OWN_FILE.test(name))
-  for (const name of names) await rm(join(folder, name), { recursive: true, force: true })
+  const names = (await readdir(folder)).filter((name) => OWN_FILE.test(name) || name === LOCKING_FOLDER)
+  // This one first: without the journal that has the row of the format, the rest could pass for older data.
+  for (const name of [CURRENT, ...names]) await rm(join(folder, name), { recursive: true, force: true })
   return (await keptIf(place, true, (db) => putFormat(db).then(() => true))) as LevelDb
 }
 
@@ -131,10 +185,10 @@ async function keptIf(
 }
 
 /** Undefined: it has no rows. */
-async function versionOf({ directory }: Place, db: LevelDb): Promise<number | undefined> {
-  const format = await db.get(FORMAT_KEY)
+function versionOf({ directory }: Place, { headRows, rowCount }: Survey): number | undefined {
+  const format = headRows.get(FORMAT_KEY.toString('latin1'))
   if (format === undefined) {
-    if ((await db.keys({ limit: 1 }).all()).length > 0) throw foreign(directory, [FOLDER])
+    if (rowCount > 0) throw foreign(directory, [FOLDER])
     return undefined
   }
   const version = format.length === 4 ? format.readUInt32BE() : Number.NaN
@@ -145,14 +199,8 @@ async function versionOf({ directory }: Place, db: LevelDb): Promise<number | un
   )
 }
 
-async function isBare(db: LevelDb): Promise<boolean> {
-  return (await db.keys({ limit: 2 }).all()).length === 1
-}
-
 function putFormat(db: LevelDb): Promise<void> {
-  const value = Buffer.alloc(4)
-  value.writeUInt32BE(FORMAT_VERSION)
-  return db.put(FORMAT_KEY, value, { sync: true })
+  return db.put(FORMAT_KEY, FORMAT_VALUE, { sync: true })
 }
 
 async function prepareDirectory(directory: string): Promise<void> {

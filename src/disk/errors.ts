@@ -52,7 +52,7 @@ export function fileUnreadable(directory: string, file: string, error: unknown):
   if (error instanceof Error && !('syscall' in error)) return error
   const code = error instanceof Error && 'code' in error ? error.code : undefined
   if (code === 'EACCES' || code === 'EPERM') return forbidden(directory, `${directory}/${file}`, error)
-  if (NOT_OF_THE_DISK.has(code)) return unusable(directory, error)
+  if (isOfProcess(error)) return unusable(directory, error)
   const what =
     code === 'ENOENT' ? 'it is missing' : code === 'EISDIR' ? 'it is a folder' : `it cannot be read: ${reason(error)}`
   return dataDamaged(directory, { file, what, missing: ANY_KEY }, error)
@@ -90,6 +90,21 @@ export function diskFailed(directory: string, what: string, error: unknown): Sto
 export function isLocked(error: unknown): boolean {
   const inner = innermost(error)
   return inner instanceof Error && 'code' in inner && inner.code === 'LEVEL_LOCKED'
+}
+
+/** Whether a file or folder was not there, in the words of Node.js or of LevelDB. */
+export function isMissing(error: unknown): boolean {
+  return /no such file or directory|not a directory|does not exist \(create_if_missing/i.test(reason(innermost(error)))
+}
+
+/** The same for a full disk, or a user's quota. */
+export function isDiskFull(error: unknown): boolean {
+  return /no space left|quota exceeded/i.test(`${reason(error)} ${reason(innermost(error))}`)
+}
+
+/** Whether a file could not be read for a reason that says nothing of the data. */
+export function isOfProcess(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && NOT_OF_THE_DISK.has(error.code)
 }
 
 function unusable(directory: string, error: unknown): StoreError {

@@ -6,14 +6,19 @@
  */
 import type { Damage, StoreError } from '../store/errors.ts'
 import type { TakeRows } from '../store/saving/row-block.ts'
+import type { Room } from './usage.ts'
 
 export interface Range {
   readonly from: number
   readonly length: number
 }
 
-/** Called after so many bytes were read and checked. The next piece waits for it, and what it throws ends the work. */
-export type Pace = (bytes: number) => Promise<void>
+/**
+ * Called after so many bytes were read and checked. The next piece waits for it, and what it throws ends the work.
+ *
+ * @param isUrgent Others wait for the end of the work.
+ */
+export type Pace = (bytes: number, isUrgent?: boolean) => Promise<void>
 
 export interface AppendFile {
   /**
@@ -35,6 +40,9 @@ export interface Mark {
 
 /** A LevelDB. */
 export interface Table {
+  /** Its own records have grown long. They start over only when it is opened. */
+  readonly isWorn: boolean
+  get(key: Buffer): Promise<Buffer | undefined>
   /** Adds to the next batch. The bytes are copied. */
   put(key: Buffer, value: Buffer): void
   del(key: Buffer): void
@@ -68,7 +76,17 @@ export interface Files {
    * @returns what is wrong with its files, if the rows could be read all the same. They may then be those of an earlier batch.
    */
   readTable(folder: string, take: TakeRows, pace?: Pace): Promise<Damage | undefined>
-  openTable(folder: string, isNew: boolean): Promise<Table>
+  /**
+   * Makes a table, synced.
+   *
+   * @param original a closed table, whose rows the new one begins with. It stays as it is.
+   * @throws StoreError MUSTER_DATA_DAMAGED too.
+   */
+  openTable(folder: string, original?: string): Promise<Table>
+  /** Deletes the files of a closed table that it no longer needs. */
+  trimTable(folder: string): Promise<void>
+  /** Undefined: the file system does not tell. */
+  room(): Promise<Room | undefined>
   /** The error for damage whose `file` is a path here. */
   damaged(damage: Damage): StoreError
 }

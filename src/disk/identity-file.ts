@@ -18,7 +18,13 @@ const FILE = 'cluster.json'
 /** How often a running member looks whether the list has changed, milliseconds. What is missed for so long is a hint less. */
 const LOOK_MS = 1000
 
-export type ClusterNote = Past
+/** The store index is noted in such steps. */
+const INDEX_STEP = 1_000_000
+
+export interface ClusterNote extends Past {
+  /** The store has come at least so far. Missing in what older releases have noted. */
+  readonly storeIndex?: number
+}
 
 /** Reads the note in `directory`. Undefined: there is none; `unreadable`: it is damaged too. */
 export async function readNote(directory: string): Promise<ClusterNote | 'unreadable' | undefined> {
@@ -54,7 +60,7 @@ export interface IdentityFileParts {
   readonly directory: string
   readonly clusterId: string
   readonly memberId: MemberId
-  readonly store: Pick<StateMachine, 'members'>
+  readonly store: Pick<StateMachine, 'members' | 'storeIndex'>
   readonly roster: Pick<Roster, 'data'>
   readonly log: Log
 }
@@ -73,6 +79,12 @@ export class IdentityFile {
     this.#look()
   }
 
+  /** Writes the note again if it is gone. */
+  renew(): void {
+    this.#version = undefined
+    this.#look()
+  }
+
   /** Resolves when nothing is being written any more. */
   stop(): Promise<void> {
     clearInterval(this.#looking)
@@ -82,10 +94,11 @@ export class IdentityFile {
   #look(): void {
     const { directory, clusterId, memberId: self, store, roster, log } = this.#parts
     const { founding } = roster.data
-    const version = `${store.members.version} ${founding}`
+    const storeIndex = store.storeIndex - (store.storeIndex % INDEX_STEP)
+    const version = `${store.members.version} ${founding} ${storeIndex}`
     if (version === this.#version) return
     this.#version = version
-    const note = { clusterId, memberId: self, founding, members: store.members.list(), isLeaving: false }
+    const note = { clusterId, memberId: self, founding, members: store.members.list(), isLeaving: false, storeIndex }
     this.#writing = this.#writing
       .then(async () => {
         const before = await readNote(directory)

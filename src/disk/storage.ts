@@ -10,6 +10,7 @@
 import assert from 'node:assert'
 import type { Checkpoint, Disk, Facts, HeldHistory, LogWrite, MemberState, Staging } from '../replica/disk.ts'
 import type { Log } from '../replica/ports.ts'
+import { StoreError } from '../store/errors.ts'
 import type { Event } from '../store/events/event.ts'
 import type { StoreOptions } from '../store/options.ts'
 import type { HistoryReader, LostEvents } from '../store/ports.ts'
@@ -19,21 +20,24 @@ import { folderOf, generationsIn } from './checkpoint/head.ts'
 import type { ReadOptions } from './checkpoint/read.ts'
 import { isDamage } from './errors.ts'
 import type { Pace } from './files.ts'
+import { removeGarbage } from './garbage.ts'
 import { firstOf, lastOf, type StoredBlock } from './history/block.ts'
 import { HistoryFiles } from './history/history-files.ts'
 import { writeBlocks, writeRows } from './history/history-writer.ts'
 import { Referrals } from './history/referrals.ts'
 import { thin } from './history/thinning.ts'
 import { readSavedState } from './saved-state.ts'
+import { type AskForRoom, SpareRoom } from './spare-room.ts'
 import { type Findings, verifyCheckpoint, verifyHistory } from './verify.ts'
 import { type LogParts, WriteAheadLog } from './wal/log.ts'
-import { segmentPath, segmentsIn, WAL_FOLDER } from './wal/record.ts'
 import type { RecoveredLog } from './wal/recover.ts'
 
 const HARMLESS = 'a file is damaged, but nothing is lost: its content is being rewritten'
 
 export interface StorageParts extends LogParts, GenerationParts {
   readonly log: Pick<Log, 'warn'>
+  /** Waits after a repair that failed, and says whether to try again. Default: no. */
+  readonly mayRetry?: () => Promise<boolean>
 }
 
 export class Storage implements Disk, HistoryReader {
@@ -41,11 +45,12 @@ export class Storage implements Disk, HistoryReader {
   readonly #log: WriteAheadLog
   readonly #history: HistoryFiles
   readonly #referrals: Referrals
+  readonly #spare: SpareRoom
   /** Until `load`. */
   #recovered: RecoveredLog | undefined
   #current: Generation | undefined
   /** The one that counts, those that are being staged, and the last one until the log on the disk names the next. */
-  readonly #generations = new Map<number, Generation>()
+  readonly #generations = new Set<Generation>()
   #lastGeneration = 0
   readonly #holds = new Set<{ readonly blocks: readonly StoredBlock[] }>()
   /** Never rejects. */
@@ -59,6 +64,7 @@ export class Storage implements Disk, HistoryReader {
   constructor(parts: StorageParts, recovered: RecoveredLog) {
     this.#parts = parts
     this.#recovered = recovered
+    this.#spare = new SpareRoom(parts.files.room)
     this.#log = new WriteAheadLog(parts, recovered)
     this.#history = new HistoryFiles(parts.files, parts.segmentBytes)
     this.#referrals = new Referrals((index) => this.#log.placeOf(index), parts.segmentBytes)
@@ -71,6 +77,11 @@ export class Storage implements Disk, HistoryReader {
   /** `load` has found damage that cost nothing. The files should be written anew all the same (`Driver.repair`). */
   get needsRepair(): boolean {
     return this.#needsRepair
+  }
+
+  /** A snapshot or a repair waits for room on the disk. */
+  get lacksRoom(): boolean {
+    return this.#spare.isTooSmall
   }
 
   /** About how many bytes went to the disk since it was opened. */
@@ -95,13 +106,16 @@ export class Storage implements Disk, HistoryReader {
     if (saved !== undefined) {
       this.#current = new Generation(this.#parts, saved.generation, saved.blocks, saved.head.marks.appliedIndex)
       this.#current.isBroken = saved.flaw !== undefined
-      this.#generations.set(saved.generation, this.#current)
+      this.#generations.add(this.#current)
       const damage = saved.flaw ?? recovered.hole
       this.#needsRepair = damage !== undefined
       if (damage !== undefined) log.warn(files.damaged(damage).damage ?? {}, HARMLESS)
       if (recovered.hole !== undefined) void this.#log.write({ facts: { logStart: saved.raft.logStart } }, false)
+      if (saved.flaw === undefined) this.#inBackground(() => files.trimTable(folderOf(saved.generation)))
     }
     this.#clean()
+    // The first write may need the room.
+    await this.#jobs
     return saved && { raft: saved.raft, store: saved.store }
   }
 
@@ -110,7 +124,7 @@ export class Storage implements Disk, HistoryReader {
     const { generation, logStart } = write.facts
     if (generation === undefined) return logStart === undefined ? writing : writing.then(() => this.#cleanLog())
     const retired = this.#current
-    this.#current = this.#generations.get(generation as number)
+    this.#current = this.#generationOf(generation as number)
     assert(sync && this.#current !== undefined, 'a synced write switches to a generation that was staged')
     return writing.then(() => this.#drop(retired))
   }
@@ -124,13 +138,9 @@ export class Storage implements Disk, HistoryReader {
       if (checkpoint.isWhole) return this.#rewrite(generation, checkpoint)
       this.#referrals.choose(checkpoint.blocks, checkpoint.marks.clearedTo)
       await this.#addBlocks(generation, checkpoint, this.#referrals)
-      try {
-        if (!generation.isBroken) await this.#save(generation, checkpoint)
-      } catch (error) {
-        if (!isDamage(error)) throw error
-        this.#parts.log.warn({ err: error }, 'the checkpoint is damaged: it is being rewritten from memory')
-        generation.isBroken = true
-      }
+      await this.#unlessDamaged(generation, async () => {
+        if (await this.#open(generation)) await this.#save(generation, checkpoint)
+      })
       this.#clean()
       return !generation.isBroken
     })
@@ -138,9 +148,15 @@ export class Storage implements Disk, HistoryReader {
 
   stage(keepsHistory: boolean): Staging {
     const generation = this.#begin(keepsHistory ? (this.#current?.blocks ?? []) : [])
+    const ask = this.#spare.beginCopy()
+    const step = <T>(job: () => Promise<T>): Promise<T> =>
+      this.#inTurn(job).catch((error: unknown) => {
+        this.#drop(generation)
+        throw error
+      })
     return {
-      add: (rows) => this.#inTurn(() => this.#addRows(generation, rows)),
-      finish: (checkpoint) => this.#inTurn(() => this.#finish(generation, checkpoint)),
+      add: (rows) => step(() => this.#addRows(generation, rows, ask)),
+      finish: (checkpoint) => step(() => this.#finish(generation, checkpoint, ask)),
       discard: () => this.#drop(generation),
     }
   }
@@ -172,12 +188,23 @@ export class Storage implements Disk, HistoryReader {
     this.#log.renew()
   }
 
+  /** Whether the files of the log and the folder of the checkpoint are still there. Reads none of them. */
+  async isInPlace(): Promise<boolean> {
+    const number = this.#current?.number
+    const isListed = number === undefined || (await this.#parts.files.list('')).includes(folderOf(number))
+    return (isListed || number !== this.#current?.number) && this.#log.isInPlace()
+  }
+
   /** Reads everything again. @throws what `pace` throws; StoreError if files cannot be read for a reason that is no damage. */
   async verify(pace: Pace): Promise<Findings> {
     const { files } = this.#parts
     const inLog = await this.#log.verify(pace)
     const generation = this.#current
-    const inCheckpoint = inLog === undefined && generation ? await verifyCheckpoint(files, generation, pace) : undefined
+    const spare = this.#spare
+    // LevelDB keeps the tables that are being read, beside those that replace them.
+    const read = (one: Generation) =>
+      spare.use(() => verifyCheckpoint(files, one, (bytes) => pace(bytes, spare.isWanted)))
+    const inCheckpoint = inLog === undefined && generation ? await read(generation) : undefined
     const holder = this.#current
     const held = this.holdHistory()
     const lostTo = await verifyHistory(this.#history, held.blocks, pace).finally(held.release)
@@ -186,10 +213,25 @@ export class Storage implements Disk, HistoryReader {
     return { damage: generation === this.#current ? inCheckpoint : undefined, lostTo }
   }
 
-  /** Gives back the room of deleted and overwritten keys. Checkpoints go on meanwhile. */
-  async compact(): Promise<void> {
+  /**
+   * Gives back the room of deleted and overwritten keys. Checkpoints go on meanwhile.
+   *
+   * @param neededBytes what LevelDB may write before it deletes anything.
+   * @returns false if there is no room for that now.
+   */
+  async compact(neededBytes = 0): Promise<boolean> {
+    if (this.#isClosing || !(await this.#spare.has(neededBytes))) return false
+    await this.#inTurn(async () => {
+      const generation = this.#current
+      if (generation !== undefined && !this.#isClosing)
+        await this.#unlessDamaged(generation, () => this.#open(generation))
+    })
     await this.#jobs
-    await this.#current?.table?.compact()
+    return this.#spare.use(async () => {
+      if (this.#generations.size > 1) return false
+      await this.#current?.table?.compact()
+      return true
+    })
   }
 
   /** Writes what waits, then closes. No call may follow. */
@@ -200,17 +242,46 @@ export class Storage implements Disk, HistoryReader {
       this.#isClosing = true
       await this.#jobs
       await this.#history.close()
-      for (const generation of this.#generations.values()) await generation.close()
+      for (const generation of this.#generations) await generation.close()
+    }
+  }
+
+  #generationOf(number: number): Generation | undefined {
+    return [...this.#generations].find((generation) => generation.number === number)
+  }
+
+  /** Makes its LevelDB ready to be written. False: a snapshot has taken its place meanwhile. */
+  async #open(generation: Generation): Promise<boolean> {
+    const { table } = generation
+    if (table !== undefined && (!table.isWorn || this.#spare.isInUse)) return true
+    const number = ++this.#lastGeneration
+    await generation.reopen(number, async () => {
+      if (generation !== this.#current) return false
+      await this.#log.write({ facts: { generation: number } }, true)
+      return true
+    })
+    this.#clean()
+    return generation.number === number
+  }
+
+  async #unlessDamaged(generation: Generation, work: () => Promise<unknown>): Promise<void> {
+    try {
+      if (!generation.isBroken) await work()
+    } catch (error) {
+      if (!isDamage(error)) throw error
+      this.#parts.log.warn({ err: error }, 'the checkpoint is damaged: it is being rewritten from memory')
+      generation.isBroken = true
     }
   }
 
   #begin(blocks: readonly StoredBlock[]): Generation {
     const generation = new Generation(this.#parts, ++this.#lastGeneration, blocks)
-    this.#generations.set(generation.number, generation)
+    this.#generations.add(generation)
     return generation
   }
 
-  async #addRows(generation: Generation, rows: readonly StateRow[]): Promise<void> {
+  async #addRows(generation: Generation, rows: readonly StateRow[], ask: AskForRoom): Promise<void> {
+    await ask(rows.reduce((bytes, [key, value]) => bytes + key.length + value.length, 0))
     const nodes = rows.filter(([key]) => key[0] === Section.nodes)
     const events = rows.filter(([key]) => key[0] === Section.events).map(([, value]) => value)
     generation.blocks = [...generation.blocks, ...(await writeRows(this.#history, events))]
@@ -225,24 +296,39 @@ export class Storage implements Disk, HistoryReader {
     generation.blocks = await thin(parts, [...generation.blocks, ...stored], checkpoint)
   }
 
-  async #save(generation: Generation, checkpoint: Checkpoint): Promise<void> {
+  async #save(generation: Generation, checkpoint: Checkpoint, ask?: AskForRoom): Promise<void> {
     const before = generation.writtenBytes
-    await generation.write(checkpoint)
+    await generation.write(checkpoint, ask)
+    if (ask !== undefined) this.#spare.copied()
     this.#savedBytes += generation.writtenBytes - before
   }
 
-  async #finish(generation: Generation, checkpoint: Checkpoint): Promise<number> {
+  async #finish(generation: Generation, checkpoint: Checkpoint, ask: AskForRoom): Promise<number> {
     await this.#addBlocks(generation, checkpoint)
-    await this.#save(generation, checkpoint)
+    await this.#save(generation, checkpoint, ask)
     return generation.number
   }
 
   /** Into a LevelDB of its own: nothing that a damaged one does can be trusted. */
   async #rewrite(old: Generation, checkpoint: Checkpoint): Promise<boolean> {
     await this.#history.close()
+    await this.#addBlocks(old, checkpoint)
     const fresh = this.#begin(old.blocks)
     fresh.lostTo = old.lostTo
-    await this.#finish(fresh, checkpoint)
+    try {
+      await this.#save(fresh, checkpoint, this.#spare.beginCopy())
+    } catch (error) {
+      // It lacks the changes of this cut.
+      old.isBroken = true
+      this.#drop(fresh)
+      // Memory may have the only intact copy, so the process must not end for this.
+      if (!(error instanceof StoreError && (await this.#parts.mayRetry?.()))) throw error
+      this.#parts.log.warn(
+        { reason: error.message },
+        'cannot rewrite the data yet: save a snapshot before you stop this member',
+      )
+      return false
+    }
     if (old === this.#current) await this.write({ facts: { generation: fresh.number } }, true)
     else this.#drop(fresh)
     return true
@@ -260,7 +346,7 @@ export class Storage implements Disk, HistoryReader {
   #drop(generation: Generation | undefined): void {
     if (generation === undefined || this.#isClosing) return
     this.#inBackground(async () => {
-      this.#generations.delete(generation.number)
+      this.#generations.delete(generation)
       this.#referrals.forget()
       await generation.close()
     })
@@ -271,21 +357,17 @@ export class Storage implements Disk, HistoryReader {
     if (this.#log.firstSegment !== this.#cleanedTo) this.#clean()
   }
 
-  /** Deletes the files that nothing refers to. Whatever it leaves, or a power cut brings back, goes the next time. */
   #clean(): void {
     this.#inBackground(async () => {
-      const { files } = this.#parts
-      const firstSegment = this.#log.firstSegment
+      // Whatever has taken the place of our files is not ours to delete.
+      if (!(await this.#log.isInPlace(1))) return
+      const { firstSegment } = this.#log
       this.#cleanedTo = firstSegment
-      const blocks = [...this.#generations.values(), ...this.#holds].flatMap((user) => user.blocks)
-      const referred = new Set(blocks.flatMap(({ segments }) => segments))
-      for (const segment of segmentsIn(await files.list(WAL_FOLDER))) {
-        if (segment.number < firstSegment && !referred.has(segment.number)) await files.remove(segmentPath(segment))
-      }
-      for (const number of generationsIn(await files.list(''))) {
-        if (!this.#generations.has(number)) await files.remove(folderOf(number))
-      }
-      await this.#history.keepOnly(blocks)
+      const blocks = [...this.#generations, ...this.#holds].flatMap((user) => user.blocks)
+      // After a failed write, the disk may name the generation before it or the one in it.
+      const hasGeneration = (one: number): boolean =>
+        one === this.facts.generation || this.#generationOf(one) !== undefined
+      return removeGarbage(this.#parts.files, this.#history, { firstSegment, blocks, hasGeneration })
     })
   }
 

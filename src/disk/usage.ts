@@ -3,8 +3,10 @@
  *
  * Owns: asking the file system now and then, when somebody wants to know. Leaves to others: what is in the folder.
  */
+
+import { existsSync } from 'node:fs'
 import { readdir, stat, statfs } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 
 /** A size is told for so long before the folder is looked at again. Milliseconds. */
 const FRESH_MS = 5_000
@@ -23,6 +25,11 @@ export async function roomOf(path: string): Promise<Room | undefined> {
   } catch {
     return undefined
   }
+}
+
+/** The path, or the nearest folder above it that exists. */
+export function existingPartOf(path: string): string {
+  return existsSync(path) || dirname(path) === path ? path : existingPartOf(dirname(path))
 }
 
 /** Blocks are counted in `frsize`. `bsize` is only what the system likes to write at once, and 256 times as much under Docker Desktop. */
@@ -77,9 +84,12 @@ export class DiskUsage {
 /** Of all files below a folder. */
 export async function sizeOf(path: string): Promise<number> {
   const files = (await readdir(path, { recursive: true, withFileTypes: true })).filter((entry) => entry.isFile())
-  // A file that is compacted away between the two looks counts nothing.
-  const sizes = files.map(
-    async ({ parentPath, name }) => (await stat(join(parentPath, name)).catch(() => undefined))?.size,
-  )
-  return (await Promise.all(sizes)).reduce((sum: number, size) => sum + (size ?? 0), 0)
+  return sizeOfFiles(files.map(({ parentPath, name }) => join(parentPath, name)))
+}
+
+/** A file that is gone by now counts nothing, and one with two names counts once. */
+export async function sizeOfFiles(paths: readonly string[]): Promise<number> {
+  const found = await Promise.all(paths.map((path) => stat(path).catch(() => undefined)))
+  const sizes = new Map(found.map((file) => [file !== undefined && file.nlink > 1 ? file.ino : file, file?.size ?? 0]))
+  return [...sizes.values()].reduce((sum, size) => sum + size, 0)
 }

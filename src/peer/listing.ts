@@ -7,7 +7,7 @@
 
 import type { IncomingHttpHeaders } from 'node:http'
 import type { Client } from 'undici'
-import { hostNames } from '../platform/host-names.ts'
+import { hostNames, LookupPending } from '../platform/host-names.ts'
 import { memberId } from '../raft/types.ts'
 import type { Answer } from '../replica/admission/seeker.ts'
 import type { RosterData } from '../replica/membership/roster.ts'
@@ -52,7 +52,8 @@ export async function lookAt(
     if (APPLICANT_HEADER in headers) return { url, applicant: parseApplicant(String(headers[APPLICANT_HEADER])) }
     return { url, silence: `${url} answered with status ${statusCode}, and no list of members` }
   } catch (error) {
-    return { url, silence: (error instanceof PeerError ? error : connectError(url, error as Error, tls)).message }
+    const silence = (error instanceof PeerError ? error : connectError(url, error as Error, tls)).message
+    return { url, silence, ...(error instanceof LookupPending && { isUnasked: true }) }
   } finally {
     await client?.destroy().catch(() => {})
   }

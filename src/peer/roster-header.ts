@@ -21,12 +21,14 @@ export function parseRoster(header: string | readonly string[] | undefined): Ros
 }
 
 /** @throws TypeError when it is none. */
-export function checkRoster({ founding, disks, hadOlder }: RosterData): RosterData {
+export function checkRoster({ founding, disks, hadOlder, isForced, rolledBack }: RosterData): RosterData {
   const entries = Object.entries(disks).map(([id, disk]) => [checkId(id), checkId(disk)])
   return {
     founding: founding === '' ? founding : checkId(founding),
     disks: Object.fromEntries(entries),
     hadOlder: hadOlder === true,
+    ...(isForced === true && { isForced }),
+    ...(rolledBack !== undefined && { rolledBack: rolledBack.map(checkId) }),
   }
 }
 

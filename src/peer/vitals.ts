@@ -4,7 +4,7 @@
  * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`report-client.ts`), when, and
  * what follows from it (`server/health/peer-vitals.ts`).
  *
- * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES` tells a member's own and is answered with the other's, so that one question informs both.
+ * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES&limitedBy=disk` tells a member's own and is answered with the other's.
  * Release 1.0.0 neither tells `storeLimit` nor reads it. It refuses a stage that it does not know, so `room` stands for disk and memory alike.
  */
 import type { FastifyInstance } from 'fastify'
@@ -25,8 +25,10 @@ export interface Vitals {
   readonly room: RoomStage
   /** Wall time, milliseconds since 1970. */
   readonly wallMs: number
-  /** Bytes of store that its memory is enough for. Missing: its release does not tell. */
+  /** Bytes of store that its memory and the size of its disk are enough for. Missing: its release does not tell. */
   readonly storeLimit?: number
+  /** Missing: by memory. */
+  readonly limitedBy?: 'disk'
 }
 
 /** The member behind the port. */
@@ -56,7 +58,7 @@ export function serveVitals(
   app.post(VITALS_PATH, (request, reply) => {
     const greeting = checkGreeting(request.headers, identity, membership)
     const told = request.query as Readonly<Record<string, unknown>>
-    const vitals = vitalsOf(told['room'], Number(told['wallMs']), Number(told['storeLimit']))
+    const vitals = vitalsOf(told['room'], Number(told['wallMs']), Number(told['storeLimit']), told['limitedBy'])
     reply.header('content-type', 'application/json')
     const refusal = !('from' in greeting) ? greeting : greeting.guestUrls ? STRANGER : undefined
     if (refusal !== undefined) return reply.code(refusal.status).send(refusalBody(refusal))
@@ -66,21 +68,22 @@ export function serveVitals(
 }
 
 /** Where a member tells `vitals`. */
-export function vitalsPath({ room, wallMs, storeLimit }: Vitals): string {
-  return `${VITALS_PATH}?room=${room}&wallMs=${wallMs}${storeLimit === undefined ? '' : `&storeLimit=${storeLimit}`}`
+export function vitalsPath({ room, wallMs, storeLimit, limitedBy }: Vitals): string {
+  const limit = storeLimit === undefined ? '' : `&storeLimit=${storeLimit}`
+  return `${VITALS_PATH}?room=${room}&wallMs=${wallMs}${limit}${limitedBy === undefined ? '' : `&limitedBy=${limitedBy}`}`
 }
 
 /** @throws TypeError when this is no answer. */
 export function parseVitals(text: string): Vitals {
-  const { room, wallMs, storeLimit } = JSON.parse(text) as Readonly<Record<string, unknown>>
-  const vitals = vitalsOf(room, wallMs, storeLimit)
+  const { room, wallMs, storeLimit, limitedBy } = JSON.parse(text) as Readonly<Record<string, unknown>>
+  const vitals = vitalsOf(room, wallMs, storeLimit, limitedBy)
   if (vitals === undefined) throw new TypeError('these are no vitals')
   return vitals
 }
 
-function vitalsOf(room: unknown, wallMs: unknown, storeLimit: unknown): Vitals | undefined {
+function vitalsOf(room: unknown, wallMs: unknown, storeLimit: unknown, limitedBy: unknown): Vitals | undefined {
   const stage = ROOM_STAGES.find((name) => name === room)
   if (stage === undefined || typeof wallMs !== 'number' || !Number.isFinite(wallMs)) return undefined
   const isLimit = typeof storeLimit === 'number' && Number.isSafeInteger(storeLimit) && storeLimit > 0
-  return { room: stage, wallMs, ...(isLimit && { storeLimit }) }
+  return { room: stage, wallMs, ...(isLimit && { storeLimit }), ...(limitedBy === 'disk' && { limitedBy }) }
 }

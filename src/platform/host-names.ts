@@ -28,6 +28,9 @@ interface Name {
   asking?: Promise<Addresses> | undefined
 }
 
+/** Whoever waited has given up, but the look-up goes on. */
+export class LookupPending extends Error {}
+
 export class HostNames {
   readonly #ask: (host: string) => Promise<Addresses>
   readonly #names = new Map<string, Name>()
@@ -77,7 +80,7 @@ export class HostNames {
     if (host.startsWith('[') || isIP(host) !== 0) return
     const asking = this.addressesOf(host)
     if (await (waitMsMax === undefined ? asking : within(waitMsMax, asking))) return
-    throw new Error(`the look-up of ${host} has not finished: check the name servers`)
+    throw new LookupPending(`the look-up of ${host} has not finished: check the name servers`)
   }
 
   /** For the option `lookup` of a socket. */

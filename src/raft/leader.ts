@@ -125,7 +125,7 @@ export function onAppendReply(state: RaftState, reply: AppendReply): void {
     if (follower.hasLost(reply.matchIndex)) {
       // A voter's word was counted: what is gone cannot be reverted, and the probe is repeated after a heartbeat.
       if (isVoter(state.membership, follower.id)) {
-        state.lostVoter = follower.id
+        if (follower.confirmLoss()) state.lostVoter = follower.id
         return
       }
       follower.forget()

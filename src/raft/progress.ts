@@ -20,6 +20,9 @@ export interface Window {
   readonly bytesMax: number
 }
 
+/** So many probes, a heartbeat apart, have to be refused before a voter is given up. */
+const LOSSES_MIN = 4
+
 /** Invariants: matchIndex < nextIndex; the window is empty unless the state is `replicate`. */
 export class Progress {
   readonly id: MemberId
@@ -52,6 +55,9 @@ export class Progress {
   /** A ring: index of the last entry, and bytes, of each append in flight. */
   readonly #indexes: Float64Array
   readonly #sizes: Float64Array
+  /** Probes in a row whose refusal told of a loss. */
+  #losses = 0
+  #isProbeOpen = false
   #start = 0
   #count = 0
   #bytes = 0
@@ -139,6 +145,7 @@ export class Progress {
     this.commitDue = false
     if (this.state === 'probe') {
       this.probeSent = true
+      this.#isProbeOpen = true
     } else if (bytes > 0) {
       const slot = (this.#start + this.#count) % this.#indexes.length
       this.#indexes[slot] = lastIndex
@@ -152,6 +159,7 @@ export class Progress {
 
   /** It has our log up to `index` on disk. Returns whether that is news. */
   acknowledge(index: Index): boolean {
+    if (index >= this.matchIndex) this.#losses = 0
     while (this.#count > 0 && (this.#indexes[this.#start] as number) <= index) this.#freeFirst()
     if (index >= this.nextIndex) this.nextIndex = index + 1
     if (index <= this.matchIndex) return false
@@ -175,6 +183,13 @@ export class Progress {
   /** Whether the refusal of an append after `rejectedIndex` says that the follower's disk lost what it had acknowledged. */
   hasLost(rejectedIndex: Index): boolean {
     return this.state === 'probe' && rejectedIndex === this.matchIndex && this.nextIndex === this.matchIndex + 1
+  }
+
+  /** Counts such a refusal. Returns whether the loss is certain: a single refusal may be an old one that was delayed. */
+  confirmLoss(): boolean {
+    if (this.#isProbeOpen) this.#losses += 1
+    this.#isProbeOpen = false
+    return this.#losses >= LOSSES_MIN
   }
 
   /** What it acknowledged counts no more. The refusal that told of the loss says where to begin anew. */

@@ -9,6 +9,7 @@ import type { BackwardReader, HistoryReader, RowSink } from '../store/ports.ts'
 import type { Cut } from '../store/saving/cut.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { RosterData } from './membership/roster.ts'
+import type { StepList } from './saving/index-steps.ts'
 
 /** Who a data directory belongs to. */
 export interface Identity {
@@ -46,8 +47,10 @@ export interface Facts {
   readonly application?: object
   /** It was made from a backup, and has never run. */
   readonly isRestored?: true
-  /** `--force-new-cluster` made this cluster, and may still be given. */
+  /** `--force-new-cluster` has been given at every start since this disk came into its cluster. */
   readonly isRefounded?: true
+  /** Of the entries that were applied since the last record that had any. */
+  readonly steps?: StepList
 }
 
 /** Null takes a fact away. */

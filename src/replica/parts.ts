@@ -4,6 +4,7 @@
  * Owns: the shapes and what each number is for. Leaves to `server/cluster/replication.ts` where they come from.
  */
 import type { RaftConfig } from '../raft/config.ts'
+import type { MemberId } from '../raft/types.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { RaftState } from './disk.ts'
 import type { AgreedLevel } from './leader/level-raiser.ts'
@@ -54,6 +55,8 @@ export interface ReplicaParts {
   readonly agreedLevel?: AgreedLevel
   /** Called once, inside a turn, when this member has applied its own removal. */
   readonly removed?: () => void
+  /** Called once, inside a turn, for each member that was rolled back. That may be this one. */
+  readonly rolledBack?: (id: MemberId) => void
 }
 
 /** A snapshot that is saved on disk under a generation of its own. */

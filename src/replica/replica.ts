@@ -31,6 +31,7 @@ import { Requests } from './requests/requests.ts'
 import { Waiters, type WriteAnswer } from './requests/waiters.ts'
 import { Checkpoints } from './saving/checkpoints.ts'
 import { Flusher } from './saving/flusher.ts'
+import { IndexSteps } from './saving/index-steps.ts'
 import { LogRetention } from './saving/log-retention.ts'
 import { Applier } from './turn/applier.ts'
 import { Inbox } from './turn/inbox.ts'
@@ -104,10 +105,11 @@ export class Replica implements PeerEvents {
     this.#inbox = new Inbox(settings.inboxMax)
     this.#proposer = new Proposer(this.#raft, waiters, settings.large)
     const expirer = new Expirer()
+    const steps = new IndexSteps()
     this.#duties = new LeaderDuties({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
-    this.#applier = new Applier({ id, waiters, expirer, keeper, members, changes, appliedTerm })
+    this.#applier = new Applier({ id, waiters, expirer, keeper, members, changes, steps, appliedTerm })
     const saving = { raft: this.#raft, store, flusher: this.#flusher, checkpoints: this.#checkpoints }
-    this.#writer = new TurnWriter({ ...saving, members, keeper }, snapshot.index)
+    this.#writer = new TurnWriter({ ...saving, members, keeper, steps }, snapshot.index)
     const { term } = hardState
     this.#leader = new LeaderView({ id, clock, log, clockAheadMsMax: settings.awayMsMax, term, stats: this.stats })
     this.#time = new TurnTime({
@@ -148,7 +150,7 @@ export class Replica implements PeerEvents {
     const nowMs = this.#clock.monotonicMs()
     this.#leader.heard(nowMs)
     this.stats.received(messages, nowMs)
-    this.stats.messagesDropped += this.#inbox.add(messages)
+    this.stats.messagesDropped += this.#inbox.add(this.members.trusted(messages))
     this.#wakeUp()
   }
 

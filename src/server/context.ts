@@ -38,7 +38,7 @@ export interface MemberContext extends StartParts {
 export function contextOf(parts: StartParts, { state }: MemberData, clock: Clock): MemberContext {
   const { clusterId, memberId: id } = state.raft.identity
   const directory = resolve(parts.config.dataDir)
-  const memoryBytes = parts.home.memoryBytes ?? usableBytes()
+  const memoryBytes = parts.home.memoryBytes ?? usableBytes(parts.config.memoryLimitBytes)
   const usage = new DiskUsage(directory)
   return { ...parts, clusterId, id, directory, usage, version: packageVersion(), memoryBytes, clock }
 }

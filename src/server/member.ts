@@ -18,6 +18,7 @@ import type { Replication } from './cluster/replication.ts'
 import { buildReplication } from './cluster/replication.ts'
 import type { StartParts } from './context.ts'
 import { contextOf } from './context.ts'
+import { DirectoryWatch } from './health/directory-watch.ts'
 import { Health } from './health/health.ts'
 import { Scrub } from './health/scrub.ts'
 import { Telemetry } from './metrics/telemetry.ts'
@@ -83,6 +84,12 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   testTime?.attend({ clusterId, replica, wake: driver.wake })
   const { store, members } = replica
   const identityFile = new IdentityFile({ directory, clusterId, memberId: id, store, log, roster: members.roster })
+  const rewritten = (): void => {
+    identityFile.renew()
+    scrub.hurry()
+  }
+  const directoryWatch = new DirectoryWatch({ directory, disk, driver, replica, log, rewritten })
+  directoryWatch.begin()
   const lostPassword = new LostPassword({ directory, member: port, clock: systemClock, log })
   telemetry.begin(replica, health, scrub, catalog)
   const ready = serving.begin(removal)
@@ -105,6 +112,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     catalog.drop()
     clearTimeout(halfTime)
     replica.stop()
+    await directoryWatch.stop()
     await driver.stop()
     await transport.close()
     await peerServer.close()

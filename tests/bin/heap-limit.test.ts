@@ -5,7 +5,8 @@ import { expect, test } from 'vitest'
 import { allowedBytes, HEAP_PERCENT } from '../../src/platform/supervisor/memory-limit.ts'
 import { NODE, ROOT } from '../support/child.ts'
 import { MUSTERD } from '../support/commands.ts'
-import { startChild } from '../support/scratch.ts'
+import { memberArgs, planMembers } from '../support/member-process.ts'
+import { scratchDir, startChild } from '../support/scratch.ts'
 
 const REPORT = `data:text/javascript,process.on('exit', () => console.error(JSON.stringify([process.pid, ...process.execArgv])))`
 
@@ -35,3 +36,17 @@ test('the launcher of the packages gives the heap the same share', () => {
   const launcher = readFileSync(join(ROOT, 'scripts/package/musterd.sh'), 'utf8')
   expect(launcher).toContain(`--max-old-space-size-percentage=${HEAP_PERCENT} `)
 })
+
+test.for([[], [`--max-old-space-size-percentage=${HEAP_PERCENT}`]])(
+  '--memory-limit-bytes sizes heap and store (%#)',
+  async (launcher) => {
+    const [spec] = await planMembers(['m'], await scratchDir(), [`--memory-limit-bytes=${640 * 2 ** 20}`])
+    const child = startChild(NODE, [...launcher, '--import', REPORT, MUSTERD, ...memberArgs(spec)])
+    await child.untilOutput(/musterd is ready/)
+    const metrics = await (await fetch(`http://127.0.0.1:${spec.clientPort}/metrics`)).text()
+    expect(metrics).toContain(`muster_memory_limit_bytes ${640 * 2 ** 20}`)
+    child.kill('SIGTERM')
+    await child.exited
+    expect(child.stderr.match(/--max[^"]*/g)).toEqual(['--max-old-space-size=512'])
+  },
+)

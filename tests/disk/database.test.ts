@@ -34,7 +34,7 @@ async function written(): Promise<string> {
   return directory
 }
 
-const KEYS = join('db', 'store', 'keys-1')
+const KEYS = join('db', 'store', 'keys-2')
 
 test('a directory that does not exist is made, for this user only, parents too', async () => {
   const directory = join(await scratchDir(), 'deep', 'down')

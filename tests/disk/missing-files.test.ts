@@ -10,7 +10,7 @@ import { contentOf, LoneMember, seeded } from '../support/data-damage.ts'
 import { type FileKind, filesOf, fingerprint, flipBit } from '../support/random-damage.ts'
 import { makeScratchDir, scratchDir } from '../support/scratch.ts'
 
-const KEYS = 'db/store/keys-1'
+const KEYS = 'db/store/keys-2'
 const WAL = 'db/store/wal'
 /** Checkpoints come only when they are asked for, and the log keeps little of what they hold. */
 const BOUNDS = { checkpointEntries: 10_000, logEntries: 16 }
@@ -76,10 +76,10 @@ function folderFor(kind: FileKind): Fault {
   }
 }
 
-function older(folder: string): Fault {
+function older(folder: string, earlierName = folder): Fault {
   return async ({ directory }) => {
     await rm(join(directory, folder), { recursive: true })
-    await cp(join(earlier, folder), join(directory, folder), { recursive: true })
+    await cp(join(earlier, earlierName), join(directory, folder), { recursive: true })
   }
 }
 
@@ -105,14 +105,17 @@ const REFUSED: Readonly<Record<string, readonly [Fault, RegExp]>> = {
     /ends with record 0, and record \d+ was on the disk/,
   ],
   'no log': [without(WAL), /SYNCED: it is missing or damaged/],
-  'an older copy of the log': [older(WAL), /wal: it does not go on from entry \d+/],
-  'an older copy of the checkpoint': [older(KEYS), /stands at entry \d+, and the log begins after entry \d+/],
+  'an older copy of the log': [older(WAL), /keys-1: it is missing/],
+  'an older copy of the checkpoint': [
+    older(KEYS, 'db/store/keys-1'),
+    /stands at entry \d+, and the log begins after entry \d+/,
+  ],
   'a journal that is gone': [gone('journal'), /\.log: it is missing/],
   'an empty journal': [emptied('journal'), /stands at entry \d+, and the log begins after entry \d+/],
   'a changed record of the journal': [changed('journal', 50), /\.log: the record at byte 0 is not what was written/],
   'a table that is gone': [gone('table'), /\.ldb: it is missing/],
   'a MANIFEST that is gone': [gone('manifest'), /CURRENT: it is missing, or names no file that is there/],
-  'no checkpoint': [without(KEYS), /keys-1: it is missing/],
+  'no checkpoint': [without(KEYS), /keys-2: it is missing/],
   'no storage': [without('db/store'), /db\/store: it is missing/],
   ...Object.fromEntries(
     (['manifest', 'current', 'mark', 'journal', 'segment'] as const).map((kind) => [

@@ -4,9 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { mergeRemains } from '../../src/disk/salvage/merge.ts'
 import { readRemains } from '../../src/disk/salvage/remains.ts'
-import { EntryKind } from '../../src/raft/types.ts'
-import { decodeCommand } from '../../src/store/commands/command-codec.ts'
-import { type Bounds, LoneMember, noise, seeded, valuesOf } from '../support/data-damage.ts'
+import { type Bounds, contentOf, LoneMember, noise, seeded, valuesOf } from '../support/data-damage.ts'
 import { flipIn } from '../support/random-damage.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { command } from '../support/store-rig.ts'
@@ -34,14 +32,12 @@ async function stopped(bounds: Partial<Bounds> = {}, valueBytes = 256) {
   return { directory, values, remove, value: values.get('/keep/200') ?? '' }
 }
 
-/** The keys that a member has once it has applied what salvage left in its log. */
+/** The keys that a member has after a salvage. */
 async function salvaged(directory: string): Promise<ReadonlyMap<string, string>> {
   await expect(LoneMember.start(directory)).rejects.toMatchObject({ code: 'MUSTER_DATA_DAMAGED' })
   const remains = await readRemains(directory)
   expect(remains.lost).toBeGreaterThan(0)
-  const { store, entries } = mergeRemains(remains, Date.now())
-  for (const entry of entries)
-    store.apply(entry, entry.kind === EntryKind.command ? decodeCommand(entry.data) : undefined)
+  const { store } = mergeRemains(remains, Date.now())
   return valuesOf(store)
 }
 
@@ -60,7 +56,7 @@ test('the log has the keys of a damaged block', async () => {
 
 test('a log that reaches back to the founding has every key of a checkpoint that is gone', async () => {
   const { directory, values, remove } = await stopped()
-  await remove('keys-1')
+  await remove('keys-2')
   // The index of the store went with the checkpoint, and a key that was posted is named by that index.
   const unnumbered = (keys: ReadonlyMap<string, string>) =>
     new Map([...keys].map(([key, text]) => [key.replace(/\d{20}$/, 'posted'), text]))
@@ -81,4 +77,41 @@ test('without any other copy, the keys of a damaged block are lost, and no other
   expect(kept.has('/keep/200')).toBe(false)
   expect(kept.size).toBeGreaterThan(values.size - 20)
   expect([...kept].filter(([key, text]) => values.get(key) !== text)).toEqual([])
+})
+
+/** One record is lost. It took no usual number of indexes, and later writes depend on it. */
+async function withHole() {
+  const directory = await scratchDir()
+  const member = await LoneMember.start(directory, { checkpointEntries: 10_000 })
+  const swap = (value: string) =>
+    command.swap('/counter', value, { index: member.store.tree.find('/counter').modifiedIndex })
+  const refused = (...commands) => expect(member.do(...commands)).rejects.toThrow(/refused/)
+  await member.do(command.set('/counter', '0'), command.set('/file', 'in the way'))
+  await refused(swap('LOST-RECORD'), command.create('/lock', 'first'), command.remove('/file'), command.remove('/none'))
+  for (let count = 1; count <= 20; count++) {
+    await refused(swap(`${count}`), command.create('/lock', 'second'), command.post('/queue', `job ${count}`))
+    if (count % 2 === 0) await member.do(command.remove([...member.store.tree.find('/queue').children.values()][0].key))
+  }
+  await member.do(command.set('/file/below', 'v'))
+  await member.do(swap('last'))
+  await member.kill()
+  await flipIn(directory, 'segment', 'LOST-RECORD')
+  return { before: member.store, remains: await readRemains(directory) }
+}
+
+test('after a lost record every other write keeps its index and its outcome', async () => {
+  const { before, remains } = await withHole()
+  const { store, doubtful } = mergeRemains(remains, Date.now())
+  expect(contentOf(store)).toEqual(contentOf(before).filter((line) => !line.startsWith('/lock')))
+  expect(doubtful).toEqual([])
+})
+
+test('where an older log does not tell the outcomes, every key that differs is named', async () => {
+  const { before, remains } = await withHole()
+  const { store, doubtful } = mergeRemains({ ...remains, steps: new Map() }, Date.now())
+  const [was, is] = [valuesOf(before), valuesOf(store)]
+  const differing = [...was.keys(), ...is.keys()].filter((key) => was.get(key) !== is.get(key))
+  expect(differing).toEqual(expect.arrayContaining(['/counter', '/lock']))
+  // Only the lost record has written to this one.
+  expect(differing.filter((key) => !doubtful.some((named) => `${key}/`.startsWith(`${named}/`)))).toEqual(['/file'])
 })

@@ -40,7 +40,10 @@ async function written(lives: readonly (readonly (readonly Row[])[])[]): Promise
   const directory = await scratchDir()
   const files = systemFiles(directory, '')
   for (const [life, batches] of lives.entries()) {
-    const table = await files.openTable(FOLDER, life === 0)
+    const table = await files.openTable(
+      life === lives.length - 1 ? FOLDER : `life-${life}`,
+      life === 0 ? undefined : `life-${life - 1}`,
+    )
     for (const batch of batches) {
       for (const row of batch) {
         if (row.type === 'put') table.put(row.key, row.value)

@@ -4,6 +4,7 @@ import type { Bug } from './bug.ts'
 const DECIDE = 'src/replica/admission/decide.ts'
 const ENROLL = 'src/replica/admission/enroll.ts'
 const CHARTER = 'src/replica/admission/charter.ts'
+const FORCE = 'src/replica/start/force-new-cluster.ts'
 const ROSTER = 'src/replica/membership/roster.ts'
 
 const BUGS: readonly Bug[] = [
@@ -66,6 +67,48 @@ const BUGS: readonly Bug[] = [
     find: '[...reached, ...listed, ...further]',
     put: '[...reached, ...listed]',
     risks: 'progress',
+  },
+  {
+    name: 'emptied members found a cluster beside a survivor that went on alone',
+    file: DECIDE,
+    find: "('listing' in answer ? [answer] : [])",
+    put: "('listing' in answer && answer.listing.members.length > 1 ? [answer] : [])",
+    risks: 'data',
+  },
+  {
+    name: 'emptied members forget the survivor while it restarts',
+    file: DECIDE,
+    find: 'if (knownCluster === identity?.clusterId) return',
+    put: "if (knownCluster === '') return",
+    risks: 'data',
+  },
+  {
+    name: 'a forgotten --force-new-cluster acts at every start',
+    file: FORCE,
+    find: 'flags.forceNewCluster || null',
+    put: "flags.forceNewClusterFrom === 'never' || null",
+    risks: 'data',
+  },
+  {
+    name: 'a forced cluster gives out indexes that clients have seen',
+    file: FORCE,
+    find: 'RECOVERY_GAP = 50_000_000',
+    put: 'RECOVERY_GAP = 0',
+    risks: 'data',
+  },
+  {
+    name: 'members restored with different --index-ahead form one cluster',
+    file: 'src/disk/backup/restore.ts',
+    find: 'indexAhead === INDEX_AHEAD ?',
+    put: 'indexAhead >= 0 ?',
+    risks: 'data',
+  },
+  {
+    name: 'only the sitting leader knows that a member was rolled back',
+    file: 'src/replica/membership/members.ts',
+    find: 'if (found !== undefined) this.roster.noteRolledBack(found)',
+    put: 'if (found !== undefined) this.#lost.add(found)',
+    risks: 'data',
   },
 ]
 

@@ -3,7 +3,6 @@ import type { Bug } from './bug.ts'
 
 const LOG = 'src/disk/wal/log.ts'
 const RECOVER = 'src/disk/wal/recover.ts'
-const STORAGE = 'src/disk/storage.ts'
 const SYSTEM = 'src/disk/system-files.ts'
 
 const LOG_TEST = 'tests/disk/wal/log.test.ts'
@@ -70,7 +69,7 @@ export const DISK_BUGS: readonly Bug[] = [
   },
   {
     name: 'a segment is deleted while the history refers to it',
-    file: STORAGE,
+    file: 'src/disk/garbage.ts',
     find: ' && !referred.has(segment.number)',
     put: '',
     risks: 'data',

@@ -138,8 +138,8 @@ const SENT_SNAPSHOTS: readonly Bug[] = [
   {
     name: 'a snapshot is staged over the state that counts',
     file: 'src/disk/storage.ts',
-    find: '++this.#lastGeneration',
-    put: 'Math.max(1, this.#lastGeneration)',
+    find: '++this.#lastGeneration, blocks',
+    put: 'Math.max(1, this.#lastGeneration), blocks',
     risks: 'data',
     seenToo: 'tests/sim/scenarios.test.ts',
   },

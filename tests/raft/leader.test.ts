@@ -277,12 +277,18 @@ describe('a follower that lost what it had acknowledged', () => {
     expect(messagesOf(turn(raft), 'append')).toHaveLength(1)
     raft.step(appendReply('2', 1, lost))
     expect(raft.status().progress[0]).toMatchObject({ matchIndex: 1, paused: true })
-    expect(raft.lostVoter).toBe(two)
     expect(raft.ready()).toBeUndefined()
-    ticks(raft, CONFIG.heartbeatTicks)
-    turn(raft)
-    raft.step(make('heartbeatReply', { from: '2', readRound: 0 }))
-    expect(messagesOf(turn(raft), 'append')).toHaveLength(1)
+    for (let probes = 1; probes < 4; probes++) {
+      // Copies of one refusal prove nothing.
+      raft.step(appendReply('2', 1, lost))
+      expect(raft.lostVoter).toBeUndefined()
+      ticks(raft, CONFIG.heartbeatTicks)
+      turn(raft)
+      raft.step(make('heartbeatReply', { from: '2', readRound: 0 }))
+      expect(messagesOf(turn(raft), 'append')).toHaveLength(1)
+      raft.step(appendReply('2', 1, lost))
+    }
+    expect(raft.lostVoter).toBe(two)
   })
 })
 

@@ -7,6 +7,7 @@
 import { ANY_KEY, dataDamaged } from '../../src/disk/errors.ts'
 import type { AppendFile, Files, Table } from '../../src/disk/files.ts'
 import { Storage } from '../../src/disk/storage.ts'
+import type { Room } from '../../src/disk/usage.ts'
 import { NO_LOG, recoverLog } from '../../src/disk/wal/recover.ts'
 import { RowBlock } from '../../src/store/saving/row-block.ts'
 
@@ -40,6 +41,8 @@ export class MemoryFiles {
   readonly tables = new Map<string, Rows>()
   /** Undefined: there is none. */
   mark: number | undefined
+  /** What it tells. It takes any write all the same. */
+  room: Room | undefined
   #syncedMark = 0
   #salts = 0
   /** What a power cut does to each write that is under way. */
@@ -114,8 +117,10 @@ export class MemoryFiles {
         take(block, 0, block.count)
         return undefined
       }),
-      openTable: alive((folder, isNew) => {
-        if (isNew) this.tables.set(folder, new Map())
+      trimTable: () => DONE,
+      room: async () => this.room,
+      openTable: alive((folder, original) => {
+        this.tables.set(folder, new Map(original === undefined ? [] : found(original, this.tables.get(original))))
         return this.#table(folder, found(folder, this.tables.get(folder)), access)
       }),
     }
@@ -172,6 +177,8 @@ export class MemoryFiles {
   #table(folder: string, rows: Rows, access: Access): Table {
     let batch: (readonly [string, Buffer | undefined])[] = []
     return {
+      isWorn: false,
+      get: async (key) => rows.get(key.toString('latin1')),
       put: (key, value) => void batch.push([key.toString('latin1'), Buffer.from(value)]),
       del: (key) => void batch.push([key.toString('latin1'), undefined]),
       write: () => {

@@ -112,8 +112,10 @@ export function restoredState(
   options: Omit<RestoreOptions, 'file' | 'dataDir'>,
 ): RaftState {
   const { name, token, indexAhead } = options
+  // Members that count differently would diverge, so they get different clusters. The usual ids stay those of earlier releases.
+  const origin = `${token} ${fileDigest}${indexAhead === INDEX_AHEAD ? '' : ` ${indexAhead}`}`
   const members = options.members
-    .map((member) => ({ ...member, id: initialMemberId(member.peerUrls, `${token} ${fileDigest}`) }))
+    .map((member) => ({ ...member, id: initialMemberId(member.peerUrls, origin) }))
     .sort((a, b) => compareMemberIds(a.id, b.id))
   const self = members.find((member) => member.name === name)
   if (self === undefined) throw new TypeError(`cannot restore as "${name}": it is not among the initial members`)

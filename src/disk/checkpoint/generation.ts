@@ -1,18 +1,21 @@
 /**
  * One saved state: a LevelDB with a row for each node, and the blocks of past events that belong to it.
  *
- * Owns: building a checkpoint in slices and writing it as one batch. LevelDB is opened only for that, since a start reads its files itself.
+ * Owns: building a checkpoint in slices and writing it as one batch. A start reads the files itself, so LevelDB is opened only for that.
  * Leaves to others: which generation counts, and that one call follows the other (`../storage.ts`).
  */
+import assert from 'node:assert'
 import type { Index } from '../../raft/types.ts'
 import type { Checkpoint } from '../../replica/disk.ts'
 import { ByteWriter } from '../../store/bytes.ts'
 import { eventKey } from '../../store/events/event-rows.ts'
 import { MARKS_KEY, nodeKey, type StateRow, writeNode } from '../../store/saving/rows.ts'
+import { LAST_WRITES } from '../errors.ts'
 import type { Files, Table } from '../files.ts'
 import { firstOf, type StoredBlock } from '../history/block.ts'
+import type { AskForRoom } from '../spare-room.ts'
 import { folderOf, type Head, proofOfBlocks } from './head.ts'
-import { seal } from './row-checksum.ts'
+import { seal, unseal } from './row-checksum.ts'
 
 /** About a millisecond of work. Each row counts for some bytes more than it has. */
 const SLICE_BYTES = 512 * 1024
@@ -30,7 +33,6 @@ export interface GenerationParts {
 }
 
 export class Generation {
-  readonly number: number
   /** In the order of their events. */
   blocks: readonly StoredBlock[]
   /** Its LevelDB cannot be written any more. */
@@ -41,16 +43,22 @@ export class Generation {
   /** Those of the blocks that have their rows. Undefined: there is no checkpoint yet. */
   #savedBlocks: ReadonlySet<StoredBlock> | undefined
   #savedIndex: Index
+  #number: number
   #table: Table | undefined
   #writtenBytes = 0
 
   /** @param savedIndex of the checkpoint that it has already, which names these blocks. */
   constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], savedIndex?: Index) {
     this.#parts = parts
-    this.number = number
+    this.#number = number
     this.blocks = blocks
     this.#savedBlocks = savedIndex === undefined ? undefined : new Set(blocks)
     this.#savedIndex = savedIndex ?? 0
+  }
+
+  /** Another one after each `reopen`. */
+  get number(): number {
+    return this.#number
   }
 
   /** The last entry that its checkpoint holds. */
@@ -59,13 +67,42 @@ export class Generation {
   }
 
   /** Undefined until it was first written to. */
-  get table(): Pick<Table, 'compact' | 'hold'> | undefined {
+  get table(): Pick<Table, 'compact' | 'hold' | 'isWorn'> | undefined {
     return this.#table
   }
 
   /** Bytes of rows since it was made or read. */
   get writtenBytes(): number {
     return this.#writtenBytes
+  }
+
+  /**
+   * Goes on in a copy of its LevelDB. The original counts until the copy is open, is checked, and is named by the log.
+   *
+   * @param switchLog names it there, or answers false.
+   * @throws StoreError MUSTER_DATA_DAMAGED too.
+   */
+  async reopen(number: number, switchLog: () => Promise<boolean>): Promise<void> {
+    const { files } = this.#parts
+    const original = folderOf(this.#number)
+    await this.close()
+    const table = await files.openTable(folderOf(number), original)
+    try {
+      const sealed = await table.get(MARKS_KEY)
+      const head = sealed && unseal(MARKS_KEY, sealed)
+      if (head === undefined || (JSON.parse(head.toString()) as Head).marks.appliedIndex !== this.#savedIndex) {
+        throw files.damaged({
+          file: original,
+          what: `it no longer stands at entry ${this.#savedIndex}`,
+          missing: LAST_WRITES,
+        })
+      }
+      if (!(await switchLog())) return
+      this.#number = number
+      this.#table = table
+    } finally {
+      if (this.#table !== table) await table.close()
+    }
   }
 
   /** Writes rows of nodes, before its first checkpoint. */
@@ -79,9 +116,15 @@ export class Generation {
     await table.write()
   }
 
-  /** `blocks` have to be those of the checkpoint by now. */
-  async write({ changes, marks, membership, proof }: Checkpoint): Promise<void> {
+  /** `blocks` have to be those of the checkpoint by now. @param askForRoom for a first checkpoint. */
+  async write({ changes, marks, membership, proof }: Checkpoint, askForRoom?: AskForRoom): Promise<void> {
     const table = await this.#open()
+    let askedBytes = this.#writtenBytes
+    const writeBatch = async (): Promise<void> => {
+      await askForRoom?.(this.#writtenBytes - askedBytes)
+      askedBytes = this.#writtenBytes
+      await table.write()
+    }
     let cost = 0
     let slices = 0
     for (const [path, node] of changes) {
@@ -93,7 +136,7 @@ export class Generation {
       if (cost < SLICE_BYTES) continue
       cost = 0
       slices += 1
-      await (this.#savedBlocks === undefined && slices % STAGED_SLICES === 0 ? table.write() : this.#parts.pause())
+      await (this.#savedBlocks === undefined && slices % STAGED_SLICES === 0 ? writeBatch() : this.#parts.pause())
     }
     const { blocks } = this
     const kept = new Set(blocks)
@@ -102,7 +145,7 @@ export class Generation {
     for (const block of kept) if (!saved.has(block)) this.#putJson(table, eventKey(firstOf(block)), block)
     const head: Head = { marks, membership, nodes: proof, blocks: proofOfBlocks(blocks).data }
     this.#putJson(table, MARKS_KEY, head)
-    await table.write()
+    await writeBatch()
     this.#savedBlocks = kept
     this.#savedIndex = marks.appliedIndex
   }
@@ -114,7 +157,11 @@ export class Generation {
   }
 
   async #open(): Promise<Table> {
-    this.#table ??= await this.#parts.files.openTable(folderOf(this.number), this.#savedBlocks === undefined)
+    assert(
+      this.#table !== undefined || this.#savedBlocks === undefined,
+      'a saved state is reopened before it is written',
+    )
+    this.#table ??= await this.#parts.files.openTable(folderOf(this.#number))
     return this.#table
   }
 

@@ -14,6 +14,7 @@ import { decodeEvents } from '../../store/events/event-rows.ts'
 import { decodeMarks, decodeNode, type Marks, pathOfKey, Section, type StateRow } from '../../store/saving/rows.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { FORMAT_KEY } from '../data-directory.ts'
+import { isOfProcess } from '../errors.ts'
 import { type SalvagedFiles, salvageFiles } from '../leveldb/salvage.ts'
 import { addEntries, type Remains } from '../salvage/remains.ts'
 import {
@@ -63,12 +64,13 @@ export async function readOldRemains(folder: string): Promise<Remains> {
   const entries: Entry[] = []
   for (const page of raftRows.filter(isPage)) addEntries(entries, unlessDamaged(() => entriesOfPage(page)) ?? [])
   const facts = unlessDamaged(() => readRaftRows(raftRows.filter((row) => !isPage(row))))?.raft ?? {}
-  return { nodes, marks, events, entries, facts, lost }
+  return { nodes, hasAllNodes: false, marks, events, entries, steps: new Map(), facts, lost }
 }
 
 /** Lays the whole batches of the ring over what LevelDB had, as far as they are newer. */
 async function withRing(files: SalvagedFiles, folder: string): Promise<SalvagedFiles> {
   const bytes = await readFile(join(folder, RING_FILE)).catch((error: NodeJS.ErrnoException) => error)
+  if (isOfProcess(bytes)) throw bytes
   if (bytes instanceof Error) return bytes.code === 'ENOENT' ? files : { ...files, lost: files.lost + 1 }
   const { batches, damagedAt } = readSectors(bytes, countIn(files.rows.get(COUNT_KEY.toString('latin1'))) ?? 0)
   const rows = new Map(files.rows)

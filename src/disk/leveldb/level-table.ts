@@ -7,10 +7,11 @@ import { join } from 'node:path'
 import type { ClassicLevel } from 'classic-level'
 import { type DatabaseOptions, Level } from 'level'
 import { syncFolder } from '../../platform/sync-folder.ts'
-import { ANY_KEY, dataDamaged, diskFailed } from '../errors.ts'
+import { ANY_KEY, dataDamaged, diskFailed, isMissing } from '../errors.ts'
 import type { Table } from '../files.ts'
-import { roomOf } from '../usage.ts'
-import { CURRENT, namesIn, type Place, readCurrent } from './verify.ts'
+import { sizeOfFiles } from '../usage.ts'
+import { checkCopy, copyLevel } from './copy.ts'
+import { MANIFEST, namesIn, type Place } from './verify.ts'
 
 /** What `Level` is on Node.js. Its own type has only what browsers have too, and so no `compactRange`. */
 export type LevelDb = ClassicLevel<Buffer, Buffer>
@@ -27,11 +28,8 @@ type ReusableBatch = ReturnType<LevelDb['batch']> & { _write(options: { readonly
  */
 const TABLES_MAX = 1000
 
-/** How much LevelDB gathers before it writes a table. It keeps several such tables, and on a small disk these must not be all there is. */
-const WRITE_BUFFER_BYTES_MAX = 32 * 1024 * 1024
-const WRITE_BUFFER_BYTES_MIN = 256 * 1024
-/** Of the disk. */
-const WRITE_BUFFER_PART = 1 / 64
+/** Of the write buffer: by so much LevelDB's `LOG` and `MANIFEST` may grow. */
+const RECORDS_PART = 1 / 8
 /** A start has to sort the rows that are in no table, so LevelDB is made to write one after so many. */
 const JOURNAL_ROWS_MAX = 16 * 1024
 /** A batch keeps its memory for the next use. After a larger one it is given up. */
@@ -47,40 +45,55 @@ export function levelAt({ directory, folder }: Place, options: DatabaseOptions<B
   return new Level<Buffer, Buffer>(join(directory, folder), { ...fixed, ...options }) as LevelDb
 }
 
-export async function openTable(place: Place, isNew: boolean): Promise<Table> {
-  const { directory } = place
-  const part = Math.floor(((await roomOf(directory))?.allBytes ?? Number.POSITIVE_INFINITY) * WRITE_BUFFER_PART)
-  const writeBufferSize = Math.max(WRITE_BUFFER_BYTES_MIN, Math.min(WRITE_BUFFER_BYTES_MAX, part))
-  const db = levelAt(place, { createIfMissing: isNew, writeBufferSize })
+/** See `Files.openTable`. @param writeBufferSize How much LevelDB gathers before it writes a table. */
+export async function openTable(place: Place, original: Place | undefined, writeBufferSize: number): Promise<Table> {
+  let db: LevelDb | undefined
   try {
+    const journalRows = original === undefined ? [] : await copyLevel(original, place)
+    db = levelAt(place, { createIfMissing: original === undefined, writeBufferSize })
     await db.open()
+    await checkCopy(place, db, journalRows)
+    // LevelDB does not sync the name of its new `CURRENT`. For a new table, the first batch does.
+    if (original !== undefined) await syncFolder(join(place.directory, place.folder))
+    const names = (await namesIn(place)).filter((name) => name === 'LOG' || MANIFEST.test(name))
+    const paths = names.map((name) => join(place.directory, place.folder, name))
+    return new LevelTable(place, db, { paths, bytesMax: (await sizeOfFiles(paths)) + writeBufferSize * RECORDS_PART })
   } catch (error) {
-    if (!isNew) await checkCurrent(place)
-    throw error
+    await db?.close()
+    throw failure(place, error)
   }
-  return new LevelTable(place, db)
 }
 
-/** LevelDB's own errors do not say that this is damage. */
-async function checkCurrent(place: Place): Promise<void> {
-  const names = await namesIn(place)
-  const name = await readCurrent(place, names)
-  if (name !== undefined && names.includes(name)) return
-  const what = 'it is missing, or names no file that is there'
-  throw dataDamaged(place.directory, { file: join(place.folder, CURRENT), what, missing: ANY_KEY })
+/** Memory still has what a missing file held, so that is damage to be repaired. */
+function failure({ directory, folder }: Place, error: unknown): Error {
+  if (!isMissing(error)) return diskFailed(directory, 'write to', error)
+  return dataDamaged(directory, { file: folder, what: 'files of it are missing', missing: ANY_KEY }, error)
+}
+
+/** The files in which LevelDB notes what it does. */
+interface Records {
+  readonly paths: readonly string[]
+  readonly bytesMax: number
 }
 
 class LevelTable implements Table {
+  isWorn = false
   readonly #place: Place
   readonly #db: LevelDb
+  readonly #records: Records
   #batch: ReusableBatch
   #batchBytes = 0
   #journalRows = 0
 
-  constructor(place: Place, db: LevelDb) {
+  constructor(place: Place, db: LevelDb, records: Records) {
     this.#place = place
     this.#db = db
+    this.#records = records
     this.#batch = this.#newBatch()
+  }
+
+  get(key: Buffer): Promise<Buffer | undefined> {
+    return this.#db.get(key).catch((error: unknown) => Promise.reject(failure(this.#place, error)))
   }
 
   put(key: Buffer, value: Buffer): void {
@@ -109,12 +122,13 @@ class LevelTable implements Table {
         this.#batch = this.#newBatch()
       } else this.#batch.clear()
       this.#batchBytes = 0
+      this.isWorn = (await sizeOfFiles(this.#records.paths)) > this.#records.bytesMax
       if (this.#journalRows < JOURNAL_ROWS_MAX) return
       this.#journalRows = 0
       // Merging an empty range writes the table, and nothing else.
       await this.#db.compactRange(FIRST_KEY, FIRST_KEY)
     } catch (error) {
-      throw diskFailed(directory, 'write to', error)
+      throw failure(this.#place, error)
     }
   }
 

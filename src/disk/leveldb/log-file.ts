@@ -67,6 +67,25 @@ export function recordBehind(bytes: Buffer, at: number): number | undefined {
   return undefined
 }
 
+/** The bytes of a record that is to follow `length` bytes of sound ones. */
+export function encodeLogRecord(record: Buffer, length: number): Buffer {
+  const rest = blockEnd(length) - length
+  const padding = Buffer.alloc(rest < HEADER_BYTES ? rest : 0)
+  const pieces = [padding]
+  for (let at = length + padding.length, from = 0; from < record.length; ) {
+    const to = Math.min(record.length, from + blockEnd(at) - at - HEADER_BYTES)
+    const [whole, part] = pieces.length === 1 ? [FULL, FIRST] : [LAST, MIDDLE]
+    const piece = Buffer.concat([Buffer.alloc(HEADER_BYTES), record.subarray(from, to)])
+    piece.writeUInt16LE(to - from, 4)
+    piece[6] = to === record.length ? whole : part
+    piece.writeUInt32LE(masked(crc32c(piece, 6, piece.length)), 0)
+    pieces.push(piece)
+    at += piece.length
+    from = to
+  }
+  return Buffer.concat(pieces)
+}
+
 /** The end of the block in which the byte at `at` lies. */
 function blockEnd(at: number): number {
   return at - (at % BLOCK_BYTES) + BLOCK_BYTES

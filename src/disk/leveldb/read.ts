@@ -25,8 +25,17 @@ import {
   runsOf,
 } from './verify.ts'
 
-/** See `Files.readTable`. The `file` of the flaw begins with the name of the folder. */
-export async function readLevel(place: Place, take: TakeRows, pace?: Pace): Promise<Damage | undefined> {
+/**
+ * See `Files.readTable`. The `file` of the flaw begins with the name of the folder.
+ *
+ * @param later rows that are laid over all others.
+ */
+export async function readLevel(
+  place: Place,
+  take: TakeRows,
+  pace?: Pace,
+  later: readonly Row[] = [],
+): Promise<Damage | undefined> {
   const { directory, folder } = place
   let flaw: Damage | undefined
   const note = (name: string, what: string): void => {
@@ -51,7 +60,7 @@ export async function readLevel(place: Place, take: TakeRows, pace?: Pace): Prom
   const gap = findGap(journals, { lastSequence: manifest.lastSequence, mayLackEnds: false })
   if (gap !== undefined) note(gap.name, gap.what)
   try {
-    const newer: Row[] = journals.flatMap(({ records }) => records.flatMap(rowsOfBatch))
+    const newer: Row[] = journals.flatMap(({ records }) => records.flatMap(rowsOfBatch)).concat(later)
     await scanTables(runsOf(place, manifest, names), take, { newer, pace })
   } catch (error) {
     const file = error instanceof Error && 'path' in error ? relative(directory, String(error.path)) : folder

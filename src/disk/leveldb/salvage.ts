@@ -9,6 +9,7 @@
  */
 import { open, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { isOfProcess } from '../errors.ts'
 import { crc32c, masked } from './crc32c.ts'
 import { FieldError, FieldReader } from './fields.ts'
 import { rowsOfBatch } from './journals.ts'
@@ -47,7 +48,8 @@ export async function salvageFiles(folder: string): Promise<SalvagedFiles> {
     try {
       if (/^\d+\.(ldb|sst)$/.test(name)) lost += await salvageTable(path, put)
       if (/^\d+\.log$/.test(name)) lost += salvageJournal(await readFile(path), put)
-    } catch {
+    } catch (error) {
+      if (isOfProcess(error)) throw error
       // A file that the disk does not give any more.
       lost += 1
     }

@@ -1,5 +1,5 @@
 /**
- * The files of a LevelDB that is about to be opened: whether they are what was written.
+ * The files of a closed LevelDB: which of them count, and whether they are what was written.
  *
  * Owns: reading them all, and what is to be mended first. LevelDB itself drops records of a journal that are damaged, takes what a
  * damaged block says for true, and founds a new database where `CURRENT` is missing, deleting every table. Changes nothing. Leaves to
@@ -81,6 +81,20 @@ export async function checkFiles(place: Place, mayLackEnds: boolean): Promise<Ch
   const which = manifests.length === 0 ? 'there is no MANIFEST' : 'no single MANIFEST fits the other files'
   const what = names.includes(CURRENT) ? 'it names no file' : 'it is missing'
   throw damaged(place, CURRENT, `${what}, and ${which}`, ANY_KEY)
+}
+
+/** The names that a database needs, and those of tables and journals that it does not. */
+export async function filesOf(
+  place: Place,
+): Promise<{ readonly manifest: Manifest; readonly needed: readonly string[]; readonly others: readonly string[] }> {
+  const names = await namesIn(place)
+  const current = await readCurrent(place, names)
+  if (current === undefined) throw damaged(place, CURRENT, 'it is missing, or names no file', ANY_KEY)
+  const { manifest } = await readManifestFile(place, current)
+  const journals = names.filter((name) => JOURNAL.test(name) && numberOf(name) >= manifest.logNumber)
+  const needed = new Set([CURRENT, current, ...tablesOf(manifest, names).keys(), ...journals])
+  const others = names.filter((name) => (TABLE.test(name) || JOURNAL.test(name)) && !needed.has(name))
+  return { manifest, needed: [...needed], others }
 }
 
 /** The tables of a MANIFEST as runs: the keys of one table follow those of the one before. */

@@ -3,14 +3,12 @@
  *
  * Owns: which copy of a key is believed, and what stands in for what is missing. A key comes from its row, from a later event, or from an
  * entry that the lost row came of. Past events are left behind, since nobody could tell which are missing: a watcher that asks for them is
- * told that they are gone. Leaves to others: the files (`remains.ts`), founding a cluster with the state (`server/recovery/salvage.ts`).
+ * told that they are gone. Leaves to others: the files (`remains.ts`), later entries (`replay.ts`), founding a cluster with the state
+ * (`server/recovery/salvage.ts`).
  */
-import { crc32 } from 'node:zlib'
-import { type Entry, EntryKind } from '../../raft/types.ts'
+import type { Entry } from '../../raft/types.ts'
 import { ByteWriter } from '../../store/bytes.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
-import { decodeCommand } from '../../store/commands/command-codec.ts'
-import { StoreError } from '../../store/errors.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
 import { takeNodes } from '../../store/saving/cut.ts'
 import { Rebuilder } from '../../store/saving/rebuild.ts'
@@ -19,13 +17,12 @@ import { StateMachine } from '../../store/state-machine.ts'
 import { Children } from '../../store/tree/children.ts'
 import { makeDirectory, makeFile, type Node } from '../../store/tree/node.ts'
 import type { Remains } from './remains.ts'
+import { commandOf, type Replayed, replay } from './replay.ts'
 
-export interface Salvaged {
+export interface Salvaged extends Replayed {
   readonly store: StateMachine
   /** Keys of the users in it. */
   readonly keys: number
-  /** Writes that it does not hold yet, without those that are lost between them. They are numbered anew, without a hole. */
-  readonly entries: readonly Entry[]
 }
 
 /** @param wallMs now. An event tells only the wall time at which its key expires. */
@@ -46,8 +43,23 @@ export function mergeRemains(remains: Remains, wallMs: number): Salvaged {
     .filter((node) => node !== undefined)
     .filter((node) => !isRemoved(node, nodes, removals))
   const store = rebuild(kept, marks)
-  const keys = kept.filter(({ key, dir }) => !dir && key.startsWith('/')).length
-  return { store, keys, entries: laterEntries(remains.entries, marks) }
+  const later = replay(store, remains)
+  const all = nodesOf(store)
+  const keys = all.filter(({ key, dir }) => !dir && key.startsWith('/')).length
+  const storeIndex = Math.max(store.storeIndex, ...[...remains.steps.values()].slice(-1).map(({ to }) => to))
+  return { ...later, keys, store: rebuild(all, { ...store.marks, storeIndex }) }
+}
+
+/** A guessed index may have been too high. No directory may look younger than what is in it, or that would pass for a leftover. */
+function nodesOf({ tree }: StateMachine): readonly Node[] {
+  const nodes = new Map(takeNodes(tree)) as Map<string, Node>
+  for (const { key, createdIndex } of [...nodes.values()]) {
+    for (const path of pathsAbove(key)) {
+      const directory = nodes.get(path) as Node
+      if (directory.createdIndex > createdIndex) nodes.set(path, { ...directory, createdIndex })
+    }
+  }
+  return [...nodes.values()]
 }
 
 /** A row that says "deleted" has no index, and is believed. */
@@ -122,26 +134,4 @@ function rebuild(nodes: readonly Node[], marks: Marks): StateMachine {
   }
   const storeIndex = nodes.reduce((highest, { modifiedIndex }) => Math.max(highest, modifiedIndex), marks.storeIndex)
   return rebuilder.finish({ ...marks, storeIndex, clearedTo: storeIndex })
-}
-
-function laterEntries(all: readonly Entry[], marks: Marks): readonly Entry[] {
-  const entries: Entry[] = []
-  let { appliedTerm: term, stampMs } = marks
-  for (const entry of all) {
-    if (entry.index <= marks.appliedIndex || (entry.kind !== EntryKind.noop && commandOf(entry) === undefined)) continue
-    term = Math.max(term, entry.term)
-    stampMs = Math.max(stampMs, entry.stampMs)
-    entries.push({ ...entry, index: marks.appliedIndex + entries.length + 1, term, stampMs })
-  }
-  return entries
-}
-
-/** Undefined: the entry holds none, or a damaged one. */
-function commandOf({ kind, data, checksum }: Entry): Command | undefined {
-  try {
-    return kind === EntryKind.command && crc32(data) === checksum ? decodeCommand(data) : undefined
-  } catch (error) {
-    if (error instanceof StoreError) return undefined
-    throw error
-  }
 }

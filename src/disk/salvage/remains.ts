@@ -7,6 +7,8 @@
 import { join } from 'node:path'
 import type { Entry } from '../../raft/types.ts'
 import type { Facts } from '../../replica/disk.ts'
+import { type Step, stepsIn } from '../../replica/saving/index-steps.ts'
+import { Proof } from '../../store/checksums/proof.ts'
 import type { Event } from '../../store/events/event.ts'
 import { decodeNode, type Marks, pathOfKey, Section } from '../../store/saving/rows.ts'
 import type { Node } from '../../store/tree/node.ts'
@@ -25,19 +27,23 @@ import { withChanges } from '../wal/recover.ts'
 export interface Remains {
   /** By their paths. Undefined: known to be deleted. */
   readonly nodes: ReadonlyMap<string, Node | undefined>
+  /** They add up to the proof that was saved with them. */
+  readonly hasAllNodes: boolean
   readonly marks: Marks | undefined
   /** Past events, in any order. */
   readonly events: readonly Event[]
   /** In order, and maybe with holes. */
   readonly entries: readonly Entry[]
-  readonly facts: Pick<Facts, 'identity' | 'hardState'>
+  /** By the indexes of entries, also of lost ones. Releases up to 1.1.0 noted none. */
+  readonly steps: ReadonlyMap<number, Step>
+  readonly facts: Pick<Facts, 'identity' | 'hardState' | 'isRefounded'>
   /** Blocks, records and rows that are not what was written, as far as they can be counted. */
   readonly lost: number
 }
 
 export async function readRemains(directory: string): Promise<Remains> {
   const files = systemFiles(directory, STORE_FOLDER)
-  const { facts, entries, holes } = await readLog(files)
+  const { facts, entries, steps, holes } = await readLog(files)
   const generations = generationsIn(await files.list(''))
   // Later ones than that which counts were still being staged.
   const generation = generations.find((one) => one === facts.generation) ?? Math.min(...generations)
@@ -46,7 +52,7 @@ export async function readRemains(directory: string): Promise<Remains> {
   const history = new HistoryFiles(files, 0)
   const nodes = new Map<string, Node | undefined>()
   const events: Event[] = []
-  let marks: Marks | undefined
+  let head: Head | undefined
   let lost = holes + (found?.lost ?? 1)
   for (const [name, stored] of found?.rows ?? []) {
     const key = Buffer.from(name, 'latin1')
@@ -54,10 +60,13 @@ export async function readRemains(directory: string): Promise<Remains> {
     if (stored !== undefined && value === undefined) lost += 1
     else if (key[0] === Section.nodes) nodes.set(pathOfKey(key), value && decodeNode(pathOfKey(key), value))
     else if (value === undefined) continue
-    else if (key[0] === Section.marks) marks = (JSON.parse(value.toString()) as Head).marks
+    else if (key[0] === Section.marks) head = JSON.parse(value.toString()) as Head
     else for (const event of (await history.read(JSON.parse(value.toString()) as StoredBlock)) ?? []) events.push(event)
   }
-  return { nodes, marks, events, entries, facts, lost }
+  const proof = new Proof()
+  for (const node of nodes.values()) if (node !== undefined) proof.add(node)
+  const hasAllNodes = head !== undefined && proof.equals(head.nodes)
+  return { nodes, hasAllNodes, marks: head?.marks, events, entries, steps, facts, lost }
 }
 
 /** Adds entries in the order in which they were written. They replace those of the same index and later. */
@@ -67,9 +76,10 @@ export function addEntries(entries: Entry[], more: readonly Entry[]): void {
   for (const entry of more) entries.push(entry)
 }
 
-async function readLog(files: Files): Promise<{ facts: Facts; entries: Entry[]; holes: number }> {
+async function readLog(files: Files): Promise<Pick<Remains, 'entries' | 'steps'> & { facts: Facts; holes: number }> {
   let facts: Facts = {}
   const entries: Entry[] = []
+  const steps = new Map<number, Step>()
   let holes = 0
   let next: number | undefined
   let firstSegment = 0
@@ -85,7 +95,8 @@ async function readLog(files: Files): Promise<{ facts: Facts; entries: Entry[]; 
     next = record.sequence + 1
     facts = withChanges(facts, record.facts)
     addEntries(entries, record.entries)
+    for (const [index, step] of stepsIn(record.facts.steps ?? [])) steps.set(index, step)
   }
   const isCut = next === undefined || ((await files.readMark(WAL_FOLDER)) ?? 0) >= next
-  return { facts, entries, holes: holes + Number(isCut) }
+  return { facts, entries, steps, holes: holes + Number(isCut) }
 }

@@ -10,7 +10,7 @@ import type { Damage } from '../../store/errors.ts'
 import { emptyIfDamaged, LAST_WRITES } from '../errors.ts'
 import type { AppendFile, Files, Mark, Pace, Range } from '../files.ts'
 import { ENTRY_HEAD_BYTES } from './entries.ts'
-import { encodeRecord, readSegment, type SegmentName, segmentPath, WAL_FOLDER } from './record.ts'
+import { encodeRecord, readSegment, type SegmentName, segmentPath, segmentsIn, WAL_FOLDER } from './record.ts'
 import { holeIn, type RecoveredLog, type Segment, withChanges } from './recover.ts'
 import { MARK_FILE } from './sync-mark.ts'
 
@@ -109,6 +109,13 @@ export class WriteAheadLog {
   /** Of a long entry that this process has written, while the log needs its segment. */
   placeOf(index: Index): EntryPlace | undefined {
     return this.#segments.findLast(({ places }) => places.has(index))?.places.get(index)
+  }
+
+  /** Whether its segments, or the last so many, still have their names. Writes to a file that was deleted succeed. */
+  async isInPlace(count = this.#segments.length): Promise<boolean> {
+    const before = this.#segments.slice(-count)
+    const found = new Set(segmentsIn(await this.#parts.files.list(WAL_FOLDER)).map(segmentPath))
+    return before.every((segment) => found.has(segmentPath(segment)) || !this.#segments.includes(segment))
   }
 
   /** Reads the segments again. @returns the first thing that a start would miss. */

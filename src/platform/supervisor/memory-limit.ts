@@ -7,25 +7,25 @@
 import { totalmem } from 'node:os'
 import process from 'node:process'
 import { getHeapStatistics } from 'node:v8'
+import { cgroupLimitBytes } from './cgroup.ts'
 
 /** The rest is for code, buffers and LevelDB. `scripts/package/musterd.sh` has the same number. */
 export const HEAP_PERCENT = 80
 
-/** What the container or service allows, or else what the machine has. */
-export function allowedBytes(): number {
-  // Without a limit this is 0 or an absurdly large number.
-  return Math.min(process.constrainedMemory() || Number.POSITIVE_INFINITY, totalmem())
+/** What the container or service allows, or else what the machine has. @param statedBytes by the operator, who knows better; 0: nothing. */
+export function allowedBytes(statedBytes = 0): number {
+  return Math.min(statedBytes || cgroupLimitBytes(), totalmem())
 }
 
 /** The options that Node.js was started with. The last of a kind counts, and V8 takes `_` for `-`. */
-export function nodeOptions(): string {
-  return [process.env['NODE_OPTIONS'] ?? '', ...process.execArgv].join(' ').replaceAll('_', '-')
+export function nodeOptions(words: readonly string[] = process.execArgv): string {
+  return [process.env['NODE_OPTIONS'] ?? '', ...words].join(' ').replaceAll('_', '-')
 }
 
 /** The same as `allowedBytes`, or less where V8's limit does not let the process use that much. */
-export function usableBytes(): number {
+export function usableBytes(statedBytes = 0): number {
   // V8 tells its limit only together with the young generation, which holds no keys. That matters where a small limit was chosen.
   const chosen = [...nodeOptions().matchAll(/--max-old-space-size=([1-9]\d*)/g)].at(-1)?.[1]
   const heapBytes = Math.min(getHeapStatistics().heap_size_limit, Number(chosen ?? Number.POSITIVE_INFINITY) * 2 ** 20)
-  return Math.min(allowedBytes(), Math.floor((heapBytes * 100) / HEAP_PERCENT))
+  return Math.min(allowedBytes(statedBytes), Math.floor((heapBytes * 100) / HEAP_PERCENT))
 }

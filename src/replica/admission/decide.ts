@@ -41,6 +41,10 @@ interface Sighting {
   readonly seat: ClusterListing['members'][number] | undefined
 }
 
+const NO_SECOND_CLUSTER =
+  'an initial member holds data, so this one founds no empty cluster. Add it to that cluster with muster member add. To start over instead, ' +
+  'stop all members and empty their data directories'
+
 /** @param founding a random id, used if this member proposes to found a cluster. */
 export function decide(
   seeker: Seeker,
@@ -52,18 +56,34 @@ export function decide(
   const sightings = listings
     .map(({ url, listing }) => ({ url, listing, seat: seatIn(listing, seeker, application) }))
     .filter((sighting) => isOurs(sighting, seeker, application))
+  const knownCluster = seeker.state === 'new' ? seeker.identity?.clusterId : undefined
+  // Whoever shows that there were data may be restarting when this member looks again.
+  const hasPast =
+    listings.some(({ listing }) => listing.roster?.isForced === true) ||
+    sightings.some(({ seat }) => seat !== undefined && seat.clientURLs.length > 0)
+  if (hasPast && knownCluster !== undefined && knownCluster !== application.knownCluster) {
+    return { kind: 'pledge', application: { ...application, knownCluster } }
+  }
   if (sightings.length > 0) return amongRunning(seeker, application, sightings)
   if (seeker.state === 'existing') {
+    if (answers.some((answer) => 'isUnasked' in answer)) return { kind: 'wait', reasons: reasonsOf(answers, seeker) }
     const last = listings.at(-1)
     return (last === undefined ? undefined : misfit(seeker, last.listing)) ?? NOBODY_ANSWERS
   }
   const self = applicantOf(seeker, application)
+  if (seeker.state === 'new' && (self === undefined || listings.length > 0)) {
+    return { kind: 'wait', reasons: [...reasonsOf(answers, seeker), NO_SECOND_CLUSTER] }
+  }
   if (self === undefined) return { kind: 'wait', reasons: reasonsOf(answers, seeker) }
   return amongApplicants(seeker, application, self, answers, founding)
 }
 
 /** What the other founders see of this member; undefined where it founds nothing. */
-export function applicantOf({ state, identity }: Seeker, { disk, pledged }: Application): Applicant | undefined {
+export function applicantOf(
+  { state, identity }: Seeker,
+  { disk, pledged, knownCluster }: Application,
+): Applicant | undefined {
+  if (knownCluster === identity?.clusterId) return undefined
   if (identity === undefined || (state !== 'new' && state !== 'restored')) return undefined
   return { ...identity, disk, pledge: pledged?.clusterId === identity.clusterId ? pledged.pledge : {} }
 }
@@ -213,8 +233,8 @@ function idOfDisk(roster: RosterData | undefined, disk: string): MemberId | unde
 }
 
 /** Why these answers are of no use. */
-function reasonsOf(answers: readonly Answer[], { identity, peerUrls }: Seeker): readonly string[] {
-  return answers.map((answer) => {
+function reasonsOf(answers: readonly Answer[], { identity, peerUrls, state }: Seeker): readonly string[] {
+  const reasons = answers.map((answer) => {
     if ('silence' in answer) return answer.silence
     const { url } = answer
     if ('applicant' in answer) {
@@ -226,4 +246,7 @@ function reasonsOf(answers: readonly Answer[], { identity, peerUrls }: Seeker): 
     if (clusterId === identity.clusterId) return `${url} belongs to another founding of cluster ${clusterId}`
     return `${url} belongs to another cluster (MUSTER_PEER_CLUSTER: cluster id differs: it is ${identity.clusterId} here and ${clusterId} there)`
   })
+  return state === 'restored'
+    ? [...reasons, 'all members must be restored from one file, with the same --index-ahead']
+    : reasons
 }

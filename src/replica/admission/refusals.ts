@@ -16,6 +16,9 @@ export interface Refusal {
   readonly sentence: string
 }
 
+export const ROLLED_BACK =
+  'this member lacks writes that it has acknowledged, so the others refuse it: its data directory is an old copy, or its disk lost them'
+
 export const NOBODY_ANSWERS: Refusal = {
   kind: 'refuse',
   code: 'MUSTER_JOIN_FAILED',

@@ -15,8 +15,8 @@ export interface SeekPorts {
   look(urls: readonly string[]): Promise<readonly Answer[]>
   /** Never rejects. @param isAgain this member may have asked for the same before. */
   request(request: Request, isAgain: boolean): Promise<SeatAnswer>
-  /** From now on others that look at this member see `applicant`. */
-  show(applicant: Applicant): Promise<void>
+  /** From now on others that look at this member see `applicant`, or nobody. */
+  show(applicant: Applicant | undefined): Promise<void>
   pause(ms: number): Promise<void>
   /** One that was never made before, anywhere. */
   randomId(): string
@@ -65,7 +65,7 @@ export async function seek(
     await save(decision.kind === 'pledge' ? decision.application : application)
     if (decision.kind !== 'ask') {
       const applicant = applicantOf(seeker, application)
-      if (applicant !== undefined) await ports.show(applicant)
+      await ports.show(applicant)
       if (decision.kind === 'pledge') continue
       if (applicant === undefined) await waiting.forSeat(decision.reasons)
       else await waiting.forFounders(decision.reasons, answers.filter((one) => 'applicant' in one).length)

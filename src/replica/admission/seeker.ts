@@ -44,6 +44,8 @@ export interface Application {
   readonly pledged?: { readonly clusterId: string; readonly pledge: Pledge }
   /** It has asked to have this id replaced. Members without rosters take its word for that. */
   readonly replaces?: MemberId
+  /** It has learned that the cluster of this id was founded before, and never helps to found it again. */
+  readonly knownCluster?: string
   /** What a discovery token has said. It takes each member once, so it cannot be asked again. */
   readonly discovered?: { readonly token: string; readonly initialCluster: readonly InitialMember[] }
 }
@@ -60,7 +62,8 @@ export interface ClusterListing {
 export type Answer = { readonly url: string } & (
   | { readonly listing: ClusterListing }
   | { readonly applicant: Applicant }
-  | { readonly silence: string }
+  /** `isUnasked`: its name is still being looked up. */
+  | { readonly silence: string; readonly isUnasked?: true }
 )
 
 /** What a running member is asked for. */

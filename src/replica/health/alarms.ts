@@ -10,6 +10,8 @@ import type { Log } from '../ports.ts'
 export type AlarmCode =
   /** Something on this member's disk is not what was written there. */
   | 'MUSTER_DATA_DAMAGED'
+  /** The data directory is gone, and cannot be made again. */
+  | 'MUSTER_DATA_GONE'
   /** This member and another one hold different data at the same index. */
   | 'MUSTER_DATA_DIFFERS'
   /** This member and another one contradict each other about what is committed. */

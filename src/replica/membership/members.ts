@@ -5,6 +5,7 @@
  * Leaves to others: what a change means (`member-entry.ts`), who asks for one.
  */
 import assert from 'node:assert'
+import type { Message } from '../../raft/message.ts'
 import type { Raft } from '../../raft/raft.ts'
 import { type Entry, type MemberId, type Membership, memberId } from '../../raft/types.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
@@ -34,6 +35,8 @@ export interface MembersParts {
   readonly log: Log
   /** This member was removed. Called once, inside a turn. */
   readonly removed?: () => void
+  /** Called once, inside a turn, for each member that was rolled back. That may be this one. */
+  readonly rolledBack?: (id: MemberId) => void
 }
 
 export class Members {
@@ -115,16 +118,29 @@ export class Members {
     return undefined
   }
 
-  /** Once a tick: tells, once, of a voter whose disk lost what it had acknowledged. */
-  noteLost(id: MemberId | undefined): void {
-    if (id === undefined || this.#lost.has(id)) return
-    this.#lost.add(id)
-    const says =
-      'a member came back without the log that it had acknowledged: its disk lost data, and its vote may not be trusted'
-    this.#parts.log.error(
-      { member: id },
-      `${says}. It is sent nothing more: remove it from the cluster and add it again`,
-    )
+  /** Once a tick. @param found a voter whose disk lost what it had acknowledged. The roster takes that to the next leader. */
+  noteLost(found: MemberId | undefined): void {
+    const { id: self, log, rolledBack } = this.#parts
+    if (found !== undefined) this.roster.noteRolledBack(found)
+    for (const id of this.roster.data.rolledBack?.map(memberId) ?? []) {
+      if (this.#lost.has(id) || !this.isServed(id)) continue
+      this.#lost.add(id)
+      rolledBack?.(id)
+      if (id === self) continue
+      const says =
+        'a member came back without the log that it had acknowledged: its disk lost data, and its vote may not be trusted'
+      log.error(
+        { member: id },
+        `${says}. Start it with --damaged-data=rejoin, or remove it from the cluster and add it again`,
+      )
+    }
+  }
+
+  /** Those of the messages that count. */
+  trusted(messages: readonly Message[]): readonly Message[] {
+    const { roster } = this
+    if (roster.data.rolledBack === undefined) return messages
+    return roster.isRolledBack(this.#parts.id) ? [] : messages.filter(({ from }) => !roster.isRolledBack(from))
   }
 
   /** A snapshot was installed in the store: its membership counts. */

@@ -15,6 +15,10 @@ export interface RosterData {
   readonly disks: Readonly<Record<string, string>>
   /** Members of a release without rosters have taken part. After their upgrade they do not know the founding, and are told. */
   readonly hadOlder: boolean
+  /** The cluster was made of one member's data, by `--force-new-cluster` or a salvage. */
+  readonly isForced?: true
+  /** Members whose disks have lost what they had acknowledged. Nothing that they say counts any more. */
+  readonly rolledBack?: readonly string[]
 }
 
 /** The founding of a cluster that etcd, or a release without rosters, has founded. */
@@ -84,6 +88,18 @@ export class Roster {
     const hadOlder = founding !== UNNAMED && (ours.hadOlder || theirs === undefined || theirs.hadOlder)
     if (founding !== ours.founding || hadOlder !== ours.hadOlder) this.#data = { ...ours, founding, hadOlder }
     for (const [id, disk] of Object.entries(theirs?.disks ?? {})) this.bind(id, disk)
+    for (const id of theirs?.rolledBack ?? []) this.noteRolledBack(id)
+  }
+
+  isRolledBack(id: string): boolean {
+    return this.#data.rolledBack?.includes(id) === true
+  }
+
+  /** It lasts until the member is removed. */
+  noteRolledBack(id: string): void {
+    if (this.isRolledBack(id) || this.#isRemoved(id)) return
+    const kept = this.#data.rolledBack?.filter((other) => !this.#isRemoved(other)) ?? []
+    if (kept.length < DISKS_MAX) this.#data = { ...this.#data, rolledBack: [...kept, id] }
   }
 
   /** Notes the disk of a member, unless one is known: the first counts for good. */

@@ -15,6 +15,7 @@ import type { Expirer } from '../leader/expirer.ts'
 import type { MemberChanges } from '../membership/member-changes.ts'
 import type { Members } from '../membership/members.ts'
 import type { Waiters } from '../requests/waiters.ts'
+import type { IndexSteps } from '../saving/index-steps.ts'
 import type { LogRetention } from '../saving/log-retention.ts'
 
 export interface ApplierParts {
@@ -22,6 +23,7 @@ export interface ApplierParts {
   readonly waiters: Waiters
   readonly expirer: Expirer
   readonly keeper: LogRetention
+  readonly steps: IndexSteps
   readonly members: Pick<Members, 'apply'>
   readonly changes: Pick<MemberChanges, 'applied' | 'jumped'>
   /** Term of the last entry applied before this process began. */
@@ -48,13 +50,15 @@ export class Applier {
 
   /** Applies in order. Outcomes of this member's own requests wait in `waiters` for the next flush. */
   apply(entries: readonly Entry[], store: StateMachine): void {
-    const { waiters, keeper } = this.#parts
+    const { waiters, keeper, steps } = this.#parts
     for (const entry of entries) {
       if (entry.term > this.#appliedTerm) {
         this.#appliedTerm = entry.term
         waiters.termBegins(entry.term)
       }
+      const { storeIndex } = store
       this.#applyOne(entry, store)
+      steps.note(entry.index, storeIndex, store.storeIndex)
       keeper.applied(entry)
     }
     const last = entries.at(-1)

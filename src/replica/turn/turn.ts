@@ -12,6 +12,7 @@ import type { FactChanges, LogWrite } from '../disk.ts'
 import type { Members } from '../membership/members.ts'
 import type { Checkpoints, PendingCheckpoint } from '../saving/checkpoints.ts'
 import type { Flusher } from '../saving/flusher.ts'
+import type { IndexSteps } from '../saving/index-steps.ts'
 import type { LogRetention } from '../saving/log-retention.ts'
 
 export interface DiskWrite extends LogWrite {
@@ -27,6 +28,7 @@ export interface TurnWriterParts {
   readonly store: StateMachine
   readonly members: Members
   readonly keeper: LogRetention
+  readonly steps: IndexSteps
   readonly flusher: Flusher
   readonly checkpoints: Checkpoints
 }
@@ -69,7 +71,10 @@ export class TurnWriter {
     const isNeeded = flusher.isUnderWay || checkpoint !== undefined || 'logStart' in facts || 'roster' in facts
     if (ready === undefined && !isNeeded && !store.sweeping) return undefined
     const entries = ready?.entries ?? NO_ENTRIES
-    return { facts, entries, startsAnew: 'generation' in facts, sync: isNeeded || ready?.mustSync === true, checkpoint }
+    const sync = isNeeded || ready?.mustSync === true
+    const steps = sync ? this.#parts.steps.take() : undefined
+    if (steps !== undefined) facts.steps = steps
+    return { facts, entries, startsAnew: 'generation' in facts, sync, checkpoint }
   }
 
   #trim(facts: FactChanges): void {

@@ -15,7 +15,7 @@ import { RegistrationReserve } from './registration-reserve.ts'
 
 export interface WriteGateParts {
   readonly replica: Pick<Replica, 'write' | 'store'>
-  readonly memory: Pick<MemoryWatch, 'reserve' | 'release'>
+  readonly memory: Pick<MemoryWatch, 'reserve' | 'release' | 'isLimitedByDisk'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   /** Of keys and values in the line; one more write is refused as overload. The HTTP server bounds their number. */
   readonly heldBytesMax: number
@@ -71,7 +71,8 @@ export class WriteGate {
       return true
     }
     const verdict = isBehindOthers ? 'later' : memory.reserve(bytes)
-    if (verdict === 'refused') this.#useReserve(command, bytes, condition('MUSTER_NO_MEMORY'), done)
+    if (verdict === 'refused')
+      this.#useReserve(command, bytes, condition(memory.isLimitedByDisk ? 'MUSTER_NO_SPACE' : 'MUSTER_NO_MEMORY'), done)
     if (verdict !== 'reserved') return verdict === 'refused'
     replica.write(command, (answer) => {
       memory.release(bytes, !('condition' in answer && answer.condition.startsWith('MUSTER_TIMEOUT')))

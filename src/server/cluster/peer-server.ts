@@ -3,12 +3,15 @@ import { PeerServer } from '../../peer/server.ts'
 import type { MemberId } from '../../raft/types.ts'
 import { memberId } from '../../raft/types.ts'
 import { giveSeat } from '../../replica/admission/seats.ts'
+import { StoreError } from '../../store/errors.ts'
 import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
 import type { Health } from '../health/health.ts'
 import { replace } from '../recovery/rejoin.ts'
 import type { MemberReporter } from './member-report.ts'
 import type { Replication } from './replication.ts'
+
+const TELL_AGAIN_MS = 60_000
 
 export function buildPeerServer(
   { log }: MemberContext,
@@ -19,6 +22,19 @@ export function buildPeerServer(
   const isConnected = (other: MemberId): boolean =>
     server.connected().includes(other) ||
     transport.status().some((remote) => remote.id === other && remote.connectedSinceMs !== undefined)
+  let toldAtMs = Number.NEGATIVE_INFINITY
+  // Otherwise only the leader would hear why.
+  const tellDiskFailure = (error: unknown): never => {
+    if (
+      error instanceof StoreError &&
+      error.code === 'MUSTER_DISK_FAILED' &&
+      performance.now() - toldAtMs > TELL_AGAIN_MS
+    ) {
+      toldAtMs = performance.now()
+      log.warn({ reason: error.message }, 'cannot take a snapshot from the leader, which will try again')
+    }
+    throw error
+  }
   const server = new PeerServer({
     ...peerOptions,
     transport,
@@ -27,7 +43,7 @@ export function buildPeerServer(
     vitals,
     snapshotSink: {
       stage: async (_from, message, chunks) =>
-        !vitals.isAside && driver.stage(message, chunks as AsyncIterable<Buffer>),
+        !vitals.isAside && driver.stage(message, chunks as AsyncIterable<Buffer>).catch(tellDiskFailure),
     },
     isMember: (other) => replica.members.isServed(other),
     isRemoved: (other) => replica.store.members.isRemoved(other) && !replica.members.isServed(other),

@@ -4,10 +4,12 @@ import { randomInt } from 'node:crypto'
 import type { PeerOptions } from '../../peer/options.ts'
 import { PEER_LIMITS } from '../../peer/options.ts'
 import { PeerTransport } from '../../peer/transport.ts'
+import { ROLLED_BACK } from '../../replica/admission/refusals.ts'
 import { Driver } from '../../replica/driver.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
 import { Replica } from '../../replica/replica.ts'
+import { StoreError } from '../../store/errors.ts'
 import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
 import type { Health } from '../health/health.ts'
@@ -96,6 +98,12 @@ export function buildReplication(
     agreedLevel,
     hasSpace: () => later.health().vitals.hasSpace(),
     removed: () => later.removal().removed(),
+    rolledBack: (member) =>
+      replica.requestFlush(() => {
+        // Each question carries the roster, so the others learn it now.
+        if (member !== id) void later.health().vitals.ask()
+        else onFatal(new StoreError('MUSTER_DATA_DAMAGED', `${ROLLED_BACK}. Start it with --damaged-data=rejoin`))
+      }),
   })
   return { replica, settings, driver, transport, handshakes, peerOptions, agreedLevel }
 }

@@ -8,9 +8,11 @@ import type { Config, Endpoint } from './config.ts'
 import { OPTION_ROWS, OPTIONS } from './options.ts'
 import type { Settings } from './settings.ts'
 
+const MEMORY_BYTES_MIN = 128 * 1024 * 1024
+
 /** The first rule that `config` breaks, as a sentence; undefined when all is well. */
 export function brokenRule(config: Config): string | undefined {
-  return timingRule(config) ?? boundsRule(config) ?? listenRule(config) ?? tlsRule(config)
+  return timingRule(config) ?? boundsRule(config) ?? memoryRule(config) ?? listenRule(config) ?? tlsRule(config)
 }
 
 /** The first rule that is broken by what was said and what was not, whatever the values; undefined when all is well. */
@@ -30,6 +32,13 @@ export function brokenSettings(settings: Settings): string | undefined {
 
 function isGiven(settings: Settings, flag: string): boolean {
   return (settings.get(flag)?.text ?? '') !== ''
+}
+
+function memoryRule({ memoryLimitBytes: bytes }: Config): string | undefined {
+  const isTooLittle = bytes > 0 && bytes < MEMORY_BYTES_MIN
+  return isTooLittle
+    ? `--memory-limit-bytes counts bytes, and must be 0 or at least ${MEMORY_BYTES_MIN} (128 MiB)`
+    : undefined
 }
 
 /** Serving without TLS where it was ordered would be worse than not serving. */

@@ -82,6 +82,7 @@ export interface Config {
   readonly strictReconfigCheck: boolean
   readonly allowDowngrade: boolean
   readonly forceNewCluster: boolean
+  readonly forceNewClusterFrom: string
   /** Empty: not given; so are the next four. At most one of this, `discoverySrv` and a given `--initial-cluster` is set. */
   readonly discovery: string
   readonly discoveryFallback: 'proxy' | 'exit'
@@ -106,6 +107,8 @@ export interface Config {
   readonly maxValueBytes: number
   /** 0 or less: none. */
   readonly quotaBackendBytes: number
+  /** 0: what the system allows. */
+  readonly memoryLimitBytes: number
   readonly maxConnections: number
   readonly maxWatchers: number
   readonly maxRequestsInFlight: number

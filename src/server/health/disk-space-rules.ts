@@ -1,22 +1,21 @@
 /**
  * How much room the store may take, and what follows when it is nearly used up. Pure.
  *
- * Owns: the numbers. `docs/limits.md` tells them to operators. Leaves to others: looking at the disk (`disk-space.ts`), and refusing (the replica).
+ * Owns: the numbers. `docs/capacity.md` tells them to operators. Leaves to others: looking at the disk (`disk-space.ts`), and refusing (the replica).
  */
+
+import { floorOf } from '../../disk/spare-room.ts'
 import { ROOM_STAGES, type RoomStage } from '../../peer/vitals.ts'
 import type { MemberId } from '../../raft/types.ts'
 
-/**
- * What stays free on the disk when the store may not grow any more: for the log and the history, which grow by deletes too, and for LevelDB,
- * which writes tables anew before it removes the old ones. It may do so with all tables of a small store at once: a small disk keeps half.
- */
+/** The rule: a disk holds the reserve, and the store so many times. Once as it is saved, once for a new copy, and once for LevelDB's garbage. */
+const COPIES = 3
+/** For the log and the history, which grow by deletes too. */
 const RESERVE_BYTES_MAX = 256 * 1024 * 1024
 const RESERVE_PART = 1 / 2
 /** Before that, or before the quota, the warning comes: with so much left, or with this part of disk or quota. */
 const WARNING_BYTES_MAX = 256 * 1024 * 1024
 const WARNING_PART = 1 / 8
-/** Of the reserve: with less free a member takes nothing more from the log, while others go on. */
-const LAST_PART = 1 / 4
 /** Of what makes a stage: so much more has to be free before it is left, or every other write would change it. */
 const RELIEF_PART = 1 / 2
 /** A smaller quota counts as this: log, history and tables need some room whatever is stored. */
@@ -24,12 +23,21 @@ const QUOTA_BYTES_MIN = 64 * 1024 * 1024
 
 /** Of disk or quota: what the history of events, and the log, may each take at most. */
 const SHARE_PART = 1 / 16
+/** Of a quota: log and history count for at most so many such shares. */
+const QUOTA_SHARES = 3
+/** Of the checkpoint: less is not worth writing all of it again. */
+const GARBAGE_PART = 1 / 8
+const GARBAGE_BYTES_MIN = 256 * 1024
 
 /** What was measured, all in bytes. */
 export interface Measured {
   readonly freeBytes: number
   readonly diskBytes: number
-  /** Of the database. */
+  /** Of all files of the database. */
+  readonly fileBytes: number
+  /** Of those that hold the keys. */
+  readonly checkpointBytes: number
+  /** The size of the store, counted as for memory (`store/tree/footprint.ts`). */
   readonly storeBytes: number
 }
 
@@ -39,31 +47,52 @@ export type Bound = 'disk' | 'quota'
 export interface Space {
   readonly stage: RoomStage
   readonly bound: Bound
-  /** What the store may still grow by; negative when it is past that. */
+  /** Of disk or quota, until the store may not grow; negative when it is past that. */
   readonly leftBytes: number
 }
 
 /** @param quotaBytes 0 or less: none. @param before The stage until now. */
-export function judgeSpace(
-  { freeBytes, diskBytes, storeBytes }: Measured,
-  quotaBytes: number,
-  before: RoomStage,
-): Space {
-  const reserve = reserveOf(diskBytes)
-  const leftOnDisk = freeBytes - reserve
+export function judgeSpace(measured: Measured, quotaBytes: number, before: RoomStage): Space {
+  const { freeBytes, diskBytes, fileBytes, storeBytes } = measured
+  const leftOnDisk = roomFor(measured) - Math.max(COPIES * storeBytes, fileBytes)
   const disk: Space = { stage: stageOf(leftOnDisk, warningOf(diskBytes), before), bound: 'disk', leftBytes: leftOnDisk }
-  const relief = before === 'out' ? reserve * LAST_PART * RELIEF_PART : 0
-  if (freeBytes < reserve * LAST_PART + relief) return { ...disk, stage: 'out' }
+  if (freeBytes < floorOf(diskBytes) * (before === 'out' ? 1 + RELIEF_PART : 1)) return { ...disk, stage: 'out' }
   if (quotaBytes <= 0) return disk
   const taken = Math.max(quotaBytes, QUOTA_BYTES_MIN)
-  const leftBytes = taken - storeBytes
+  // Clients cannot help garbage and second copies, so these use up no quota.
+  const leftBytes = taken - Math.min(fileBytes, storeBytes + QUOTA_SHARES * shareOf(diskBytes, quotaBytes))
   const quota: Space = { stage: stageOf(leftBytes, warningOf(taken), before), bound: 'quota', leftBytes }
   return ROOM_STAGES.indexOf(quota.stage) >= ROOM_STAGES.indexOf(disk.stage) ? quota : disk
 }
 
-/** What the store can grow to, by disk and quota. */
-export function boundOf({ freeBytes, diskBytes, storeBytes }: Measured, quotaBytes: number): number {
-  const byDisk = storeBytes + Math.max(0, freeBytes - reserveOf(diskBytes))
+/** The size of the store that a disk is enough for, if nothing else is on it. */
+export function diskLimitOf(diskBytes: number): number {
+  return Math.floor((diskBytes - reserveOf(diskBytes)) / COPIES)
+}
+
+/**
+ * Whether room is short enough, and the checkpoint likely to hold enough garbage, for a compaction.
+ *
+ * @param compacted what was measured after the last one.
+ */
+export function isCompactionDue(
+  now: Measured,
+  compacted: Measured | undefined,
+  quotaBytes: number,
+  stage: RoomStage,
+): boolean {
+  const isOverQuota = quotaBytes > 0 && now.fileBytes > Math.max(quotaBytes, QUOTA_BYTES_MIN) * (1 - 2 * WARNING_PART)
+  // The store may yet grow into the room that garbage takes, and a compaction needs room itself.
+  const isShort = now.freeBytes < reserveOf(now.diskBytes) + now.checkpointBytes
+  if (stage === 'ample' && !isOverQuota && !isShort) return false
+  const liveBytes =
+    compacted === undefined ? 0 : compacted.checkpointBytes * Math.min(1, now.storeBytes / compacted.storeBytes)
+  return now.checkpointBytes - liveBytes > Math.max(now.checkpointBytes * GARBAGE_PART, GARBAGE_BYTES_MIN)
+}
+
+/** About what the files of the database can grow to, by disk and quota. */
+export function boundOf(measured: Measured, quotaBytes: number): number {
+  const byDisk = measured.fileBytes + Math.floor(Math.max(0, judgeSpace(measured, 0, 'ample').leftBytes) / COPIES)
   return quotaBytes <= 0 ? byDisk : Math.min(byDisk, Math.max(quotaBytes, QUOTA_BYTES_MIN))
 }
 
@@ -83,6 +112,11 @@ export function isFull(voters: readonly MemberId[], stageOf: (id: MemberId) => R
   const stages = voters.map(stageOf)
   const withRoom = stages.filter((stage) => stage === 'ample' || stage === 'low').length
   return stages.some((stage) => stage === 'full' || stage === 'out') && withRoom * 2 <= voters.length
+}
+
+/** What other programs and the reserve leave of the disk. */
+function roomFor({ freeBytes, fileBytes, diskBytes }: Measured): number {
+  return freeBytes + fileBytes - reserveOf(diskBytes)
 }
 
 function reserveOf(bytes: number): number {

@@ -11,7 +11,15 @@ import type { RoomStage } from '../../peer/vitals.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { type Bound, boundOf, judgeSpace, type Measured, type Space } from './disk-space-rules.ts'
+import {
+  type Bound,
+  boundOf,
+  diskLimitOf,
+  isCompactionDue,
+  judgeSpace,
+  type Measured,
+  type Space,
+} from './disk-space-rules.ts'
 
 /** Others fill disks too. Milliseconds. */
 const LOOK_MS = 1_000
@@ -26,25 +34,26 @@ const LOOK_BYTES_MIN = 256 * 1024
 /** Compaction rests so many times as long as it took, and at least so long. Who waits for room waits for it. */
 const REST_SHARES = { ample: 10, low: 10, full: 1, out: 1 } as const satisfies Record<RoomStage, number>
 const REST_MS_MIN = 500
-/** While the store may still grow, compaction waits until this part of it was written: before, there is little to give back. */
-const WRITTEN_PART = 1 / 8
 
 export interface SpaceParts {
-  readonly replica: { readonly alarms: Pick<Alarms, 'warn' | 'clear'> } & Pick<Replica, 'requestCheckpoint'>
-  readonly disk: Pick<Database, 'writtenBytes' | 'storedBytes' | 'compact'>
+  readonly replica: {
+    readonly alarms: Pick<Alarms, 'warn' | 'clear'>
+    readonly store: { readonly tree: { readonly bytes: number } }
+  } & Pick<Replica, 'requestCheckpoint'>
+  readonly disk: Pick<Database, 'writtenBytes' | 'sizes' | 'compact' | 'lacksRoom'>
   readonly log: Log
   /** 0 or less: none. */
   readonly quotaBytes: number
   /** Of the disk. Undefined: it does not tell. */
   room(): Promise<Room | undefined>
-  /** The stage is another one. */
+  /** The stage is another one, or the size of the disk is. */
   changed(): void
 }
 
 const WHY = {
   disk: {
     low: 'the disk of this member is filling up',
-    full: 'the disk of this member is nearly full',
+    full: 'the disk of this member is nearly full, counting the room that snapshots and compactions need',
     out: 'the disk of this member is full: it takes no changes from the others until there is room',
   },
   quota: {
@@ -53,6 +62,9 @@ const WHY = {
     out: '',
   },
 } as const satisfies Record<Bound, Record<Exclude<RoomStage, 'ample'>, string>>
+
+const NO_COPY =
+  'this member cannot catch up or repair its data, because its disk has no room for a second copy of the keys'
 
 export class SpaceWatch {
   readonly #parts: SpaceParts
@@ -65,7 +77,7 @@ export class SpaceWatch {
   /** When the disk is looked at again whatever the time is. */
   #lookAtBytes = 0
   #isCompacting = false
-  #compactedAtBytes = 0
+  #compacted: Measured | undefined
   /** The last compaction. */
   #tookMs = 0
   #endedMs = Number.NEGATIVE_INFINITY
@@ -82,6 +94,11 @@ export class SpaceWatch {
   /** What the store can grow to. Undefined: not known yet. */
   get boundBytes(): number | undefined {
     return this.#measured && boundOf(this.#measured, this.#parts.quotaBytes)
+  }
+
+  /** The size of the store that this disk is enough for. Undefined: not known. */
+  get limitBytes(): number | undefined {
+    return this.#measured && diskLimitOf(this.#measured.diskBytes)
   }
 
   begin(): void {
@@ -106,23 +123,25 @@ export class SpaceWatch {
     const measured = await this.#measure()
     this.#isLooking = false
     if (measured === undefined || this.#hasEnded) return
+    const { quotaBytes } = this.#parts
+    const isResized = measured.diskBytes !== this.#measured?.diskBytes
     this.#measured = measured
     const before = this.#space
-    const now = judgeSpace(measured, this.#parts.quotaBytes, before.stage)
+    const now = judgeSpace(measured, quotaBytes, before.stage)
     this.#space = now
     this.#lookAtBytes = this.#parts.disk.writtenBytes + Math.max(now.leftBytes * LOOK_PART, LOOK_BYTES_MIN)
-    if (now.stage !== before.stage || now.bound !== before.bound) this.#tell(now)
-    if (now.stage !== before.stage) this.#parts.changed()
-    if (now.stage !== 'ample') void this.#compact(now.stage === 'low' ? measured.storeBytes * WRITTEN_PART : 1)
+    this.#tell(now)
+    if (now.stage !== before.stage || isResized) this.#parts.changed()
+    if (isCompactionDue(measured, this.#compacted, quotaBytes, now.stage)) void this.#compact(measured)
   }
 
   async #measure(): Promise<Measured | undefined> {
-    const { disk, room } = this.#parts
+    const { disk, room, replica } = this.#parts
     try {
-      const [found, storeBytes] = await Promise.all([room(), disk.storedBytes()])
+      const [found, sizes] = await Promise.all([room(), disk.sizes()])
       if (found === undefined) return undefined
-      const freeBytes = this.#highestSum(found.freeBytes + storeBytes) - storeBytes
-      return { freeBytes, diskBytes: found.allBytes, storeBytes }
+      const freeBytes = this.#highestSum(found.freeBytes + sizes.fileBytes) - sizes.fileBytes
+      return { freeBytes, diskBytes: found.allBytes, ...sizes, storeBytes: replica.store.tree.bytes }
     } catch (error) {
       // It is closed at the end of a member.
       this.#parts.log.debug({ err: error }, 'cannot determine the free disk space')
@@ -139,22 +158,23 @@ export class SpaceWatch {
 
   #tell({ stage, bound }: Space): void {
     const { alarms } = this.#parts.replica
-    if (stage === 'ample') alarms.clear('MUSTER_LOW_SPACE')
+    if (this.#parts.disk.lacksRoom) alarms.warn('MUSTER_LOW_SPACE', `${NO_COPY}: delete keys, or give it more room`)
+    else if (stage === 'ample') alarms.clear('MUSTER_LOW_SPACE')
     else alarms.warn('MUSTER_LOW_SPACE', `${WHY[bound][stage]}: delete keys, or give it more room`)
   }
 
-  async #compact(writtenBytesMin: number): Promise<void> {
+  async #compact({ storeBytes, checkpointBytes }: Measured): Promise<void> {
     const { disk, log, replica } = this.#parts
     const startMs = performance.now()
-    const isWorthIt = disk.writtenBytes - this.#compactedAtBytes >= writtenBytesMin
     const restMs = Math.max(this.#tookMs * REST_SHARES[this.stage], REST_MS_MIN)
-    if (this.#isCompacting || startMs - this.#endedMs < restMs || !isWorthIt) return
+    if (this.#isCompacting || startMs - this.#endedMs < restMs) return
     this.#isCompacting = true
     try {
       // What was deleted a moment ago may be in no checkpoint yet.
       await new Promise<void>((done) => replica.requestCheckpoint(done))
-      this.#compactedAtBytes = disk.writtenBytes
-      await disk.compact()
+      const after = (await disk.compact(Math.min(storeBytes, checkpointBytes))) ? await this.#measure() : undefined
+      // What was deleted meanwhile is still there.
+      if (after !== undefined) this.#compacted = { ...after, storeBytes }
     } catch (error) {
       log.warn({ err: error }, 'the database could not free disk space')
     }

@@ -21,11 +21,15 @@ const WARNING_FROM = 3 / 4
 const RELIEF = 1 / 64
 /** Only the clients of a member that does not know the limit get it so far. */
 const OUT_FROM = 2
-/** The store in use and a snapshot together. Each may have passed the limit by the last writes that were let in. */
-const WITH_SNAPSHOT_MAX = 2.25
-/** What all members together may have let in and not applied yet. None knows of the others', so the store may pass its limit by that. */
+/** No member knows what the others have let in, so together they may take the store so far past its limit. */
+const EXCESS_MAX = 1 / 8
+/** The store in use and a snapshot together. */
+const WITH_SNAPSHOT_MAX = 2 * (1 + EXCESS_MAX)
+/** While all members together have let in so much that is not applied yet, further writes wait. */
 const PENDING_MAX = 1 / 16
-/** Of all memory: neither of those two is less. Release 1.0.0 could hold so much, and a member must keep up after an upgrade. */
+/** A transaction is held so many times: rehearsed, made, and on its way into a checkpoint. */
+const WRITE_COPIES = 3
+/** Of all memory: a member may always hold so much. Release 1.0.0 could, and a member must keep up after an upgrade. */
 const HELD_PART_MIN = 1 / 2
 
 /** Of all memory: each queue of writes, and the log, which may grow to four times its part. */
@@ -51,6 +55,11 @@ export function judgeMemory(storeBytes: number, limitBytes: number, before: Room
 /** What the writes that one member waits for may add. @param leftBytes Up to the limit. */
 export function pendingBytesMax(leftBytes: number, limitBytes: number, voters: number): number {
   return Math.min(leftBytes, limitBytes * PENDING_MAX) / voters
+}
+
+/** The most that one write may add. Each voter may let in such a one at the same moment. */
+export function writeBytesMax(leftBytes: number, limitBytes: number, voters: number): number {
+  return (leftBytes + limitBytes * EXCESS_MAX) / Math.max(voters, WRITE_COPIES)
 }
 
 /** Whether a member has to stop taking changes, to stay alive. */

@@ -4,9 +4,9 @@
  * Owns: the stage and its warning, the writes that were let in and are not applied yet, and whether a snapshot fits. Leaves to others: the
  * numbers (`memory-rules.ts`), the limits of the other members (`peer-vitals.ts`), refusing (`clients/write-gate.ts`).
  */
-import type { RoomStage } from '../../peer/vitals.ts'
+import type { RoomStage, Vitals } from '../../peer/vitals.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
-import { fitsWithSnapshot, isOut, judgeMemory, pendingBytesMax, storeLimitOf } from './memory-rules.ts'
+import { fitsWithSnapshot, isOut, judgeMemory, pendingBytesMax, storeLimitOf, writeBytesMax } from './memory-rules.ts'
 
 /** The store also changes by the writes of other members' clients, and by expiry. Milliseconds. */
 const LOOK_MS = 100
@@ -36,6 +36,7 @@ export class MemoryWatch {
   readonly ownLimitBytes: number
   readonly #parts: MemoryParts
   #limitBytes: number
+  #isLimitedByDisk = false
   #voters = 1
   #stage: RoomStage = 'ample'
   /** Of the store against `limitBytes`. */
@@ -63,6 +64,10 @@ export class MemoryWatch {
     return this.#limitBytes
   }
 
+  get isLimitedByDisk(): boolean {
+    return this.#isLimitedByDisk
+  }
+
   /** Of this member's own memory. */
   get stage(): RoomStage {
     return this.#stage
@@ -82,10 +87,13 @@ export class MemoryWatch {
     clearInterval(this.#timer)
   }
 
-  /** @param limitsBytes Of the other voters, as far as they have told them. */
-  share(voters: number, limitsBytes: readonly number[]): void {
+  /** @param told by the voters. The size of a disk limits the store just as memory does. */
+  share(voters: number, told: readonly Pick<Vitals, 'storeLimit' | 'limitedBy'>[]): void {
     this.#voters = Math.max(1, voters)
-    this.#limitBytes = Math.min(this.ownLimitBytes, ...limitsBytes)
+    this.#limitBytes = Math.min(this.ownLimitBytes, ...told.flatMap(({ storeLimit }) => storeLimit ?? []))
+    this.#isLimitedByDisk = told.some(
+      ({ storeLimit, limitedBy }) => storeLimit === this.#limitBytes && limitedBy === 'disk',
+    )
   }
 
   /**
@@ -101,6 +109,8 @@ export class MemoryWatch {
       this.look()
       if (this.isFull || this.#storeBytes + this.#doubtfulBytes >= this.#limitBytes) return 'refused'
     }
+    const bytesMax = writeBytesMax(leftBytes, this.#limitBytes, this.#voters)
+    if (this.#pendingBytes + bytes > bytesMax) return bytes > bytesMax ? 'refused' : 'later'
     this.#pendingBytes += bytes
     return 'reserved'
   }

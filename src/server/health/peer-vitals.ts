@@ -32,12 +32,15 @@ const NO_ROOM =
 const NO_MEMORY =
   'a member has no memory for more keys: writes that need more of it are refused until keys are deleted, or all members have more memory. Everything else goes on'
 
+const SMALL_DISK =
+  'the disk of a member is too small for more keys: writes that need more room are refused until keys are deleted, or the member that warns gets a larger disk. Everything else goes on'
+
 export interface PeerVitalsParts {
   readonly replica: Pick<Replica, 'id' | 'alarms' | 'roleView' | 'handOver'> & {
     readonly members: Pick<Replica['members'], 'membership' | 'remotes'>
   }
-  readonly space: Pick<SpaceWatch, 'stage'>
-  readonly memory: Pick<MemoryWatch, 'stage' | 'isFull' | 'ownLimitBytes' | 'share'>
+  readonly space: Pick<SpaceWatch, 'stage' | 'limitBytes'>
+  readonly memory: Pick<MemoryWatch, 'stage' | 'isFull' | 'ownLimitBytes' | 'share' | 'isLimitedByDisk'>
   readonly time: ClusterTime
   readonly clock: Pick<Clock, 'wallMs'>
   readonly identity: PeerIdentity
@@ -139,8 +142,14 @@ export class PeerVitals implements VitalsPort {
   }
 
   #own(): Vitals {
-    const { clock, memory } = this.#parts
-    return { room: this.#room, wallMs: clock.wallMs(), storeLimit: memory.ownLimitBytes }
+    const { clock, memory, space } = this.#parts
+    const storeLimit = Math.min(memory.ownLimitBytes, space.limitBytes ?? Number.POSITIVE_INFINITY)
+    return {
+      room: this.#room,
+      wallMs: clock.wallMs(),
+      storeLimit,
+      ...(storeLimit < memory.ownLimitBytes && { limitedBy: 'disk' }),
+    }
   }
 
   #hear(id: MemberId, told: Omit<Heard, 'atMs'>): void {
@@ -160,12 +169,12 @@ export class PeerVitals implements VitalsPort {
     }
     this.#hasSpace = !isFull(voters, stageOf)
     // A member that is down counts too: it has to hold the store when it comes back.
-    const limitsBytes = voters.flatMap((id) => this.#heard.get(id)?.storeLimit ?? [])
-    memory.share(voters.length, limitsBytes)
+    memory.share(voters.length, [this.#own(), ...voters.flatMap((id) => this.#heard.get(id) ?? [])])
     // A leader cannot but write.
     if (this.isAside && replica.roleView.role === 'leader') replica.handOver()
     if (this.#hasSpace && !memory.isFull) replica.alarms.clear('MUSTER_NO_SPACE')
-    else replica.alarms.warn('MUSTER_NO_SPACE', memory.isFull ? NO_MEMORY : NO_ROOM)
+    else
+      replica.alarms.warn('MUSTER_NO_SPACE', !memory.isFull ? NO_ROOM : memory.isLimitedByDisk ? SMALL_DISK : NO_MEMORY)
   }
 
   /** Has a line to everybody else who gets the log. */

@@ -111,9 +111,9 @@ export class Scrub {
     const { history } = replica.store
     const { signal } = this.#end
     signal.throwIfAborted()
-    const { damage, lostTo } = await disk.verify(async (bytes) => {
+    const { damage, lostTo } = await disk.verify(async (bytes, isUrgent) => {
       this.#checkedBytes += bytes
-      await wait((bytes / this.#pace.bytesPerSecond) * 1000, undefined, { signal })
+      await wait(isUrgent ? 0 : (bytes / this.#pace.bytesPerSecond) * 1000, undefined, { signal })
     })
     history.clear(lostTo)
     return damage

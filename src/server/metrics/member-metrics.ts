@@ -138,7 +138,7 @@ function measureMemory(metrics: Metrics, store: StateMachine, memory: MetricSour
   metrics.gauge('muster_store_memory_bytes', 'The memory that keys and values take.', () => store.tree.bytes)
   metrics.gauge(
     'muster_store_memory_limit_bytes',
-    'What keys and values may take before writes that need more are refused. The member with the least memory decides.',
+    'What keys and values may take before writes that need more are refused. The member with the least memory or the smallest disk decides.',
     () => memory.limitBytes,
   )
   metrics.gauge(

@@ -2,28 +2,30 @@
  * A member that is alone goes on with what can still be read of its damaged data, if its owner says so.
  *
  * Owns: who the member was, and exchanging the databases, so that a crash at any moment leaves one of the two. The
- * result is a cluster of its own, as with `--force-new-cluster`: indexes may go back, and whoever followed the old one has to notice.
+ * result is a cluster of its own, as with `--force-new-cluster`: changes may be gone, and whoever followed the old one has to notice.
  * Leaves to others: reading around the damage (`disk/salvage/`), the new cluster (`replica/start/force-new-cluster.ts`).
  */
 import { existsSync } from 'node:fs'
-import { rename, rm } from 'node:fs/promises'
+import { rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { STORE_FOLDER } from '../../disk/data-directory.ts'
 import { Database } from '../../disk/database.ts'
 import type { ClusterNote } from '../../disk/identity-file.ts'
-import type { Entry } from '../../raft/types.ts'
-import type { Identity, MemberState, RaftState } from '../../replica/disk.ts'
+import type { FactChanges, Identity, MemberState, RaftState } from '../../replica/disk.ts'
 import type { Log } from '../../replica/ports.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import { initialMemberId } from '../../replica/start/bootstrap.ts'
-import { refound } from '../../replica/start/force-new-cluster.ts'
+import { forcedFacts, isForced, refound } from '../../replica/start/force-new-cluster.ts'
 import { systemClock } from '../clock.ts'
 import type { Config } from '../config/config.ts'
+import { randomId } from '../start/seat-search.ts'
 import { quarantine } from './quarantine.ts'
 
 /** The new database is made in the one folder, which gets the other name when it is complete. */
 const UNFINISHED = 'salvaged.new'
 const WHOLE = 'salvaged'
+const DOUBTFUL = 'keys-in-doubt.json'
+const LOGGED_KEYS_MAX = 20
 
 /**
  * Replaces the damaged database by one that holds what can be read of it. The damaged files are kept.
@@ -41,21 +43,31 @@ export async function salvage(
     ? await (await import('../../disk/salvage/remains.ts')).readRemains(directory)
     : await (await import('../../disk/formats/old-remains.ts')).readOldRemains(join(directory, 'db'))
   const { mergeRemains } = await import('../../disk/salvage/merge.ts')
-  const { store, keys, entries } = mergeRemains(remains, systemClock.wallMs())
+  const { store, keys, writes, doubtful } = mergeRemains(remains, systemClock.wallMs())
   const identity = remains.facts.identity ?? identityOf(note, config)
   const term = remains.facts.hardState?.term ?? 0
-  const isAlone = store.members.list().every(({ id }) => id === identity.memberId)
-  if (!isAlone && !config.forceNewCluster) return false
+  const isAlone = [...store.members.list(), ...(note?.members ?? [])].every(({ id }) => id === identity.memberId)
+  const isForcing = isForced(config, identity.clusterId, remains.facts)
+  if (!isAlone && !isForcing) {
+    const way = `If the majority is lost, start with --force-new-cluster-from=${identity.clusterId}`
+    if (config.forceNewCluster)
+      log.warn({}, `--force-new-cluster was left on from an earlier start, and is ignored. ${way}`)
+    return false
+  }
   const advertised = config.initialAdvertisePeerUrls.map(({ href }) => href)
   const known = store.members.get(identity.memberId)?.peerURLs ?? []
-  const peerUrls = config.forceNewCluster || known.length === 0 ? advertised : known
-  const raft = stateOf(identity, Math.max(term, store.appliedTerm, entries.at(-1)?.term ?? 0), entries)
+  const peerUrls = isForcing || known.length === 0 ? advertised : known
+  const raft = stateOf(identity, Math.max(term, store.appliedTerm))
+  store.tree.advanceTo(Math.max(store.storeIndex, note?.storeIndex ?? 0))
   const alone = refound(raft, store, peerUrls, systemClock.wallMs())
-  await writeDatabase(directory, { raft: alone, store })
+  // Any change may be among the lost ones, so every watcher has to read again.
+  store.history.clear(store.storeIndex)
+  await nameDoubtful(directory, doubtful, log)
+  await writeDatabase(directory, { raft: alone, store }, forcedFacts(config, identity.memberId, randomId))
   const aside = await finishSalvage(directory)
   const { clusterId } = alone.identity
   log.warn(
-    { clusterId, keys, writes: entries.length, unreadable: remains.lost, aside },
+    { clusterId, keys, writes, inDoubt: doubtful.length, unreadable: remains.lost, aside },
     'made a new cluster of what could be read: that many keys, and later writes from the log. Of what is unreadable nobody can tell how many ' +
       'keys it held. Past events are gone. Look at users and roles, if there were any. The damaged files are kept until you delete them',
   )
@@ -72,13 +84,23 @@ export async function finishSalvage(directory: string): Promise<string | undefin
   return aside
 }
 
-async function writeDatabase(directory: string, state: MemberState): Promise<void> {
+async function nameDoubtful(directory: string, keys: readonly string[], log: Log): Promise<void> {
+  const file = join(directory, DOUBTFUL)
+  if (keys.length === 0) return rm(file, { force: true })
+  await writeFile(file, `${JSON.stringify(keys, undefined, 1)}\n`, { mode: 0o600, flush: true })
+  log.warn(
+    { keys: keys.slice(0, LOGGED_KEYS_MAX), file },
+    'these keys are in doubt: writes to them depended on what is lost, and may have ended differently now. The file lists them all',
+  )
+}
+
+async function writeDatabase(directory: string, state: MemberState, facts: FactChanges): Promise<void> {
   const unfinished = join(directory, UNFINISHED)
   await rm(unfinished, { recursive: true, force: true })
   const disk = await Database.open(unfinished)
   try {
     await disk.load()
-    await saveState(disk, state)
+    await saveState(disk, state, facts)
   } finally {
     await disk.close()
   }
@@ -94,13 +116,13 @@ function identityOf(note: ClusterNote | undefined, config: Config): Identity {
   return { clusterId: memberId, memberId }
 }
 
-function stateOf(identity: Identity, term: number, entries: readonly Entry[]): RaftState {
+function stateOf(identity: Identity, term: number): RaftState {
   const membership = { voters: [identity.memberId], learners: [] }
   return {
     identity,
     hardState: { term, vote: undefined, commitIndex: 0 },
     logStart: { index: 0, term: 0, stampMs: 0, membership },
     membership,
-    entries,
+    entries: [],
   }
 }

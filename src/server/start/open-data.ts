@@ -11,17 +11,18 @@
 import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
-import { dirname, join, resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import { Database } from '../../disk/database.ts'
 import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
 import { type ClusterNote, readNote, writeNote } from '../../disk/identity-file.ts'
-import { roomOf } from '../../disk/usage.ts'
+import { existingPartOf, roomOf } from '../../disk/usage.ts'
 import type { PeerTls } from '../../peer/options.ts'
 import { newApplication, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
 import { seek } from '../../replica/admission/seek.ts'
 import type { Application } from '../../replica/admission/seeker.ts'
 import type { MemberState } from '../../replica/disk.ts'
 import type { Log } from '../../replica/ports.ts'
+import { isForced } from '../../replica/start/force-new-cluster.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import { seedNames } from '../../store/tree/children.ts'
@@ -33,7 +34,7 @@ import { finishSalvage, salvage } from '../recovery/salvage.ts'
 import { checkSimilarFolders, withFolder } from './empty-data-dir.ts'
 import type { Loading } from './loading.ts'
 import { type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
-import { segmentBytesOf, storeSettings } from './settings.ts'
+import { fileSizesOf, storeSettings } from './settings.ts'
 import { type StartState, startState } from './start-state.ts'
 
 export interface MemberData {
@@ -85,7 +86,7 @@ export async function openData(
     if (loss === undefined) throw withFolder(error, directory)
     const isOfSeveral = seekerOf(startFlags(config), lost).otherUrls.length > 0
     const reason = whatIsWrong(loss, directory)
-    if (config.damagedData === 'use' && (!isOfSeveral || config.forceNewCluster)) {
+    if (config.damagedData === 'use' && (!isOfSeveral || isForced(config, past?.clusterId, {}))) {
       log.warn({ reason }, 'the data are damaged or lost: continuing with what can be read')
       if (!(await salvage(directory, past, config, log))) throw stopped(loss, directory, true)
       return open()
@@ -120,8 +121,8 @@ async function openWith(
   loading: Onlooker | undefined,
 ): Promise<MemberData> {
   const progress = (rows: number, share: number): void => loading?.read(rows, share)
-  const diskBytes = await sizeOfDisk(directory)
-  const disk = await Database.open(directory, { log, progress, segmentBytes: segmentBytesOf(config, diskBytes) })
+  const diskBytes = (await roomOf(existingPartOf(directory)))?.allBytes ?? Number.POSITIVE_INFINITY
+  const disk = await Database.open(directory, { log, progress, ...fileSizesOf(config, diskBytes) })
   try {
     const storeOptions = storeSettings(config, disk, diskBytes)
     const saved = await disk.load(storeOptions, progress)
@@ -130,12 +131,6 @@ async function openWith(
     await disk.close()
     throw error
   }
-}
-
-/** Of the file system on which `path` is, or will be made. */
-async function sizeOfDisk(path: string): Promise<number> {
-  if (!existsSync(path) && dirname(path) !== path) return sizeOfDisk(dirname(path))
-  return (await roomOf(path))?.allBytes ?? Number.POSITIVE_INFINITY
 }
 
 /** The error, if it says that data are damaged or gone. */

@@ -100,7 +100,8 @@ export class SeatSearch implements SeekPorts {
     }
   }
 
-  async show(applicant: Applicant): Promise<void> {
+  async show(applicant: Applicant | undefined): Promise<void> {
+    if (applicant === undefined) return this.close()
     this.#applicant = applicant
     if (this.#port !== undefined) return
     const port = new WaitingPort(
@@ -121,6 +122,7 @@ export class SeatSearch implements SeekPorts {
 
   async close(): Promise<void> {
     await this.#port?.close()
+    this.#port = undefined
   }
 
   #or(signal: AbortSignal): AbortSignal {

@@ -4,7 +4,8 @@
  * Owns: where milliseconds become ticks, and the bounds that no flag moves.
  */
 
-import { SEGMENT_BYTES } from '../../disk/database.ts'
+import { type DatabaseOptions, SEGMENT_BYTES } from '../../disk/database.ts'
+import { WRITE_BUFFER_BYTES } from '../../disk/system-files.ts'
 import { withReserve } from '../../http/clients/shared-limit.ts'
 import { RAFT_DEFAULTS } from '../../raft/config.ts'
 import type { MemberId } from '../../raft/types.ts'
@@ -32,6 +33,7 @@ const CHECKPOINT_BYTES_MAX = 16 * 1024 * 1024
 /** Of what the log may keep. */
 const CHECKPOINT_PART = 1 / 2
 const SEGMENT_PART = 1 / 8
+const WRITE_BUFFER_PART = 1 / 4
 /** Bytes of commands that may wait in this member. */
 const REQUEST_BYTES_MAX = 256 * 1024 * 1024
 /**
@@ -86,9 +88,16 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number,
   }
 }
 
-/** The size of the log's files. They go whole, so they are small where there is little room. */
-export function segmentBytesOf(config: Config, diskBytes: number): number {
-  return Math.ceil(Math.min(SEGMENT_BYTES, shareOf(diskBytes, config.quotaBackendBytes) * SEGMENT_PART))
+/** The sizes of the log's files and of LevelDB's newest ones. They go whole, so they are small where there is little room. */
+export function fileSizesOf(
+  config: Config,
+  diskBytes: number,
+): Pick<DatabaseOptions, 'segmentBytes' | 'writeBufferBytes'> {
+  const share = shareOf(diskBytes, config.quotaBackendBytes)
+  return {
+    segmentBytes: Math.ceil(Math.min(SEGMENT_BYTES, share * SEGMENT_PART)),
+    writeBufferBytes: Math.ceil(Math.min(WRITE_BUFFER_BYTES, share * WRITE_BUFFER_PART)),
+  }
 }
 
 /** Settings of the store, which reads old events from `disk`. */

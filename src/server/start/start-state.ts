@@ -8,13 +8,14 @@ import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
 import { isMember } from '../../raft/membership.ts'
 import { EntryKind, memberId } from '../../raft/types.ts'
 import { applicationOf, enroll, type StartFlags, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
-import { removed } from '../../replica/admission/refusals.ts'
+import { ROLLED_BACK, removed } from '../../replica/admission/refusals.ts'
 import type { Disk, MemberState } from '../../replica/disk.ts'
 import { loneRoster, type RosterData, UNNAMED } from '../../replica/membership/roster.ts'
 import { saveState, seatFacts } from '../../replica/saving/save-state.ts'
 import { initialMemberId } from '../../replica/start/bootstrap.ts'
-import { refound } from '../../replica/start/force-new-cluster.ts'
+import { forcedFacts, isForced, refound } from '../../replica/start/force-new-cluster.ts'
 import { joining } from '../../replica/start/joining.ts'
+import { StoreError } from '../../store/errors.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import { resolveInitialCluster } from '../bootstrap/initial-cluster.ts'
 import { systemClock } from '../clock.ts'
@@ -50,6 +51,8 @@ export async function startState(
   // What etcd left is older than what is lost.
   const state = saved ?? (isNew ? await takenOver(disk, options, parts) : undefined)
   if (state === undefined) {
+    // The option may stand in a file that all members share.
+    if (config.forceNewCluster) await disk.write({ facts: { isRefounded: true } }, false)
     if (isNew) return seated(disk, await firstFlags(disk, parts), ifEmpty, options, parts)
     const flags = startFlags(config)
     if (flags.mayRejoin && seekerOf(flags, ifEmpty).otherUrls.length > 0)
@@ -60,15 +63,17 @@ export async function startState(
     log.warn({}, 'discovery is ignored: the data directory says which cluster this member belongs to')
   }
   const { raft, store } = state
+  const isForcing = isForceMeant(disk, state, parts)
   if (store.members.isRemoved(raft.identity.memberId)) {
     // Until the cluster has let it go it may be needed for one more vote (`cluster/removal.ts`).
     const { code, sentence } = removed()
-    if (!isMember(raft.membership, raft.identity.memberId) || config.forceNewCluster)
-      throw new MemberError(code, sentence)
+    if (!isMember(raft.membership, raft.identity.memberId) || isForcing) throw new MemberError(code, sentence)
   }
-  if (config.forceNewCluster) return refounded(disk, state, parts)
+  if (isForcing) return refounded(disk, state, parts)
   // The option was taken away: when it comes again, it is meant again.
-  if (disk.facts.isRefounded) await disk.write({ facts: { isRefounded: null } }, true)
+  if (disk.facts.isRefounded && !config.forceNewCluster) await disk.write({ facts: { isRefounded: null } }, true)
+  if (disk.facts.roster?.rolledBack?.includes(raft.identity.memberId))
+    throw new StoreError('MUSTER_DATA_DAMAGED', ROLLED_BACK)
   if (!disk.facts.isRestored) return withRoster(disk, state)
   return seated(disk, startFlags(config), { holds: 'backup', restored: state }, options, parts)
 }
@@ -165,6 +170,26 @@ function isAt({ raft, store }: MemberState, peerUrls: readonly string[]): boolea
   return known.toSorted().join() === peerUrls.toSorted().join()
 }
 
+function isForceMeant(disk: Disk, state: MemberState, { config, log }: SearchParts): boolean {
+  const { clusterId } = state.raft.identity
+  if (isForced(config, clusterId, disk.facts)) return true
+  if (config.forceNewClusterFrom !== '') {
+    log.warn(
+      { clusterId },
+      '--force-new-cluster-from changes nothing: this member belongs to another cluster. Remove the option',
+    )
+  }
+  if (!config.forceNewCluster) return false
+  // A lone member leaves nobody behind, and may have moved.
+  if (isWhole(state) && !isAt(state, startFlags(config).peerUrls)) return true
+  log.warn(
+    {},
+    '--force-new-cluster changes nothing: an earlier start has done what it says. Remove the option. ' +
+      `If the majority is lost again, start with --force-new-cluster-from=${clusterId}`,
+  )
+  return false
+}
+
 async function refounded(disk: Disk, state: MemberState, { config, log }: SearchParts): Promise<StartState> {
   const { raft, store } = state
   if (store.appliedIndex === 0) {
@@ -172,17 +197,12 @@ async function refounded(disk: Disk, state: MemberState, { config, log }: Search
     throw new MemberError('MUSTER_NOTHING_TO_KEEP', `cannot make a new cluster of this member: ${why}`)
   }
   const peerUrls = config.initialAdvertisePeerUrls.map((url) => url.href)
-  // Whoever leaves the option on gets one new cluster, and not one with each start.
-  if (disk.facts.isRefounded && isWhole(state) && isAt(state, peerUrls)) {
-    log.warn({}, '--force-new-cluster changes nothing: an earlier start has done what it says. Remove the option')
-    return withRoster(disk, state)
-  }
   const alone = refound(raft, store, peerUrls, systemClock.wallMs())
-  const roster = loneRoster(randomId(), alone.identity.memberId, randomId())
-  await saveState(disk, { raft: alone, store }, { ...seatFacts(roster), isRefounded: true })
+  const facts = forcedFacts(config, alone.identity.memberId, randomId)
+  await saveState(disk, { raft: alone, store }, facts)
   log.warn(
     { clusterId: alone.identity.clusterId, peerUrls },
-    'made a new cluster of this member alone, with all its keys. Remove --force-new-cluster, or the next start may do it again',
+    'made a new cluster of this member alone, with all its keys. Remove --force-new-cluster, and add the other members again',
   )
-  return { raft: alone, store, roster }
+  return { raft: alone, store, roster: facts.roster }
 }

@@ -143,6 +143,11 @@ export class Keyspace {
     this.#storeIndex = index
   }
 
+  /** Takes the store index anywhere. Only for a salvage, which makes a new state of the nodes afterwards. */
+  resumeAt(index: number): void {
+    this.#storeIndex = index
+  }
+
   /**
    * Hangs a node where the last walk ended, over the node that is there, if any; makes the directories that are missing
    * on the way, permanent and with `index`.

@@ -9,6 +9,7 @@
  */
 import type { Event } from '../events/event.ts'
 import { type StoreOptions, WATCHERS_MAX_DEFAULT } from '../options.ts'
+import { gapBefore } from '../tree/index-gaps.ts'
 import type { Node } from '../tree/node.ts'
 import { ROOT } from '../tree/path.ts'
 import { CatchUp, type CatchUpHub, isWanted } from './watch-catchup.ts'
@@ -71,6 +72,8 @@ export class WatchHub {
     if (past && since <= this.#catchUp.clearedTo()) {
       return { kind: 'cleared', oldest: this.#catchUp.clearedTo() + 1, requested: since, storeIndex }
     }
+    const gapTo = past ? gapBefore(this.#source.tree, since) : undefined
+    if (gapTo !== undefined) return { kind: 'cleared', oldest: gapTo + 1, requested: since, storeIndex }
     if (past && !request.stream && since >= history.memoryFrom) {
       const event = this.#find(request, since)
       if (event !== undefined) return { kind: 'found', event, index: storeIndex }

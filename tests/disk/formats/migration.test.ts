@@ -108,7 +108,7 @@ describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
     const disk = await Database.open(await copyOf(fixture))
     const { store, raft } = (await disk.load()) ?? expect.fail('there is no state')
     await disk.close()
-    const [expected, kept] = [{ store, entries: raft.entries }, salvaged].map(({ store, entries }) => {
+    const [expected, kept] = [{ store, entries: raft.entries }, salvaged].map(({ store, entries = [] }) => {
       for (const entry of entries.filter(({ index }) => index > store.appliedIndex)) {
         store.apply(entry, entry.kind === EntryKind.command ? decodeCommand(entry.data) : undefined)
       }
@@ -126,7 +126,7 @@ describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
     expect(crashes.filter((crash) => has(crash, 'store.new')).length).toBeGreaterThan(6)
     // The old files go one by one, with no sync between them.
     const switched = crashes.find((crash) => has(crash, 'store')) as string
-    const old = (await readdir(join(switched, 'db'))).filter((name) => !/^(store|LOCK|LOG.*)$/.test(name))
+    const old = (await readdir(join(switched, 'db'))).filter((name) => !/^(store|locking|LOCK|LOG.*)$/.test(name))
     for (const gone of old.flatMap((name, at) => (at === 0 ? [[name]] : [[name], old.slice(0, at + 1)]))) {
       const crash = await scratchDir()
       await cp(switched, crash, { recursive: true })

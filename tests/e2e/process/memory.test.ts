@@ -1,6 +1,7 @@
 /** Members whose heap is really small. Without the limit on the store each of these runs ends with V8's "heap out of memory". */
 
 import { expect, test } from 'vitest'
+import { startCluster } from '../../support/cluster.ts'
 import { runMemoryTrial, SHAPES } from '../../support/memory-trial.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { sized } from '../../support/search.ts'
@@ -15,5 +16,27 @@ test.for(sized<(keyof typeof SHAPES)[]>(['deep'], ['100 KB', 'deep']))(
     expect(storeBytes / limitBytes).toBeGreaterThanOrEqual(1)
     expect(storeBytes / limitBytes).toBeLessThan(1.2)
     for (const output of outputs) expect(output).toMatch(/MUSTER_LOW_MEMORY.*MUSTER_NO_SPACE/s)
+  },
+)
+
+test.for([[], [{ action: 'delete', key: '/top' }]])(
+  'a small transaction of deep keys that cannot fit is refused (%#)',
+  async (first) => {
+    const {
+      client,
+      urls: [url],
+    } = await startCluster({ members: 1, args: [`--memory-limit-bytes=${MEMORY_BYTES}`] })
+    if (first.length > 0) await client.put(url, '/top', { value: 'in the way' })
+    const deep = Array.from({ length: 117 }, (_, at) => ({
+      action: 'set',
+      key: `/top/ж${at}${'n'.repeat(3500)}${'/a'.repeat(250)}`,
+      value: 'v',
+    }))
+    const answer = await fetch(`${url}/muster/v1/txn`, {
+      method: 'POST',
+      body: JSON.stringify({ changes: [...first, ...deep] }),
+    })
+    expect(await answer.json()).toMatchObject({ errorCode: 300, cause: expect.stringContaining('more memory') })
+    expect((await client.put(url, '/after', { value: 'v' })).status).toBe(201)
   },
 )

@@ -1,5 +1,5 @@
 /** Members that come back with an empty disk, from a backup or at another address lose nothing, and destroy nothing. */
-import { rm } from 'node:fs/promises'
+import { cp, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { Child, NODE } from '../../support/child.ts'
@@ -165,4 +165,66 @@ test('a survivor that was restarted says how far it is, and can be saved, but se
   const file = join(cluster.folder, 'last.snap')
   await muster(a, 'snapshot', 'save', '--local', file)
   expect(await muster(a, 'snapshot', 'show', file, '/')).toContain('/kept')
+})
+
+test('a forced survivor skips lost indexes, gets no empty rival, and is not split by the forgotten option', async () => {
+  const { cluster, members, again, start, put, has, listed } = await planThree({
+    args: ['--strict-reconfig-check=false'],
+  })
+  const [first, b, c] = members
+  const { client } = cluster
+  await start()
+  const kept = (await client.put(first.url, '/precious', { value: 'v' })).etcdIndex
+  await first.terminate()
+  await put(b, '/lost')
+  const seen = (await client.get(b.url, '/lost')).etcdIndex
+  await Promise.all([wipe(b), wipe(c)])
+  const a = again(first, { args: [...first.spec.args, '--force-new-cluster'] })
+  await a.start()
+  expect((await client.get(a.url, '/precious', { wait: true, waitIndex: kept })).status).toBeLessThan(300)
+  expect((await client.get(a.url, '/lost', { wait: true, waitIndex: seen + 1 })).body.errorCode).toBe(401)
+  expect((await client.put(a.url, '/new', { value: 'v' })).etcdIndex).toBeGreaterThan(seen + 1_000_000)
+
+  for (const member of [b, c]) member.spawn()
+  for (const member of [b, c]) await member.child.untilOutput(/founds no empty cluster/)
+  await a.terminate()
+  for (const member of [b, c]) await member.child.untilOutput(new RegExp(`listens at ${peerUrl(a)}.*founds no empty`))
+  await a.start()
+  for (const member of [b, c]) {
+    await muster(a, 'member', 'add', member.name, peerUrl(member))
+    await member.untilReady()
+  }
+  await a.terminate()
+  await a.start()
+  expect([(await listed(a)).length, await has(c, '/precious')]).toEqual([3, true])
+
+  const [onPurpose] = await a.child.untilOutput(/--force-new-cluster-from=\w+/)
+  await Promise.all(cluster.running.map((member) => member.kill()))
+  const alone = again(a, { args: [...a.spec.args, onPurpose] })
+  await alone.start()
+  expect(await listed(alone)).toHaveLength(1)
+})
+
+test('a member on an old copy of its disk is refused by later leaders too, until it rejoins', async () => {
+  const { cluster, again, start, put, has } = await planThree()
+  await start()
+  const leader = await cluster.leader()
+  const [back, other] = await cluster.followers()
+  const { dataDir } = back.spec
+  await back.terminate()
+  for (const copy of [1, 2]) await cp(dataDir, `${dataDir}${copy}`, { recursive: true })
+  await back.start()
+  // The leader has its word for the first write by the time that it forwards the second.
+  for (const key of ['/precious', '/more']) await put(back, key)
+  for (const copy of [1, 2]) {
+    await wipe(back)
+    await rename(`${dataDir}${copy}`, dataDir)
+    await expect(back.start()).rejects.toThrow(/lacks writes that it has acknowledged.*--damaged-data=rejoin/)
+    await other.child.untilOutput(/came back without the log/)
+    await Promise.all([leader.terminate(), other.terminate()])
+    await Promise.all([leader.start(), other.start()])
+  }
+  const rejoined = again(back, { args: [REJOIN] })
+  await rejoined.start()
+  expect(await has(rejoined, '/precious')).toBe(true)
 })

@@ -1,98 +1,186 @@
-/**
- * Three members whose disks fill up together: they refuse what would need more room, and live.
- *
- * Each member has a small disk of its own, in a mount namespace that ends with its process. That needs root.
- */
-import { execFileSync } from 'node:child_process'
+/** What a cluster has accepted on small disks, each member can back up, receive as a snapshot, and restart with. Needs root. */
 import { randomBytes } from 'node:crypto'
-import { mkdir } from 'node:fs/promises'
+import { cp, mkdir, readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
 import { getuid } from 'node:process'
-import { expect, onTestFailed, test } from 'vitest'
-import { type Child, NODE } from '../../support/child.ts'
-import { MUSTERD } from '../../support/commands.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { ROOT } from '../../support/child.ts'
+import { planThree, REJOIN } from '../../support/comebacks.ts'
 import { eventually } from '../../support/eventually.ts'
-import { memberArgs, planMembers } from '../../support/member-process.ts'
-import { scratchDir, startChild } from '../../support/scratch.ts'
+import type { MemberProcess } from '../../support/member-process.ts'
+import { sized } from '../../support/search.ts'
+import { fillDisk, freeMib, mountDisk, resizeDisk } from '../../support/small-disk.ts'
 
-const DISK_MIB = 64
-const VALUE_BYTES = 100_000
-/** More than any of the disks here could hold. */
-const WRITES_MAX = 3_000
+const asRoot = test.skipIf(getuid?.() !== 0)
 
-interface Answer {
-  readonly status: number
-  readonly body: Readonly<Record<string, unknown>>
-}
+const noise = (bytes: number): string => randomBytes(bytes).toString('base64url').slice(0, bytes)
+/** Each character takes more of the disk than of memory. */
+const chinese = (bytes: number): string =>
+  Array.from(new Uint16Array(Uint8Array.from(randomBytes(bytes)).buffer), (code) =>
+    String.fromCharCode(0x4e00 + (code % 20_000)),
+  ).join('')
 
-async function ask(url: string, method: string, path: string, form?: Record<string, string>): Promise<Answer> {
-  const response = await fetch(`${url}/v2/keys/${path}`, {
-    method,
-    ...(form && { body: new URLSearchParams(form) }),
-    signal: AbortSignal.timeout(20_000),
-  })
-  return { status: response.status, body: (await response.json()) as Answer['body'] }
-}
-
-const value = (): string => randomBytes(VALUE_BYTES / 2).toString('hex')
-
-/** Writes new keys until one is refused. Returns how many there are then. */
-async function fill(url: string, from: number): Promise<number> {
-  for (let at = from; at < from + WRITES_MAX; at += 1) {
-    const { status, body } = await ask(url, 'PUT', `fill/${at}`, { value: value() })
-    if (status === 201) continue
-    expect(body).toMatchObject({ errorCode: 300, cause: expect.stringContaining('no space') })
-    return at
+async function onDisks(mebibytes: number) {
+  const plan = await planThree({ args: [REJOIN, '--snapshot-count=16', '--election-timeout=3000'] })
+  const { cluster, members } = plan
+  for (const { spec } of members) mountDisk(spec.dataDir, mebibytes)
+  onTestFinished(() => cluster.end())
+  const set = ({ url }: MemberProcess, key: string, value: string) =>
+    cluster.client.put(url, key, { value }, { noValueOnSuccess: true })
+  /** So many changes that a member which is away needs a snapshot. */
+  const moveOn = async (member: MemberProcess): Promise<void> => {
+    for (let count = 0; count < 600; count++) await plan.put(member, '/beat')
   }
-  throw new Error('the disks never filled up')
+  return { ...plan, set, moveOn }
 }
 
-async function members(): Promise<readonly { readonly url: string; readonly child: Child; readonly folder: string }[]> {
-  const folder = await scratchDir()
-  const specs = await planMembers(['a', 'b', 'c'], folder)
-  return Promise.all(
-    specs.map(async (spec) => {
-      await mkdir(spec.dataDir)
-      const onDisk = 'mount -t tmpfs -o size="$0"m tmpfs "$1" && shift && exec "$@"'
-      const command = [NODE, MUSTERD, ...memberArgs(spec)]
-      const child = startChild('unshare', ['--mount', 'sh', '-c', onDisk, `${DISK_MIB}`, spec.dataDir, ...command])
-      await child.untilOutput(/^musterd is ready: .*$/m)
-      return { url: `http://127.0.0.1:${spec.clientPort}`, child, folder: spec.dataDir }
-    }),
-  )
+async function metric({ url }: MemberProcess, name: string): Promise<number> {
+  return Number(new RegExp(`^${name} (.*)`, 'm').exec(await (await fetch(`${url}/metrics`)).text())?.[1])
 }
 
-test.skipIf(getuid?.() !== 0)(
-  'disks that fill up together leave a cluster that reads, deletes and recovers',
-  async () => {
-    const all = await members()
-    onTestFailed(() => {
-      for (const { child } of all) console.log(child.stdout.slice(-3000), child.stderr.slice(-3000))
+asRoot.for([
+  [64, 100_000, noise],
+  [768, 500_000, noise],
+  ...sized(
+    [],
+    [
+      [64, 1000, noise],
+      [64, 15_000, noise],
+      [64, 1_000_000, noise],
+      [64, 100_000, chinese],
+      [768, 15_000, noise],
+      [768, 200_000, chinese],
+    ],
+  ),
+] as const)(
+  'full disks of %i MiB, with values of %i bytes, survive it all (%#)',
+  async ([diskMib, valueBytes, text]) => {
+    const { cluster, members, start, set, put, moveOn } = await onDisks(diskMib)
+    const [a, b, c] = members
+    await start()
+    await put(a, '/beat')
+    let leastMib = diskMib
+    const looking = setInterval(() => {
+      leastMib = Math.min(leastMib, ...members.map(({ spec }) => freeMib(spec.dataDir)))
+    }, 10)
+    onTestFinished(() => clearInterval(looking))
+    const byClients = (work: (member: MemberProcess) => Promise<void>) =>
+      Promise.all([...members, ...members, ...members].map(work))
+
+    const keys: string[] = []
+    let refusal: unknown
+    await eventually(
+      'a store at its limit',
+      async () => {
+        await byClients(async (member) => {
+          while (keys.length * valueBytes < diskMib * 2 ** 20) {
+            const key = `/fill/${keys.length % 2}/k${noise(8)}`
+            const { status, body } = await set(member, key, text(valueBytes))
+            if (status === 201) keys.push(key)
+            else {
+              refusal = body
+              return
+            }
+          }
+        })
+        return (
+          (await metric(a, 'muster_store_memory_bytes')) > 0.8 * (await metric(a, 'muster_store_memory_limit_bytes'))
+        )
+      },
+      200_000,
+    )
+    expect(refusal).toMatchObject({ errorCode: 300, cause: expect.stringMatching(/no space.*disks/) })
+    expect(await cluster.client.json(a.url, '/health')).toEqual({
+      health: 'true',
+      reason: expect.stringMatching(/^WARNING/),
     })
-    const [a, b] = all.map(({ url }) => url) as [string, string]
-    await ask(a, 'PUT', 'service', { value: 'here', ttl: '60' })
-    const count = await fill(a, 0)
-    expect(all.every(({ child }) => child.exit === undefined)).toBe(true)
-    // What services need goes on, at each member.
-    expect((await ask(b, 'GET', 'fill/0')).status).toBe(200)
-    expect((await ask(a, 'PUT', 'service', { refresh: 'true', ttl: '60', prevExist: 'true' })).status).toBe(200)
-    expect((await ask(a, 'PUT', 'service', { value: 'here', ttl: '60' })).status).toBe(200)
-    const health = await fetch(`${a}/health`)
-    expect([health.status, await health.json()]).toEqual([
-      200,
-      { health: 'true', reason: expect.stringMatching(/^WARNING/) },
-    ])
-    for (let at = 0; at < count; at += 2) expect((await ask(b, 'DELETE', `fill/${at}`)).status).toBe(200)
-    await eventually('writes go on by themselves', async () => {
-      return (await ask(a, 'PUT', 'after', { value: value() })).status < 300
+
+    // Each backup starts a scrub. Meanwhile every key is overwritten.
+    for (const { url } of members)
+      expect((await (await fetch(`${url}/muster/v1/snapshot`)).bytes()).length).toBeGreaterThan(
+        (keys.length * valueBytes) / 2,
+      )
+    const left = diskMib < 100 ? [...keys, ...keys, ...keys] : [...keys]
+    await byClients(async (member) => {
+      while (left.length > 0) {
+        const key = left.pop()
+        await eventually('an overwrite', async () => (await set(member, key, text(valueBytes))).status === 200)
+      }
     })
-    const again = await fill(a, count)
-    console.log({ again: again - count })
-    expect(all.every(({ child }) => child.exit === undefined)).toBe(true)
-    for (const { child, folder } of all) {
-      execFileSync('nsenter', ['-t', `${child.pid}`, '-m', 'mount', '-o', `remount,size=${DISK_MIB * 4}m`, folder])
+    for (const member of members) expect(await metric(member, 'muster_disk_checked_bytes_total')).toBeGreaterThan(0)
+    await c.kill()
+    await moveOn(a)
+    await c.start()
+    await c.child.untilOutput(/installed a snapshot/)
+
+    await b.kill()
+    for (const name of await readdir(b.spec.dataDir)) await rm(join(b.spec.dataDir, name), { recursive: true })
+    await b.start()
+
+    expect(cluster.running).toHaveLength(3)
+    await Promise.all(members.map((member) => member.kill()))
+    await start()
+    await cluster.untilEqual()
+    for (const key of keys) expect((await fetch(`${c.url}/v2/keys${key}`, { method: 'HEAD' })).status).toBe(200)
+
+    expect((await cluster.client.delete(b.url, '/fill/0', { recursive: true })).status).toBe(200)
+    for (const [at, member] of members.entries()) {
+      await eventually('writes again', async () => (await set(member, `/after/${at}`, text(valueBytes))).status < 300)
     }
-    await eventually('a larger disk is enough', async () => {
-      return (await ask(a, 'PUT', 'larger', { value: value() })).status < 300
-    })
+    for (const { spec } of members) resizeDisk(spec.dataDir, diskMib * 2)
+    await eventually(
+      'a higher limit',
+      async () => (await metric(a, 'muster_store_memory_limit_bytes')) > diskMib * 2 ** 18,
+    )
+    console.log({ keys: keys.length, leastMib })
+    expect(members.map(({ output }) => output).join()).not.toMatch(/no space left/i)
   },
 )
+
+asRoot(
+  'a follower without room for a snapshot says so, does not fill its disk, and catches up once it has room',
+  async () => {
+    const { members, start, set, moveOn } = await onDisks(128)
+    const [a, , c] = members
+    await start()
+    for (let at = 0; at < 150; at++) expect((await set(a, `/fill/${at}`, noise(100_000))).status).toBe(201)
+    await c.terminate()
+    await moveOn(a)
+    const foreign = join(c.spec.dataDir, '.foreign')
+    fillDisk(foreign, 28)
+    c.spawn()
+    await c.child.untilOutput(/cannot catch up .* no room for a second copy/)
+    await eventually('the unfinished copy to go', () => freeMib(c.spec.dataDir) > 24)
+    await rm(foreign)
+    await c.untilReady()
+    expect(c.output).not.toMatch(/no space left/i)
+  },
+)
+
+asRoot.for(['a staged snapshot', 'a table that was being merged'])(
+  'a member starts on a disk that %s has filled',
+  async (what) => {
+    const { members, again, put, has } = await onDisks(64)
+    const member = again(members[0], { initialCluster: undefined })
+    await member.start()
+    await put(member, '/precious')
+    await member.kill()
+    const folder = join(member.spec.dataDir, 'db/store', what.includes('snapshot') ? 'keys-2' : 'keys-1')
+    await mkdir(folder, { recursive: true })
+    fillDisk(join(folder, '000099.ldb'))
+    await member.start()
+    expect(await has(member, '/precious')).toBe(true)
+  },
+)
+
+asRoot('a migration that runs out of room leaves no copy behind', async () => {
+  const { members, again } = await onDisks(64)
+  const member = again(members[0], { initialCluster: undefined })
+  const { dataDir } = member.spec
+  await cp(join(ROOT, 'tests/old-data/format-2/alone/data'), dataDir, { recursive: true })
+  fillDisk(join(dataDir, '.foreign'), 24 / 1024)
+  await expect(member.start()).rejects.toThrow(/migrating.*(no space left|not enough)/is)
+  expect((await readdir(join(dataDir, 'db'))).filter((name) => /store|locking/.test(name))).toEqual([])
+  await rm(join(dataDir, '.foreign'))
+  await member.start()
+})

@@ -33,7 +33,10 @@ function decided(
   application: Application = { disk: OURS },
 ) {
   const flags = { name: 'a', peerUrls: ['http://a'], initialCluster: CLUSTER, token: 't', mayRejoin: false }
-  return decide(seekerOf({ ...flags, initialClusterState: 'new', ...more }, directory), application, answers, 'f9')
+  const seeker = seekerOf({ ...flags, initialClusterState: 'new', ...more }, directory)
+  const first = decide(seeker, application, answers, 'f9')
+  // It may note what it has learned before it acts.
+  return first.application?.knownCluster ? { ...first, ...decide(seeker, first.application, answers, 'f9') } : first
 }
 const asks = (kind: string, id: string = A, more = {}) => ({
   kind: 'ask',
@@ -56,6 +59,21 @@ describe('an empty founder', () => {
     const empty: Answer = { url: 'http://c', applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} } }
     expect(decided([empty])).toMatchObject({ kind: 'pledge' })
     expect(decided([empty, running(SERVED)], REJOIN)).toMatchObject(asks('replace'))
+  })
+
+  test.each([
+    ['a member that has seen it serve', running(SERVED), 'wait'],
+    [
+      'a survivor that went on alone',
+      running([entry('b')], {}, { clusterId: 'c2', roster: { disks: {}, isForced: true } }),
+      'wait',
+    ],
+    ['an initial member of some other cluster', running([entry('b')], {}, { clusterId: 'c2' }), 'pledge'],
+  ])('founds nothing beside %s, and remembers only what is certain', (_, answer, later) => {
+    const empty: Answer = { url: 'http://c', applicant: { clusterId, memberId: idOf('c'), disk: 'd3', pledge: {} } }
+    const { kind, application } = decided([empty, answer])
+    expect(kind).toMatch(/wait|refuse/)
+    expect(decided([empty], {}, undefined, application).kind).toBe(later)
   })
 
   test('does not count founders with other flags', () => {
@@ -163,4 +181,10 @@ test('a backup is never given up for a seat, whatever the flags say', () => {
   const backup: Unseated = { holds: 'backup', restored: bootstrap(CLUSTER, 'a', 't', {}) }
   expect(decided([running(SERVED)], REJOIN, backup)).toMatchObject(refuses('MUSTER_RESTORED_ALONE'))
   expect(decided([running(SERVED, {}, { clusterId: 'c2' })], REJOIN, backup)).toMatchObject({ kind: 'wait' })
+})
+
+test('a member that joins waits for a name that is still being looked up', () => {
+  const joining = { initialClusterState: 'existing' } as const
+  expect(decided([SILENT, { ...SILENT, isUnasked: true }], joining).kind).toBe('wait')
+  expect(decided([SILENT], joining)).toMatchObject(refuses('MUSTER_JOIN_FAILED'))
 })

@@ -125,12 +125,14 @@ test('a replica that stops takes no more changes, and answers those that wait', 
   ])
 })
 
-test("the loss of a voter's disk is told once, in one line", () => {
+test("the loss of a voter's disk is told once, and its messages count no more", () => {
   const lines: string[] = []
   const nothing = (): void => {}
   const log = { debug: nothing, info: nothing, warn: nothing, error: (_: object, line: string) => lines.push(line) }
-  const { replica } = makeReplica(['a'], { log })
-  for (const lost of [undefined, NEW, NEW]) replica.members.noteLost(lost)
+  const { replica } = makeReplica(['a', 'b', 'c'], { log })
+  const [b, c] = replica.members.remotes().keys()
+  for (const lost of [undefined, b, b]) replica.members.noteLost(lost)
+  expect(replica.members.trusted([{ from: b }, { from: c }])).toEqual([{ from: c }])
   expect(lines).toEqual([
     expect.stringMatching(/came back without the log.*remove it from the cluster and add it again$/),
   ])

@@ -7,6 +7,7 @@ import { MemberChanges } from '../../../src/replica/membership/member-changes.ts
 import { Members } from '../../../src/replica/membership/members.ts'
 import { loneRoster } from '../../../src/replica/membership/roster.ts'
 import { Waiters } from '../../../src/replica/requests/waiters.ts'
+import { IndexSteps } from '../../../src/replica/saving/index-steps.ts'
 import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
 import { Applier } from '../../../src/replica/turn/applier.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
@@ -28,7 +29,16 @@ function makeApplier(appliedTerm = 0) {
     stats: { keepOnly: () => {} },
     log: SILENT,
   })
-  const applier = new Applier({ id: ME, waiters, expirer, keeper, members, changes, appliedTerm })
+  const applier = new Applier({
+    id: ME,
+    waiters,
+    expirer,
+    keeper,
+    members,
+    changes,
+    appliedTerm,
+    steps: new IndexSteps(),
+  })
   return { applier, waiters, expirer, keeper, store, members, changes }
 }
 

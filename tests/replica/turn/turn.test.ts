@@ -4,6 +4,7 @@ import type { Ready } from '../../../src/raft/ready.ts'
 import type { HardState } from '../../../src/raft/types.ts'
 import { Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
 import { Flusher } from '../../../src/replica/saving/flusher.ts'
+import { IndexSteps } from '../../../src/replica/saving/index-steps.ts'
 import { LogRetention } from '../../../src/replica/saving/log-retention.ts'
 import { type DiskWrite, TurnWriter } from '../../../src/replica/turn/turn.ts'
 import { batch, ME, makeEntry, makeReplica, setCommand } from '../builders.ts'
@@ -21,7 +22,7 @@ function makeWriter() {
     heldIndex: Number.POSITIVE_INFINITY,
     compact: (index: number) => ({ index, term: 1, stampMs: 0, membership }),
   }
-  const writer = new TurnWriter({ raft, store, members, keeper, flusher, checkpoints }, 1)
+  const writer = new TurnWriter({ raft, store, members, keeper, flusher, checkpoints, steps: new IndexSteps() }, 1)
   store.cut()
   const apply = (count: number): DiskWrite | undefined => {
     const committed = Array.from({ length: count }, (_, at) => makeEntry(store.appliedIndex + 1 + at, 1))

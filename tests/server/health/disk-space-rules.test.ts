@@ -2,7 +2,14 @@
 import { expect, test } from 'vitest'
 import type { RoomStage } from '../../../src/peer/vitals.ts'
 import { memberId } from '../../../src/raft/types.ts'
-import { boundOf, isFull, judgeSpace, shareOf } from '../../../src/server/health/disk-space-rules.ts'
+import {
+  boundOf,
+  diskLimitOf,
+  isCompactionDue,
+  isFull,
+  judgeSpace,
+  shareOf,
+} from '../../../src/server/health/disk-space-rules.ts'
 
 const MIB = 1024 * 1024
 const LARGE = 100_000 * MIB
@@ -11,7 +18,7 @@ const LARGE = 100_000 * MIB
 function stagesAt(diskMib: number, freeMib: readonly number[]): readonly RoomStage[] {
   let before: RoomStage = 'ample'
   return freeMib.map((free) => {
-    const measured = { freeBytes: free * MIB, diskBytes: diskMib * MIB, storeBytes: 0 }
+    const measured = { freeBytes: free * MIB, diskBytes: diskMib * MIB, fileBytes: 0, storeBytes: 0 }
     before = judgeSpace(measured, 0, before).stage
     return before
   })
@@ -28,18 +35,18 @@ test('a disk goes through a warning before it is full, and a little more room is
 test('a quota bounds the store in the same way, whichever comes first', () => {
   const disk = { freeBytes: LARGE, diskBytes: LARGE }
   const judged = (storeMib: number, quotaMib: number) =>
-    judgeSpace({ ...disk, storeBytes: storeMib * MIB }, quotaMib * MIB, 'ample')
+    judgeSpace({ ...disk, fileBytes: storeMib * MIB, storeBytes: storeMib * MIB }, quotaMib * MIB, 'ample')
   expect(judged(700, 1000)).toMatchObject({ stage: 'ample' })
   expect(judged(900, 1000)).toMatchObject({ stage: 'low', bound: 'quota' })
   expect(judged(1000, 1000)).toMatchObject({ stage: 'full', bound: 'quota', leftBytes: 0 })
   // None, and one that would leave no room for anything.
   expect([judged(1000, 0).stage, judged(1000, -1).stage, judged(10, 1).stage]).toEqual(['ample', 'ample', 'ample'])
-  const shortDisk = { freeBytes: 100 * MIB, diskBytes: LARGE, storeBytes: 900 * MIB }
+  const shortDisk = { freeBytes: 100 * MIB, diskBytes: LARGE, fileBytes: 900 * MIB, storeBytes: 900 * MIB }
   expect(judgeSpace(shortDisk, 1000 * MIB, 'ample')).toMatchObject({ stage: 'full', bound: 'disk' })
 })
 
 test('the bound that is told is that at which writes are refused', () => {
-  const measured = { freeBytes: 1256 * MIB, diskBytes: LARGE, storeBytes: 500 * MIB }
+  const measured = { freeBytes: 4256 * MIB, diskBytes: LARGE, fileBytes: 500 * MIB, storeBytes: 500 * MIB }
   expect(boundOf(measured, 0)).toBe(1500 * MIB)
   expect(boundOf(measured, 800 * MIB)).toBe(800 * MIB)
   expect(boundOf(measured, 9000 * MIB)).toBe(1500 * MIB)
@@ -61,4 +68,34 @@ test.for([
 ] as const)('whether a cluster is full: %s', ([, stages, expected]) => {
   const voters = stages.map((_, at) => memberId(`${at + 1}`))
   expect(isFull(voters, (id) => stages[Number(id) - 1])).toBe(expected)
+})
+
+test.for([
+  [64, 10],
+  [768, 170],
+  [1024, 256],
+  [4096, 1280],
+])('a disk of %i MiB is enough for a store of %i MiB', ([disk, store]) => {
+  expect(Math.floor(diskLimitOf(disk * MIB) / MIB)).toBe(store)
+  const stageAt = (bytes) =>
+    judgeSpace(
+      { diskBytes: disk * MIB, freeBytes: disk * MIB - bytes, fileBytes: bytes, storeBytes: bytes },
+      0,
+      'ample',
+    ).stage
+  expect([stageAt((store - 1) * MIB), stageAt((store + 1) * MIB)]).toEqual(['low', 'full'])
+})
+
+test('garbage uses up no quota, and is compacted once', () => {
+  const littered = {
+    diskBytes: LARGE,
+    freeBytes: LARGE,
+    fileBytes: 70 * MIB,
+    checkpointBytes: 60 * MIB,
+    storeBytes: 9 * MIB,
+  }
+  expect(judgeSpace(littered, 64 * MIB, 'ample').stage).toBe('ample')
+  expect(isCompactionDue(littered, undefined, 64 * MIB, 'ample')).toBe(true)
+  expect(isCompactionDue(littered, littered, 64 * MIB, 'full')).toBe(false)
+  expect(isCompactionDue({ ...littered, storeBytes: 5 * MIB }, littered, 64 * MIB, 'full')).toBe(true)
 })

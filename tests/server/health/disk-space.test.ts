@@ -16,11 +16,17 @@ class FakeDisk {
   garbageBytes = 0
   compactions = 0
   room = async (): Promise<Room> => ({ freeBytes: 2 * GIB - this.storeBytes, allBytes: 2 * GIB })
-  storedBytes = async (): Promise<number> => this.storeBytes
-  compact = async (): Promise<void> => {
+  sizes = async () => ({ fileBytes: this.storeBytes, checkpointBytes: this.storeBytes })
+  compact = async (): Promise<boolean> => {
     this.compactions += 1
     this.storeBytes -= this.garbageBytes
     this.garbageBytes = 0
+    return true
+  }
+
+  /** Of the keys. */
+  get bytes(): number {
+    return this.storeBytes - this.garbageBytes
   }
 
   write(bytes: number): void {
@@ -34,7 +40,7 @@ function watchOver(disk: FakeDisk) {
   const stages: string[] = []
   const watch = new SpaceWatch({
     ...{ disk, room: disk.room, log: SILENT, quotaBytes: 0 },
-    replica: { alarms, requestCheckpoint: (done) => done() },
+    replica: { alarms, store: { tree: disk }, requestCheckpoint: (done) => done() },
     changed: () => void stages.push(watch.stage),
   })
   onTestFinished(() => watch.end())
@@ -45,26 +51,26 @@ test('it looks again as writes use up what is left, and not only when time has p
   const disk = new FakeDisk()
   const { watch, alarms, stages } = watchOver(disk)
   await watch.look()
-  expect(watch.boundBytes).toBe(2 * GIB - 256 * MIB)
+  expect(watch.boundBytes).toBe(Math.floor((2 * GIB - 256 * MIB) / 3))
   while (watch.stage !== 'full') {
     disk.write(8 * MIB)
     watch.written()
     // The look is under way for some turns of the loop.
     await new Promise(setImmediate)
-    expect(disk.storeBytes).toBeLessThan(2 * GIB - 128 * MIB)
+    expect(disk.storeBytes).toBeLessThan(620 * MIB)
   }
-  expect(stages).toEqual(['low', 'full'])
+  expect(stages).toEqual(['ample', 'low', 'full'])
   expect(alarms.list()).toMatchObject([{ code: 'MUSTER_LOW_SPACE', isWarning: true }])
 })
 
 test('deleted keys give their room back, and the warning ends by itself', async () => {
   const disk = new FakeDisk()
   const { watch, alarms } = watchOver(disk)
-  disk.write(2 * GIB - 200 * MIB)
+  disk.write(600 * MIB)
   await watch.look()
   expect(watch.stage).toBe('full')
   await eventually('the first compaction', () => disk.compactions === 1)
-  disk.garbageBytes = GIB
+  disk.garbageBytes = 300 * MIB
   disk.write(1000)
   await eventually('room again', async () => {
     await watch.look()
@@ -81,7 +87,7 @@ test('deleted keys give their room back, and the warning ends by itself', async 
 test('tables that are written anew before the old ones go are no shortage', async () => {
   const disk = new FakeDisk()
   const { watch } = watchOver(disk)
-  disk.write(GIB)
+  disk.write(400 * MIB)
   await watch.look()
   const { room } = disk
   disk.room = async () => ({ ...(await room()), freeBytes: 100 * MIB })

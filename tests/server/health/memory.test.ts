@@ -69,9 +69,9 @@ test('writes that timed out count until the member has applied what is committed
 
 test('the voter with the least memory sets the limit, and is the one that warns', () => {
   const { alarms, memory, stageAt } = watching()
-  memory.share(3, [500 * MIB, 50 * MIB])
+  memory.share(3, [{ storeLimit: 500 * MIB }, { storeLimit: 50 * MIB }])
   expect([stageAt(50), memory.isFull, memory.reserve(1), alarms.list()]).toEqual(['ample', true, 'refused', []])
-  memory.share(3, [500 * MIB, 500 * MIB])
+  memory.share(3, [{ storeLimit: 500 * MIB }, { storeLimit: 500 * MIB }])
   expect(memory.reserve(1)).toBe('reserved')
 })
 
@@ -86,4 +86,14 @@ test('a full store fits beside a full store; more raises an alarm until the memb
   replica.store.appliedIndex += 1
   memory.look()
   expect(alarms.list()).toEqual([])
+})
+
+test('the largest writes that three members let in at once leave room for a snapshot', () => {
+  const { memory, stageAt } = watching()
+  memory.share(3, [])
+  stageAt(198)
+  expect([31, 1, 30].map((mebibytes) => memory.reserve(mebibytes * MIB))).toEqual(['refused', 'reserved', 'later'])
+  memory.release(MIB, true)
+  expect(memory.reserve(30 * MIB)).toBe('reserved')
+  expect(fitsWithSnapshot((198 + 90) * MIB, (198 + 90) * MIB, 1024 * MIB)).toBe(true)
 })

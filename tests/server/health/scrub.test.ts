@@ -42,7 +42,7 @@ async function start() {
 }
 
 test.each([
-  ['table', /^db\/store\/keys-1\/\d+\.ldb$/],
+  ['table', /^db\/store\/keys-2\/\d+\.ldb$/],
   ['segment', /^db\/store\/wal\/.*\.wal$/],
 ] as const)('a %s that changes is named, and written anew from memory', async (kind, file) => {
   const { directory, member, value, counts, expectWholeRestart } = await start()

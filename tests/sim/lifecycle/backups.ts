@@ -25,13 +25,14 @@ export async function restoreBackup(
   machine: Machine,
   backup: Backup,
   members: readonly InitialMember[],
+  indexAhead = 1000,
 ): Promise<readonly string[]> {
   machine.lose('disk')
   const disk = await machine.disk.offline()
   await disk.load()
   const staging = disk.stage(false)
   const store = await receiveState(streamOf(backup.chunks), staging)
-  const options = { members, name: machine.name, token: 'sim', indexAhead: 1000 }
+  const options = { members, name: machine.name, token: 'sim', indexAhead }
   const raft = restoredState({ store, head: { clockMs: 0 }, fileDigest: backup.digest }, options)
   await saveState(disk, { raft, store }, { isRestored: true }, staging)
   await disk.close()

@@ -10,6 +10,8 @@ import type { Applicant } from '../../../src/replica/admission/charter.ts'
 import { enroll, newApplication, type Past, type StartFlags, seekerOf } from '../../../src/replica/admission/enroll.ts'
 import { type SeekPorts, seek } from '../../../src/replica/admission/seek.ts'
 import type { Answer, SeatAnswer } from '../../../src/replica/admission/seeker.ts'
+import { saveState } from '../../../src/replica/saving/save-state.ts'
+import { type ForceFlags, forcedFacts, isForced, refound } from '../../../src/replica/start/force-new-cluster.ts'
 import type { StartState } from '../../../src/server/start/start-state.ts'
 import { SurvivingCopy } from '../checkers/surviving-copy.ts'
 import { SimDisk } from '../disk.ts'
@@ -28,6 +30,8 @@ export class Machine {
   /** `cluster.json`. */
   past: Past | undefined
   isDamaged = false
+  /** They stay until the operator takes them away. */
+  force: ForceFlags = { forceNewCluster: false, forceNewClusterFrom: '' }
   copy = new SurvivingCopy()
   running: Running | undefined
   /** It has been seen to vote, with the disk that it has now. */
@@ -131,6 +135,12 @@ export class Machine {
     if (!process.isOver) this.copy.found(this.name, store)
     const { memberId } = raft.identity
     if (store.members.isRemoved(memberId) && !isMember(raft.membership, memberId)) return 'it was removed'
+    if (isForced(this.force, raft.identity.clusterId, disk.facts)) {
+      const alone = refound(raft, store, flags.peerUrls, this.#site.timeline.nowMs)
+      const facts = forcedFacts(this.force, memberId, ports.randomId)
+      await saveState(disk, { raft: alone, store }, facts)
+      return { raft: alone, store, disk, roster: facts.roster }
+    }
     const { roster } = disk.facts
     if (roster !== undefined) return { raft, store, disk, roster }
     const found = await enroll(disk, flags, { holds: 'backup', restored: { raft, store } }, options, ports)

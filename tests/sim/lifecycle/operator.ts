@@ -11,11 +11,15 @@ import type { MemberRequest } from '../../../src/replica/membership/member-entry
 import { addedMemberId, type InitialMember } from '../../../src/replica/start/bootstrap.ts'
 import type { NothingLost } from '../checkers/nothing-lost.ts'
 import { checkStaysRemoved } from '../checkers/stays-removed.ts'
+import { SimFailure } from '../failure.ts'
 import { ELECTION_MS } from '../settings.ts'
 import { type Backup, restoreBackup, takeBackup } from './backups.ts'
 import type { Machine } from './machine.ts'
 import type { Running } from './running.ts'
 import type { Site } from './site.ts'
+
+/** Rounds of an election timeout each in which a cluster has to mend. */
+export const MEND_ROUNDS_MAX = 100
 
 const DEEDS = [
   'stop',
@@ -98,6 +102,11 @@ export class LifeOperator {
     }
   }
 
+  /** These are in no cluster, and `mend` is to add them. */
+  planToAdd(machines: readonly Machine[]): void {
+    for (const machine of machines) this.#toAdd.add(machine)
+  }
+
   async act(): Promise<void> {
     const { random, machines } = this.#site
     const deed = random.pick(this.#deeds)
@@ -124,6 +133,15 @@ export class LifeOperator {
       } else if (listed !== undefined && listed.peerURLs[0] !== machine.url) {
         await this.#ask({ kind: 'update', id: memberId(listed.id), peerUrls })
       }
+    }
+  }
+
+  async mendUntilSettled(): Promise<void> {
+    for (let round = 0; !this.isSettled; round++) {
+      if (round === MEND_ROUNDS_MAX)
+        throw new SimFailure('no progress', 'the operator follows the manual, and the cluster does not mend')
+      await this.mend()
+      await this.#site.run(ELECTION_MS)
     }
   }
 
@@ -172,7 +190,7 @@ export class LifeOperator {
         if (this.#backup === undefined || !this.#mayLose(machine) || !this.wanted.includes(machine)) return false
         this.#lose(machine, 'disk')
         site.note(`operator: restores ${machine.name} alone`)
-        await restoreBackup(machine, this.#backup, this.#members())
+        await restoreBackup(machine, this.#backup, this.members())
         this.#strays.add(machine)
         await this.startSome([machine], 0.7)
         return true
@@ -244,7 +262,7 @@ export class LifeOperator {
     const restored = machines.filter(() => this.#isCareful || random.chance(0.7))
     this.#site.note(`operator: restores ${restored.map(({ name }) => name)}`)
     for (const machine of restored) machine.stop()
-    for (const machine of restored) this.#ledger.restored(await restoreBackup(machine, this.#backup, this.#members()))
+    for (const machine of restored) this.#ledger.restored(await restoreBackup(machine, this.#backup, this.members()))
     await this.startSome(machines, 0.9)
     return true
   }
@@ -274,10 +292,10 @@ export class LifeOperator {
   #flags({ name, url }: Machine, mayRejoin: boolean): StartFlags {
     const isFounded = this.wanted.some(({ isSound }) => isSound)
     const initialClusterState = isFounded && this.#site.random.chance(0.2) ? 'existing' : 'new'
-    return { name, peerUrls: [url], initialCluster: this.#members(), initialClusterState, token: 'sim', mayRejoin }
+    return { name, peerUrls: [url], initialCluster: this.members(), initialClusterState, token: 'sim', mayRejoin }
   }
 
-  #members(): readonly InitialMember[] {
+  members(): readonly InitialMember[] {
     return this.wanted.map(({ name, url }) => ({ name, peerUrls: [url] }))
   }
 }

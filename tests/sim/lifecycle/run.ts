@@ -9,14 +9,13 @@ import { WRITTEN } from '../checkers/surviving-copy.ts'
 import { asFailure, report, SimFailure } from '../failure.ts'
 import { ELECTION_MS } from '../settings.ts'
 import { Machine } from './machine.ts'
-import { LifeOperator } from './operator.ts'
+import { MISTAKES } from './mistakes.ts'
+import { LifeOperator, MEND_ROUNDS_MAX } from './operator.ts'
 import { Site } from './site.ts'
 
 const CAREFUL_SHARE = 0.7
 const CLIENT_MS = 40
-/** Rounds of an election timeout each in which a cluster has to mend. */
-const MEND_ROUNDS_MAX = 100
-/** The same in which a second founding could do harm. */
+/** Rounds of an election timeout each in which a second founding could do harm. */
 const RECKLESS_ROUNDS = 6
 
 /** What a run did, to see that runs do something. */
@@ -61,21 +60,30 @@ async function live(site: Site): Promise<LifeCounts> {
   }
   site.note('operator: mends')
   site.cutOff.clear()
-  for (let round = 0; isCareful ? !operator.isSettled : round < RECKLESS_ROUNDS; round++) {
-    if (round === MEND_ROUNDS_MAX)
-      throw new SimFailure('no progress', 'a minority was lost, and the cluster does not mend')
+  for (let round = 0; !isCareful && round < RECKLESS_ROUNDS; round++) {
     await operator.mend()
     await site.run(ELECTION_MS)
   }
-  if (isCareful) await readAll(site, operator.wanted, ledger)
-
+  const mend = async (): Promise<void> => {
+    await operator.mendUntilSettled()
+    await readAll(site, operator.wanted, ledger)
+  }
+  if (isCareful) await mend()
+  const mistake =
+    isCareful && operator.wanted.length === size && random.chance(0.6) ? random.pick(Object.keys(MISTAKES)) : undefined
+  if (mistake !== undefined) {
+    site.note(`operator: ${mistake}`)
+    await MISTAKES[mistake]({ site, operator, ledger })
+    await mend()
+  }
+  const mistakes = Object.fromEntries(Object.keys(MISTAKES).map((name) => [name, Number(name === mistake)]))
   const foundings = new Set(machines.flatMap(({ running }) => running?.founding ?? []))
   for (const machine of machines) machine.stop()
   for (const machine of machines) {
     const state = await (await machine.disk.offline()).load()
     if (state !== undefined) machine.copy.found(machine.name, state.store)
   }
-  return { ...operator.counts, acknowledged: ledger.count, foundedTwice: foundings.size > 1 ? 1 : 0 }
+  return { ...operator.counts, ...mistakes, acknowledged: ledger.count, foundedTwice: foundings.size > 1 ? 1 : 0 }
 }
 
 /** A client writes a key of its own, and reads all. */

@@ -79,6 +79,7 @@ export class Running {
       firstSeq: life * SEQS_PER_LIFE + 1,
       wake: driver.wake,
       later: driver.later,
+      rolledBack: (id) => id === identity.memberId && process.next(() => machine.lose('damage')),
     })
     this.#greetings = new Handshakes(identity, configOf(flags), () => this.replica)
     this.#greetings.begin(log)

@@ -77,6 +77,15 @@ export const CLUSTER_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: 'Make a new cluster of this member alone, with the data that it has, after the majority was lost for good. Use it for one start only.',
+    help: 'Make a new cluster of this member alone, with the data that it has, after the majority was lost for good. It acts once, and is then ignored until the member has been started without it.',
+  },
+  forceNewClusterFrom: {
+    flag: 'force-new-cluster-from',
+    kind: 'text',
+    group: 'Cluster',
+    placeholder: 'ID',
+    fallback: '',
+    scope: 'member',
+    help: 'Do what --force-new-cluster does, even a second time, if this member belongs to the cluster with this id. The new cluster has another id, so later starts ignore the option.',
   },
 } as const satisfies Readonly<Record<string, Option>>

@@ -40,6 +40,18 @@ export const LIMIT_ROWS = {
     scope: 'member',
     help: 'How large the database of a member may become. Beyond that, writes that need more space are refused, and everything else keeps working. 0 or -1: no quota, and only the size of the disk counts; etcd takes 0 for 2 GiB, but does not apply its quota to the v2 API. Less than 64 MiB counts as 64 MiB. Set the same on all members. See limits.md.',
   },
+  memoryLimitBytes: {
+    flag: 'memory-limit-bytes',
+    kind: 'integer',
+    group: 'Limits',
+    placeholder: 'BYTES',
+    unit: 'bytes',
+    fallback: '0',
+    min: 0,
+    max: 1_125_899_906_842_624,
+    scope: 'member',
+    help: 'How much memory this member may use, at least 128 MiB. It sizes its heap and limits the store to match. 0: the lowest limit of its cgroups, or else all memory of the machine. See capacity.md.',
+  },
   maxConnections: {
     flag: 'max-connections',
     kind: 'integer',

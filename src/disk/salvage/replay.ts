@@ -1,0 +1,171 @@
+/**
+ * The entries after a checkpoint, applied although some of them, or some keys, are lost.
+ *
+ * Owns: giving each write the index and the outcome that it had, where the log has noted them (`replica/saving/index-steps.ts`), and naming
+ * the keys for which that is not known. Leaves to others: the state to begin with, and making a new one of the result (`merge.ts`).
+ */
+import { crc32 } from 'node:zlib'
+import { type Entry, EntryKind } from '../../raft/types.ts'
+import type { Step } from '../../replica/saving/index-steps.ts'
+import { commandOfChange } from '../../replica/start/force-new-cluster.ts'
+import { type Command, type KeyCommand, keyChangesOf } from '../../store/commands/command.ts'
+import { decodeCommand } from '../../store/commands/command-codec.ts'
+import { StoreError } from '../../store/errors.ts'
+import type { StateMachine } from '../../store/state-machine.ts'
+import { KeyWrites } from '../../store/writes/key-writes.ts'
+import type { Remains } from './remains.ts'
+
+export interface Replayed {
+  /** Entries that were applied. */
+  readonly writes: number
+  /** Keys that intact entries wrote to, and that may not be what clients were told. Sorted. */
+  readonly doubtful: readonly string[]
+}
+
+/** The store keeps no events of it. */
+export function replay(store: StateMachine, { entries, steps, hasAllNodes, facts }: Remains): Replayed {
+  const replayer = new Replayer(store, hasAllNodes)
+  let writes = 0
+  for (const entry of entries) {
+    if (entry.index <= store.appliedIndex || (entry.kind !== EntryKind.noop && crc32(entry.data) !== entry.checksum))
+      continue
+    const step = steps.get(entry.index)
+    replayer.goTo(entry, step?.from ?? steps.get(entry.index - 1)?.to)
+    const isChange = entry.kind === EntryKind.membership
+    replayer.apply(entry, isChange ? commandOfChange(entry, store, facts.identity?.memberId) : commandOf(entry), step)
+    writes += 1
+  }
+  return { writes, doubtful: [...replayer.doubtful].sort() }
+}
+
+/** Undefined: the entry holds none, or a damaged one. */
+export function commandOf({ kind, data, checksum }: Entry): Command | undefined {
+  try {
+    return kind === EntryKind.command && crc32(data) === checksum ? decodeCommand(data) : undefined
+  } catch (error) {
+    if (error instanceof StoreError) return undefined
+    throw error
+  }
+}
+
+class Replayer {
+  readonly doubtful = new Set<string>()
+  readonly #store: StateMachine
+  /** The keys that are right although something is lost. Undefined: nothing is lost so far. */
+  #certain: Set<string> | undefined
+  #isIndexKnown = true
+
+  constructor(store: StateMachine, hasAllNodes: boolean) {
+    this.#store = store
+    if (!hasAllNodes) this.#certain = new Set()
+  }
+
+  /** @param storeIndex before that entry, if it is known. */
+  goTo({ index }: Entry, storeIndex: number | undefined): void {
+    const { tree, appliedIndex } = this.#store
+    const lost = index - appliedIndex - 1
+    if (lost > 0) this.#certain = new Set()
+    this.#isIndexKnown = storeIndex !== undefined || (this.#isIndexKnown && lost === 0)
+    // Most entries take one index.
+    tree.resumeAt(storeIndex ?? tree.storeIndex + lost)
+  }
+
+  apply({ index, term, stampMs }: Entry, command: Command | undefined, step: Step | undefined): void {
+    const store = this.#store
+    const entry = { index, term: Math.max(term, store.appliedTerm), stampMs: Math.max(stampMs, store.clockMs) }
+    const wasRefused = step !== undefined && step.to === step.from && command?.kind !== 'raiseLevel'
+    if (command === undefined || wasRefused) store.apply(entry, undefined)
+    else if (command.kind === 'auth' && step !== undefined)
+      store.apply(entry, { ...command, prevAuthIndex: store.auth.index })
+    else if (command.kind !== 'expire' && keyChangesOf(command).length === 0) store.apply(entry, command)
+    else {
+      store.apply(entry, undefined)
+      if (command.kind === 'expire') this.#expire(command.term === term, step)
+      else if (step === undefined) this.#guess(command)
+      else for (const change of keyChangesOf(command)) this.#enforce(change)
+    }
+    if (step !== undefined) store.tree.resumeAt(step.to)
+  }
+
+  /** A lost entry may have renewed a key that is due now. */
+  #expire(isOfItsTerm: boolean, step: Step | undefined): void {
+    const keys: string[] = []
+    if (isOfItsTerm) this.#writes(keys).expire(undefined)
+    if (this.#certain === undefined || (step !== undefined && keys.length === step.to - step.from)) return
+    this.#doubt(keys.filter((key) => !this.#isCertain(key)))
+  }
+
+  /** It is known to have succeeded, so it does again, whatever is missing. */
+  #enforce(change: KeyCommand): void {
+    const { tree } = this.#store
+    const { path } = change
+    const before = tree.storeIndex
+    const keys: string[] = []
+    const make = (command: KeyCommand): boolean => {
+      tree.resumeAt(before)
+      return this.#writes(keys).change(command).ok
+    }
+    const remove = (key: string): boolean => make({ kind: 'delete', path: key, dir: true, recursive: true })
+    if (!('value' in change)) remove(path)
+    else if ('refresh' in change && change.refresh) {
+      if (!make(change)) {
+        make({ ...change, kind: 'update' })
+        this.doubtful.add(path)
+      }
+    } else if (!make(change) && !(change.kind === 'compareAndSwap' && make({ ...change, kind: 'update' }))) {
+      const obstacle = tree.walk(path).blocked ?? tree.find(path)
+      const isQueue = 'inOrder' in change && change.inOrder && obstacle?.dir === true
+      if (obstacle !== undefined && !isQueue) remove(obstacle.key)
+      make({ dir: false, inOrder: false, ...change, kind: 'create' })
+    }
+    tree.resumeAt(before + 1)
+    this.#trust(keys)
+  }
+
+  /** Its conditions are judged by what is left. */
+  #guess(command: Command): void {
+    const changes = keyChangesOf(command)
+    const conditions = command.kind === 'transaction' ? command.conditions : []
+    const isCertain =
+      changes.every((change) => this.#isForeseeable(change)) &&
+      conditions.every(({ path, unchangedSince }) => this.#isCertain(unchangedSince === undefined ? path : ''))
+    const keys: string[] = []
+    const writes = this.#writes(keys)
+    const { ok } = command.kind === 'transaction' ? writes.transact(command) : writes.change(command as KeyCommand)
+    const paths = changes.map(({ path }) => path)
+    if (isCertain && (ok || paths.every((path) => this.#isCertain(path)))) this.#trust(keys)
+    else this.#doubt([...paths, ...keys])
+  }
+
+  #isForeseeable(change: KeyCommand): boolean {
+    if (change.kind === 'create' && change.inOrder) return this.#isIndexKnown
+    return (change.kind === 'set' && !change.refresh) || this.#isCertain(change.path)
+  }
+
+  #isCertain(key: string): boolean {
+    return this.#certain?.has(key) ?? true
+  }
+
+  #trust(keys: readonly string[]): void {
+    for (const key of keys) {
+      this.doubtful.delete(key)
+      // Later conditions may name its index.
+      if (this.#isIndexKnown) this.#certain?.add(key)
+      else this.#certain?.delete(key)
+    }
+  }
+
+  #doubt(keys: readonly string[]): void {
+    this.#isIndexKnown = false
+    for (const key of keys) {
+      this.doubtful.add(key)
+      this.#certain?.delete(key)
+    }
+  }
+
+  /** @param changed gets the keys. */
+  #writes(changed: string[]): KeyWrites {
+    const { tree, marks, clockMs, level } = this.#store
+    return new KeyWrites(tree, marks.counters, clockMs, level, ({ node }) => void changed.push(node.key))
+  }
+}
