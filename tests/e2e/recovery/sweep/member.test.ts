@@ -1,0 +1,86 @@
+/** Whichever file operation of a member fails, a start without the fault has all acknowledged writes. */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { readContents } from '../../../../src/disk/backup/contents.ts'
+import { startCluster } from '../../../support/cluster.ts'
+import { MUSTERD } from '../../../support/commands.ts'
+import { valuesOf } from '../../../support/data-damage.ts'
+import { eventually } from '../../../support/eventually.ts'
+import { memberArgs } from '../../../support/member-process.ts'
+import { keysAt, keysIn, planLone, putAll, SMALL, serves } from './lone.ts'
+import { sweep } from './sweep.ts'
+
+test.for(['first', 'later'])('a %s start', async (which) => {
+  const { dataDir, url, start, prepare } = await planLone()
+  const { original, keys } = which === 'first' ? {} : await prepare()
+  await sweep(async (fault) => {
+    fault.arm()
+    const child = await start(fault, original)
+    const more = (await serves(child, fault)) && (await putAll(url, 'more', 1))
+    await child.end()
+    expect(await keysIn(dataDir)).toMatchObject({ ...keys, ...more })
+  })
+})
+
+test('checkpoints, a new segment and a stop', async () => {
+  const { dataDir, url, start, prepare } = await planLone()
+  const { original, keys } = await prepare()
+  await sweep(async (fault) => {
+    const child = await start(fault, original)
+    await serves(child, fault)
+    fault.arm()
+    await putAll(url, 'more', 1, 'x'.repeat(600_000))
+    const more = await putAll(url, 'more', 260)
+    child.kill('SIGTERM')
+    await child.exited
+    expect(await keysIn(dataDir)).toMatchObject({ ...keys, ...more })
+  }, /^EMFILE openat .*keys.*\.log$/)
+})
+
+test('a backup, and the scrub that it starts', async () => {
+  const { folder, dataDir, url, start, prepare } = await planLone()
+  const { original, keys } = await prepare()
+  const checkedBytes = async () =>
+    Number(/^muster_disk_checked_bytes_total (.*)/m.exec(await (await fetch(`${url}/metrics`)).text())[1])
+  await sweep(async (fault) => {
+    const child = await start(fault, original)
+    await serves(child, fault)
+    fault.arm()
+    const bytes = await fetch(`${url}/muster/v1/snapshot`)
+      .then((answer) => answer.ok && answer.bytes())
+      .catch(() => false)
+    let before = -1
+    await eventually('the scrub to rest', async () => {
+      const [last, now] = [before, await checkedBytes().catch(() => 0)]
+      before = now
+      return now === last
+    })
+    await child.end()
+    expect(await keysIn(dataDir)).toMatchObject(keys)
+    if (!bytes && !fault.isNone) return
+    await writeFile(join(folder, 'backup'), bytes)
+    expect(Object.fromEntries(valuesOf((await readContents(join(folder, 'backup'))).store))).toMatchObject(keys)
+  })
+})
+
+test('a follower that is sent a snapshot', async () => {
+  const cluster = await startCluster({ args: [...SMALL, '--event-history=1000'] })
+  const leader = await cluster.leader()
+  const [follower] = await cluster.followers()
+  let round = 0
+  await sweep(async (fault) => {
+    await follower.kill()
+    const keys = await putAll(leader.url, 'keys', 300, `${++round}`)
+    fault.arm()
+    const child = fault.start(join(follower.spec.dataDir, 'db/store'), [MUSTERD, ...memberArgs(follower.spec)])
+    // On a disk that stays full it may run, and never catch up.
+    await child
+      .untilOutput(/^musterd is ready|cannot take a snapshot/m)
+      .catch((error) => child.exit ?? Promise.reject(error))
+    if (fault.isNone) await child.untilOutput(/installed a snapshot/)
+    await child.end()
+    await follower.start()
+    expect(await keysAt(follower.url)).toMatchObject(keys)
+  })
+})

@@ -1,0 +1,73 @@
+/**
+ * Runs a scenario again and again, and fails another file operation of the real program each time.
+ *
+ * The gate tries a few of them, and the search all. `SWEEP_ONLY=EIO:17` tries one. Threads race, so a number may mean a neighbouring call.
+ */
+import { execFileSync } from 'node:child_process'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { constants } from 'node:os'
+import { join } from 'node:path'
+import { expect } from 'vitest'
+import { Child, NODE } from '../../../support/child.ts'
+import { scratchDir } from '../../../support/scratch.ts'
+import { SEED, sized } from '../../../support/search.ts'
+
+const ERRORS = ['EIO', 'ENOSPC', 'EMFILE'] as const
+const GATE_TRIES = 3
+
+export interface Fault {
+  /** Nothing fails in this run. */
+  readonly isNone: boolean
+  /** Starts a program whose files are below `folder`. */
+  start(folder: string, words: readonly string[]): Child
+  /** Its calls count from now on. */
+  arm(): void
+}
+
+/** @param musts calls that the gate always fails, beside its share. */
+export async function sweep(scenario: (fault: Fault) => Promise<void>, musts = /^$/): Promise<void> {
+  const scratch = await scratchDir()
+  const [program, list] = [join(scratch, 'fail-call'), join(scratch, 'calls')]
+  execFileSync('gcc', ['-o', program, join(import.meta.dirname, 'fail-call.c')])
+  const calls = (): string[] => readFileSync(list, { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1)
+  const run = async (error: (typeof ERRORS)[number], number: number): Promise<void> => {
+    let child: Child | undefined
+    rmSync(list, { force: true })
+    const start: Fault['start'] = (folder, words) => {
+      // With a limit of its own, musterd does not start Node.js twice.
+      child = new Child(program, [
+        folder,
+        `${constants.errno[error]}`,
+        `${number}`,
+        list,
+        NODE,
+        '--max-old-space-size=800',
+        ...words,
+      ])
+      return child
+    }
+    try {
+      await scenario({ isNone: number === 0, start, arm: () => writeFileSync(list, '') })
+    } catch (cause) {
+      throw new Error(`SWEEP_ONLY=${error}:${number} (${calls()[number - 1]}): ${cause}\n${child?.stderr}`, { cause })
+    } finally {
+      await child?.end()
+    }
+  }
+  const [onlyError, onlyNumber] = process.env['SWEEP_ONLY']?.split(':') ?? []
+  for (const error of ERRORS.filter((one) => one === (onlyError ?? one))) {
+    await run(error, 0)
+    const all = calls()
+    const stride = sized(Math.ceil(all.length / GATE_TRIES), 1)
+    const isChosen = (call: string, at: number): boolean =>
+      onlyNumber ? at + 1 === Number(onlyNumber) : (at + SEED * 7) % stride === 0 || musts.test(`${error} ${call}`)
+    let failed = 0
+    for (const [at, call] of all.entries()) {
+      if (!isChosen(call, at)) continue
+      await run(error, at + 1)
+      if (calls().length > at) failed += 1
+    }
+    console.log(`${error}: failed ${failed} of ${all.length} calls (TEST_SEED=${SEED})`)
+    if (error === 'EIO') expect(failed).toBeGreaterThan(0)
+  }
+}
