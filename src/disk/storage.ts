@@ -111,7 +111,7 @@ export class Storage implements Disk, HistoryReader {
       this.#needsRepair = damage !== undefined
       if (damage !== undefined) log.warn(files.damaged(damage).damage ?? {}, HARMLESS)
       if (recovered.hole !== undefined) void this.#log.write({ facts: { logStart: saved.raft.logStart } }, false)
-      if (saved.flaw === undefined) this.#inBackground(() => files.trimTable(folderOf(saved.generation)))
+      this.#inBackground(() => files.trimTable(folderOf(saved.generation)))
     }
     this.#clean()
     // The first write may need the room.
@@ -236,10 +236,10 @@ export class Storage implements Disk, HistoryReader {
 
   /** Writes what waits, then closes. No call may follow. */
   async close(): Promise<void> {
+    this.#isClosing = true
     try {
       await this.#log.close()
     } finally {
-      this.#isClosing = true
       await this.#jobs
       await this.#history.close()
       for (const generation of this.#generations) await generation.close()
@@ -250,13 +250,13 @@ export class Storage implements Disk, HistoryReader {
     return [...this.#generations].find((generation) => generation.number === number)
   }
 
-  /** Makes its LevelDB ready to be written. False: a snapshot has taken its place meanwhile. */
+  /** Makes its LevelDB ready to be written. False: a snapshot has taken its place meanwhile, or the log is closed. */
   async #open(generation: Generation): Promise<boolean> {
     const { table } = generation
     if (table !== undefined && (!table.isWorn || this.#spare.isInUse)) return true
     const number = ++this.#lastGeneration
     await generation.reopen(number, async () => {
-      if (generation !== this.#current) return false
+      if (generation !== this.#current || this.#isClosing) return false
       await this.#log.write({ facts: { generation: number } }, true)
       return true
     })

@@ -7,7 +7,7 @@
 import { copyFile, link, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Row } from '../../store/saving/rows.ts'
-import { dataDamaged, LAST_WRITES } from '../errors.ts'
+import { dataDamaged, isDamage, LAST_WRITES } from '../errors.ts'
 import { findGap, rowsOfBatch } from './journals.ts'
 import { filesOf, type Place, readJournals } from './verify.ts'
 
@@ -56,7 +56,9 @@ export async function checkCopy({ directory, folder }: Place, db: Readable, rows
 
 /** See `Files.trimTable`. */
 export async function trimLevel(place: Place): Promise<void> {
-  for (const name of (await filesOf(place)).others) await rm(join(place.directory, place.folder, name), { force: true })
+  // Without `CURRENT` nobody knows which files count.
+  const found = await filesOf(place).catch((error: unknown) => (isDamage(error) ? undefined : Promise.reject(error)))
+  for (const name of found?.others ?? []) await rm(join(place.directory, place.folder, name), { force: true })
 }
 
 async function linkOrCopy(from: string, to: string): Promise<void> {

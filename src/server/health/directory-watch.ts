@@ -82,9 +82,8 @@ export class DirectoryWatch {
     const { driver, replica, log, rewritten } = this.#parts
     const { appliedIndex } = replica.store
     await driver.repair()
-    if (await this.#isInPlace()) {
-      log.info({}, 'the data are on the disk again')
-    } else this.#stuckAt = appliedIndex
+    if (await this.#isInPlace()) log.info({}, 'the data are on the disk again')
+    else this.#stuckAt = appliedIndex
     rewritten()
     this.#repairing = undefined
   }
