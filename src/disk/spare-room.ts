@@ -8,17 +8,24 @@ import { StoreError } from '../store/errors.ts'
 import type { Room } from './usage.ts'
 
 const MIB = 1024 * 1024
-const FLOOR_BYTES_MAX = 64 * MIB
-const FLOOR_PART = 1 / 8
+const RESERVE_BYTES_MAX = 256 * MIB
+const RESERVE_PART = 1 / 2
+/** Of the reserve. */
+const FLOOR_PART = 1 / 4
 /** A copy that did not fit is tried again once the free room has grown by this factor. */
 const GROWN = 17 / 16
 /** Or after a pause, since the store may have shrunk. It doubles each time. Milliseconds. */
 const PAUSE_MS_MIN = 30_000
 const PAUSE_MS_MAX = 600_000
 
+/** What the store leaves of a disk of that size for the log and the history, which grow by deletes too. */
+export function reserveOf(diskBytes: number): number {
+  return Math.min(RESERVE_BYTES_MAX, diskBytes * RESERVE_PART)
+}
+
 /** What only the log and the checkpoints may use, on a disk of that size. */
 export function floorOf(diskBytes: number): number {
-  return Math.min(FLOOR_BYTES_MAX, diskBytes * FLOOR_PART)
+  return reserveOf(diskBytes) * FLOOR_PART
 }
 
 /** To be called before so many more bytes of a copy are written. @throws StoreError MUSTER_DISK_FAILED if they do not fit. */
@@ -58,6 +65,12 @@ export class SpareRoom {
     })
     this.#line = done.catch(() => {})
     return done
+  }
+
+  /** For a checkpoint. Where room is short it waits its turn too, or overwrites would make garbage faster than it can be compacted. */
+  async waitIfShort(): Promise<void> {
+    const room = this.isInUse ? await this.#look() : undefined
+    if (room !== undefined && room.freeBytes < reserveOf(room.allBytes)) await this.use(async () => {})
   }
 
   /** For a compaction. It may go halfway below the floor, since it gives room back. */

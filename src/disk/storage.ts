@@ -133,6 +133,7 @@ export class Storage implements Disk, HistoryReader {
     const generation = this.#current
     assert(generation !== undefined, 'a checkpoint goes on from a saved state')
     return this.#inTurn(async () => {
+      await this.#spare.waitIfShort()
       // A snapshot has taken its place.
       if (generation !== this.#current) return true
       if (checkpoint.isWhole) return this.#rewrite(generation, checkpoint)

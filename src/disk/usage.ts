@@ -21,7 +21,8 @@ export interface Room {
 /** Undefined: the file system does not tell. */
 export async function roomOf(path: string): Promise<Room | undefined> {
   try {
-    return roomIn(await statfs(path))
+    const room = roomIn(await statfs(path))
+    return room.allBytes > 0 ? room : undefined
   } catch {
     return undefined
   }

@@ -10,12 +10,13 @@ import type { Replica } from '../../replica/replica.ts'
 import { condition, type WriteAnswer } from '../../replica/requests/waiters.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
 import { addedBytes } from '../../store/commands/command-table.ts'
+import { fitsReserve } from '../health/disk-space-rules.ts'
 import type { MemoryWatch } from '../health/memory.ts'
 import { RegistrationReserve } from './registration-reserve.ts'
 
 export interface WriteGateParts {
   readonly replica: Pick<Replica, 'write' | 'store'>
-  readonly memory: Pick<MemoryWatch, 'reserve' | 'release' | 'isLimitedByDisk'>
+  readonly memory: Pick<MemoryWatch, 'reserve' | 'release' | 'isLimitedByDisk' | 'limitBytes'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   /** Of keys and values in the line; one more write is refused as overload. The HTTP server bounds their number. */
   readonly heldBytesMax: number
@@ -70,7 +71,8 @@ export class WriteGate {
       replica.write(command, done)
       return true
     }
-    const verdict = isBehindOthers ? 'later' : memory.reserve(bytes)
+    const isTooLarge = memory.isLimitedByDisk && !fitsReserve(charsOf(command), memory.limitBytes)
+    const verdict = isTooLarge ? 'refused' : isBehindOthers ? 'later' : memory.reserve(bytes)
     if (verdict === 'refused')
       this.#useReserve(command, bytes, condition(memory.isLimitedByDisk ? 'MUSTER_NO_SPACE' : 'MUSTER_NO_MEMORY'), done)
     if (verdict !== 'reserved') return verdict === 'refused'

@@ -4,15 +4,14 @@
  * Owns: the numbers. `docs/capacity.md` tells them to operators. Leaves to others: looking at the disk (`disk-space.ts`), and refusing (the replica).
  */
 
-import { floorOf } from '../../disk/spare-room.ts'
+import { floorOf, reserveOf } from '../../disk/spare-room.ts'
 import { ROOM_STAGES, type RoomStage } from '../../peer/vitals.ts'
 import type { MemberId } from '../../raft/types.ts'
 
 /** The rule: a disk holds the reserve, and the store so many times. Once as it is saved, once for a new copy, and once for LevelDB's garbage. */
 const COPIES = 3
-/** For the log and the history, which grow by deletes too. */
-const RESERVE_BYTES_MAX = 256 * 1024 * 1024
-const RESERVE_PART = 1 / 2
+/** Of the limit that follows from it. */
+const WRITE_PART = 1 / 8
 /** Before that, or before the quota, the warning comes: with so much left, or with this part of disk or quota. */
 const WARNING_BYTES_MAX = 256 * 1024 * 1024
 const WARNING_PART = 1 / 8
@@ -70,6 +69,11 @@ export function diskLimitOf(diskBytes: number): number {
   return Math.floor((diskBytes - reserveOf(diskBytes)) / COPIES)
 }
 
+/** Whether a write is small enough for a disk with that limit. Each overwrite of it will pass through log, history and LevelDB's journal. */
+export function fitsReserve(writeBytes: number, limitBytes: number): boolean {
+  return writeBytes <= limitBytes * WRITE_PART
+}
+
 /**
  * Whether room is short enough, and the checkpoint likely to hold enough garbage, for a compaction.
  *
@@ -117,10 +121,6 @@ export function isFull(voters: readonly MemberId[], stageOf: (id: MemberId) => R
 /** What other programs and the reserve leave of the disk. */
 function roomFor({ freeBytes, fileBytes, diskBytes }: Measured): number {
   return freeBytes + fileBytes - reserveOf(diskBytes)
-}
-
-function reserveOf(bytes: number): number {
-  return Math.min(RESERVE_BYTES_MAX, bytes * RESERVE_PART)
 }
 
 function warningOf(bytes: number): number {

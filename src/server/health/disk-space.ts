@@ -6,6 +6,7 @@
  * stages mean together (`peer-vitals.ts`).
  */
 import type { Database } from '../../disk/database.ts'
+import { reserveOf } from '../../disk/spare-room.ts'
 import type { Room } from '../../disk/usage.ts'
 import type { RoomStage } from '../../peer/vitals.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
@@ -34,6 +35,8 @@ const LOOK_BYTES_MIN = 256 * 1024
 /** Compaction rests so many times as long as it took, and at least so long. Who waits for room waits for it. */
 const REST_SHARES = { ample: 10, low: 10, full: 1, out: 1 } as const satisfies Record<RoomStage, number>
 const REST_MS_MIN = 500
+/** While garbage is using up the reserve. */
+const URGENT_REST_MS = 20
 
 export interface SpaceParts {
   readonly replica: {
@@ -163,18 +166,24 @@ export class SpaceWatch {
     else alarms.warn('MUSTER_LOW_SPACE', `${WHY[bound][stage]}: delete keys, or give it more room`)
   }
 
-  async #compact({ storeBytes, checkpointBytes }: Measured): Promise<void> {
+  async #compact({ storeBytes, checkpointBytes, freeBytes, diskBytes }: Measured): Promise<void> {
     const { disk, log, replica } = this.#parts
     const startMs = performance.now()
-    const restMs = Math.max(this.#tookMs * REST_SHARES[this.stage], REST_MS_MIN)
+    const isUrgent = freeBytes < reserveOf(diskBytes) && checkpointBytes > storeBytes
+    const restMs = isUrgent ? URGENT_REST_MS : Math.max(this.#tookMs * REST_SHARES[this.stage], REST_MS_MIN)
     if (this.#isCompacting || startMs - this.#endedMs < restMs) return
     this.#isCompacting = true
     try {
       // What was deleted a moment ago may be in no checkpoint yet.
-      await new Promise<void>((done) => replica.requestCheckpoint(done))
+      const hasShrunk = storeBytes < (this.#compacted?.storeBytes ?? Number.POSITIVE_INFINITY)
+      if (hasShrunk || !isUrgent) await new Promise<void>((done) => replica.requestCheckpoint(done))
+      const { writtenBytes } = disk
       const after = (await disk.compact(Math.min(storeBytes, checkpointBytes))) ? await this.#measure() : undefined
-      // What was deleted meanwhile is still there.
-      if (after !== undefined) this.#compacted = { ...after, storeBytes }
+      if (after !== undefined) {
+        // What was deleted or overwritten meanwhile is still there.
+        const garbageBytes = Math.min(disk.writtenBytes - writtenBytes, Math.max(0, after.checkpointBytes - storeBytes))
+        this.#compacted = { ...after, storeBytes, checkpointBytes: after.checkpointBytes - garbageBytes }
+      }
     } catch (error) {
       log.warn({ err: error }, 'the database could not free disk space')
     }

@@ -32,6 +32,8 @@ const CHECKPOINT_ENTRIES_MIN = 256
 const CHECKPOINT_BYTES_MAX = 16 * 1024 * 1024
 /** Of what the log may keep. */
 const CHECKPOINT_PART = 1 / 2
+/** Of the disk, for a checkpoint and for a turn. Several overdue checkpoints may lie in the log, the history and LevelDB at once. */
+const STEP_PART = 1 / 128
 const SEGMENT_PART = 1 / 8
 const WRITE_BUFFER_PART = 1 / 4
 /** Bytes of commands that may wait in this member. */
@@ -61,6 +63,7 @@ export function tickMsOf({ heartbeatIntervalMs }: Config): number {
 export function replicaSettings(config: Config, id: MemberId, diskBytes: number, memoryBytes: number): ReplicaSettings {
   const shares = memorySharesOf(memoryBytes)
   const tickMs = tickMsOf(config)
+  const stepBytes = Math.ceil(diskBytes * STEP_PART)
   const logBytesMax = Math.min(LOG_BYTES_MAX, shares.log, shareOf(diskBytes, config.quotaBackendBytes))
   return {
     raft: {
@@ -68,14 +71,14 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number,
       id,
       heartbeatTicks: Math.round(config.heartbeatIntervalMs / tickMs),
       electionTicks: Math.round(config.electionTimeoutMs / tickMs),
-      appliedBytesMax: Math.min(RAFT_DEFAULTS.appliedBytesMax, shares.turn),
+      appliedBytesMax: Math.min(RAFT_DEFAULTS.appliedBytesMax, shares.turn, stepBytes),
       uncommittedBytesMax: Math.min(RAFT_DEFAULTS.uncommittedBytesMax, shares.queue),
       random: Math.random,
     },
     log: { entriesMax: config.snapshotCount, bytesMax: logBytesMax },
     checkpoint: {
       entries: Math.max(CHECKPOINT_ENTRIES_MIN, Math.min(CHECKPOINT_ENTRIES_MAX, config.snapshotCount)),
-      bytes: Math.min(CHECKPOINT_BYTES_MAX, logBytesMax * CHECKPOINT_PART),
+      bytes: Math.min(CHECKPOINT_BYTES_MAX, logBytesMax * CHECKPOINT_PART, stepBytes),
     },
     // The member's own requests need places too.
     requestsMax: withReserve(config.maxRequestsInFlight) + OWN_REQUESTS_MAX,

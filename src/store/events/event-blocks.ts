@@ -5,6 +5,7 @@
  * by count (history.ts).
  */
 import assert from 'node:assert'
+import { Buffer } from 'node:buffer'
 import { type Event, eventChars } from './event.ts'
 import { NumberQueue } from './number-queue.ts'
 
@@ -92,7 +93,12 @@ export function lastIndexOf({ events }: EventBlock): number {
 
 /** About what an event takes in a row. */
 export function rowBytes(event: Event): number {
-  return 64 + eventChars(event) + bylineChars(event)
+  return 64 + eventChars(event) + bylineChars(event) + extraBytes(event.node.value) + extraBytes(event.prevNode?.value)
+}
+
+/** What UTF-8 takes beyond one byte for each character. */
+function extraBytes(value = ''): number {
+  return Buffer.byteLength(value) - value.length
 }
 
 /** The events of a transaction share theirs. */

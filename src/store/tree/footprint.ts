@@ -32,9 +32,10 @@ export function directoryBytes(key: string): number {
   return DIRECTORY_BYTES + textBytes(key) + 2 * (key.length - key.lastIndexOf('/'))
 }
 
-/** One character beyond ASCII can make V8 keep the whole string with two bytes for each. */
+/** One character beyond ASCII can make V8 keep the whole string with two bytes for each. On the disk one may take three. */
 export function textBytes(text: string): number {
-  const bytes = Buffer.byteLength(text) === text.length ? text.length : 2 * text.length
-  if (bytes < PAGED_BYTES_MIN || bytes > PAGE_BYTES / 2) return bytes
-  return Math.ceil(PAGE_BYTES / Math.floor(PAGE_BYTES / bytes))
+  const savedBytes = Buffer.byteLength(text)
+  const bytes = savedBytes === text.length ? savedBytes : 2 * text.length
+  if (bytes < PAGED_BYTES_MIN || bytes > PAGE_BYTES / 2) return Math.max(bytes, savedBytes)
+  return Math.max(Math.ceil(PAGE_BYTES / Math.floor(PAGE_BYTES / bytes)), savedBytes)
 }

@@ -143,6 +143,7 @@ asRoot(
     const { members, start, set, moveOn } = await onDisks(128)
     const [a, , c] = members
     await start()
+    expect((await set(a, '/too-large', noise(4_000_000))).body.cause).toMatch(/no space.*disks/)
     for (let at = 0; at < 150; at++) expect((await set(a, `/fill/${at}`, noise(100_000))).status).toBe(201)
     await c.terminate()
     await moveOn(a)

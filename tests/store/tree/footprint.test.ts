@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { addedBytes } from '../../../src/store/commands/command-table.ts'
 import type { StateMachine } from '../../../src/store/state-machine.ts'
-import { nodeBytes } from '../../../src/store/tree/footprint.ts'
+import { nodeBytes, textBytes } from '../../../src/store/tree/footprint.ts'
 import type { Node } from '../../../src/store/tree/node.ts'
 import { RESERVED_ROOT, ROOT as TREE_ROOT } from '../../../src/store/tree/path.ts'
 import { NODE, ROOT } from '../../support/child.ts'
@@ -72,4 +72,8 @@ test('a snapshot is counted while it arrives, and given up as soon as it does no
   })
   await expect(refused).rejects.toThrow('does not fit into the memory')
   expect(most).toBeLessThan(store.tree.bytes / 2)
+})
+
+test('text never counts less than it takes on the disk', () => {
+  for (const length of [10, 10_000, 100_000]) expect(textBytes('語'.repeat(length))).toBe(3 * length)
 })
