@@ -70,7 +70,7 @@ function wrapped(line: string): string {
 
 /** Fields that a member measures, or that depend on when it was asked. */
 const MEASURED = [
-  ...['raftIndex', 'lastIndex(?=":\\d+,"version)', 'dataBytes', 'diskBytes', 'diskFreeBytes'],
+  ...['raftIndex', 'lastIndex(?=":\\d+,"version)', 'dataBytes', 'diskBytes', 'diskFreeBytes', 'seconds'],
   ...['wallMs', 'leaderSinceMs', 'heardMs', 'startMs', 'fromMs', 'uptime', 'version', 'digest', 'watchers'],
 ]
 
