@@ -40,7 +40,6 @@ async function metric({ url }: MemberProcess, name: string): Promise<number> {
 
 asRoot.for([
   [64, 100_000, noise],
-  [768, 500_000, noise],
   ...sized(
     [],
     [
@@ -48,6 +47,7 @@ asRoot.for([
       [64, 15_000, noise],
       [64, 1_000_000, noise],
       [64, 100_000, chinese],
+      [768, 500_000, noise],
       [768, 15_000, noise],
       [768, 200_000, chinese],
     ],

@@ -7,6 +7,7 @@ import { startServer } from '../../../src/entry/server.ts'
 import { eventually } from '../../support/eventually.ts'
 import { fingerprint } from '../../support/random-damage.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { sized } from '../../support/search.ts'
 
 async function running(snapshotCount = 16) {
   const dataDir = join(await scratchDir(), 'data')
@@ -24,7 +25,7 @@ async function running(snapshotCount = 16) {
   return { dataDir, server, client, remove, untilAlarm, countAfterRestart }
 }
 
-test.for(['', 'db/store', 'db/store/wal', 'db/store/keys-1'])(
+test.for(['', 'db/store/wal', ...sized([], ['db/store', 'db/store/keys-1'])])(
   '"./%s" goes under load, and no write is lost',
   async (part) => {
     const { dataDir, client, remove, countAfterRestart } = await running()
