@@ -5,6 +5,7 @@ import { burstJob } from './rows/burst.ts'
 import { catalogJob } from './rows/catalog.ts'
 import { failoverJobs } from './rows/failover.ts'
 import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
+import { rolloutJob } from './rows/rollout.ts'
 import { startJob } from './rows/start.ts'
 import { authorsJob, transactionJob } from './rows/transactions.ts'
 import { ttlJob } from './rows/ttl.ts'
@@ -20,6 +21,7 @@ export const JOBS: readonly Job[] = [
   startJob,
   bulkJob,
   transactionJob,
+  rolloutJob,
   authorsJob,
   burstJob,
   catalogJob,

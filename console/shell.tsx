@@ -22,6 +22,7 @@ const PAGES: readonly PageEntry[] = [
   { name: 'cluster', title: 'Cluster', load: async () => (await import('./pages/cluster/page.tsx')).ClusterPage },
   { name: 'keys', title: 'Keys', load: async () => (await import('./pages/keys/page.tsx')).KeysPage },
   { name: 'services', title: 'Services', load: async () => (await import('./pages/services/page.tsx')).ServicesPage },
+  { name: 'rollouts', title: 'Rollouts', load: async () => (await import('./pages/rollouts/page.tsx')).RolloutsPage },
   { name: 'live', title: 'Live', load: async () => (await import('./pages/live/page.tsx')).LivePage },
   { name: 'users', title: 'Users', load: async () => (await import('./pages/users/page.tsx')).UsersPage },
 ]

@@ -45,6 +45,7 @@ const FILES: readonly CommandFile[] = [
     commands: ['history', 'revert'],
     add: async (program) => (await import('./config/history.ts')).addHistoryCommands(program),
   },
+  { commands: ['rollout'], add: async (program) => (await import('./config/rollout.ts')).addRollout(program) },
   { commands: ['render'], add: async (program) => (await import('./render/render.ts')).addRender(program) },
   { commands: ['env'], add: async (program) => (await import('./render/env.ts')).addEnv(program) },
   { commands: ['snapshot'], add: async (program) => (await import('./backups/snapshot.ts')).addSnapshot(program) },

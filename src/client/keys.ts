@@ -7,6 +7,7 @@
  * Names are etcdctl's and the API's; `create` is the API's creation in order.
  */
 import { ErrorCode } from '../api.ts'
+import type { DocumentValue } from '../document/json.ts'
 import {
   type Committed,
   type HistoryPage,
@@ -19,6 +20,7 @@ import {
   transact,
 } from './changes.ts'
 import { type Codec, decodeWith, encodeWith } from './codec.ts'
+import { type FoundDocument, readDocument } from './document.ts'
 import { ApiError } from './errors.ts'
 import { errorOf } from './failures.ts'
 import { type FollowOptions, followTree, type View } from './follow.ts'
@@ -28,9 +30,9 @@ import type { ListedNode } from './listing-parser.ts'
 import { type Listing, nodesOf } from './listing-stream.ts'
 import { type EventJson, parseEvent } from './node.ts'
 import { type Polled, type PollOptions, pollOnce } from './poll.ts'
-import type { Prefix } from './prefix.ts'
+import { Prefix } from './prefix.ts'
 import { encode, encodeForm, keyTarget, type Parameters } from './target.ts'
-import { type Watched, type WatchOptions, watchKey } from './watch.ts'
+import { cleaned, type Watched, type WatchOptions, watchKey } from './watch.ts'
 
 export interface CallOptions {
   /** Ends the call; it rejects with the signal's reason. */
@@ -306,6 +308,16 @@ export class Keys {
    */
   async txn(txn: Txn, options: CallOptions = {}): Promise<Committed> {
     return transact(this.#http, this.#prefix, txn, callOf(options))
+  }
+
+  /**
+   * What `muster apply` wrote at a path, with its lists, order and types, and with all later changes of its keys. Read linearizably.
+   * Keys with a TTL are left out. `T` is not checked. @throws ApiError 100 when nothing is there; ClientError.
+   */
+  async document<T = DocumentValue>(path: string, options: CallOptions = {}): Promise<FoundDocument<T>> {
+    // The shape may lie above a namespace.
+    const all = new Keys(this.#http, new Prefix(''))
+    return readDocument({ get: (key, how) => all.get(key, { ...options, ...how }) }, cleaned(this.#prefix.full(path)))
   }
 
   /** What happened to a key and below it, with times and authors. muster only. @throws ApiError; ClientError. */

@@ -22,6 +22,13 @@ export interface ViewNode {
 /** Only for views whose reader has asked. */
 const FOLDERS = new WeakMap<ReadonlyMap<string, ViewNode>, ViewFolders>()
 
+/** Beside the nodes, since programs compare and print those. */
+const EXPIRING = new WeakSet<ViewNode>()
+
+export function hasTtl(node: ViewNode): boolean {
+  return EXPIRING.has(node)
+}
+
 /** The nodes of a view by directory. They move on with the view. Ask again at each one: a tree that is replaced gets new folders. */
 export function foldersOf(top: string, nodes: ReadonlyMap<string, ViewNode>): ViewFolders {
   let folders = FOLDERS.get(nodes)
@@ -76,9 +83,10 @@ export class ViewTree {
     if (nodes !== undefined) for (const each of nodes) this.#take(each)
   }
 
-  #put(path: string, { dir = false, value = '', createdIndex = 0, modifiedIndex = 0 }: NodeJson): void {
+  #put(path: string, { dir = false, value = '', createdIndex = 0, modifiedIndex = 0, expiration }: NodeJson): void {
     const before = this.#nodes.get(path)
     const node = { path, dir, value: dir ? '' : value, createdIndex, modifiedIndex }
+    if (expiration !== undefined) EXPIRING.add(node)
     // A node keeps its place in the map, so a directory stays in front of what is in it.
     this.#nodes.set(path, node)
     FOLDERS.get(this.#nodes)?.set(path, node)

@@ -43,6 +43,7 @@ export { CoordinationError, type CoordinationErrorCode } from '../client/coordin
 export type { Lock, LockOptions } from '../client/coordination/lock.ts'
 export type { Session, SessionOptions } from '../client/coordination/session.ts'
 export type { ClientTls } from '../client/credentials.ts'
+export type { FoundDocument } from '../client/document.ts'
 export { ApiError, ClientError, type ClientErrorCode } from '../client/errors.ts'
 export type { FollowOptions, FollowTogetherOptions, View } from '../client/follow.ts'
 export type { Position } from '../client/history.ts'
@@ -76,6 +77,7 @@ export type {
 export type { Status } from '../client/status.ts'
 export { NoStreams } from '../client/stream.ts'
 export type { Watched, WatchOptions } from '../client/watch.ts'
+export type { DocumentValue } from '../document/json.ts'
 
 /**
  * A client of one cluster: muster, or any etcd with the v2 API (locks and elections need 2.3 or later). Close it at the end, or bind

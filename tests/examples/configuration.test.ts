@@ -52,7 +52,7 @@ withNginx('with nginx, which has to be installed: no reload sees a mixed state w
   const applyVersion = async (n: number): Promise<void> => {
     await writeFile(file, `release: v${n}\ndb: {host: v${n}, user: v${n}, password: v${n}}\nlimits: {upload: ${n}k}\n`)
     await eventually(`version ${n}`, async () => {
-      const comparison = await compare(client, readSource(file, '/shop', undefined), false)
+      const comparison = await compare(client, readSource([file], { prefix: '/shop' }), false)
       if (comparison.plan.changes.length > 0) await apply(client, comparison, `v${n}`)
       return true
     })

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
 import { Agent } from '../../src/agents/render/agent.ts'
 import { readDirectory } from '../../src/agents/render/directory.ts'
+import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import type { ReloadPorts } from '../../src/agents/render/reload.ts'
 import type { JobSettings, RenderLog } from '../../src/agents/render/template-job.ts'
 import { StoreHealth } from '../../src/agents/store-health.ts'
@@ -82,7 +83,7 @@ export async function startRenderRig(options: RenderRigOptions = {}): Promise<Re
   const source = clientOf([wire.url], { hooks: store.hooks })
   const hasCommand = options.reloadPorts?.tellChild !== undefined
   const agent = new Agent({
-    source,
+    source: new DocumentSource(source, log),
     load: () => readDirectory({ directory: folder, prefix: '', wait: undefined, hasCommand }),
     settings: {
       noop: false,

@@ -37,6 +37,22 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'platform/ imports nothing of ours',
   },
   {
+    folder: 'src/document/',
+    values: [],
+    types: [],
+    node: [],
+    packages: [],
+    says: 'document/ imports nothing: members, clients and the console share it',
+  },
+  {
+    folder: 'src/rollout/',
+    values: [],
+    types: [],
+    node: [],
+    packages: [],
+    says: 'rollout/ imports nothing: it only decides',
+  },
+  {
     folder: 'src/raft/',
     values: [],
     types: [],
@@ -86,19 +102,19 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/http/',
-    values: ['src/api.ts', 'src/platform/', 'src/auth/'],
+    values: ['src/api.ts', 'src/platform/', 'src/auth/', 'src/document/'],
     types: ['src/store/', 'src/catalog/record.ts'],
     node: 'any',
     packages: ['ajv', 'fastify'],
-    says: 'http/ imports auth/, and types of store/ and of an instance; never raft/, replica/, disk/ or peer/',
+    says: 'http/ imports auth/ and document/, and types of store/ and of an instance; never raft/, replica/, disk/ or peer/',
   },
   {
     folder: 'src/client/',
-    values: ['src/api.ts', 'src/platform/'],
+    values: ['src/api.ts', 'src/platform/', 'src/document/'],
     types: [],
     node: 'any',
     packages: ['undici'],
-    says: 'client/ imports api.ts and platform/',
+    says: 'client/ imports api.ts, platform/ and document/',
   },
   {
     folder: 'src/catalog/',
@@ -110,11 +126,11 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/agents/',
-    values: ['src/api.ts', 'src/platform/', 'src/client/', 'src/catalog/'],
+    values: ['src/api.ts', 'src/platform/', 'src/client/', 'src/catalog/', 'src/document/', 'src/rollout/'],
     types: [],
     node: 'any',
-    packages: ['dns-packet', 'prom-client', 'smol-toml', 'toml-eslint-parser', 'undici', 'yaml'],
-    says: 'agents/ imports client/ and catalog/, and never the server',
+    packages: ['dns-packet', 'dotenv', 'prom-client', 'smol-toml', 'toml-eslint-parser', 'undici', 'yaml'],
+    says: 'agents/ imports client/, catalog/, document/ and rollout/, and never the server',
   },
   {
     folder: 'src/server/',
@@ -140,7 +156,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   {
     folder: 'src/entry/',
     values: ['src/api.ts', 'src/platform/', 'src/client/', 'src/catalog/', 'src/agents/register/', 'src/server/'],
-    types: [],
+    types: ['src/document/'],
     node: 'any',
     packages: ['pino'],
     says: 'entry/ imports what the package exports',
@@ -152,6 +168,8 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'src/client/',
       'src/catalog/',
       'src/agents/',
+      'src/document/',
+      'src/rollout/',
       'src/disk/backup/',
       'src/disk/etcd/',
       'src/server/config/',
@@ -230,7 +248,13 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
 export const LEVEL_FILES: readonly string[] = ['src/disk/leveldb/level-table.ts']
 
 /** Folders whose files take no clock, timer, promise, random source or locale. */
-export const PURE_FOLDERS: readonly string[] = ['src/raft/', 'src/store/', 'src/replica/']
+export const PURE_FOLDERS: readonly string[] = [
+  'src/raft/',
+  'src/store/',
+  'src/replica/',
+  'src/document/',
+  'src/rollout/',
+]
 
 /** Files in pure folders that wait for a port, and why. The import table holds for them too, so none can open a file or a socket. */
 export const IMPURE_FILES: Readonly<Record<string, string>> = {

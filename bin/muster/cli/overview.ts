@@ -10,7 +10,7 @@ const JOBS: readonly (readonly [string, readonly string[]])[] = [
   ['Read and write keys', ['get', 'set', 'ls', 'rm', 'watch']],
   ['Find services', ['discover', 'dns', 'ambassador']],
   ['Register services', ['register', 'registrator', 'drain', 'undrain', 'expire', 'agent']],
-  ['Manage configuration', ['apply', 'history', 'revert', 'render', 'env', 'exec-watch']],
+  ['Manage configuration', ['apply', 'rollout', 'history', 'revert', 'render', 'env', 'exec-watch']],
   ['Operate the cluster', ['status', 'console', 'member', 'healthcheck', 'cluster-health', 'endpoint']],
   ['Back up and copy', ['snapshot', 'export', 'import', 'backup']],
   ['Control access', ['user', 'role', 'auth']],

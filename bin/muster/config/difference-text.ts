@@ -1,32 +1,53 @@
-/** What became of a key, as lines for a terminal. Values of several lines are compared line by line. */
-import { structuredPatch } from 'diff'
+/** What became of a key, as lines for a terminal. Whatever differs is shown. Only what stays the same, or is new or gone as a whole, is cut short. */
+import { diffChars, structuredPatch } from 'diff'
 import type { Difference } from '../../../src/agents/config/plan.ts'
+import { parentOf } from '../../../src/document/node.ts'
+import { isShapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 
 const SIGNS = { added: '+', changed: '~', removed: '-' } as const
 /** Of one value, and of one line of it. */
 const LINES_MAX = 40
 const LINE_CHARS_MAX = 200
-/** Texts that differ in more lines are shown whole. */
-const EDITS_MAX = 1000
+/** On each side of a change in a long line. */
+const CONTEXT_CHARS = 30
+/** Texts that differ in more places, or take longer to compare, are shown whole. */
+const EFFORT = { maxEditLength: 1000, timeout: 1000 } as const
 
-/** @param showsValues False for a log that must not hold secrets. */
-export function differenceLines({ key, kind, before, after }: Difference, showsValues = true): readonly string[] {
+/** Of one change. Its shape is mentioned only if nothing else changes. @param showsValues False for a log that must not hold secrets. */
+export function differenceLines(differences: readonly Difference[], showsValues: boolean): readonly string[] {
+  const ofKeys = differences.filter(({ key }) => !isShapeKey(key))
+  if (ofKeys.length === 0) return differences.map(({ key }) => `~ ${printable(parentOf(key))} (lists, order or types)`)
+  return ofKeys.flatMap((difference) => {
+    const [first = '', ...rest] = linesOfKey(difference, showsValues)
+    return [difference.remark === undefined ? first : `${first} (${difference.remark})`, ...rest]
+  })
+}
+
+function linesOfKey({ key, kind, before, after, remark }: Difference, showsValues: boolean): readonly string[] {
   const head = `${SIGNS[kind]} ${printable(key)}`
   const values = [before, after].filter((value) => value !== undefined)
-  if (values.length === 0) return [`${head}/`]
+  if (values.length === 0) return [remark === undefined || remark.startsWith('TTL') ? `${head}/` : head]
   if (!showsValues) return [head]
   if (before === after) return [`${head}: the same value`]
   if (values.every((value) => !value.includes('\n') && value.length <= LINE_CHARS_MAX)) {
     return [`${head}: ${values.map(shown).join(' -> ')}`]
   }
-  const lines = linesOf(before ?? '', after ?? '')
+  const lines =
+    before === undefined || after === undefined
+      ? beginningOf(after === undefined ? '-' : '+', values.join(''))
+      : narrowed(linesOf(before, after))
+  return [head, ...lines.map((line) => `    ${printable(line.toWellFormed())}`)]
+}
+
+function beginningOf(sign: string, value: string): readonly string[] {
+  const lines = value.replace(/\n$/, '').split('\n')
   const rest = lines.length > LINES_MAX ? [`… and ${lines.length - LINES_MAX} more lines`] : []
-  return [head, ...[...lines.slice(0, LINES_MAX).map(shortened), ...rest].map((line) => `    ${line}`)]
+  return [...lines.slice(0, LINES_MAX).map((line) => shortened(sign + line)), ...rest]
 }
 
 function linesOf(before: string, after: string): readonly string[] {
-  const hunks = structuredPatch('', '', before, after, '', '', { context: 1, maxEditLength: EDITS_MAX })?.hunks
+  const hunks = structuredPatch('', '', before, after, '', '', { context: 1, ...EFFORT })?.hunks
   if (hunks === undefined)
     return [...before.split('\n').map((line) => `-${line}`), ...after.split('\n').map((line) => `+${line}`)]
   const lines = hunks.flatMap((hunk, at) => (at === 0 ? hunk.lines : ['…', ...hunk.lines]))
@@ -35,11 +56,30 @@ function linesOf(before: string, after: string): readonly string[] {
   return isEndSame ? lines.filter((line) => !line.startsWith('\\')) : lines
 }
 
+/** Where one long line takes the place of another, both lose what they have in common. */
+function narrowed(all: readonly string[]): readonly string[] {
+  const lines = all.map((line) => (line.startsWith(' ') ? shortened(line) : line))
+  for (const [at, line] of all.entries()) {
+    const next = all[at + 1] ?? ''
+    const isPair = line[0] === '-' && next[0] === '+' && all[at - 1]?.[0] !== '-' && all[at + 2]?.[0] !== '+'
+    const parts = isPair && line.length > LINE_CHARS_MAX ? diffChars(line.slice(1), next.slice(1), EFFORT) : undefined
+    if (parts === undefined) continue
+    const side = (other: 'added' | 'removed'): string =>
+      parts.map((part) => (part[other] ? '' : part.added || part.removed ? part.value : ends(part.value))).join('')
+    lines.splice(at, 2, `-${side('added')}`, `+${side('removed')}`)
+  }
+  return lines
+}
+
+function ends(text: string): string {
+  return text.length <= 2 * CONTEXT_CHARS ? text : `${text.slice(0, CONTEXT_CHARS)}…${text.slice(-CONTEXT_CHARS)}`
+}
+
 /** In quotes where the ends would not be seen. */
 function shown(value: string): string {
   return printable(value === '' || value !== value.trim() ? `"${value}"` : value)
 }
 
 function shortened(line: string): string {
-  return printable(line.length <= LINE_CHARS_MAX ? line : `${line.slice(0, LINE_CHARS_MAX).toWellFormed()}…`)
+  return line.length <= LINE_CHARS_MAX ? line : `${line.slice(0, LINE_CHARS_MAX)}…`
 }

@@ -2,22 +2,29 @@
 import { rename, rm, writeFile } from 'node:fs/promises'
 import process from 'node:process'
 import type { Command } from 'commander'
+import { demandDirectory } from '../../../src/agents/config/apply.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
-import { readStored } from '../../../src/agents/config/stored.ts'
-import { type WrittenFormat, writeKeys } from '../../../src/agents/config/write.ts'
+import type { Format } from '../../../src/agents/config/source.ts'
+import { writeDocument } from '../../../src/agents/config/write.ts'
+import { documentOf, readStored } from '../../../src/client/document.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
+import { walk } from '../../../src/document/node.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { counted, withClient } from './run.ts'
 
-export function exportFile(command: Command, prefix: string, format: WrittenFormat, output = '-'): Promise<void> {
+export function exportFile(command: Command, prefix: string, format: Format, output = '-'): Promise<void> {
   return withClient(command, async (client) => {
     const stored = await readStored(client, prefix)
-    if (!stored.exists) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
-    const text = writeKeys(prefix, stored, format)
+    if (stored.top === undefined) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
+    demandDirectory(prefix, stored)
+    const document = documentOf(prefix, stored)
+    const text = writeDocument(prefix, document, format)
     if (isStandardOutput(output)) process.stdout.write(text)
     else await (isStream(output) ? writeFile(output, text) : writeWhole(output, text))
     const expiring = [...stored.keys.values()].filter(({ expires, value }) => expires && value !== undefined).length
     if (expiring > 0) say(`left out: ${counted(expiring, 'key')} with a TTL`)
+    if (format === 'toml' && [...walk(document, prefix)].some(([, { type }]) => type === 'null'))
+      say('TOML has no null: such values are written as text')
     return EXIT.done
   })
 }

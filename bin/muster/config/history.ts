@@ -3,18 +3,21 @@
  *
  * Owns: their flags and their output. Leaves to others: finding the changes and taking them back (the member).
  */
+import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
+import { isRemoval, newestChange } from '../../../src/agents/config/newest-change.ts'
 import type { Difference } from '../../../src/agents/config/plan.ts'
 import type { Keys } from '../../../src/client/keys.ts'
 import type { ChangeJson } from '../../../src/client/node.ts'
+import { indexOf } from '../../../src/client/watch.ts'
+import { isShapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'
-import { counted, print, withClient } from './run.ts'
+import { agrees, canAsk, counted, print, timeText, withClient } from './run.ts'
 
 const PAGE_EVENTS_MAX = 1000
-const REMOVALS: readonly string[] = ['delete', 'compareAndDelete', 'expire']
 
 interface HistoryFlags {
   readonly limit: number
@@ -25,6 +28,7 @@ interface HistoryFlags {
 
 interface RevertFlags {
   readonly dryRun?: boolean
+  readonly yes?: boolean
   readonly note?: string
   readonly values: boolean
 }
@@ -37,8 +41,9 @@ Examples:
   muster history /app/db/host --limit 3`
 
 const REVERT_HELP = `
-The old values are written as a new transaction, which can be reverted too. With a PATH it reverts the newest change at or
-below that path. A transaction is always reverted completely.
+The old values are written as a new transaction, which can be reverted too. A transaction is always reverted completely.
+With a PATH it takes the newest change of configuration at or below that path, shows it, and asks on a terminal. Keys
+with a TTL, such as locks and registrations, are not configuration.
 
 Exit status: 0 done; 1 failed; 2 usage error; 4 the keys have changed since, and nothing was written.
 
@@ -63,6 +68,7 @@ export function addHistoryCommands(program: Command): void {
     .description('undo a change or a transaction')
     .argument('<INDEX|PATH>', 'an index that muster history shows, or a path', indexOrPath)
     .option('--dry-run', 'only show what it would change')
+    .option('-y, --yes', 'do not ask for confirmation')
     .option('--note <TEXT>', 'note for the history')
     .option('--no-values', 'show only the names of keys')
     .addHelpText('after', REVERT_HELP)
@@ -89,7 +95,7 @@ async function show(client: Keys, key: string, flags: HistoryFlags): Promise<num
       print([
         ...(count > 0 ? [''] : []),
         headOf(change[0] as ChangeJson),
-        ...change.flatMap((event) => linesOf(event, flags.values)).map((line) => `  ${line}`),
+        ...linesOf(change, flags.values).map((line) => `  ${line}`),
       ])
     count += 1
   }
@@ -124,44 +130,50 @@ function headOf(event: ChangeJson): string {
   const { firstIndex = indexOf(event), lastIndex = firstIndex, note } = transaction ?? {}
   const parts = [
     firstIndex === lastIndex ? `${firstIndex}` : `${firstIndex}-${lastIndex}`,
-    time?.replace(/T(.{8}).*/, ' $1 UTC') ?? 'time unknown',
+    time === undefined ? 'time unknown' : timeText(time),
     author ?? (action === 'expire' ? 'expired' : 'author unknown'),
     note === undefined ? undefined : `"${note}"`,
   ]
   return printable(parts.filter((part) => part !== undefined).join('  '))
 }
 
-function linesOf({ action, node, prevNode, removed = [] }: ChangeJson, showsValues: boolean): readonly string[] {
-  const kind = REMOVALS.includes(action) ? 'removed' : prevNode === undefined ? 'added' : 'changed'
-  const own: Difference = { key: node.key ?? '/', kind, before: prevNode?.value, after: node.value }
-  const inside = removed.map(({ key, value }): Difference => ({ key, kind, before: value, after: undefined }))
-  const [first = '', ...rest] = [own, ...inside].flatMap((one) => differenceLines(one, showsValues))
-  return [node.ttl === undefined ? first : `${first} (TTL ${node.ttl} s)`, ...rest]
+function linesOf(events: readonly ChangeJson[], showsValues: boolean): readonly string[] {
+  const differences = events.flatMap((event): Difference[] => {
+    const { node, prevNode, removed = [] } = event
+    const kind = isRemoval(event) ? 'removed' : prevNode === undefined ? 'added' : 'changed'
+    const remark = node.ttl === undefined ? undefined : `TTL ${node.ttl} s`
+    const inside = removed.map(({ key, value }): Difference => ({ key, kind, before: value, after: undefined }))
+    return [{ key: node.key ?? '/', kind, before: prevNode?.value, after: node.value, remark }, ...inside]
+  })
+  return differenceLines(differences, showsValues)
 }
 
 async function takeBack(client: Keys, what: number | string, flags: RevertFlags): Promise<number> {
-  const index = typeof what === 'number' ? what : await newestIndex(client, what)
-  if (flags.dryRun === true) {
-    const changes = await client.planRevert(index)
-    for (const { action, key, value, prevValue } of changes) {
+  const index = typeof what === 'number' ? what : await showNewest(client, what)
+  const asks = typeof what === 'string' && flags.yes !== true && canAsk()
+  if (flags.dryRun === true || asks) {
+    const differences = (await client.planRevert(index)).map(({ action, key, value, prevValue }): Difference => {
       const kind = action === 'delete' ? 'removed' : prevValue === undefined ? 'added' : 'changed'
-      print(differenceLines({ key, kind, before: prevValue, after: value }, flags.values))
+      return { key, kind, before: prevValue, after: value }
+    })
+    print(differenceLines(differences, flags.values))
+    const amount = counted(differences.filter(({ key }) => !isShapeKey(key)).length || 1, 'change')
+    if (flags.dryRun === true) {
+      print([`Would make ${amount}.`])
+      return EXIT.done
     }
-    print([`Would make ${counted(changes.length, 'change')}.`])
-    return EXIT.done
+    if (!(await agrees(`Make ${amount}?`))) return EXIT.failed
   }
   const made = await client.revert(index, { note: flags.note })
-  print(made.events.flatMap((event) => linesOf(event, flags.values)))
+  if (!asks) print(linesOf(made.events, flags.values))
   print([`Took back the change at index ${index}. To have it again: muster revert ${made.index}`])
   return EXIT.done
 }
 
-async function newestIndex(client: Keys, path: string): Promise<number> {
-  const [event] = (await client.history(path, { limit: 1, quorum: true })).events
-  if (event === undefined) throw new RangeError(`the history has no change of ${path}`)
+async function showNewest(client: Keys, path: string): Promise<number> {
+  const event = await newestChange(client, path)
+  if (event === undefined)
+    throw new RangeError(`the history has no change of ${path} that is configuration; for any other, give its index`)
+  process.stderr.write(`The newest change is ${headOf(event)}\n`)
   return indexOf(event)
-}
-
-function indexOf({ node }: ChangeJson): number {
-  return node.modifiedIndex ?? 0
 }

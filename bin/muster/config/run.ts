@@ -1,5 +1,7 @@
 /** What the commands for configuration share: a client, their exit statuses, and the sentence for a failure. */
 import process from 'node:process'
+import { createInterface } from 'node:readline/promises'
+import { isatty } from 'node:tty'
 import type { Command } from 'commander'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { ClusterClient } from '../../../src/client/cluster-client.ts'
@@ -10,6 +12,9 @@ import { EXIT, failureText, say } from '../cli/exit.ts'
 
 /** Errors whose cause is a whole sentence: a comparison that failed, history that is gone, members that have to be upgraded. */
 const SENTENCES: ReadonlySet<number> = new Set([101, 401, 600])
+
+/** The exit status for a rollout that has stopped. */
+export const ROLLOUT_FAILED = 5
 
 /** Does the work with a client of the cluster, and sets the exit status. */
 export async function withClient(command: Command, work: (client: ClusterClient) => Promise<number>): Promise<void> {
@@ -38,4 +43,22 @@ export function print(lines: readonly string[]): void {
 
 export function counted(count: number, noun: string): string {
   return `${count.toLocaleString('en')} ${noun}${count === 1 ? '' : 's'}`
+}
+
+/** Whether somebody is there to be asked. */
+export function canAsk(): boolean {
+  return isatty(0) && isatty(1)
+}
+
+/** After a no it says that nothing was written. */
+export async function agrees(question: string): Promise<boolean> {
+  using lines = createInterface({ input: process.stdin, output: process.stdout })
+  if (/^y(es)?$/i.test((await lines.question(`${question} [y/N] `).catch(() => '')).trim())) return true
+  say('nothing was written')
+  return false
+}
+
+/** @param time RFC 3339, in UTC. */
+export function timeText(time: string): string {
+  return time.replace(/T(.{8}).*/, ' $1 UTC')
 }

@@ -6,6 +6,7 @@
 
 import process from 'node:process'
 import { type Command, Option } from 'commander'
+import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import type { Wait } from '../../../src/agents/render/duration.ts'
 import { EnvRunner } from '../../../src/agents/render/env-runner.ts'
 import { reasonOf } from '../../../src/agents/render/errors.ts'
@@ -21,9 +22,10 @@ import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { commandLog } from '../cli/log.ts'
+import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf } from './group-flags.ts'
 import { durationOf, killOptions, signalOf, waitOf } from './render-flags.ts'
 
-interface EnvFlags extends ConnectionFlags, CacheFlags {
+interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags {
   readonly onetime?: boolean
   readonly signal?: NodeJS.Signals
   readonly restart?: boolean
@@ -46,6 +48,7 @@ digits become _. If two keys give the same name, the one that sorts last is used
 
 COMMAND is restarted when keys change, or gets --signal and reads them itself. While the store is unreachable, nothing
 changes.
+${GROUP_HELP}
 
 Signals: TERM and INT stop COMMAND and exit. HUP, QUIT, USR1, USR2 and WINCH are passed on.
 Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended it; 126 or 127 if it cannot be started;
@@ -55,6 +58,7 @@ Examples:
   muster env /app -- node server.js
   muster env --signal HUP /config/web -- ./web
   muster env /defaults --prefix /app --splay 30s -- ./start.sh
+  muster env /app --group web --check http://127.0.0.1:8080/health -- ./web
   muster env --onetime --pristine /app -- env`
 
 /** Adds the command. */
@@ -82,6 +86,7 @@ export function addEnv(program: Command): void {
     ...killOptions(),
   ]
   for (const option of options) command.addOption(option)
+  addGroupOptions(command)
   withArgumentRules(command, { takesDashes: true })
     .addHelpText('after', HELP)
     .action(async (prefix: string, argv: readonly string[], _options: object, self: Command) => {
@@ -113,6 +118,9 @@ async function run(
   argv: readonly string[],
   log: RenderLog,
 ): Promise<number> {
+  if (flags.group === undefined && flags.settle !== undefined) throw new Error('--settle needs --group')
+  if (flags.group !== undefined && (flags.onetime === true || (flags.signal !== undefined && flags.restart !== true)))
+    throw new Error('--group has to restart the program with each version: leave out --onetime and --signal')
   const [name = '', ...args] = argv
   const command = new Supervised({ command: name, args, killSignal: flags.killSignal, killMs: flags.killTimeout })
   await using cache = cacheOf(flags, 'env', prefixes, log)
@@ -120,7 +128,7 @@ async function run(
     cache,
     prefixes,
     upcase: flags.upcase,
-    splayMs: flags.splay ?? 0,
+    splayMs: flags.group === undefined ? (flags.splay ?? 0) : 0,
     wait: flags.wait,
     signal: flags.restart === true ? undefined : flags.signal,
     env: flags.pristine === true ? {} : process.env,
@@ -145,15 +153,19 @@ async function run(
   for (const signal of FORWARDED) process.on(signal, pass)
   const store = new StoreHealth(log)
   await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks: store.hooks })
+  const source = new DocumentSource(client, log)
+  const group = groupOf(flags, { client, command, wait: flags.wait, log })
+  over.signal.addEventListener('abort', () => void group?.close())
   if (flags.onetime === true) {
-    const keys = new FetchedKeys(client)
+    const keys = new FetchedKeys(source)
     await keys.prepare(prefixes, over.signal)
     if (over.signal.aborted) return 1
     runner.start(keys)
     return await command.done
   }
-  const follower = new Follower(client, log)
-  const status = await runner.follow(follower)
+  const follower = new Follower(source, log)
+  const status = await runner.follow(follower, group)
+  await group?.close()
   await follower.close()
   return status
 }

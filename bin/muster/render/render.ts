@@ -10,7 +10,10 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import { Agent } from '../../../src/agents/render/agent.ts'
 import { KEYS_MAX, readDirectory } from '../../../src/agents/render/directory.ts'
+import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { SYSTEM_NAMES } from '../../../src/agents/render/names.ts'
+import { WAIT_DEFAULT } from '../../../src/agents/render/resource.ts'
+import { RestartTrial } from '../../../src/agents/render/restart-trial.ts'
 import { renderPages } from '../../../src/agents/render/status-pages.ts'
 import { Supervised } from '../../../src/agents/render/supervised.ts'
 import type { JobSettings, RenderLog } from '../../../src/agents/render/template-job.ts'
@@ -22,6 +25,7 @@ import { cacheOf } from '../cli/cache-flag.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { commandLog } from '../cli/log.ts'
+import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf, SETTLE_MS_DEFAULT } from './group-flags.ts'
 import { addRenderOptions, type RenderFlags, type RenderSettings, settingsOf } from './render-flags.ts'
 
 const STATUS_INTERRUPTED = 130
@@ -29,6 +33,8 @@ const STATUS_INTERRUPTED = 130
 const HELP = `
 It uses confd's directory, templates and flags unchanged. docs/confd.md lists the differences. COMMAND starts when all files
 have been written, and is signalled or restarted after each change (not with --onetime).
+If it fails within --settle of a restart, the last good files are put back and it is started again.
+${GROUP_HELP}
 
 Signals: HUP reads the directory again. TERM and INT stop COMMAND and exit.
 Exit status: that of COMMAND, otherwise 0. 1 if a file could not be written (--onetime), or nothing could be started.
@@ -49,6 +55,7 @@ export function addRender(program: Command): void {
     .action(async (argv: readonly string[], _options: object, self: Command) => {
       process.exitCode = await begin(self.optsWithGlobals(), argv)
     })
+  addGroupOptions(command)
 }
 
 async function begin(flags: RenderFlags, argv: readonly string[]): Promise<number> {
@@ -71,7 +78,7 @@ async function begin(flags: RenderFlags, argv: readonly string[]): Promise<numbe
 }
 
 async function run(
-  flags: RenderFlags,
+  flags: RenderFlags & GroupFlags,
   settings: RenderSettings,
   argv: readonly string[],
   log: RenderLog,
@@ -81,6 +88,12 @@ async function run(
   const child = childOf(flags, argv)
   if (child === undefined && (flags.reloadSignal !== undefined || flags.restart === true))
     throw new Error('--reload-signal and --restart need a COMMAND after --')
+  if (flags.group !== undefined && (settings.mode !== 'follow' || settings.noop))
+    throw new Error('--group has to follow the store: give --watch, and leave out --onetime and --noop')
+  const isOnTrial = flags.group === undefined && flags.restart === true
+  if (flags.settle !== undefined && flags.group === undefined && !isOnTrial)
+    throw new Error('--settle needs --group or --restart')
+  const trial = isOnTrial ? new RestartTrial(flags.settle ?? SETTLE_MS_DEFAULT) : undefined
   const { confdir: directory, prefix } = settings
   const connection = await connectionOf(settings.connection)
   await using client = new MusterClient({
@@ -93,14 +106,18 @@ async function run(
   // Where nobody is told of anything, nobody need be named.
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
   await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log)
+  const group = groupOf(flags, { client, command: child, wait: flags.wait ?? WAIT_DEFAULT, log })
   const agent = new Agent({
+    stager: group,
     cache,
-    source: client,
+    source: new DocumentSource(client, log),
     load: () => readDirectory({ directory, prefix, wait: flags.wait, hasCommand }),
-    settings: workSettings(flags, settings, child, log),
+    settings: workSettings(flags, settings, child, trial, log),
     log,
   })
+  if (child !== undefined && trial !== undefined) restoreAfterFailure(agent, child, trial)
   const over = new AbortController()
+  over.signal.addEventListener('abort', () => void group?.close())
   const { mode } = settings
   const stop = (): void => {
     // Asked twice, it does not wait for anybody.
@@ -129,8 +146,21 @@ async function run(
     return await together(looking, agent, child, over)
   } finally {
     process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', reread)
+    await group?.close()
     await status?.close()
   }
+}
+
+function restoreAfterFailure(agent: Agent, child: Supervised, trial: RestartTrial): void {
+  void agent.ready.then(() => trial.started())
+  child.survive((status) => {
+    if (!trial.blames(status)) return false
+    void agent.restore().then(() => {
+      trial.started()
+      child.revive()
+    })
+    return true
+  })
 }
 
 /** All files, then the command, which lives with these. */
@@ -183,16 +213,19 @@ function workSettings(
   flags: RenderFlags,
   settings: RenderSettings,
   child: Supervised | undefined,
+  restartTrial: RestartTrial | undefined,
   log: RenderLog,
 ): JobSettings {
   const tellChild = async (signal: NodeJS.Signals | undefined): Promise<boolean> => {
     // Before it is started it has nothing to be told: it will read the new file.
     if (child === undefined || !child.running) return false
     if (flags.restart !== true) return child.tell(signal ?? flags.reloadSignal ?? 'SIGHUP')
-    await child.restart(process.env)
+    restartTrial?.restarting()
+    await child.restart(process.env).finally(() => restartTrial?.restarted())
     return true
   }
   return {
+    restartTrial,
     noop: settings.noop,
     syncOnly: settings.syncOnly,
     keepStageFile: settings.keepStageFile,

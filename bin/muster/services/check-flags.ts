@@ -33,9 +33,16 @@ const COUNT_MAX = 1_000
 
 /** Adds them. */
 export function addCheckOptions(command: Command): Command {
+  return addHealthOptions(command, '10s')
+    .option('--initial-status <STATUS>', 'status before the first check: passing or critical (default: critical)')
+    .option('--deregister-after <DURATION>', 'remove its record too after it was critical for this long', spanMs)
+}
+
+/** Adds those that say nothing of a registration. */
+export function addHealthOptions(command: Command, intervalDefault: string): Command {
   return command
     .option('--check <CHECK>', 'health check; see below')
-    .option('--check-interval <DURATION>', 'time between checks (default: 10s)', spanMs)
+    .option('--check-interval <DURATION>', `time between checks (default: ${intervalDefault})`, spanMs)
     .option('--check-timeout <DURATION>', 'how long one check may take (default: 5s)', spanMs)
     .option('--check-method <METHOD>', 'method of an HTTP check (default: GET)')
     .option('--check-header <HEADER>', 'header of an HTTP check, as "Name: value"; may be repeated', collect)
@@ -46,8 +53,6 @@ export function addCheckOptions(command: Command): Command {
     .option('--check-skip-verify', 'accept any certificate in an HTTPS check')
     .option('--rise <N>', 'successes in a row that make it passing (default: 1)', wholeNumber(1, COUNT_MAX))
     .option('--fall <N>', 'failures in a row that make it critical (default: 2)', wholeNumber(1, COUNT_MAX))
-    .option('--initial-status <STATUS>', 'status before the first check: passing or critical (default: critical)')
-    .option('--deregister-after <DURATION>', 'remove its record too after it was critical for this long', spanMs)
 }
 
 /** Undefined: there is none. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */

@@ -8,6 +8,7 @@ import { open, rename, rm } from 'node:fs/promises'
 import process from 'node:process'
 import { finished } from 'node:stream/promises'
 import { type Command, Option } from 'commander'
+import type { Format } from '../../../src/agents/config/source.ts'
 import { exportTree } from '../../../src/agents/transfer/export.ts'
 import { HiddenPlaces, WELL_KNOWN } from '../../../src/agents/transfer/hidden.ts'
 import { searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
@@ -29,7 +30,7 @@ interface ExportFlags {
   readonly prefix: string
   readonly hidden?: readonly string[]
   readonly output?: string
-  readonly format?: 'yaml' | 'json' | 'toml'
+  readonly format?: Format
   readonly retryTimeout: number
   readonly patience?: number
   readonly json?: boolean
@@ -62,8 +63,8 @@ export function addExport(program: Command): void {
     .option('--from-snapshot <FILE>', 'read a snapshot file, or standard input with -; needs no server')
     .option('-o, --output <FILE>', 'file to write (default: standard output)')
     .addOption(
-      new Option('--format <FORMAT>', 'write a nested file for muster apply, without hidden keys and keys with a TTL')
-        .choices(['yaml', 'json', 'toml'])
+      new Option('--format <FORMAT>', 'write the document as muster apply got it, without keys that have a TTL')
+        .choices(['yaml', 'json', 'toml', 'env', 'properties'])
         .conflicts(['fromDataDir', 'fromSnapshot', 'hidden', 'json']),
     )
     .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeSeconds(0, 86_400), 30)

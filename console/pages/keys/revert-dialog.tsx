@@ -1,6 +1,7 @@
 /** Shows what taking a change back would do, and does it. */
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
+import { isShapeKey } from '../../../src/document/shape.ts'
 import { type Planned, planRevert, revert } from '../../api/changes.ts'
 import { ApiError, type Cluster } from '../../api/http.ts'
 import { Code, failureOf } from '../../api/messages.ts'
@@ -28,7 +29,8 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
   }
   useEffect(() => {
     planRevert(cluster, index).then((changes) => {
-      plan.value = changes
+      const ofKeys = changes.filter(({ key }) => !isShapeKey(key))
+      plan.value = ofKeys.length > 0 ? ofKeys : changes
     }, fail)
   }, [index])
   const act = (): void => {

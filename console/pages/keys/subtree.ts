@@ -3,10 +3,16 @@
  *
  * Owns: the bound of what a page takes at a time, and how hidden keys are found. Leaves to others: what is done with it.
  */
+
+import { parentOf } from '../../../src/document/node.ts'
+import { decodeShape, hiddenPaths, shapeKey } from '../../../src/document/shape.ts'
 import { ApiError, type Ask, type Cluster, loginOf, open } from '../../api/http.ts'
 import { keyPath, type Node } from '../../api/keys.ts'
+import { inParallel } from './in-parallel.ts'
 import { isHidden } from './paths.ts'
 
+/** Directories that are asked for a shape. Further shapes stay hidden. */
+const SHAPES_MAX = 200
 /** Characters of a listing that a page reads. Of more it takes nothing and says so. */
 const LISTING_LENGTH_MAX = 64 * 1024 * 1024
 
@@ -28,9 +34,34 @@ export async function readSubtree(cluster: Cluster, path: string, signal?: Abort
   }
   // With the slash, since the rights of most users are for what is below a directory.
   const response = await open(cluster, keyPath(path === '/' ? path : `${path}/`, { recursive: 'true' }), { signal })
-  return { nodes: flat(await readNode(response, path)), hasHidden: false }
+  const nodes = flat(await readNode(response, path))
+  const directories = [path, ...nodes.filter(({ dir }) => dir === true).map(({ key }) => key)].slice(0, SHAPES_MAX)
+  return { nodes: [...nodes, ...(await documentKeys(cluster, directories, signal))], hasHidden: false }
 }
 
+/** The hidden keys that `muster apply` has written there. Anybody can find those, and a move has to take them along. */
+async function documentKeys(
+  cluster: Cluster,
+  directories: readonly string[],
+  signal?: AbortSignal,
+): Promise<readonly Node[]> {
+  const found: Node[] = []
+  const read = async (key: string): Promise<void> => {
+    try {
+      const node = await readNode(await open(cluster, keyPath(key, { recursive: 'true' }), { signal }), key)
+      found.push(node, ...flat(node))
+    } catch (error) {
+      if (!(error instanceof ApiError) || ![400, 404].includes(error.status)) throw error
+    }
+  }
+  await inParallel(directories.map(shapeKey), read)
+  const named = found.flatMap(({ key, value }) => {
+    const shape = decodeShape(value)
+    return shape === undefined ? [] : [...hiddenPaths(shape, parentOf(key))]
+  })
+  await inParallel([...new Set(named)], read)
+  return found.sort((a, b) => (a.key < b.key ? -1 : 1))
+}
 /** A directory with everything below it, as only root may see it. */
 export async function readExport(cluster: Cluster, path: string, ask: Ask = {}): Promise<Node> {
   return readNode(await open(cluster, `muster/v1/export?${new URLSearchParams({ path })}`, ask), path)

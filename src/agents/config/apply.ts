@@ -6,13 +6,14 @@
  */
 import { ErrorCode, TRANSACTION_LIMITS } from '../../api.ts'
 import { type TxnChange, type TxnCondition, TxnError } from '../../client/changes.ts'
-import { ClientError } from '../../client/errors.ts'
+import { readStored, type Stored } from '../../client/document.ts'
+import { ApiError, ClientError } from '../../client/errors.ts'
 import type { Keys } from '../../client/keys.ts'
+import { isWithin, parentOf } from '../../document/node.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ConfigError } from './errors.ts'
 import { type Plan, planApply } from './plan.ts'
 import type { Wanted } from './source.ts'
-import { readStored, type Stored } from './stored.ts'
 
 /** After so many answers that say nothing of its fate, the last is handed on. */
 const ATTEMPTS_MAX = 5
@@ -29,27 +30,74 @@ export interface Comparison {
 
 /** @throws ConfigError; ClientError. */
 export async function compare(client: Client, wanted: Wanted, prune: boolean): Promise<Comparison> {
-  const stored = await readStored(client, wanted.prefix, wanted.keys.keys())
+  const stored = await readStored(client, wanted.prefix, {
+    hidden: [...wanted.keys.keys()].filter((key) => /\/_[^/]*$/.test(key)),
+    mayHaveShape: (directory) => prune || wanted.keys.has(directory),
+  })
+  demandDirectory(wanted.prefix, stored)
   return { wanted, stored, prune, plan: planApply(wanted, stored, prune) }
 }
 
-/** @returns the index of its last change; undefined: the answer was lost, and the store is what the file says. @throws ConfigError; ClientError. */
-export async function apply(client: Client, comparison: Comparison, note: string): Promise<number | undefined> {
-  const { wanted, prune, plan } = comparison
+/** @throws ConfigError */
+export function demandDirectory(prefix: string, { top }: Stored): void {
+  if (top !== undefined && top.dir !== true)
+    throw new ConfigError('MUSTER_CONFIG_MISFIT', `${prefix} is a value, and a prefix has to be a directory`)
+}
+
+/**
+ * Whoever may write the keys can apply them, even if rights or limits leave no room for a shape. `warn` hears of that.
+ *
+ * @returns the index of its last change; undefined: it is not known, and the store is what the file says. @throws ConfigError; ClientError.
+ */
+export async function apply(
+  client: Client,
+  comparison: Comparison,
+  note: string,
+  warn?: (sentence: string) => void,
+): Promise<number | undefined> {
+  const { wanted, plan } = comparison
   if (plan.changes.length > TRANSACTION_LIMITS.changesMax) {
     const problem = `${plan.changes.length} changes are more than the ${TRANSACTION_LIMITS.changesMax} of one transaction`
     throw new ConfigError('MUSTER_CONFIG_MISFIT', `${problem}; apply it in parts, or use muster import`)
   }
-  const conditions = conditionsOf(comparison)
-  let emptied = plan.emptied.slice(0, TRANSACTION_LIMITS.changesMax - plan.changes.length)
+  try {
+    return await commit(client, comparison, note)
+  } catch (error) {
+    const isRefusal = error instanceof ApiError && error.definite && [400, 401, 413].includes(error.status)
+    if (!isRefusal || plan.shapeChanges.length === 0) throw error
+    const inside = plan.shapeChanges.filter(({ key }) => isWithin(wanted.prefix, key))
+    const shapeChanges = inside.length < plan.shapeChanges.length ? inside : []
+    if (plan.changes.length + shapeChanges.length === 0 && !plan.lacksOnlyShape) throw error
+    const index = await apply(client, { ...comparison, plan: { ...plan, shapeChanges } }, note, warn)
+    const left = plan.shapeChanges.filter((change) => !shapeChanges.includes(change)).map(({ key }) => parentOf(key))
+    warn?.(`the keys are written, but the lists, order and types of ${left.join(', ')} are not: ${error.message}`)
+    return index
+  }
+}
+
+async function commit(client: Client, comparison: Comparison, note: string): Promise<number | undefined> {
+  const { wanted, stored, prune, plan } = comparison
+  const conditions = [...conditionsOf(comparison)]
+  for (const { key } of plan.shapeChanges) {
+    const prevIndex = stored.shapeIndexes.get(parentOf(key))
+    conditions.push(prevIndex === undefined ? { key, prevExist: false } : { key, prevIndex })
+  }
+  const room = TRANSACTION_LIMITS.changesMax - plan.changes.length - plan.shapeChanges.length
+  let emptied = plan.emptied.slice(0, Math.max(0, room))
   for (let lost = 0; ; ) {
-    const changes = [...plan.changes, ...emptied.map((key): TxnChange => ({ action: 'delete', key, dir: true }))]
+    // Shapes come last: the history shows one only if it is the first change of its transaction.
+    const changes = [
+      ...plan.changes,
+      ...emptied.map((key): TxnChange => ({ action: 'delete', key, dir: true })),
+      ...plan.shapeChanges,
+    ]
+    if (changes.length === 0) return undefined
     try {
       return (await client.txn({ conditions, changes, note })).index
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       if (error instanceof TxnError && error.part === 'condition') {
-        if (lost > 0 && (await compare(client, wanted, prune)).plan.changes.length === 0) return undefined
+        if (lost > 0 && (await compare(client, wanted, prune)).plan.differences.length === 0) return undefined
         const outcome =
           lost > 0
             ? 'An earlier attempt got no answer: look at muster history'
@@ -77,6 +125,6 @@ function conditionsOf({ wanted, stored, plan }: Comparison): readonly TxnConditi
   const tops = new Set(plan.changes.map(({ key }) => `/${key.split('/')[1]}`))
   const existing = [...tops].filter((key) => stored.keys.has(key))
   if (wanted.prefix !== '/' || existing.length > TRANSACTION_LIMITS.unchangedMax)
-    return [unchanged(wanted.prefix, stored.exists)]
+    return [unchanged(wanted.prefix, stored.top !== undefined)]
   return [...tops].map((key) => unchanged(key, stored.keys.has(key)))
 }

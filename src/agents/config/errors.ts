@@ -15,7 +15,13 @@ export class ConfigError extends CodedError<ConfigErrorCode> {
 
 /** Something at a line of a file, whose name the caller adds. */
 export class LineError extends Error {
-  constructor(line: number | undefined, problem: string) {
-    super(line === undefined ? problem : `line ${line}: ${problem}`)
+  /** The message without anything that may be a part of a value. */
+  readonly discreet: string
+
+  /** @param quoted Words of the file, or of a parser that may quote it. */
+  constructor(line: number | undefined, problem: string, quoted?: string) {
+    const discreet = line === undefined ? problem : `line ${line}: ${problem}`
+    super(quoted === undefined ? discreet : `${discreet}: ${quoted}`)
+    this.discreet = discreet
   }
 }

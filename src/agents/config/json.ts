@@ -1,13 +1,19 @@
 /**
- * The keys of a JSON file. Numbers and flags are the text that was written.
+ * A JSON file as a document.
  *
  * `JSON.parse` judges the syntax. It would turn 1.10 into 1.1 and keep the last of two equal names, so the text is then walked token by token.
  */
-import { DEPTH_MAX, Entries, refuseTwice, tooDeep } from './entries.ts'
+import { collection, type DocumentNode, scalar } from '../../document/node.ts'
+import { typeInYaml } from '../../document/scalars.ts'
+import { Budget, refuseTwice, TOKENS_MAX, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
 
 /** @throws LineError */
 export function parseJson(text: string): unknown {
+  const tokens = new Tokens(text)
+  // A dump takes a dozen tokens for a key.
+  for (let count = 0; tokens.next() !== ''; count += 1)
+    if (count > 2 * TOKENS_MAX) throw tooMany(tokens.line, 2 * TOKENS_MAX, 'tokens')
   try {
     return JSON.parse(text)
   } catch (error) {
@@ -15,7 +21,8 @@ export function parseJson(text: string): unknown {
     const [, problem, line] = /^(.*?)(?: in JSON)? at position \d+ \(line (\d+)/s.exec(message) ?? []
     throw new LineError(
       line === undefined ? lineOfFault(text) : Number(line),
-      `this is not JSON: ${problem ?? message.replace(/, (\.\.\.)?".*/s, '')}`,
+      'this is not JSON',
+      problem ?? message.replace(/, (\.\.\.)?".*/s, ''),
     )
   }
 }
@@ -37,35 +44,30 @@ function lineOfFault(text: string): number {
   return low
 }
 
-/** @param text has passed `parseJson`, and holds an object. @throws LineError */
-export function readJsonKeys(text: string): Entries {
-  const entries = new Entries()
+/** @param text has passed `parseJson`. @throws LineError */
+export function readJson(text: string): DocumentNode {
+  const budget = new Budget()
   const tokens = new Tokens(text)
-  const add = (names: readonly string[], token: string): void => {
-    const { line } = tokens
-    if (names.length > DEPTH_MAX) throw tooDeep(line)
-    if (token === 'null')
-      throw new LineError(line, `"${names.join('/')}" is null; write "" for an empty value, or leave it out`)
-    if (token !== '{' && token !== '[') {
-      entries.add(names, { value: token.startsWith('"') ? JSON.parse(token) : token }, line)
-      return
-    }
-    if (names.length > 0) entries.add(names, { value: undefined }, line)
+  const read = (name: string, token: string, depth: number): DocumentNode => {
+    const value: string = token.startsWith('"') ? JSON.parse(token) : token
+    budget.spend(tokens.line, depth, value)
+    if (token !== '{' && token !== '[') return scalar(name, typeInYaml(token), value)
     const seen = new Map<string, number>()
-    for (let next = tokens.next(), at = 0; next !== '}' && next !== ']'; next = tokens.next(), at += 1) {
-      if (token === '[') add([...names, String(at)], next)
+    const children: DocumentNode[] = []
+    for (let next = tokens.next(); next !== '}' && next !== ']'; next = tokens.next()) {
+      if (token === '[') children.push(read(String(children.length), next, depth + 1))
       else {
-        const name: string = JSON.parse(next)
-        refuseTwice(seen, name, tokens.line)
-        add([...names, name], tokens.next())
+        const field: string = JSON.parse(next)
+        refuseTwice(seen, field, tokens.line)
+        children.push(read(field, tokens.next(), depth + 1))
       }
     }
+    return collection(name, token === '[' ? 'list' : 'map', children)
   }
-  add([], tokens.next())
-  return entries
+  return read('', tokens.next(), 0)
 }
 
-/** Of valid JSON, without commas and colons. */
+/** Without commas and colons. Behind the last one they are empty. */
 class Tokens {
   line = 1
   readonly #text: string
@@ -83,7 +85,7 @@ class Tokens {
     const from = this.#at
     let to = from + 1
     if (text[from] === '"') {
-      while (text[to] !== '"') to += text[to] === '\\' ? 2 : 1
+      while (to < text.length && text[to] !== '"') to += text[to] === '\\' ? 2 : 1
       to += 1
     } else if (!'{}[]'.includes(text.charAt(from))) {
       while (!' \t\r\n,]}'.includes(text.charAt(to))) to += 1

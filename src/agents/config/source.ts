@@ -5,44 +5,82 @@
  */
 import { readdirSync, statSync } from 'node:fs'
 import { basename, extname, join } from 'node:path'
+import { collection, type DocumentNode, overlay, scalar } from '../../document/node.ts'
+import type { TypedFormat } from '../../document/scalars.ts'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
-import { type Dump, isRecord, readConsoleExport, readDump } from './dumps.ts'
+import { Budget, countLineFeeds, TOKENS_MAX, tooMany } from './bounds.ts'
+import { type Dump, isFromConsole, isRecord, mayBeFromConsole, readConsoleExport, readDump } from './dumps.ts'
 import { Entries, type Entry } from './entries.ts'
+import { readEnv } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
-import { readEnvKeys, readPropertyKeys } from './flat.ts'
-import { parseJson, readJsonKeys } from './json.ts'
-import { readTomlKeys } from './toml.ts'
-import { readYamlKeys } from './yaml.ts'
+import { parseJson, readJson } from './json.ts'
+import { place } from './place.ts'
+import { readProperties } from './properties.ts'
+import { readToml } from './toml.ts'
+import { readYamlDocuments } from './yaml.ts'
 
 /** More than one transaction holds: only what differs is written. */
 const FILE_BYTES_MAX = 32 * 1024 * 1024
-/** Of all files of a directory. */
-const DIRECTORY_CHARS_MAX = 256 * 1024 * 1024
 
+/** Those that an extension can name, and that `muster export` writes. */
 export const FORMATS = ['yaml', 'json', 'toml', 'env', 'properties'] as const
+/** Ways to read a file that could mean two things. */
+export const DIALECTS = ['dotenv', 'shell', 'console'] as const
 export type Format = (typeof FORMATS)[number]
 
 export interface Wanted {
   readonly prefix: string
   /** By whole path, all below the prefix. Each directory comes before what is in it. */
   readonly keys: ReadonlyMap<string, Entry>
+  /** A dump has none. */
+  readonly document?: DocumentNode
+  /** The richest format among the files. Undefined: they have only text. */
+  readonly format?: TypedFormat | undefined
 }
 
-/**
- * @param path `-` is standard input.
- * @param prefix Undefined is for a dump, whose keys then go where they came from.
- * @throws ConfigError
- */
-export function readSource(path: string, prefix: string | undefined, format: Format | undefined): Wanted {
-  try {
-    const isFolder = path !== '-' && statSync(path).isDirectory()
-    const read = isFolder ? readFolder(path) : readKeys(textOf(path === '-' ? 0 : path), format ?? formatOf(path))
-    if (!(read instanceof Entries)) return placeDump(read, prefix)
+export interface SourceOptions {
+  /** Undefined is for a dump, whose keys then go where they came from. */
+  readonly prefix?: string | undefined
+  readonly format?: Format | (typeof DIALECTS)[number] | undefined
+  /** Which to take of a YAML file that has several, counted from 1. Later ones are laid over earlier ones. */
+  readonly documents?: readonly number[] | 'all' | undefined
+  /** No error quotes the file. */
+  readonly hidesValues?: boolean
+  readonly warn?: (sentence: string) => void
+}
+
+/** @param paths Later ones are laid over earlier ones. `-` is standard input. @throws ConfigError */
+export function readSource(paths: readonly string[], options: SourceOptions): Wanted {
+  const formats = new Set<string | undefined>()
+  const all = paths.map((path) =>
+    naming(path, options, () => {
+      if (path !== '-' && statSync(path).isDirectory()) return readFolder(path)
+      const format = options.format ?? formatOf(path)
+      formats.add(format)
+      const read = readText(textOf(path === '-' ? 0 : path), { ...options, format }, paths.length === 1)
+      if ('type' in read || paths.length === 1) return read
+      throw new LineError(undefined, 'a dump of a store cannot be merged with other files; apply it by itself')
+    }),
+  )
+  return naming(paths.join(', '), options, () => {
+    const { prefix } = options
+    const [first] = all
+    if (first !== undefined && 'entries' in first) return placeDump(first, prefix)
     if (prefix === undefined)
       throw new LineError(undefined, 'it does not say where its keys belong; give --prefix, such as --prefix /app')
-    return placed(read.all, '/', prefix)
+    if (first instanceof Entries) return placed(first.all, '/', prefix)
+    const format = (['yaml', 'toml', 'json'] as const).find((one) => formats.has(one))
+    return { prefix, format, ...place(merged(all as DocumentNode[]), prefix) }
+  })
+}
+
+function naming<T>(path: string, { hidesValues }: SourceOptions, read: () => T): T {
+  try {
+    return read()
   } catch (error) {
     const name = path === '-' ? 'standard input' : path
+    if (error instanceof LineError && hidesValues)
+      throw new ConfigError('MUSTER_CONFIG_FILE', `${name}: ${error.discreet}`)
     if (error instanceof LineError || error instanceof TextError)
       throw new ConfigError('MUSTER_CONFIG_FILE', `${name}: ${error.message}`)
     if (error instanceof RangeError)
@@ -53,21 +91,53 @@ export function readSource(path: string, prefix: string | undefined, format: For
   }
 }
 
-/** @throws LineError */
-export function readKeys(written: string, format: Format): Entries | Dump {
+/** @param isAlone Among several files, `documents` means only those that have a choice. @throws LineError */
+export function readText(written: string, options: SourceOptions, isAlone = true): DocumentNode | Entries | Dump {
+  const { format = 'yaml', documents } = options
   // Otherwise a file whose lines end with CR alone could pass for one comment.
   const text = written.replace(/\r\n?/g, '\n')
-  if (format === 'yaml') return readYamlKeys(text)
-  if (format === 'toml') return readTomlKeys(text)
-  if (format === 'env') return readEnvKeys(text)
-  if (format === 'properties') return readPropertyKeys(text)
+  if (countLineFeeds(text) > TOKENS_MAX) throw tooMany(undefined, TOKENS_MAX, 'lines')
+  if (format === 'toml') return readToml(text)
+  if (format === 'properties') return readProperties(text)
+  if (format === 'json' || format === 'console') return readAnyJson(text, options)
+  if (format !== 'yaml') return readEnv(text, format)
+  const all = readYamlDocuments(text)
+  if (documents === 'all' || (all.length <= 1 && (documents === undefined || !isAlone))) return merged(all)
+  if (documents === undefined)
+    throw new LineError(
+      undefined,
+      `it has ${all.length} documents; pick with --documents 1, or merge with --documents 1,2 or --documents all`,
+    )
+  const missing = documents.find((number) => number > all.length)
+  if (missing !== undefined) throw new LineError(undefined, `there is no document ${missing}: it has ${all.length}`)
+  return merged(documents.map((number) => all[number - 1] as DocumentNode))
+}
+
+/** An empty file leaves the others as they are, a list too. */
+function merged(documents: readonly DocumentNode[]): DocumentNode {
+  return documents
+    .filter(({ type, children }) => type === 'list' || children.length > 0)
+    .reduce(overlay, collection('', 'map', []))
+}
+
+function readAnyJson(text: string, { format, warn }: SourceOptions): DocumentNode | Entries | Dump {
   if (text.startsWith('{"muster":"export"'))
     throw new LineError(undefined, 'this is a full export; muster import reads it')
   const json = parseJson(text)
+  if (format === 'console') {
+    const entries = isRecord(json) ? readConsoleExport(json) : undefined
+    if (entries === undefined) throw new LineError(undefined, 'this is no export of the console; try --format json')
+    return entries
+  }
   const dump = readDump(json)
   if (dump !== undefined) return dump
+  if (Array.isArray(json)) return readJson(text)
   if (!isRecord(json)) throw new LineError(1, 'expected names with values, such as {"port": 8080}')
-  return readConsoleExport(json) ?? readJsonKeys(text)
+  if (mayBeFromConsole(json)) {
+    if (isFromConsole(json, text)) return readConsoleExport(json) as Entries
+    warn?.('"value" and "ttl" are read as ordinary names. If this is an export of the console, give --format console')
+  }
+  return readJson(text)
 }
 
 function textOf(path: string | number): string {
@@ -88,26 +158,23 @@ function formatOf(path: string): Format {
 }
 
 /** Each file is a key. Names that begin with a dot are left out: `.git`, and the `..data` of a volume of Kubernetes. */
-function readFolder(top: string): Entries {
-  const entries = new Entries()
-  let chars = 0
-  const add = (names: readonly string[]): void => {
+function readFolder(top: string): DocumentNode {
+  const budget = new Budget()
+  const read = (names: readonly string[]): DocumentNode => {
     const path = join(top, ...names)
     const found = statSync(path)
-    if (found.isDirectory()) {
-      if (names.length > 0) entries.add(names, { value: undefined }, undefined)
-      for (const name of readdirSync(path).sort()) if (!name.startsWith('.')) add([...names, name])
-      return
-    }
-    if (!found.isFile()) throw new LineError(undefined, `${join(...names)} is no regular file`)
-    const value = contentOf(path, join(...names))
-    chars += value.length
-    if (chars > DIRECTORY_CHARS_MAX)
-      throw new LineError(undefined, `its files hold more than ${DIRECTORY_CHARS_MAX} characters`)
-    entries.add(names, { value }, undefined)
+    if (!found.isFile() && !found.isDirectory()) throw new LineError(undefined, `${join(...names)} is no regular file`)
+    const value = found.isFile() ? contentOf(path, join(...names)) : undefined
+    budget.spend(undefined, names.length, value)
+    if (value !== undefined) return scalar(basename(path), 'text', value)
+    const inside = readdirSync(path).filter((name) => !name.startsWith('.'))
+    return collection(
+      basename(path),
+      'map',
+      inside.sort().map((name) => read([...names, name])),
+    )
   }
-  add([])
-  return entries
+  return read([])
 }
 
 function contentOf(path: string, name: string): string {

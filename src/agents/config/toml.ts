@@ -1,40 +1,109 @@
-/** The keys of a TOML file. Numbers, flags and dates are the text that was written. */
+/** A TOML file as a document. Numbers and dates keep the text that was written. */
+import { parse as parseValues } from 'smol-toml'
 import { type AST, ParseError, parseTOML } from 'toml-eslint-parser'
-import { DEPTH_MAX, Entries, tooDeep } from './entries.ts'
+import { collection, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
+import { Budget, countLineFeeds, KEYS_MAX, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
 
+/** The parser passes all characters of a string as arguments of one call, which overflows the stack. Longer strings go around it. */
+const STRING_CHARS_MAX = 16 * 1024
+/** Punctuation and comments. */
+const MARKS_MAX = 3 * KEYS_MAX
+const TYPES: Readonly<Record<string, NodeType>> = {
+  string: 'text',
+  integer: 'number',
+  float: 'number',
+  boolean: 'boolean',
+}
+
+/** A map or a list that later lines may add to. */
+interface Table {
+  readonly depth: number
+  readonly children: DocumentNode[]
+  readonly tables: Map<string, Table>
+}
+
 /** @throws LineError */
-export function readTomlKeys(text: string): Entries {
-  const entries = new Entries()
-  const addPair = (above: readonly string[], { key, value }: AST.TOMLKeyValue): void => {
-    add([...above, ...key.keys.map((one) => (one.type === 'TOMLBare' ? one.name : one.value))], value)
+export function readToml(written: string): DocumentNode {
+  const { text, strings } = withoutLongStrings(written)
+  const budget = new Budget()
+  const enter = (table: Table, name: string, type: NodeType, line: number): Table => {
+    const known = table.tables.get(name)
+    if (known !== undefined) return known
+    const inner: Table = { depth: table.depth + 1, children: [], tables: new Map() }
+    budget.spend(line, inner.depth)
+    table.tables.set(name, inner)
+    table.children.push(collection(name, type, inner.children))
+    return inner
   }
-  const add = (names: readonly string[], node: AST.TOMLContentNode): void => {
+  const reach = (from: Table, names: readonly (string | number)[], line: number): Table =>
+    names.reduce(
+      (table, name, at) => enter(table, String(name), typeof names[at + 1] === 'number' ? 'list' : 'map', line),
+      from,
+    )
+  const addPair = (table: Table, { key, value }: AST.TOMLKeyValue): void => {
+    const names = key.keys.map((one) => (one.type === 'TOMLBare' ? one.name : one.value))
+    add(reach(table, names.slice(0, -1), key.loc.start.line), names.at(-1) as string, value)
+  }
+  const add = (table: Table, name: string, node: AST.TOMLContentNode): void => {
     const { line } = node.loc.start
-    if (names.length > DEPTH_MAX) throw tooDeep(line)
     if (node.type === 'TOMLValue') {
-      entries.add(names, { value: node.kind === 'string' ? node.value : text.slice(...node.range) }, line)
+      const value = node.kind === 'string' ? (strings.get(node.range[0]) ?? node.value) : text.slice(...node.range)
+      budget.spend(line, table.depth + 1, value)
+      table.children.push(scalar(name, TYPES[node.kind] ?? 'bare', value))
       return
     }
-    entries.add(names, { value: undefined }, line)
-    if (node.type === 'TOMLInlineTable') for (const pair of node.body) addPair(names, pair)
-    else for (const [at, item] of node.elements.entries()) add([...names, String(at)], item)
+    const inner = enter(table, name, node.type === 'TOMLArray' ? 'list' : 'map', line)
+    if (node.type === 'TOMLInlineTable') for (const pair of node.body) addPair(inner, pair)
+    else for (const [at, item] of node.elements.entries()) add(inner, String(at), item)
   }
+  const top: Table = { depth: 0, children: [], tables: new Map() }
   for (const part of parse(text).body[0].body) {
-    if (part.type === 'TOMLKeyValue') addPair([], part)
+    if (part.type === 'TOMLKeyValue') addPair(top, part)
     else {
-      const names = part.resolvedKey.map(String)
-      entries.add(names, { value: undefined }, part.loc.start.line)
-      for (const pair of part.body) addPair(names, pair)
+      const table = reach(top, part.resolvedKey, part.loc.start.line)
+      for (const pair of part.body) addPair(table, pair)
     }
   }
-  return entries
+  return collection('', 'map', top.children)
 }
 
 function parse(text: string): AST.TOMLProgram {
   try {
     return parseTOML(text)
   } catch (error) {
-    throw error instanceof ParseError ? new LineError(error.lineNumber, error.message) : error
+    throw error instanceof ParseError ? new LineError(error.lineNumber, 'this is not TOML', error.message) : error
   }
+}
+
+/** Each long string gives way to an empty one with as many lines. `strings` has their values, by position in the new text. */
+function withoutLongStrings(written: string): { text: string; strings: ReadonlyMap<number, string> } {
+  const strings = new Map<number, string>()
+  const marks = /#[^\n]*|"""|'''|["'=,.[{]/g
+  let [text, from, count] = ['', 0, 0]
+  for (let mark = marks.exec(written); mark !== null; mark = marks.exec(written)) {
+    if (++count > MARKS_MAX) throw tooMany(undefined, MARKS_MAX, 'tokens')
+    if (!/^["']/.test(mark[0])) continue
+    marks.lastIndex = endOfString(written, marks.lastIndex, mark[0])
+    const literal = written.slice(mark.index, marks.lastIndex)
+    if (literal.length <= STRING_CHARS_MAX) continue
+    text += written.slice(from, mark.index)
+    try {
+      strings.set(text.length, parseValues(`value = ${literal}`)['value'] as string)
+    } catch {
+      throw new LineError(countLineFeeds(text) + 1, 'this string is not closed, or has a character that TOML forbids')
+    }
+    text += `"""${'\\\n'.repeat(countLineFeeds(literal))}"""`
+    from = marks.lastIndex
+  }
+  return { text: text + written.slice(from), strings }
+}
+
+function endOfString(text: string, from: number, quote: string): number {
+  let at = from
+  while (at < text.length && !text.startsWith(quote, at)) at += quote[0] === '"' && text[at] === '\\' ? 2 : 1
+  at += quote.length
+  // A string of several lines may end with quotes of its own.
+  while (quote.length > 1 && text[at] === quote[0]) at += 1
+  return at
 }

@@ -1,49 +1,35 @@
 /**
- * What is stored below a prefix, as a nested file that `source.ts` reads back to the same keys.
+ * A document as a file that `source.ts` reads back to the same document.
  *
- * Owns: that it does: the text is read back before it is handed out. Keys with a TTL are left out.
+ * Owns: that it does: the text is read back before it is handed out.
  */
-import { stringify as toToml } from 'smol-toml'
-import { stringify as toYaml } from 'yaml'
-import { Entries } from './entries.ts'
+import { jsonOf } from '../../document/json.ts'
+import { type DocumentNode, isCollection } from '../../document/node.ts'
+import { spelled } from '../../document/scalars.ts'
 import { ConfigError, LineError } from './errors.ts'
-import { readKeys } from './source.ts'
-import type { Stored } from './stored.ts'
-
-export const WRITTEN_FORMATS = ['yaml', 'json', 'toml'] as const
-export type WrittenFormat = (typeof WRITTEN_FORMATS)[number]
-
-/** Without a prototype, so that `__proto__` is a name like any other. */
-interface Branch {
-  [name: string]: Branch | string
-}
+import { type Format, readText } from './source.ts'
+import { yamlOf } from './write-yaml.ts'
 
 /** For each format the ways to write it, the most readable first. */
-const WRITERS: Readonly<Record<WrittenFormat, readonly ((top: Branch) => string)[]>> = {
-  json: [(top) => `${JSON.stringify(top, undefined, 2)}\n`],
-  toml: [(top) => toToml(top)],
-  yaml: [
-    (top) => toYaml(top, { compat: 'yaml-1.1', lineWidth: 0 }),
-    (top) => toYaml(top, { defaultStringType: 'QUOTE_DOUBLE', doubleQuotedAsJSON: true, lineWidth: 0 }),
+const WRITERS: Readonly<Record<Format, readonly ((top: DocumentNode) => string)[]>> = {
+  // With the layout of the console, some documents would pass for its export.
+  json: [(top) => `${jsonOf(top, '\n')}\n`, (top) => `${jsonOf(top)}\n`],
+  yaml: [(top) => yamlOf(top, true), (top) => yamlOf(top, false)],
+  toml: [(top) => tomlTable(top, []).trimStart()],
+  env: [({ children }) => children.map(({ name, text }) => `${name}=${envValue(text)}\n`).join('')],
+  properties: [
+    ({ children }) =>
+      children
+        .map(({ name, text }) => `${escaped(name).replace(/[ =:#!]/g, '\\$&')}=${escaped(text).replace(/^ /, '\\ ')}\n`)
+        .join(''),
   ],
 }
 
 /** @throws ConfigError */
-export function writeKeys(prefix: string, { keys }: Stored, format: WrittenFormat): string {
-  const from = prefix === '/' ? 0 : prefix.length
-  const lasting = new Map(
-    [...keys].filter(([, { expires }]) => !expires).map(([key, { value }]) => [key.slice(from), value]),
-  )
-  const branches = new Map<string, Branch>([['', Object.create(null)]])
-  for (const [path, value] of lasting) {
-    const slash = path.lastIndexOf('/')
-    if (value === undefined) branches.set(path, Object.create(null))
-    const parent = branches.get(path.slice(0, slash)) as Branch
-    parent[path.slice(slash + 1)] = value ?? (branches.get(path) as Branch)
-  }
+export function writeDocument(prefix: string, document: DocumentNode, format: Format): string {
   for (const write of WRITERS[format]) {
-    const text = write(branches.get('') as Branch)
-    if (readsBack(text, format, lasting)) return text
+    const text = write(document)
+    if (readsBack(text, format, document)) return text
   }
   throw new ConfigError(
     'MUSTER_CONFIG_MISFIT',
@@ -51,13 +37,69 @@ export function writeKeys(prefix: string, { keys }: Stored, format: WrittenForma
   )
 }
 
-function readsBack(text: string, format: WrittenFormat, values: ReadonlyMap<string, string | undefined>): boolean {
+function readsBack(text: string, format: Format, document: DocumentNode): boolean {
+  const typed = format === 'env' || format === 'properties' ? undefined : format
+  const isSame = (ours: DocumentNode, read: DocumentNode): boolean => {
+    const { type, text } = isCollection(ours) ? ours : spelled(ours, typed)
+    if (type !== read.type || text !== read.text || ours.children.length !== read.children.length) return false
+    return ours.children.every((child, at) => {
+      const other = read.children[at] as DocumentNode
+      return (type === 'list' || child.name === other.name) && isSame(child, other)
+    })
+  }
   try {
-    const read = readKeys(text.replace(/^\ufeff/, '').replaceAll('\r\n', '\n'), format)
-    if (!(read instanceof Entries) || read.all.size !== values.size) return false
-    return [...read.all].every(([path, { value }]) => values.has(path) && values.get(path) === value)
+    const read = readText(text.replace(/^\ufeff/, ''), { format })
+    return !text.includes('\0') && 'type' in read && isSame(document, read)
   } catch (error) {
     if (error instanceof LineError) return false
     throw error
   }
+}
+
+/** The library would respell numbers and move tables to the end. Here a table that has a value behind it is written inline. */
+function tomlTable({ children }: DocumentNode, above: readonly string[]): string {
+  const isTable = ({ type }: DocumentNode): boolean => type === 'map'
+  const isSection = (node: DocumentNode): boolean =>
+    isTable(node) || (node.children.length > 0 && node.children.every(isTable))
+  const lastValue = children.findLastIndex((child) => !isSection(child))
+  const parts = children.map((child, at) => {
+    if (at <= lastValue) return `${tomlPair(child)}\n`
+    const names = [...above, tomlName(child.name)]
+    if (isTable(child)) return `\n[${names.join('.')}]\n${tomlTable(child, names)}`
+    return child.children.map((item) => `\n[[${names.join('.')}]]\n${tomlTable(item, names)}`).join('')
+  })
+  return parts.join('')
+}
+
+function tomlPair(node: DocumentNode): string {
+  return `${tomlName(node.name)} = ${tomlValue(node)}`
+}
+
+function tomlValue(node: DocumentNode): string {
+  if (node.type === 'list') return `[${node.children.map(tomlValue).join(', ')}]`
+  if (node.type === 'map') return `{${node.children.map(tomlPair).join(', ')}}`
+  const { type, text } = spelled(node, 'toml')
+  return type === 'text' ? tomlString(text) : text
+}
+
+function tomlName(name: string): string {
+  return /^[\w-]+$/.test(name) ? name : tomlString(name)
+}
+
+function tomlString(text: string): string {
+  return JSON.stringify(text).replaceAll('\x7f', '\\u007f')
+}
+
+/** Never in backticks, which a shell that reads the file would run. */
+function envValue(text: string): string {
+  if (/^[\w.,:/@%+=-]*$/.test(text)) return text
+  return /['\r]/.test(text) ? `"${text.replaceAll('\r', '\\r')}"` : `'${text}'`
+}
+
+/** In ASCII, which Java reads alike in every encoding. */
+function escaped(text: string): string {
+  return text
+    .replaceAll('\\', '\\\\')
+    .replaceAll('\n', '\\n')
+    .replace(/[^ -~]/g, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`)
 }

@@ -1,100 +1,158 @@
-/** The keys of a YAML file. Every scalar is the text that was written: the failsafe schema knows no numbers, flags or null. */
-import { type Document, isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, type YAMLMap } from 'yaml'
-import { DEPTH_MAX, Entries, refuseTwice, tooDeep } from './entries.ts'
+/** The documents of a YAML file. The failsafe schema hands on each scalar as it was written. */
+import {
+  CST,
+  type Document,
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  Lexer,
+  LineCounter,
+  parseAllDocuments,
+  type Scalar,
+  visit,
+  type YAMLMap,
+} from 'yaml'
+import { collection, DEPTH_MAX, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
+import { typeInYaml } from '../../document/scalars.ts'
+import {
+  Budget,
+  countLineFeeds,
+  KEYS_MAX,
+  refuseTwice,
+  TOKENS_MAX,
+  tooDeep,
+  tooMany,
+  VALUE_CHARS_MAX,
+} from './bounds.ts'
 import { LineError } from './errors.ts'
 
-/** These say nothing that text cannot hold. */
+/** These say nothing that a document cannot hold. */
 const PLAIN_TAGS = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq)$/
+const DOCUMENTS_MAX = 1000
 
-/** @throws LineError */
-export function readYamlKeys(text: string): Entries {
+/** Without those that are empty. @throws LineError */
+export function readYamlDocuments(text: string): readonly DocumentNode[] {
+  refuseHuge(text)
   const lines = new LineCounter()
-  const document = parseDocument(text, {
-    schema: 'failsafe',
-    lineCounter: lines,
-    prettyErrors: false,
-    uniqueKeys: false,
-  })
-  const [error] = document.errors
-  if (error !== undefined) {
-    const problem =
-      error.code === 'MULTIPLE_DOCS' ? 'a second document begins; a file may hold only one' : error.message
-    throw new LineError(lines.linePos(error.pos[0]).line, problem)
-  }
-  return new YamlKeys(document, lines).read()
+  const options = { schema: 'failsafe', lineCounter: lines, prettyErrors: false, uniqueKeys: false }
+  const reader = new YamlReader(lines)
+  return [...parseAllDocuments(text, options)].flatMap((document) => reader.read(document) ?? [])
 }
 
-class YamlKeys {
-  readonly #document: Document
-  readonly #lines: LineCounter
-  readonly #entries = new Entries()
-  /** Finding the anchor of an alias walks the whole document, and merging a map walks all that it merges. */
-  readonly #resolved = new Map<unknown, unknown>()
-  readonly #merged = new Map<YAMLMap, ReadonlyMap<string, unknown>>()
+function refuseHuge(text: string): void {
+  let [line, tokens, keys, depth, documents] = [1, 0, 0, 0, 0]
+  let isText = false
+  for (const token of new Lexer().lex(text)) {
+    const type: string = isText ? 'text' : (CST.tokenType(token) ?? '')
+    isText = type === 'scalar'
+    if (/^flow-.*-start/.test(type) && ++depth > DEPTH_MAX + 1) throw tooDeep(line)
+    if (/^flow-.*-end/.test(type)) depth -= 1
+    if (type === 'doc-mode' && ++documents > DOCUMENTS_MAX) throw tooMany(line, DOCUMENTS_MAX, 'documents')
+    if (/-ind$|^comma$/.test(type) && ++keys > 2 * KEYS_MAX) throw tooMany(line, KEYS_MAX, 'keys')
+    if (!isText && ++tokens > TOKENS_MAX) throw tooMany(line, TOKENS_MAX, 'tokens')
+    if (token.length > VALUE_CHARS_MAX) throw tooMany(line, VALUE_CHARS_MAX, 'characters in one value')
+    line += countLineFeeds(token)
+  }
+}
 
-  constructor(document: Document, lines: LineCounter) {
-    this.#document = document
+type Fields = ReadonlyMap<string, readonly [key: Scalar, value: unknown]>
+
+class YamlReader {
+  readonly #lines: LineCounter
+  readonly #budget = new Budget()
+  /** What each alias stands for. The library would walk the whole document for each. */
+  readonly #anchored = new Map<unknown, unknown>()
+  readonly #merged = new Map<YAMLMap, Fields>()
+  #mergedCount = 0
+
+  constructor(lines: LineCounter) {
     this.#lines = lines
   }
 
-  read(): Entries {
-    const top = this.#document.contents
-    if (isMap(top)) this.#add([], top)
-    else if (top !== null) throw new LineError(this.#lineOf(top), 'expected names with values, such as "port: 8080"')
-    return this.#entries
+  read(document: Document): DocumentNode | undefined {
+    const [error] = document.errors
+    if (error !== undefined)
+      throw new LineError(this.#lines.linePos(error.pos[0]).line, 'this is not YAML', error.message)
+    const anchors = new Map<string, unknown>()
+    visit(document, {
+      Node: (_, node) => {
+        if (isAlias(node)) this.#anchored.set(node, anchors.get(node.source))
+        else if (node.anchor !== undefined) anchors.set(node.anchor, node)
+      },
+    })
+    const top = document.contents
+    if (isMap(top) || isSeq(top)) return this.#nodeOf('', top, 0)
+    if (top === null || (isScalar(top) && !top.source)) return undefined
+    throw new LineError(this.#lineOf(top), 'expected names with values, such as "port: 8080"')
   }
 
-  #add(names: readonly string[], given: unknown): void {
-    const line = this.#lineOf(given)
+  #nodeOf(name: string, given: unknown, depth: number): DocumentNode {
     const node = this.#resolve(given)
-    if (names.length > DEPTH_MAX) throw tooDeep(line)
-    if (!isMap(node) && !isSeq(node)) {
-      this.#entries.add(names, { value: isScalar(node) ? (node.source ?? '') : '' }, line)
-      return
-    }
-    if (names.length > 0) this.#entries.add(names, { value: undefined }, line)
-    const children = isMap(node) ? this.#fieldsOf(node, 0) : node.items.entries()
-    for (const [name, child] of children) this.#add([...names, String(name)], child)
+    const text = isScalar(node) ? (node.source ?? '') : ''
+    this.#budget.spend(this.#lineOf(given), depth, text)
+    if (isSeq(node))
+      return collection(
+        name,
+        'list',
+        node.items.map((item, at) => this.#nodeOf(String(at), item, depth + 1)),
+      )
+    if (!isMap(node)) return scalar(name, isScalar(node) ? typeOf(node) : 'null', text)
+    const children = [...this.#fieldsOf(node, 0)].map(([field, [key, value]]) => ({
+      ...this.#nodeOf(field, value, depth + 1),
+      isNameBare: field !== '' && typeOf(key) !== 'text',
+    }))
+    return collection(name, 'map', children)
   }
 
   /** With those that `<<` brings in, unless the map has them itself. */
-  #fieldsOf(map: YAMLMap, depth: number): ReadonlyMap<string, unknown> {
+  #fieldsOf(map: YAMLMap, depth: number): Fields {
     const known = this.#merged.get(map)
     if (known !== undefined) return known
     if (depth > DEPTH_MAX) throw tooDeep(this.#lineOf(map))
-    const fields = new Map<string, unknown>()
+    const fields = new Map<string, readonly [Scalar, unknown]>()
     const seen = new Map<string, number>()
-    const sources: unknown[] = []
     for (const { key, value } of map.items) {
-      const line = this.#lineOf(key)
-      if (!isScalar(key)) throw new LineError(line, 'a name must be plain text')
+      if (!isScalar(key)) throw new LineError(this.#lineOf(key), 'a name must be plain text')
       const name = key.source ?? ''
-      refuseTwice(seen, name, line)
-      if (name === '<<' && key.type === 'PLAIN') sources.push(...(isSeq(value) ? value.items : [value]))
-      else fields.set(name, value)
-    }
-    for (const source of sources) {
-      const merged = this.#resolve(source)
-      if (!isMap(merged)) throw new LineError(this.#lineOf(source), '"<<" can only bring in maps')
-      for (const [name, value] of this.#fieldsOf(merged, depth + 1)) if (!fields.has(name)) fields.set(name, value)
+      refuseTwice(seen, name, this.#lineOf(key))
+      if (name !== '<<' || key.type !== 'PLAIN') fields.set(name, [key, value])
+      else {
+        for (const source of isSeq(value) ? value.items : [value])
+          for (const [field, pair] of this.#broughtBy(source, depth)) if (!fields.has(field)) fields.set(field, pair)
+      }
     }
     this.#merged.set(map, fields)
     return fields
   }
 
+  #broughtBy(source: unknown, depth: number): Fields {
+    const map = this.#resolve(source)
+    if (!isMap(map)) throw new LineError(this.#lineOf(source), '"<<" can only bring in maps')
+    const fields = this.#fieldsOf(map, depth + 1)
+    this.#mergedCount += fields.size
+    if (this.#mergedCount > TOKENS_MAX) throw tooMany(this.#lineOf(source), TOKENS_MAX, 'merged names')
+    return fields
+  }
+
   #resolve(given: unknown): unknown {
-    if (isAlias(given)) {
-      if (!this.#resolved.has(given)) this.#resolved.set(given, given.resolve(this.#document))
-      if (this.#resolved.get(given) === undefined)
-        throw new LineError(this.#lineOf(given), `there is no anchor &${given.source}`)
-    }
-    const node = this.#resolved.get(given) ?? given
+    const node = isAlias(given) ? this.#anchored.get(given) : given
+    if (isAlias(given) && node === undefined)
+      throw new LineError(
+        this.#lineOf(given),
+        'this alias has no anchor; if it is text, put it in quotes',
+        `*${given.source}`,
+      )
     const tag = (node as { readonly tag?: string } | null)?.tag
     if (tag === undefined || PLAIN_TAGS.test(tag)) return node
-    throw new LineError(this.#lineOf(node), `the tag ${tag} has no meaning here; write the value itself`)
+    throw new LineError(this.#lineOf(node), 'this tag has no meaning here; if it is text, put it in quotes', tag)
   }
 
   #lineOf(node: unknown): number {
     return this.#lines.linePos((node as { readonly range?: readonly number[] } | null)?.range?.[0] ?? 0).line
   }
+}
+
+function typeOf({ tag, type, source = '' }: Scalar): NodeType {
+  return (tag === undefined ? type !== 'PLAIN' : tag.endsWith(':str')) ? 'text' : typeInYaml(source)
 }

@@ -13,7 +13,7 @@ import { reasonOf } from './errors.ts'
 import type { FeedSource } from './feed.ts'
 import { FileGroup } from './file-group.ts'
 import { Follower } from './follower.ts'
-import { FetchedKeys, FollowedKeys, type Keys } from './keys.ts'
+import { FetchedKeys, FollowedKeys, type Keys, type KeysUser, type Stager } from './keys.ts'
 import { LastGood } from './last-good.ts'
 import { groupByReaders, readersOf } from './readers.ts'
 import type { TemplateResource } from './resource.ts'
@@ -29,9 +29,10 @@ export interface AgentOptions {
   readonly settings: JobSettings
   readonly log: RenderLog
   readonly cache?: StateCache | undefined
+  readonly stager?: Stager | undefined
 }
 
-export class Agent {
+export class Agent implements KeysUser {
   readonly lastGood: LastGood
   readonly #options: AgentOptions
   readonly #follower: Follower
@@ -70,6 +71,29 @@ export class Agent {
   /** How often keys were read again because the store had lost their history, or too much had happened. */
   get resyncs(): number {
     return this.#follower.resyncs
+  }
+
+  get problem(): string | undefined {
+    const failed = this.#jobs.find(({ state }) => state.error !== undefined)
+    if (failed !== undefined) return `${failed.resource.name}: ${failed.state.error?.message}`
+    return this.#broken.find(({ name }) => !this.#jobs.some(({ resource }) => resource.name === name))?.error.message
+  }
+
+  async refresh(): Promise<void> {
+    // Once more if the directory was read again meanwhile, since that has stopped the work.
+    for (let rereading: Promise<void> | undefined; rereading !== this.#rereading; ) {
+      rereading = this.#rereading
+      await rereading
+      for (const group of this.#groups) for (const job of group.jobs) group.change(job)
+      await Promise.all(this.#groups.map((group) => group.hurry()))
+    }
+  }
+
+  /** Puts the files back with which the command last ran. See `RestartTrial`. */
+  async restore(): Promise<void> {
+    this.lastGood.doubt()
+    await this.#rereading
+    await Promise.all(this.#groups.map((group) => group.restore()))
   }
 
   /** Index up to which the store is known for a template; undefined: not at all. */
@@ -168,8 +192,12 @@ export class Agent {
   }
 
   async #followAll(resources: readonly TemplateResource[]): Promise<void> {
-    await this.#follower.follow(new Set(resources.flatMap(({ keys }) => keys)))
-    this.#arrange(resources, new FollowedKeys(this.#follower))
+    const paths = resources.flatMap(({ keys }) => keys)
+    await this.#follower.follow(new Set(paths))
+    this.#arrange(
+      resources,
+      this.#options.stager?.stage(this.#follower, paths, this) ?? new FollowedKeys(this.#follower),
+    )
     for (const group of this.#groups) {
       for (const job of group.jobs) {
         const feeds = job.resource.keys.flatMap((key) => this.#follower.peek(key) ?? [])

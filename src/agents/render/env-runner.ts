@@ -13,7 +13,7 @@ import { type Environment, environmentOf, isSameEnvironment, mergeEnvironments }
 import { reasonOf } from './errors.ts'
 import type { Snapshot } from './feed.ts'
 import type { Follower } from './follower.ts'
-import { FollowedKeys, type Keys } from './keys.ts'
+import { FollowedKeys, type Keys, type KeysUser, type Stager } from './keys.ts'
 import { LastGood } from './last-good.ts'
 import type { Supervised } from './supervised.ts'
 import type { RenderLog } from './template-job.ts'
@@ -38,41 +38,50 @@ const READER = 'env'
 /** An environment with which the command has run for so long is good. */
 const TRIAL_MS = 3_000
 
-export class EnvRunner {
+export class EnvRunner implements KeysUser {
   readonly #options: EnvRunnerOptions
-  readonly #lastGood: LastGood
+  readonly lastGood: LastGood
   #present: Environment | undefined
   #problem: string | undefined
+  #lookNow: () => void = () => undefined
   readonly #missing = new Set<string>()
   /** What is under way. */
   #busy: Promise<void> = Promise.resolve()
 
   constructor(options: EnvRunnerOptions) {
     this.#options = options
-    this.#lastGood = new LastGood(options.log, options.cache)
+    this.lastGood = new LastGood(options.log, options.cache)
+  }
+
+  get problem(): string | undefined {
+    return this.#problem
+  }
+
+  refresh(): Promise<void> {
+    this.#lookNow()
+    return this.#busy
   }
 
   /** Starts the command with keys that were read once. @throws RenderError when no process could have them. */
   start(keys: Keys): void {
     const { prefixes } = this.#options
-    const snapshots = this.#lastGood.read(READER, keys, prefixes) ?? []
+    const snapshots = this.lastGood.read(READER, keys, prefixes) ?? []
     const environment = this.#environment(snapshots)
     this.#present = environment
     this.#options.command.start(this.#whole(environment))
-    this.#lastGood.keep(READER, prefixes, snapshots)
+    this.lastGood.keep(READER, prefixes, snapshots)
   }
 
   /** Follows the prefixes until the command has ended; resolves with its status. */
-  async follow(follower: Follower): Promise<number> {
+  async follow(follower: Follower, stager?: Stager): Promise<number> {
     const { prefixes, wait, command } = this.#options
     await follower.follow(new Set(prefixes))
-    const keys = new FollowedKeys(follower)
+    const keys = stager?.stage(follower, prefixes, this) ?? new FollowedKeys(follower)
     const over = new AbortController()
-    const debounce = new Debounce(wait, () =>
-      this.#look(() => this.#lastGood.read(READER, keys, prefixes), over.signal),
-    )
+    this.#lookNow = () => this.#look(() => this.lastGood.read(READER, keys, prefixes), over.signal)
+    const debounce = new Debounce(wait, this.#lookNow)
     const unlisten = prefixes.map((prefix) => follower.peek(prefix)?.listen(() => debounce.change()))
-    unlisten.push(this.#lastGood.afterPatience(READER, prefixes, () => debounce.change()))
+    unlisten.push(this.lastGood.afterPatience(READER, prefixes, () => debounce.change()))
     debounce.change()
     const status = await command.done
     for (const end of unlisten) end?.()
@@ -94,7 +103,7 @@ export class EnvRunner {
           news = this.#newsIn(snapshots)
         }
         if (news !== undefined) await this.#take(news.environment, news.index)
-        if (snapshots !== undefined) this.#lastGood.keep(READER, prefixes, snapshots, TRIAL_MS)
+        if (snapshots !== undefined) this.lastGood.keep(READER, prefixes, snapshots, TRIAL_MS)
         this.#problem = undefined
       } catch (error) {
         const problem = reasonOf(error)

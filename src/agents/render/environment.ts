@@ -3,6 +3,8 @@
  *
  * Owns: the rules for names, the bounds of what a process can be given. They are written down in docs/env.md.
  */
+
+import { isShapeKey } from '../../document/shape.ts'
 import { RenderError } from './errors.ts'
 import { compareBytes } from './template/values.ts'
 
@@ -42,7 +44,7 @@ export function environmentOf(values: ReadonlyMap<string, string>, rules: Enviro
   const hidden: string[] = []
   const variables: Record<string, string> = {}
   let bytes = 0
-  for (const key of [...values.keys()].sort(compareBytes)) {
+  for (const key of [...values.keys()].filter((one) => !isShapeKey(one)).sort(compareBytes)) {
     const name = variableName(key, rules)
     const value = values.get(key) ?? ''
     const size = Buffer.byteLength(name) + Buffer.byteLength(value) + 2

@@ -7,18 +7,32 @@
 import { ApiError } from '../../client/errors.ts'
 import type { FollowTogetherOptions, View } from '../../client/follow.ts'
 import type { NodeJson } from '../../client/node.ts'
+import { hasTtl } from '../../client/view.ts'
+import { parentOf } from '../../document/node.ts'
 
 /** After so many views since the last rendering the next one reads everything instead. */
 const VIEWS_BEHIND = 20
 
+/** What `DocumentSource` adds to a path. */
+export interface DocumentPart {
+  /** The hidden keys of its document, and its shape. */
+  readonly hidden?: ReadonlyMap<string, string> | undefined
+  /** Hidden keys of the last transaction are still being read. Another view follows. */
+  readonly isPartial?: true
+  /** If it is `fresh`, that is not because events were lost. */
+  readonly isAnew?: true
+}
+
+export type FeedView = View & DocumentPart
+
 /** What a feed needs of the client. */
 export interface FeedSource {
   readonly hasStreams: boolean
-  followTogether(paths: readonly string[], options: FollowTogetherOptions): AsyncIterable<ReadonlyMap<string, View>>
+  followTogether(paths: readonly string[], options: FollowTogetherOptions): AsyncIterable<ReadonlyMap<string, FeedView>>
   get(
     path: string,
     options: { readonly recursive: boolean; readonly quorum: boolean; readonly signal?: AbortSignal },
-  ): Promise<{ readonly node: NodeJson; readonly index: number }>
+  ): Promise<{ readonly node: NodeJson; readonly index: number } & DocumentPart>
 }
 
 /** Keys with their values at one index. */
@@ -29,15 +43,18 @@ export interface Snapshot {
   /** It is followed and empty, and no event says how it came to be so. */
   readonly isReread?: true
   readonly values: ReadonlyMap<string, string>
+  /** Keys and directories that have a TTL, or lie in a directory with one. */
+  readonly expiring?: ReadonlySet<string>
 }
 
 /** Reads a path once. @throws ClientError */
 export async function readOnce(source: FeedSource, path: string, signal: AbortSignal): Promise<Snapshot> {
   try {
-    const { node, index } = await source.get(path, { recursive: true, quorum: true, signal })
-    const values = new Map<string, string>()
-    collect(node, values)
-    return { index, missing: false, values }
+    const { node, index, hidden } = await source.get(path, { recursive: true, quorum: true, signal })
+    const values = new Map(hidden)
+    const expiring = new Set<string>()
+    collect(node, values, expiring)
+    return { index, missing: false, values, ...(expiring.size > 0 && { expiring }) }
   } catch (error) {
     if (error instanceof ApiError && error.code === 100) return { index: error.index, missing: true, values: new Map() }
     throw error
@@ -45,15 +62,26 @@ export async function readOnce(source: FeedSource, path: string, signal: AbortSi
 }
 
 /** A copy, since a view moves on. */
-export function snapshotOf(top: string, { index, nodes }: View): Snapshot {
-  const values = new Map<string, string>()
-  for (const { path, dir, value } of nodes.values()) if (!dir) values.set(path, value)
-  return { index, missing: nodes.size === 0 && top !== '/', values }
+export function snapshotOf(top: string, { index, nodes, hidden }: FeedView): Snapshot {
+  const values = new Map(hidden)
+  const expiring = new Set<string>()
+  for (const node of nodes.values()) {
+    if (hasTtl(node) || (expiring.size > 0 && expiring.has(parentOf(node.path)))) expiring.add(node.path)
+    if (!node.dir) values.set(node.path, node.value)
+  }
+  return {
+    index,
+    missing: nodes.size + values.size === 0 && top !== '/',
+    values,
+    ...(expiring.size > 0 && { expiring }),
+  }
 }
 
-function collect(node: NodeJson, values: Map<string, string>): void {
-  if (node.nodes !== undefined) for (const each of node.nodes) collect(each, values)
-  if (node.dir !== true && node.key !== undefined) values.set(node.key, node.value ?? '')
+function collect(node: NodeJson, values: Map<string, string>, expiring: Set<string>): void {
+  const { key, dir, value = '', expiration, nodes = [] } = node
+  if (key !== undefined && (expiration !== undefined || expiring.has(parentOf(key)))) expiring.add(key)
+  for (const each of nodes) collect(each, values, expiring)
+  if (dir !== true && key !== undefined) values.set(key, value)
 }
 
 /** One path that is followed. */
@@ -61,7 +89,7 @@ export class Feed {
   readonly path: string
   readonly #source: FeedSource
   readonly #listeners = new Set<() => void>()
-  #view: View | undefined
+  #view: FeedView | undefined
   /** What was read past the events that are still to come. */
   #ahead: Snapshot | undefined
   #viewsSinceRead = 0
@@ -97,7 +125,7 @@ export class Feed {
   snapshot(): Snapshot | undefined {
     if (this.#problem !== undefined) throw this.#problem
     if (this.#ahead !== undefined) return this.#ahead
-    if (this.#view === undefined) return undefined
+    if (this.#view === undefined || this.#view.isPartial) return undefined
     const snapshot = snapshotOf(this.path, this.#view)
     return this.#view.fresh && snapshot.values.size === 0 ? { ...snapshot, isReread: true } : snapshot
   }
@@ -108,7 +136,7 @@ export class Feed {
     return () => this.#listeners.delete(listener)
   }
 
-  take(view: View): void {
+  take(view: FeedView): void {
     this.#view = view
     this.#viewsSinceRead += 1
     this.#problem = undefined

@@ -10,8 +10,10 @@ import { Debounce } from './debounce.ts'
 import type { Wait } from './duration.ts'
 import { type Draft, Exchange } from './exchange.ts'
 import type { Snapshot } from './feed.ts'
-import type { Keys } from './keys.ts'
+import { FollowedKeys, type Keys } from './keys.ts'
 import { LastGood } from './last-good.ts'
+import { meansChild } from './reload.ts'
+import type { RestartTrial } from './restart-trial.ts'
 import type { JobSettings, TemplateJob } from './template-job.ts'
 
 /** How long a check or reload that is under way may still take when all ends: half a reload is worse than none. */
@@ -49,6 +51,8 @@ export class FileGroup {
   /** Those whose files may not be what their keys say. */
   readonly #due = new Set<TemplateJob>()
   #running: Promise<boolean> | undefined
+  /** Where the command that is restarted reads these files. */
+  readonly #trial: RestartTrial | undefined
   #changed = false
   #retryTimer: NodeJS.Timeout | undefined
 
@@ -64,6 +68,7 @@ export class FileGroup {
     this.#keys = keys
     this.#settings = settings
     this.#hooks = hooks
+    this.#trial = jobs.some(({ resource }) => meansChild(resource.reload)) ? settings.restartTrial : undefined
     const longest = (field: keyof Wait): number => Math.max(...jobs.map(({ resource }) => resource.wait[field]))
     this.wait = { minMs: longest('minMs'), maxMs: longest('maxMs') }
     this.#debounce = new Debounce(this.wait, () => void this.#begin())
@@ -86,9 +91,35 @@ export class FileGroup {
   }
 
   /** One attempt at all files, now; none when it was stopped. True: they are as they should be, and their readers know. Never rejects. */
-  attemptAll(): Promise<boolean> {
+  async attemptAll(): Promise<boolean> {
+    while (this.#running !== undefined) await this.#running
     for (const job of this.jobs) this.#due.add(job)
     return this.#attempt(undefined)
+  }
+
+  /** Puts the last good files of the command back, from memory: the store may be away. Never rejects. */
+  async restore(): Promise<void> {
+    const trial = this.#trial
+    if (trial === undefined) return
+    while (this.#running !== undefined) await this.#running
+    if (this.#over.signal.aborted) return
+    const jobs = this.jobs.filter(({ resource }) => trial.good.has(resource.dest))
+    this.#running = this.#place(new Map(jobs.map((job) => [job, trial.good.get(job.resource.dest) as string]))).then(
+      (failure) => {
+        this.#running = undefined
+        for (const job of jobs) {
+          job.failed(failure?.error ?? trial.error, {
+            standing:
+              failure === undefined ? 'the last good file is back in place' : 'cannot put the last good file back',
+          })
+          this.#due.add(job)
+        }
+        // A change may have come since the command ended.
+        if (this.#keys instanceof FollowedKeys && !this.#over.signal.aborted) this.#debounce.change()
+        return false
+      },
+    )
+    await this.#running
   }
 
   /** Ends it; resolves when nothing is under way. What runs is given a while. */
@@ -144,7 +175,8 @@ export class FileGroup {
       const failure = failures.get(job)
       if (failure === undefined) {
         job.succeeded(snapshots)
-        if (!this.#settings.noop) this.#lastGood.keep(job.resource.dest, job.resource.keys, snapshots)
+        if (!this.#settings.noop)
+          this.#lastGood.keep(job.resource.dest, job.resource.keys, snapshots, this.#trial?.settleMs)
       } else {
         const { error, blamed, standings } = failure
         job.failed(error, { snapshots, standing: standings.get(job), culprit: blamed === job ? undefined : blamed })
@@ -191,15 +223,27 @@ export class FileGroup {
   }
 
   async #bring(works: readonly Work[]): Promise<Failure | undefined> {
+    const texts = new Map<TemplateJob, string>()
+    try {
+      for (const [job, snapshots] of works) texts.set(job, await job.render(snapshots))
+      if (this.#trial?.isFatal(byDest(texts)) === true) throw this.#trial.error
+    } catch (error) {
+      return { error, blamed: works[texts.size]?.[0], standings: new Map() }
+    }
+    return this.#place(texts)
+  }
+
+  async #place(texts: ReadonlyMap<TemplateJob, string>): Promise<Failure | undefined> {
     const { noop, keepStageFile, log } = this.#settings
     const exchange = new Exchange(this.#settings, this.#kill.signal)
     const drafts: Draft[] = []
     try {
-      for (const [job, snapshots] of works) drafts.push({ job, staged: await job.stage(snapshots) })
-      if (!noop) await exchange.run(drafts)
+      for (const [job, text] of texts) drafts.push({ job, staged: await job.stage(text) })
+      const run = (): Promise<void> => exchange.run(drafts)
+      if (!noop) await (this.#trial?.placing(byDest(texts), run) ?? run())
       return undefined
     } catch (error) {
-      return { error, blamed: works[drafts.length]?.[0] ?? exchange.blamed, standings: exchange.standings }
+      return { error, blamed: [...texts.keys()][drafts.length] ?? exchange.blamed, standings: exchange.standings }
     } finally {
       for (const { staged } of drafts) {
         if (keepStageFile) log.info({ staged: staged.path }, 'keeping the temporary file')
@@ -208,4 +252,8 @@ export class FileGroup {
       }
     }
   }
+}
+
+function byDest(texts: ReadonlyMap<TemplateJob, string>): ReadonlyMap<string, string> {
+  return new Map([...texts].map(([{ resource }, text]) => [resource.dest, text]))
 }

@@ -4,11 +4,10 @@
  * Owns: the feeds and their loops, and the word of events that were lost. On muster all paths share one stream, so all feeds stand at one
  * index. Elsewhere each has a loop of its own. A path that cannot be followed (nobody may read it) is tried again, ever more seldom.
  */
-import type { View } from '../../client/follow.ts'
 import { NoStreams } from '../../client/stream.ts'
 import { pause } from '../../platform/backoff.ts'
 import { Backoff } from './backoff.ts'
-import { Feed, type FeedSource, readOnce } from './feed.ts'
+import { Feed, type FeedSource, type FeedView, readOnce } from './feed.ts'
 import type { RenderLog } from './template-job.ts'
 
 export class Follower {
@@ -93,12 +92,12 @@ export class Follower {
   }
 
   /** Hands the views of one following to their feeds. */
-  #taker(): (views: ReadonlyMap<string, View>) => void {
+  #taker(): (views: ReadonlyMap<string, FeedView>) => void {
     let isFirst = true
     let isSaid = false
     return (views) => {
       const [path, view] = views.entries().next().value ?? []
-      const isResync = view?.fresh === true && !isFirst
+      const isResync = view?.fresh === true && !isFirst && view.isAnew !== true
       if (isResync) this.#resyncs += 1
       // Said again only when there were events in between: a store that is too busy loses them again and again.
       if (isResync && !isSaid) {

@@ -19,6 +19,19 @@ export interface Keys {
   snapshot(path: string): Snapshot | undefined
 }
 
+/** Decides which version of the followed keys an agent gets, and when. */
+export interface Stager {
+  /** Call it again when the paths change. */
+  stage(follower: Follower, paths: readonly string[], user: KeysUser): Keys
+}
+
+export interface KeysUser {
+  /** Acts on the keys now. Resolves when the program has them, or `problem` says why not. */
+  refresh(): Promise<void>
+  readonly problem: string | undefined
+  readonly lastGood: { trust(isGood: boolean): void }
+}
+
 export class FollowedKeys implements Keys {
   readonly #follower: Follower
 
@@ -72,6 +85,7 @@ export class FetchedKeys implements Keys {
     try {
       const both = AbortSignal.any([signal, AbortSignal.timeout(TOGETHER_MS_MAX)])
       for await (const views of this.#source.followTogether(paths, { quorum: true, signal: both })) {
+        if ([...views.values()].some(({ isPartial }) => isPartial)) continue
         for (const [path, view] of views) this.#found.set(path, snapshotOf(path, view))
         return
       }

@@ -16,6 +16,9 @@ export class LastGood {
   readonly #log: AgentLog
   readonly #cache: StateCache | undefined
   #isPatient = true
+  #isTrusted = true
+  /** Counts up when what waits for the cache has turned out bad. */
+  #doubts = 0
   /** By reader and paths, as are the next two. */
   readonly #kept = new Map<string, readonly Snapshot[]>()
   /** Those that have had an answer of the store. */
@@ -72,9 +75,24 @@ export class LastGood {
     const name = nameOf(reader, paths)
     const cache = this.#cache
     this.#kept.set(name, snapshots)
-    if (cache === undefined || !this.#answered.has(name)) return
+    if (cache === undefined || !this.#answered.has(name) || !this.#isTrusted) return
+    const doubts = this.#doubts
     if (trialMs === 0 || cache.get(name) === undefined) cache.set(name, snapshots)
-    else setTimeout(() => cache.set(name, snapshots), trialMs).unref()
+    else setTimeout(() => doubts === this.#doubts && cache.set(name, snapshots), trialMs).unref()
+  }
+
+  /** While the keys in use are on trial, the cache keeps the ones before. */
+  trust(isGood: boolean): void {
+    if (isGood === this.#isTrusted) return
+    this.#isTrusted = isGood
+    this.doubt()
+    for (const [name, snapshots] of isGood ? this.#kept : [])
+      if (this.#answered.has(name)) this.#cache?.set(name, snapshots)
+  }
+
+  /** What has not passed its `trialMs` yet never reaches the cache. */
+  doubt(): void {
+    this.#doubts += 1
   }
 
   /** The readers are others from now on. Each that stays will read again. */

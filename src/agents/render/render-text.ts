@@ -3,6 +3,9 @@
  *
  * Owns: the table of functions, running a template again when names had to be asked for. Leaves to others: files, the store.
  */
+
+import { isShapeKey } from '../../document/shape.ts'
+import { type DocumentScope, documentFunction } from './functions/document.ts'
 import { ENCODE_FUNCTIONS } from './functions/encode.ts'
 import { KeyView, keyFunctions } from './functions/keys.ts'
 import { LIST_FUNCTIONS } from './functions/lists.ts'
@@ -22,6 +25,7 @@ const ROUNDS_MAX = 10
 export interface RenderSettings extends Surroundings {
   /** A key that is not there has an empty value, instead of being an error. */
   readonly missingIsEmpty: boolean
+  readonly scope?: DocumentScope
 }
 
 /** Parses a template that may call confd's functions. @param file Its name in messages. @throws TemplateSyntaxError */
@@ -36,7 +40,7 @@ export async function renderText(
   settings: RenderSettings,
 ): Promise<string> {
   const names = new Names(settings.resolver)
-  const functions = functionsOn(new KeyView(values), settings, names)
+  const functions = functionsOn(values, settings, names)
   for (let round = 1; ; round += 1) {
     try {
       const text = renderTemplate(template, functions, null)
@@ -64,7 +68,10 @@ export function looksBeside(command: string): boolean {
   return /\{\{[^}]*\.src\b/.test(command)
 }
 
-function functionsOn(view: KeyView, settings: RenderSettings, names: Names): FunctionTable {
+function functionsOn(values: ReadonlyMap<string, string>, settings: RenderSettings, names: Names): FunctionTable {
+  const view = new KeyView(
+    [...values.keys()].some(isShapeKey) ? new Map([...values].filter(([key]) => !isShapeKey(key))) : values,
+  )
   return new Map([
     ...BUILTINS,
     ...TEXT_FUNCTIONS,
@@ -72,6 +79,7 @@ function functionsOn(view: KeyView, settings: RenderSettings, names: Names): Fun
     ...ENCODE_FUNCTIONS,
     ...surroundingFunctions(settings, names),
     ...keyFunctions(view, settings.missingIsEmpty),
+    ['document', documentFunction(values, settings.scope, settings.missingIsEmpty)],
   ])
 }
 
@@ -79,7 +87,7 @@ const NOBODY = { addresses: () => Promise.resolve([]), services: () => Promise.r
 /** Names of all functions; what they do depends on the view. */
 const NAMES: ReadonlySet<string> = new Set(
   functionsOn(
-    new KeyView(new Map()),
+    new Map(),
     { env: {}, nowMs: () => 0, resolver: NOBODY, missingIsEmpty: false, utc: true },
     new Names(NOBODY),
   ).keys(),

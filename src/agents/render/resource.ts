@@ -12,7 +12,7 @@ import { cleanPath } from './functions/glob.ts'
 import { groupId, userId } from './owners.ts'
 
 const COMMAND_MS_DEFAULT = 60_000
-const WAIT_DEFAULT: Wait = { minMs: 20, maxMs: 1_000 }
+export const WAIT_DEFAULT: Wait = { minMs: 20, maxMs: 1_000 }
 
 /** Whom to tell of a new file. Several may be given; they are told in this order. */
 export interface ReloadRule {

@@ -43,6 +43,10 @@ export class Supervised {
   /** The present child ends because we ask it to, and another follows; undefined: neither. */
   #restarting: Promise<void> | undefined
   #isEnding = false
+  #env: NodeJS.ProcessEnv = {}
+  #starts = 0
+  #downStatus: number | undefined
+  #survives: (status: number) => boolean = () => false
   /** Of the last child that has ended. */
   #status = 0
   #ended: (status: number) => void = () => undefined
@@ -63,9 +67,31 @@ export class Supervised {
     return this.#child?.pid
   }
 
+  get starts(): number {
+    return this.#starts
+  }
+
+  /** The status with which it has ended, while it waits for `revive` or `restart`. */
+  get downStatus(): number | undefined {
+    return this.#downStatus
+  }
+
+  /** When it ends by itself and `decide` says yes, `done` stays open. */
+  survive(decide: (status: number) => boolean): void {
+    this.#survives = decide
+  }
+
+  /** Starts it again if it is down. */
+  revive(env = this.#env): void {
+    if (this.#downStatus !== undefined && !this.#isEnding) this.start(env)
+  }
+
   /** Starts it. @param env Its whole environment. */
   start(env: NodeJS.ProcessEnv): void {
     const { command, args } = this.#options
+    this.#env = env
+    this.#starts += 1
+    this.#downStatus = undefined
     const isGroup = getsOwnGroup()
     let child: ChildProcess
     try {
@@ -85,7 +111,7 @@ export class Supervised {
     child.once('exit', (code, signal) => {
       if (this.#child === child) this.#child = undefined
       this.#status = code ?? STATUS_SIGNAL_BASE + (signal === null ? 0 : constants.signals[signal])
-      if (this.#stopping === undefined) this.#ended(this.#status)
+      if (this.#stopping === undefined) this.#wentDown(this.#status)
     })
   }
 
@@ -108,11 +134,11 @@ export class Supervised {
   }
 
   /**
-   * Ends it and starts it anew. Does nothing when it has ended by itself; a restart under way counts for all who ask meanwhile.
+   * Ends it and starts it anew. Does nothing when it has ended for good; a restart under way counts for all who ask meanwhile.
    * @throws Error when we may not signal it.
    */
   async restart(env: NodeJS.ProcessEnv): Promise<void> {
-    if (this.#child === undefined || this.#isEnding) return
+    if (this.#child === undefined || this.#isEnding) return this.revive(env)
     // Two files may want it at once, and two restarts side by side would leave two commands.
     this.#restarting ??= this.#restart(env)
     await this.#restarting
@@ -163,10 +189,15 @@ export class Supervised {
     this.#stopping = undefined
   }
 
+  #wentDown(status: number): void {
+    if (this.#isEnding || !this.#survives(status)) this.#ended(status)
+    else this.#downStatus = status
+  }
+
   #fail(error: unknown): void {
     const isMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT'
     process.stderr.write(`muster: cannot run ${printable(`${this.#options.command}: ${reasonOf(error)}`)}\n`)
-    this.#ended(isMissing ? STATUS_NOT_FOUND : STATUS_NOT_EXECUTABLE)
+    this.#wentDown(isMissing ? STATUS_NOT_FOUND : STATUS_NOT_EXECUTABLE)
   }
 }
 

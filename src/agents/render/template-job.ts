@@ -12,6 +12,7 @@ import type { Snapshot } from './feed.ts'
 import type { ReloadPorts } from './reload.ts'
 import { parseConfdTemplate, type RenderSettings, renderText } from './render-text.ts'
 import type { TemplateResource } from './resource.ts'
+import type { RestartTrial } from './restart-trial.ts'
 import { type StagedFile, stageFile } from './stage.ts'
 import type { ParsedTemplate } from './template/nodes.ts'
 
@@ -33,6 +34,7 @@ export interface JobSettings {
   readonly keepStageFile: boolean
   readonly surroundings: Omit<RenderSettings, 'missingIsEmpty'>
   readonly reloadPorts: ReloadPorts
+  readonly restartTrial?: RestartTrial | undefined
   readonly log: RenderLog
 }
 
@@ -92,12 +94,10 @@ export class TemplateJob {
     this.#settings = settings
   }
 
-  /** Makes the file, beside its place. @param snapshots One for each key of the resource. @throws RenderError; errors of templates. */
-  async stage(snapshots: readonly Snapshot[]): Promise<StagedFile> {
+  /** Makes the file, beside its place. @throws RenderError */
+  async stage(text: string): Promise<StagedFile> {
     const { resource } = this
     const { noop, log } = this.#settings
-    const text = await this.#render(snapshots)
-    this.state.renders += 1
     const staged = await stageFile({ ...resource, makesFolder: resource.makesFolder && !noop }, text)
     const fields = { template: resource.name, dest: resource.dest, staged: staged.path }
     if (noop) log.info(fields, staged.same ? 'in sync' : 'would be replaced (noop)')
@@ -150,7 +150,8 @@ export class TemplateJob {
     this.#disowned = disowned
   }
 
-  async #render(snapshots: readonly Snapshot[]): Promise<string> {
+  /** @param snapshots One for each key of the resource. @throws RenderError; errors of templates. */
+  async render(snapshots: readonly Snapshot[]): Promise<string> {
     const { resource } = this
     snapshots.forEach(({ missing }, at) => {
       if (!missing || !resource.errorOnMissingKey) return
@@ -162,7 +163,12 @@ export class TemplateJob {
       for (const [key, value] of snapshot.values) values.set(withoutPrefix(key, resource.prefix), value)
     }
     const missingIsEmpty = !resource.errorOnMissingKey
-    return renderText(template, values, { ...this.#settings.surroundings, missingIsEmpty })
+    const followed = resource.keys.map((key) => withoutPrefix(key, resource.prefix))
+    const expiring = snapshots.flatMap((one) => [...(one.expiring ?? [])])
+    const scope = { followed, expiring: () => new Set(expiring.map((key) => withoutPrefix(key, resource.prefix))) }
+    const text = await renderText(template, values, { ...this.#settings.surroundings, missingIsEmpty, scope })
+    this.state.renders += 1
+    return text
   }
 
   /** Read each time, so that a mended template counts at the next attempt; parsed when it is another. */

@@ -9,6 +9,7 @@ import { isBelow, isHiddenBelow } from '../../store/tree/path.ts'
 import type { Rights } from '../access/rights.ts'
 import type { Call } from './call.ts'
 import { pathOf } from './call.ts'
+import { DocumentKeys } from './document-keys.ts'
 import { historyAnswer } from './event-json.ts'
 import type { Past } from './past.ts'
 import type { HistoryQuery } from './schemas.ts'
@@ -24,9 +25,10 @@ export async function serveHistory(call: Call, query: HistoryQuery, past: Past):
   if (query.quorum) await call.quorumRead()
   const index = call.member.store.storeIndex
   const events: Event[] = []
+  const documents = new DocumentKeys(path, call.member.store.tree)
   let chars = 0
   const more = await past.search(before, (event) => {
-    const shown = matchesPast(path, true, event) ? shownOf(event, path, rights) : undefined
+    const shown = matchesPast(path, true, event) || documents.shows(event) ? shownOf(event, path, rights) : undefined
     if (shown === undefined) return call.reply.raw.destroyed
     if (events.length === limit || chars >= PAGE_CHARS_MAX) return true
     events.push(shown)

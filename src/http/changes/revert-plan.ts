@@ -4,6 +4,8 @@
  * Owns: what each key was before and after the change, whether it still is what the change left, and the order of the way back. A key counts
  * as unchanged while it has that value, so changes can be taken back one after the other.
  */
+
+import { decodeShape, encodeShape, isShapeKey, revertedShape } from '../../document/shape.ts'
 import type { KeyCondition, TransactionChange } from '../../store/commands/command.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
 import type { Keyspace } from '../../store/tree/keyspace.ts'
@@ -26,6 +28,8 @@ export interface KeyStory {
 
 type Tree = Pick<Keyspace, 'find'>
 
+/** Of the shapes that one revert merges. Beyond it a changed shape is a conflict, like any other key. */
+const SHAPE_CHARS_MAX = 8 * 1024 * 1024
 const DIRECTORY: Content = { value: undefined, ttlSeconds: undefined }
 
 /** @param events in order. Those that removed directories have to say what these held. */
@@ -47,6 +51,22 @@ export function storiesOf(events: readonly Event[]): ReadonlyMap<string, KeyStor
     }
   }
   return stories
+}
+
+/** All changes of a document share its shape. A later one must not keep an earlier one, of other keys, from being taken back. */
+export function withPresentShapes(stories: ReadonlyMap<string, KeyStory>, tree: Tree): ReadonlyMap<string, KeyStory> {
+  const merged = new Map(stories)
+  let chars = 0
+  for (const [key, { before, after }] of stories) {
+    const value = isShapeKey(key) ? tree.find(key)?.value : undefined
+    if (value === undefined || value === after?.value) continue
+    chars += value.length
+    if (chars > SHAPE_CHARS_MAX) break
+    const shape = revertedShape(decodeShape(before?.value), decodeShape(after?.value), decodeShape(value))
+    const now = { value, ttlSeconds: undefined }
+    if (shape !== undefined) merged.set(key, { before: { ...now, value: encodeShape(shape) }, after: now })
+  }
+  return merged
 }
 
 /** A key that no longer is what the change left. One with a TTL may have expired. */
@@ -82,7 +102,8 @@ export function planRevert(
   if ('filled' in deletes) return deletes
   const sets = differing
     .flatMap(([key, { before }]) => (before === undefined ? [] : [setOf(key, before, tree.find(key), wallMs)]))
-    .sort((a, b) => (a.path < b.path ? -1 : 1))
+    // Shapes last, as `muster apply` writes them.
+    .sort((a, b) => Number(isShapeKey(a.path)) - Number(isShapeKey(b.path)) || (a.path < b.path ? -1 : 1))
   return {
     conditions: [...stories.keys()].map((key) => stillAsNow(key, tree.find(key))),
     changes: [...deletes, ...sets],

@@ -15,7 +15,7 @@ import type { Pieces } from '../keys/pieces.ts'
 import { Refused, unauthorized } from '../keys/refused.ts'
 import type { Call } from './call.ts'
 import type { Past } from './past.ts'
-import { changedKey, planRevert, storiesOf } from './revert-plan.ts'
+import { changedKey, planRevert, storiesOf, withPresentShapes } from './revert-plan.ts'
 import type { RevertBody } from './schemas.ts'
 import { commit } from './transaction.ts'
 
@@ -23,7 +23,7 @@ export async function serveRevert(call: Call, { index, note: given, dryRun }: Re
   const { rights } = call
   await call.quorumRead()
   const events = await eventsOf(index, past, rights)
-  const stories = storiesOf(events)
+  const stories = withPresentShapes(storiesOf(events), call.member.store.tree)
   for (const key of stories.keys()) demandReading(rights, key)
 
   const { tree, storeIndex } = call.member.store

@@ -3,22 +3,13 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { apply, compare } from '../../../src/agents/config/apply.ts'
-import type { Entries } from '../../../src/agents/config/entries.ts'
-import { type Format, readKeys } from '../../../src/agents/config/source.ts'
-import { readStored } from '../../../src/agents/config/stored.ts'
-import { WRITTEN_FORMATS, writeKeys } from '../../../src/agents/config/write.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import type { Keys } from '../../../src/client/keys.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
+import { exported, put, wanted } from '../../support/documents.ts'
 import { cases } from '../../support/search.ts'
 
-function wanted(text: string, format: Format = 'yaml', prefix = '/app') {
-  const all = [...(readKeys(text, format) as Entries).all]
-  return { prefix, keys: new Map(all.map(([path, entry]) => [(prefix === '/' ? '' : prefix) + path, entry])) }
-}
-
-const put = async (client: Keys, text: string, prune = false) =>
-  apply(client, await compare(client, wanted(text), prune), 'note')
+const SHAPE = { '/app/_muster_shape': expect.any(String) }
 
 test('only what differs is written, and keys that the file lacks stay', async () => {
   const { client, stored } = await startChanges()
@@ -27,6 +18,7 @@ test('only what differs is written, and keys that the file lacks stay', async ()
   expect(plan).toMatchObject({ changes: [{ key: '/app/c/f', value: '4' }], extraCount: 1 })
   await put(client, 'a: 5')
   expect(stored()).toEqual({
+    ...SHAPE,
     '/app': null,
     '/app/a': '5',
     '/app/_b': '2',
@@ -51,6 +43,7 @@ test('pruning removes the others with their directories, but no key that is hidd
   await put(client, 'a: 1', true)
   expect(Object.keys(stored()).sort()).toEqual([
     '/app',
+    '/app/_muster_shape',
     '/app/a',
     '/app/half',
     '/app/half/sub',
@@ -65,7 +58,7 @@ test('an empty file prunes nothing', async () => {
   const { client, stored } = await startChanges()
   await put(client, 'a: 1')
   await expect(put(client, '# nothing', true)).rejects.toThrow('the file has no keys')
-  expect(stored()).toEqual({ '/app': null, '/app/a': '1' })
+  expect(stored()).toEqual({ ...SHAPE, '/app': null, '/app/a': '1' })
 })
 
 test('a value and a directory take the place of each other only when pruning', async () => {
@@ -73,7 +66,7 @@ test('a value and a directory take the place of each other only when pruning', a
   await put(client, 'a: 1\nb: {c: {d: 2}}')
   await expect(put(client, 'a: {x: 1}')).rejects.toThrow('/app/a is a value in the store and a directory in the file')
   await put(client, 'a: {x: 1}\nb: 2', true)
-  expect(stored()).toEqual({ '/app': null, '/app/a': null, '/app/a/x': '1', '/app/b': '2' })
+  expect(stored()).toEqual({ ...SHAPE, '/app': null, '/app/a': null, '/app/a/x': '1', '/app/b': '2' })
 })
 
 test.for(['set', 'delete', 'first'] as const)('nothing is written after a %s by somebody else', async (what) => {
@@ -141,9 +134,9 @@ test('an export of any keys, in any format, changes nothing when it is applied',
         .txn({ changes: [{ action: 'set', key: path, ...(value === null ? { dir: true } : { value }) }] })
         .catch(() => {})
     }
-    for (const format of WRITTEN_FORMATS) {
-      const file = writeKeys('/app', await readStored(client, '/app'), format)
-      expect((await compare(client, wanted(file, format), true)).plan.changes).toEqual([])
+    for (const format of ['yaml', 'json', 'toml'] as const) {
+      const file = await exported(client, format)
+      expect((await compare(client, wanted(file, format), true)).plan.differences).toEqual([])
     }
   })
   await fc.assert(property, { numRuns: cases(100) })

@@ -1,18 +1,24 @@
 /** Files of every format give the keys that were written, or an error with a line. */
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
-import { readSource } from '../../../src/agents/config/source.ts'
+import { parse } from 'dotenv'
+import fc from 'fast-check'
+import { expect, test, vi } from 'vitest'
+import { readSource, readText } from '../../../src/agents/config/source.ts'
+import { valueOfDocument } from '../../../src/document/json.ts'
 import { scratchDir } from '../../support/scratch.ts'
+import { cases } from '../../support/search.ts'
 
-async function keysOf(name: string, content: string | Buffer, prefix: string | null = '/app') {
+async function keysOf(name: string, content: string | Buffer, prefix: string | null = '/app', options = {}) {
   const path = join(await scratchDir(), name)
   await writeFile(path, content)
-  return valuesOf(path, prefix ?? undefined)
+  return valuesOf(path, prefix ?? undefined, options)
 }
 
-function valuesOf(path: string, prefix: string | undefined) {
-  const values = [...readSource(path, prefix, undefined).keys].filter(([, { value }]) => value !== undefined)
+function valuesOf(path: string | string[], prefix: string | undefined, options = {}) {
+  const values = [...readSource([path].flat(), { prefix, ...options }).keys].filter(
+    ([, { value }]) => value !== undefined,
+  )
   return Object.fromEntries(
     values.map(([key, { value, ttl }]) => [key, ttl === undefined ? value : `${value} for ${ttl}`]),
   )
@@ -69,7 +75,13 @@ test.for([
     'n = 1_000\nd = 2026-01-01\n[[s]]\nx.y = 0x1F\n[[s]]\nz = {q = true}',
     { '/app/n': '1_000', '/app/d': '2026-01-01', '/app/s/0/x/y': '0x1F', '/app/s/1/z/q': 'true' },
   ],
-  ['.env.production', 'A=a#b\nB="$X \\"q\\""\nC=\'\\n\'', { '/app/A': 'a#b', '/app/B': '$X "q"', '/app/C': '\\n' }],
+  ['.env.production', "A: 1\nB=`it's\n\"so\"`\nC='\\n'", { '/app/A': '1', '/app/B': 'it\'s\n"so"', '/app/C': '\\n' }],
+  [
+    'a.yaml',
+    'example.com/scrape: 1\n/api/v2: 2\n/api: 3\n"..": 4',
+    { '/app/example.com/scrape': '1', '/app/~1api~1v2': '2', '/app/api': '3', '/app/..~': '4' },
+  ],
+  ['a.yaml', '---\na: 1\n---\n', { '/app/a': '1' }],
   ['a.properties', 'db.url=jdbc:x=1 \nmy\\ key=\\\\', { '/app/db.url': 'jdbc:x=1 ', '/app/my key': '\\' }],
 ] as const)('%s: %j', async ([name, text, expected]) => {
   expect(await keysOf(name, text)).toEqual(expected)
@@ -77,27 +89,23 @@ test.for([
 
 test.for([
   ['a.yaml', 'a: {x: 1}\nb: 2\na: {y: 1}', 'line 3: "a" is there twice; see line 1'],
-  ['a.yaml', 'a/b: 1\na:\n  b: 2', 'line 3: "a/b" is there twice'],
-  ['a.yaml', 'a: 1\na/b: 2', 'line 2: "a" is both a value and a directory'],
-  ['a.yaml', 'a: 1\n---\nb: 2', 'line 2: a second document'],
-  ['a.yaml', 'a: 1\nb: !vault x', 'line 2: the tag !vault'],
-  ['a.yaml', 'a: 1\n"..": 2', 'line 2: ".." cannot be a key'],
+  ['a.yaml', 'a: 1\n---\nb: 2', 'it has 2 documents; pick with --documents'],
+  ['a.yaml', 'a: 1\nb: !vault x', 'line 2: this tag has no meaning here; if it is text, put it in quotes: !vault'],
   ['a.yaml', 'a: 1\nb: *none', 'line 2'],
   ['a.yaml', 'a: &a\n  b: *a', 'levels deep'],
-  ['a.yaml', '- a', 'line 1: expected names with values'],
+  ['a.yaml', 'a', 'line 1: expected names with values'],
   [
     'a.yaml',
     `a0: &a0 [x, x]\n${Array.from({ length: 30 }, (_, at) => `a${at + 1}: &a${at + 1} [*a${at}, *a${at}]`).join('\n')}`,
     'more than 200000 keys',
   ],
   ['a.json', '{"a": 1,\n"a": 2}', 'line 2: "a" is there twice'],
-  ['a.json', '{"a": 1,\n"b": null}', 'line 2: "b" is null'],
   ['a.json', '{"a": 1,\n"b": 2,\n}', 'line 3: this is not JSON'],
   ['a.json', '{"a": 1,\n"b": nope,\n"c": 1}', 'line 2: this is not JSON'],
   ['a.json', '{"a": "\\ud800"}', 'surrogate'],
   ['a.json', '{"muster":"export","version":1}\n{}', 'muster import reads it'],
   ['a.json', '[{"key":"a","flags":0,"value":"/w=="}]', 'not text in base64'],
-  ['a.json', '[1]', 'item 1'],
+  ['a.json', '[1, {"key": "a", "value": "b"}]', 'item 1'],
   ['a.toml', 'a = 1\na = 2', 'line 2'],
   ['.env', 'A=1\nA=2', 'line 2: "A" is there twice'],
   ['.env', 'A=1\nnonsense', 'line 2: expected NAME=VALUE'],
@@ -146,3 +154,101 @@ test('the files of a directory are keys, as in a volume of Kubernetes', async ()
   await writeFile(join(folder, 'logo.png'), Buffer.from([0x89, 0x50]))
   expect(() => valuesOf(folder, '/app')).toThrow('logo.png line 1 is not UTF-8')
 })
+
+test('a value with a TTL expires only if the file is known to be from the console', async () => {
+  const text = JSON.stringify({ zone: 'a', www: { value: 'b', ttl: 300 } }, undefined, 2)
+  const warn = vi.fn()
+  expect(await keysOf('a.json', text, '/app', { warn })).toEqual({
+    '/app/zone': 'a',
+    '/app/www/value': 'b',
+    '/app/www/ttl': '300',
+  })
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('--format console'))
+  expect(await keysOf('a.json', text, '/app', { format: 'console' })).toMatchObject({ '/app/www': 'b for 300' })
+  expect(await keysOf('a.json', text.replace('zone', 'db/host'))).toMatchObject({ '/app/www': 'b for 300' })
+})
+
+test('documents are picked or merged, and one file is laid over another', async () => {
+  const text = 'db: {host: a, port: 1}\nl: [1, 2]\n---\ndb: {host: b}\n---\nl: [3]\n'
+  const pick = (documents) => keysOf('a.yaml', text, '/', { documents })
+  expect(await pick([2])).toEqual({ '/db/host': 'b' })
+  expect(await pick([1, 3])).toEqual({ '/db/host': 'a', '/db/port': '1', '/l/0': '3' })
+  await expect(pick([4])).rejects.toThrow('there is no document 4: it has 3')
+  const folder = await scratchDir()
+  const paths = ['base.yaml', 'prod.json'].map((name) => join(folder, name))
+  await Promise.all([writeFile(paths[0], text), writeFile(paths[1], '{"db": {"port": 2}}')])
+  expect(valuesOf(paths, '/', { documents: 'all' })).toEqual({ '/db/host': 'b', '/db/port': '2', '/l/0': '3' })
+})
+
+test.for([
+  ['A=a#b', 'a', 'a#b'],
+  ['A="\\"q\\"\\t"', '\\"q\\"\\t', '"q"\t'],
+])('the user says how %s is meant', async ([text, dotenv, shell]) => {
+  await expect(keysOf('.env', `\n${text}`)).rejects.toThrow('line 2: dotenv and a shell read this value differently')
+  expect(await keysOf('.env', text, '/', { format: 'dotenv' })).toEqual({ '/A': dotenv })
+  expect(await keysOf('.env', text, '/', { format: 'shell' })).toEqual({ '/A': shell })
+})
+
+test('a .env file is read as dotenv reads it, or refused with a line', () => {
+  const value = fc.string({ unit: fc.constantFrom(...'ab n"\'`\\#$\n'), maxLength: 5 })
+  const line = fc.tuple(
+    fc.constantFrom('', 'export '),
+    fc.constantFrom('=', ' = ', ': '),
+    fc.constantFrom('', '"', "'", '`'),
+    value,
+  )
+  let accepted = 0
+  const property = fc.property(
+    fc.array(line, { minLength: 1, maxLength: 3 }),
+    fc.constantFrom('env', 'dotenv'),
+    (lines, format) => {
+      const text = lines
+        .map(([head, sign, quote, inner], at) => `${head}V${at}${sign}${quote}${inner}${quote}\n`)
+        .join('')
+      let read: unknown
+      try {
+        read = valueOfDocument(readText(text, { format }))
+      } catch (error) {
+        return void expect(error.message).toMatch(/^line \d+: /)
+      }
+      accepted += 1
+      expect(read).toEqual(parse(text))
+    },
+  )
+  fc.assert(property, { numRuns: cases(5000) })
+  expect(accepted).toBeGreaterThan(cases(1000))
+})
+
+test.for([
+  ...['!', '*', '>', '|', '@', '"\\', '{', '!a!', '[a]'].map((sign) => ['a.yaml', `password: ${sign}Secret`]),
+  ['a.json', '{"password": Secret}'],
+  ['a.toml', 'password = Secret'],
+  ['.env', 'password="Secret'],
+])('without values, the error for %s with %s has a line and nothing of the value', async ([name, text]) => {
+  await expect(keysOf(name, text, '/app', { hidesValues: true })).rejects.toThrow(/: line 1: (?!.*(ecret|\bS\b))/)
+})
+
+test.for([
+  ['a.yaml', 'a: "%"'],
+  ['a.json', '{"a": "%"}'],
+  ['a.toml', '# it\'s\na = "%"'],
+  ['a.toml', "a = '''\n%'''"],
+  ['.env', 'a="%"'],
+  ['a.properties', 'a=%'],
+])('%s holds a long string as %j', async ([name, text]) => {
+  const long = 'é x'.repeat(100_000)
+  expect(await keysOf(name, text.replace('%', long))).toEqual({ '/app/a': long })
+})
+
+test.for([
+  ['a.yaml', 'a: [', '1,', 500_000],
+  ['a.yaml', 'a: ', '[', 1000],
+  ['a.json', '[', '[],', 1_500_000],
+  ['a.toml', 'a = [', '1,', 700_000],
+  ['.env', '', '\n', 1_500_000],
+] as const)(
+  '%s that begins with "%s" is refused for its size before its syntax is judged',
+  async ([name, head, unit, count]) => {
+    await expect(keysOf(name, head + unit.repeat(count))).rejects.toThrow(/more than \d+/)
+  },
+)

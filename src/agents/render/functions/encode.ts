@@ -1,17 +1,29 @@
 /** Values as JSON and YAML, so that a template need not quote them by hand. */
 import { stringify } from 'yaml'
+import { jsonOf } from '../../../document/json.ts'
+import type { DocumentNode } from '../../../document/node.ts'
+import { yamlOf } from '../../config/write-yaml.ts'
 import type { TemplateFunction } from '../template/functions.ts'
 import { Moment } from '../template/moment.ts'
 import { isList, isMap, Struct, sortedKeys, type Value } from '../template/values.ts'
+import { sourceOf } from './document.ts'
 
 const RFC_3339 = '2006-01-02T15:04:05Z07:00'
 
 export const ENCODE_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
-  ['toJSON', { parameters: ['any'], run: ([value = null]) => toJson(plain(value)) }],
-  ['toYAML', { parameters: ['any'], run: ([value = null]) => toYaml(plain(value)) }],
+  ['toJSON', { parameters: ['any'], run: ([value = null]) => encode(value, jsonOf, toJson) }],
+  [
+    'toYAML',
+    { parameters: ['any'], run: ([value = null]) => encode(value, (node) => yamlOf(node, false).trimEnd(), toYaml) },
+  ],
 ])
 
 type Plain = null | boolean | bigint | number | string | readonly Plain[] | ReadonlyMap<string, Plain>
+
+function encode(value: Value, ofDocument: (node: DocumentNode) => string, ofOthers: (value: Plain) => string): string {
+  const node = sourceOf(value)
+  return node === undefined ? ofOthers(plain(value)) : ofDocument(node)
+}
 
 /** Maps get the order in which Go has them. */
 function plain(value: Value): Plain {

@@ -34,6 +34,9 @@ export class Struct {
   }
 }
 
+/** A map of a document, which keeps the order of its file. */
+export class OrderedMap extends Map<string, Value> {}
+
 export function isList(value: Value): value is readonly Value[] {
   return Array.isArray(value)
 }
@@ -76,7 +79,7 @@ export function lengthOf(value: Value): number {
 
 /** Keys in the order in which Go ranges over and prints them. */
 export function sortedKeys(map: ReadonlyMap<string, Value>): string[] {
-  return [...map.keys()].sort(compareBytes)
+  return map instanceof OrderedMap ? [...map.keys()] : [...map.keys()].sort(compareBytes)
 }
 
 /** By UTF-8 bytes, as Go compares strings: UTF-16 puts characters beyond the first plane before some of it. */

@@ -1,0 +1,104 @@
+/** What one rollout costs for each copy, with few copies and with four times as many. The copies are the real ones, in one process, without programs. */
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Socket } from 'node:net'
+import process from 'node:process'
+import { setTimeout as rest } from 'node:timers/promises'
+import { DocumentSource } from '../../src/agents/render/document-source.ts'
+import { Follower } from '../../src/agents/render/follower.ts'
+import { Group } from '../../src/agents/rollout/group.ts'
+import { awaitOutcome } from '../../src/agents/rollout/progress.ts'
+import { MusterClient } from '../../src/client/client.ts'
+import type { Cluster } from '../cluster.ts'
+import { cpuMicros } from '../cpu.ts'
+import { fillerOf } from '../requests.ts'
+import type { Job, Measure } from '../row.ts'
+
+const COPIES_MAX = 1000
+const ROLLOUTS = 3
+const WAIT_MS_MAX = 120_000
+const NOTHING = (): void => {}
+const LOG = { debug: NOTHING, info: NOTHING, warn: NOTHING, error: NOTHING }
+
+/** It is 1 if the cost grows with the number of copies, and 4 if it grows with its square. */
+const growthOf = (id: string, what: string): Measure => ({
+  id,
+  label: `${what} per copy, against a quarter of the copies`,
+  digits: 2,
+  goal: { of: 'value', bound: 'max', limit: 1.5 },
+})
+
+export const rolloutJob: Job = {
+  rows: [
+    {
+      name: 'rollout',
+      title: 'one change to 1,000 copies',
+      measures: [
+        { id: 'cpuMicros', label: "members' CPU us/copy", digits: 0 },
+        { id: 'bytes', label: 'bytes/copy', digits: 0 },
+        growthOf('cpuGrowth', "members' CPU"),
+        growthOf('ownGrowth', "copies' CPU"),
+        growthOf('bytesGrowth', 'bytes'),
+      ],
+    },
+  ],
+  ownCluster: true,
+  isOursOnly: true,
+  async run({ cluster, effort }) {
+    const count = Math.min(COPIES_MAX, effort.watchers)
+    // The large group first, so that the small one does not pay for warming up.
+    const many = await costOf(cluster, count)
+    const few = await costOf(cluster, Math.ceil(count / 4))
+    const growth = { cpuGrowth: many.cpu / few.cpu, ownGrowth: many.own / few.own, bytesGrowth: many.bytes / few.bytes }
+    return [{ row: 'rollout', values: { cpuMicros: many.cpu, bytes: many.bytes, ...growth }, errors: [] }]
+  },
+}
+
+async function costOf(cluster: Cluster, count: number): Promise<{ cpu: number; own: number; bytes: number }> {
+  await using stack = new AsyncDisposableStack()
+  const sockets: Socket[] = []
+  const onSocket = (message: unknown): void => void sockets.push((message as { socket: Socket }).socket)
+  subscribe('net.client.socket', onSocket)
+  stack.defer(() => void unsubscribe('net.client.socket', onSocket))
+  const endpoints = [(await cluster.leader()).clientUrl]
+  const client = stack.use(new MusterClient({ endpoints }))
+  const group = `copies${count}`
+  const prefix = `/${group}`
+  let uses = 0
+  const user = { problem: undefined, lastGood: { trust: NOTHING }, refresh: async () => void uses++ }
+  const signal = AbortSignal.timeout(WAIT_MS_MAX)
+  for (let at = 0; at < count; at += 1) {
+    const own = stack.use(new MusterClient({ endpoints, syncMs: 0 }))
+    const follower = stack.adopt(new Follower(new DocumentSource(own, LOG), LOG), (one) => one.close())
+    const times = { settleMs: 0, startMs: 0, ttlSeconds: 15, wait: { minMs: 20, maxMs: 1000 } }
+    const options = { ...times, client: own, group, name: `copy${at}`, share: 0.25, live: [], log: LOG }
+    await follower.follow(new Set([prefix]))
+    stack
+      .adopt(new Group({ ...options, command: undefined, check: undefined }), (one) => one.close())
+      .stage(follower, [prefix], user)
+    while (uses < at - 50) await rest(10, undefined, { signal })
+  }
+  while (uses < count) await rest(10, undefined, { signal })
+  const rollOut = async (version: number): Promise<void> => {
+    const { index } = await client.set(`${prefix}/value`, `${version} ${fillerOf(256)}`)
+    const { kind } = await awaitOutcome(
+      client,
+      { prefix, after: index - 1, index },
+      { group, signal, onStatus: NOTHING },
+    )
+    if (kind !== 'done' || uses !== (version + 1) * count)
+      throw new Error(`rollout ${version} is ${kind} after ${uses} changes of ${count} copies`)
+  }
+  const totals = (): number[] => {
+    const { user: own, system } = process.cpuUsage()
+    return [
+      cpuMicros(cluster.pids),
+      own + system,
+      sockets.reduce((sum, one) => sum + one.bytesRead + one.bytesWritten, 0),
+    ]
+  }
+  await rollOut(1)
+  const before = totals()
+  for (let at = 0; at < ROLLOUTS; at += 1) await rollOut(2 + at)
+  const [cpu = 0, own = 0, bytes = 0] = totals().map((total, at) => (total - (before[at] ?? 0)) / count / ROLLOUTS)
+  return { cpu, own, bytes }
+}

@@ -1,0 +1,86 @@
+/** The options by which copies of `muster render` and `muster env` take turns. */
+import { hostname } from 'node:os'
+import process from 'node:process'
+import { type Command, InvalidArgumentError } from 'commander'
+import { type Check, settleCheck } from '../../../src/agents/register/checks/check.ts'
+import { Group, type GroupOptions } from '../../../src/agents/rollout/group.ts'
+import { keyPath } from '../cli/connection.ts'
+import { groupName } from '../config/group-name.ts'
+import { addHealthOptions, type CheckFlags, checkOf } from '../services/check-flags.ts'
+import { durationOf } from './render-flags.ts'
+
+export interface GroupFlags extends CheckFlags {
+  readonly group?: string
+  readonly name?: string
+  readonly share?: number
+  readonly live?: readonly string[]
+  /** Milliseconds. */
+  readonly settle?: number
+  readonly startTimeout?: number
+}
+
+export const SETTLE_MS_DEFAULT = 10_000
+const START_MS_DEFAULT = 30_000
+const SHARE_DEFAULT = 0.25
+/** Well beyond an election, so that losing a member costs no copy its turn. */
+const TTL_SECONDS = 15
+const NAME_CHARS_MAX = 200
+
+export const GROUP_HELP = `
+With --group, copies take a change in turns: one first, then --share at a time. The first copy that fails goes back and
+stops the rollout. CHECK is http://HOST:PORT/PATH, https://…, tcp://HOST:PORT or cmd:COMMAND. See muster rollout status.`
+
+export function addGroupOptions(command: Command): void {
+  command
+    .option('--group <NAME>', 'take changes in turns with the other copies of this name', groupName)
+    .option('--name <NAME>', 'name of this copy in the status (default: HOST:PID)')
+    .option('--settle <DURATION>', 'how long the program has to work with a change (default: 10s)', durationOf)
+    .option('--share <PERCENT>', 'copies that change at once, after the first (default: 25%)', shareOf)
+    .option(
+      '--live <PATH>',
+      'keys that never wait for a turn, beside service instances; may be repeated',
+      (path: string, before: readonly string[] = []) => [...before, keyPath(path)],
+    )
+    .option('--start-timeout <DURATION>', 'how long --check may take to pass after a change (default: 30s)', durationOf)
+  addHealthOptions(command, '1s')
+}
+
+/** Undefined: none is wanted. @throws Error when the flags make no sense. */
+export function groupOf(
+  flags: GroupFlags,
+  parts: Pick<GroupOptions, 'client' | 'command' | 'wait' | 'log'>,
+): Group | undefined {
+  const { group, name = `${hostname()}:${process.pid}`, share = SHARE_DEFAULT, live = [] } = flags
+  const check = healthCheckOf(flags)
+  if (group === undefined) {
+    if ([check, flags.name, flags.share, flags.live, flags.startTimeout].every((flag) => flag === undefined))
+      return undefined
+    throw new Error('--check, --name, --share, --live and --start-timeout need --group')
+  }
+  const { settle: settleMs = SETTLE_MS_DEFAULT, startTimeout: startMs = START_MS_DEFAULT } = flags
+  return new Group({
+    ...parts,
+    group,
+    name: name.slice(0, NAME_CHARS_MAX),
+    share,
+    live,
+    check,
+    settleMs,
+    startMs,
+    ttlSeconds: TTL_SECONDS,
+  })
+}
+
+function healthCheckOf(flags: GroupFlags): Check | undefined {
+  const options = checkOf(flags)
+  if (options === undefined) return undefined
+  if (options.http?.startsWith('/') === true || options.tcp === true || options.tcp === '')
+    throw new Error('--check needs a whole address here, such as http://127.0.0.1:8080/health or tcp://127.0.0.1:8080')
+  return settleCheck({ interval: 1, timeout: 5, ...options }, { host: '127.0.0.1', port: 0 })
+}
+
+function shareOf(text: string): number {
+  const percent = /^\d+(\.\d+)?%$/.test(text) ? Number.parseFloat(text) : 0
+  if (percent > 0 && percent <= 100) return percent / 100
+  throw new InvalidArgumentError('expected a percentage such as 25%')
+}

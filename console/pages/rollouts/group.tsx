@@ -1,0 +1,97 @@
+/** One group: its versions, why it has stopped, and its copies. Those that need a look come first. */
+import type { Version } from '../../../src/rollout/records.ts'
+import { type CopyStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
+import { moment, UNKNOWN, whole } from '../../format.ts'
+import { Notice } from '../../parts/notice.tsx'
+import { hrefOf } from '../../state.ts'
+
+const COPIES_SHOWN_MAX = 200
+const PHASE_TONES = { done: 'good', rolling: 'look', stopped: 'bad' } as const
+/** In the order of the table. */
+const TONES: Readonly<Record<CopyStatus['state'], string>> = {
+  refused: 'bad',
+  failing: 'bad',
+  trying: 'look',
+  starting: '',
+  'up to date': 'good',
+  waiting: '',
+  'held back': '',
+}
+
+export function GroupCard({ status }: { readonly status: RolloutStatus }) {
+  const { group, paths, phase, target, good, failure, updated } = status
+  const copies = Object.keys(TONES).flatMap((state) => status.copies.filter((copy) => copy.state === state))
+  return (
+    <section class="card rollout" aria-label={group}>
+      <header>
+        <h2>{group}</h2>
+        <span class={`tag health ${PHASE_TONES[phase]}`}>{phase}</span>
+        <span class="quiet">{progressText(status)}</span>
+      </header>
+      {phase === 'rolling' && <progress aria-label="Copies that are up to date" value={updated} max={copies.length} />}
+      {failure !== undefined && (
+        <Notice kind="bad">
+          <p>
+            Stopped at <strong>{failure.copy}</strong>: {failure.reason}
+          </p>
+          <p>
+            Apply a fix, or take the change back with <code>muster revert {target.change?.index ?? paths[0]}</code>.
+          </p>
+        </Notice>
+      )}
+      <dl>
+        <dt>Follows</dt>
+        <dd>
+          {paths.map((path) => (
+            <a key={path} href={hrefOf('keys', path.split('/').slice(1))}>
+              {path}
+            </a>
+          ))}
+        </dd>
+        <VersionRow title="Newest" version={target} />
+        {good.id !== target.id && <VersionRow title="Last good" version={good} />}
+      </dl>
+      <table>
+        <thead>
+          <tr>
+            <th>Copy</th>
+            <th>Version</th>
+            <th>State</th>
+          </tr>
+        </thead>
+        <tbody>
+          {copies.slice(0, COPIES_SHOWN_MAX).map(({ name, version, state, reason }, at) => (
+            <tr key={`${name} ${at}`}>
+              <td>{name}</td>
+              <td>
+                <code>{shortId(version ?? UNKNOWN)}</code>
+              </td>
+              <td>
+                <span class={`tag health ${TONES[state]}`}>{state}</span> {reason !== failure?.reason && reason}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {copies.length > COPIES_SHOWN_MAX && (
+        <p class="quiet">
+          And {whole(copies.length - COPIES_SHOWN_MAX)} more. <code>muster rollout status {group}</code> lists all.
+        </p>
+      )}
+    </section>
+  )
+}
+
+function VersionRow({ title, version: { id, change } }: { readonly title: string; readonly version: Version }) {
+  return (
+    <>
+      <dt>{title}</dt>
+      <dd>
+        <code>{shortId(id)}</code>
+        {change?.note !== undefined && <q>{change.note}</q>}
+        {change?.author !== undefined && <span class="quiet">by {change.author}</span>}
+        {change?.time !== undefined && <time class="quiet">{moment(change.time)}</time>}
+      </dd>
+    </>
+  )
+}

@@ -1,0 +1,3 @@
+greeting: hello
+pool: 10
+database: db1

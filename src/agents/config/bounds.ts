@@ -1,0 +1,49 @@
+/** What a file may hold, whatever its format. A parser takes a hundred times the memory of its input, so tokens are counted before it runs. */
+import { DEPTH_MAX } from '../../document/node.ts'
+import { LineError } from './errors.ts'
+
+/** A few lines of YAML can stand for billions of keys. */
+export const KEYS_MAX = 200_000
+/** Lines, and tokens. Each key of the largest file may take seven. */
+export const TOKENS_MAX = 7 * KEYS_MAX
+/** Of all values together, and of one. No request can carry a longer one. */
+const CHARS_MAX = 256 * 1024 * 1024
+export const VALUE_CHARS_MAX = 10 * 1024 * 1024
+
+/** Counts the nodes of one file. */
+export class Budget {
+  #keys = 0
+  #chars = 0
+
+  /** @throws LineError */
+  spend(line: number | undefined, depth: number, text = ''): void {
+    this.#keys += Math.min(depth, 1)
+    this.#chars += text.length
+    if (depth > DEPTH_MAX) throw tooDeep(line)
+    if (this.#keys > KEYS_MAX) throw tooMany(line, KEYS_MAX, 'keys')
+    if (this.#chars > CHARS_MAX) throw tooMany(line, CHARS_MAX, 'characters')
+    if (text.length > VALUE_CHARS_MAX) throw tooMany(line, VALUE_CHARS_MAX, 'characters in one value')
+    if (!text.isWellFormed()) throw new LineError(line, 'the value has half of a surrogate pair')
+  }
+}
+
+export function tooMany(line: number | undefined, max: number, what: string): LineError {
+  return new LineError(line, `there are more than ${max} ${what}; split the file`)
+}
+
+export function tooDeep(line: number | undefined): LineError {
+  return new LineError(line, `keys are nested more than ${DEPTH_MAX} levels deep`)
+}
+
+/** Refuses a name that one map has twice, also where both hold maps. */
+export function refuseTwice(seen: Map<string, number>, name: string, line: number): void {
+  const first = seen.get(name)
+  if (first !== undefined) throw new LineError(line, `"${name}" is there twice; see line ${first}`)
+  seen.set(name, line)
+}
+
+export function countLineFeeds(text: string): number {
+  let count = 0
+  for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) count += 1
+  return count
+}

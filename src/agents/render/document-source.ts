@@ -1,0 +1,186 @@
+/**
+ * The store as feeds see it: each path with the shape and the hidden keys of the document that it belongs to.
+ *
+ * Owns: following those on the same stream, so that a transaction still arrives whole, and beginning anew when a shape names a new hidden key.
+ */
+import { ErrorCode } from '../../api.ts'
+import { readStored } from '../../client/document.ts'
+import { ApiError } from '../../client/errors.ts'
+import type { FollowTogetherOptions, View } from '../../client/follow.ts'
+import { NoStreams } from '../../client/stream.ts'
+import { type DocumentNode, isWithin, type KeyValues, parentOf, rewritten, upFrom } from '../../document/node.ts'
+import { decodeShape, encodeShape, hiddenPaths, type Shapes, shapeAt, shapeKey } from '../../document/shape.ts'
+import type { AgentLog } from '../log.ts'
+import type { FeedSource, FeedView } from './feed.ts'
+
+type Views = ReadonlyMap<string, FeedView>
+
+export class DocumentSource implements FeedSource {
+  readonly #client: FeedSource
+  readonly #log: AgentLog
+
+  constructor(client: FeedSource, log: AgentLog) {
+    this.#client = client
+    this.#log = log
+  }
+
+  get hasStreams(): boolean {
+    return this.#client.hasStreams
+  }
+
+  get: FeedSource['get'] = async (path, options) => {
+    const reader = { get: (key: string) => this.#client.get(key, options) }
+    const { top, index, keys, shapes } = await readStored(reader, path, { mayHaveShape: () => false })
+    if (top === undefined) throw new ApiError(404, ErrorCode.keyNotFound, 'Key not found', path, index)
+    const hidden = [...keys].flatMap(([key, { value }]) =>
+      key.includes('/_', path.length - 1) ? [[key, value] as const] : [],
+    )
+    return {
+      node: top,
+      index,
+      hidden: withShape(path, shapes, new Map(hidden), (key) => key === path || keys.has(key)),
+    }
+  }
+
+  async *followTogether(paths: readonly string[], options: FollowTogetherOptions): AsyncGenerator<Views, void, void> {
+    const documents = new FollowedDocuments(paths)
+    for (let isAgain = true; isAgain; ) {
+      try {
+        isAgain = yield* this.#withDocuments(documents, paths, options)
+      } catch (error) {
+        if (!(error instanceof NoStreams) || (paths.length > 1 && !error.isTooLong)) throw error
+        if (error.isTooLong && documents.hasShapes)
+          this.#log.warn({}, 'too many keys for one stream: names that begin with _, lists and types are left out')
+        isAgain = false
+        documents.beginAnew()
+        for await (const views of this.#client.followTogether(paths, options)) {
+          // The members have been upgraded.
+          isAgain = !error.isTooLong && this.hasStreams
+          if (isAgain) break
+          yield documents.plain(views)
+        }
+      }
+    }
+  }
+
+  /** @returns whether there are more keys to follow. */
+  async *#withDocuments(
+    documents: FollowedDocuments,
+    paths: readonly string[],
+    options: FollowTogetherOptions,
+  ): AsyncGenerator<Views, boolean, void> {
+    const followed = new Set([...paths, ...documents.morePaths()])
+    const refused = new Set<string>()
+    const onRefused: FollowTogetherOptions['onRefused'] = (path, error) => {
+      // A shape above a path may be beyond the user's rights.
+      if (!paths.includes(path)) return
+      if (options.onRefused === undefined) throw error
+      refused.add(path)
+      options.onRefused(path, error)
+    }
+    documents.beginAnew()
+    for await (const views of this.#client.followTogether([...followed], { ...options, onRefused })) {
+      if (refused.size === paths.length) return false
+      if (documents.take(views) && documents.morePaths().some((path) => !followed.has(path))) {
+        yield documents.partial()
+        return true
+      }
+      yield documents.changedBy(views)
+    }
+    return false
+  }
+}
+
+class FollowedDocuments {
+  readonly #paths: readonly string[]
+  readonly #shapeKeys: ReadonlySet<string>
+  readonly #views = new Map<string, View>()
+  readonly #shapes = new Map<string, DocumentNode>()
+  /** The hidden paths below each followed one. */
+  readonly #hidden = new Map<string, readonly string[]>()
+  #isAnew = false
+
+  constructor(paths: readonly string[]) {
+    this.#paths = paths
+    this.#shapeKeys = new Set(paths.flatMap(upFrom).map(shapeKey))
+  }
+
+  get hasShapes(): boolean {
+    return this.#shapes.size > 0
+  }
+
+  morePaths(): readonly string[] {
+    return [...this.#shapeKeys, ...[...this.#hidden.values()].flat()]
+  }
+
+  beginAnew(): void {
+    this.#isAnew = true
+  }
+
+  /** @returns whether a shape has changed. */
+  take(views: ReadonlyMap<string, View>): boolean {
+    let isReshaped = false
+    for (const [path, view] of views) {
+      this.#views.set(path, view)
+      if (!this.#shapeKeys.has(path)) continue
+      isReshaped = true
+      const shape = decodeShape(view.nodes.get(path)?.value)
+      if (shape === undefined) this.#shapes.delete(parentOf(path))
+      else this.#shapes.set(parentOf(path), shape)
+    }
+    if (!isReshaped) return false
+    const named = [...this.#shapes].flatMap(([directory, shape]) => [...hiddenPaths(shape, directory)])
+    for (const path of this.#paths)
+      this.#hidden.set(
+        path,
+        named.filter((key) => key !== path && isWithin(path, key)),
+      )
+    return true
+  }
+
+  partial(): Views {
+    return new Map(
+      this.#paths.flatMap((path) => {
+        const view = this.#views.get(path)
+        return view === undefined ? [] : [[path, { ...view, isPartial: true, isAnew: true }] as const]
+      }),
+    )
+  }
+
+  /** The followed paths that these views concern. */
+  changedBy(views: ReadonlyMap<string, View>): Views {
+    const changed = new Map<string, FeedView>()
+    const index = views.values().next().value?.index ?? 0
+    const isOnlyOwn = [...views.keys()].every((key) => this.#hidden.has(key) && !key.includes('/_'))
+    for (const path of isOnlyOwn ? views.keys() : this.#paths) {
+      const own = this.#views.get(path)
+      const named = this.#hidden.get(path) ?? []
+      if (own === undefined || ![path, ...named, ...upFrom(path).map(shapeKey)].some((key) => views.has(key))) continue
+      const nodes = named.flatMap((key) => [...(this.#views.get(key)?.nodes.values() ?? [])])
+      const keys = new Map(nodes.map(({ path: key, dir, value }) => [key, dir ? undefined : value]))
+      const hidden = withShape(path, this.#shapes, keys, (key) => own.nodes.has(key) || keys.has(key))
+      changed.set(path, { ...own, index, hidden, fresh: own.fresh && views.has(path) })
+    }
+    return this.plain(changed)
+  }
+
+  plain(views: Views): Views {
+    const isAnew = this.#isAnew
+    this.#isAnew = false
+    return isAnew ? new Map([...views].map(([path, view]) => [path, { ...view, isAnew }])) : views
+  }
+}
+
+/** The values, and the part of the shape that is about this path and about keys that exist. */
+function withShape(
+  path: string,
+  shapes: Shapes,
+  keys: KeyValues,
+  exists: (key: string) => boolean,
+): ReadonlyMap<string, string> {
+  const values = new Map([...keys].filter((pair): pair is [string, string] => pair[1] !== undefined))
+  const whole = shapeAt(shapes, path)
+  const shape =
+    whole && rewritten(whole, path, (node, key) => (node.children.length > 0 || exists(key) ? node : undefined))
+  return shape === undefined ? values : values.set(shapeKey(path), encodeShape(shape))
+}

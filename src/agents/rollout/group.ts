@@ -1,0 +1,99 @@
+/**
+ * `--group`: puts a copy between the store and the files or the environment of an agent.
+ *
+ * Owns: the wiring, and changing the lane when the agent comes to follow other paths.
+ */
+import { Debounce } from '../render/debounce.ts'
+import type { Wait } from '../render/duration.ts'
+import type { Follower } from '../render/follower.ts'
+import { FollowedKeys, type Keys, type KeysUser, type Stager } from '../render/keys.ts'
+import type { Supervised } from '../render/supervised.ts'
+import { Copy } from './copy.ts'
+import { type Health, observe } from './observe.ts'
+import type { CopyOptions, Newest, Program } from './ports.ts'
+import { StagedKeys } from './staged-keys.ts'
+
+export interface GroupOptions extends Omit<CopyOptions, 'paths' | 'program'>, Health {
+  readonly command: Supervised | undefined
+  /** Changes that come within this become one version. */
+  readonly wait: Wait
+}
+
+export class Group implements Stager {
+  readonly #options: GroupOptions
+  readonly #debounce: Debounce
+  #present: { readonly keys: StagedKeys; readonly copy: Copy; readonly unlisten: readonly (() => void)[] } | undefined
+  /** Undefined: it has to be read again. */
+  #newest: Newest | undefined
+  #leaving: Promise<unknown> = Promise.resolve()
+  #isClosed = false
+
+  constructor(options: GroupOptions) {
+    this.#options = options
+    this.#debounce = new Debounce(options.wait, () => this.#present?.copy.poke())
+    options.command?.survive(() => this.#present?.copy.mayRecover === true)
+  }
+
+  stage(follower: Follower, followed: readonly string[], user: KeysUser): Keys {
+    const { group, log } = this.#options
+    const keys = new StagedKeys(new FollowedKeys(follower), followed, this.#options.live, log)
+    const { paths, live } = keys
+    if (JSON.stringify(paths) === JSON.stringify(this.#present?.keys.paths)) return this.#present?.keys as Keys
+    this.#leave()
+    if (this.#isClosed) return keys
+    if (paths.length === 0)
+      log.warn({ group }, 'all followed keys are service instances or --live: no change will wait for a turn')
+    const changed = (): void => {
+      this.#newest = undefined
+      this.#debounce.change()
+      this.#present?.copy.poke()
+    }
+    const unlisten = paths.flatMap((path) => follower.peek(path)?.listen(changed) ?? [])
+    this.#present = {
+      keys,
+      unlisten,
+      copy: new Copy({ ...this.#options, paths, live, program: this.#programOf(keys, user) }),
+    }
+    return keys
+  }
+
+  /** Never rejects. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#leave()
+    await this.#leaving
+  }
+
+  #leave(): void {
+    for (const unlisten of this.#present?.unlisten ?? []) unlisten()
+    this.#debounce.stop()
+    this.#leaving = Promise.all([this.#leaving, this.#present?.copy.close()])
+    this.#present = undefined
+    this.#newest = undefined
+  }
+
+  #programOf(keys: StagedKeys, user: KeysUser): Program {
+    const { command } = this.#options
+    return {
+      newest: () => {
+        if (keys !== this.#present?.keys) return undefined
+        this.#newest ??= keys.newest()
+        return this.#newest
+      },
+      isChanging: () => this.#debounce.waits,
+      use: async (settings) => {
+        const wasDown = command?.downStatus !== undefined
+        const starts = command?.starts
+        keys.settings = settings
+        keys.isSwitching = true
+        await user.refresh()
+        keys.isSwitching = false
+        if (wasDown && command?.starts === starts) command?.revive()
+      },
+      problem: () => user.problem,
+      observe: (forMs, signal) => observe(this.#options, forMs, signal),
+      isDown: () => command?.downStatus !== undefined,
+      trust: (isGood) => user.lastGood.trust(isGood),
+    }
+  }
+}

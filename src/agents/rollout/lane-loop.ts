@@ -1,0 +1,97 @@
+/**
+ * Follows keys of a lane, and acts on them again and again.
+ *
+ * Owns: when to look, and that no failure ends the loop. A transaction that is refused only means that somebody else was first.
+ */
+import { TxnError } from '../../client/changes.ts'
+import { ApiError, ClientError } from '../../client/errors.ts'
+import type { View } from '../../client/follow.ts'
+import { NoStreams } from '../../client/stream.ts'
+import { Alarm } from '../../platform/alarm.ts'
+import { backoffMs, pause } from '../../platform/backoff.ts'
+import { type Lane, laneOf, rightsFor } from '../../rollout/records.ts'
+import { reasonOf } from '../render/errors.ts'
+import type { CopyOptions } from './ports.ts'
+
+/** Between two looks. A lead reads all reports at each, so it must not look for each of them. */
+const REST_MS = { min: 20, factor: 10, max: 1_000 } as const
+const RETRY_MS_MAX = 10_000
+
+export class LaneLoop {
+  readonly #options: CopyOptions
+  readonly #directory: string
+  readonly #alarm = new Alarm()
+  readonly #views = new Map<string, View>()
+  #lane: Lane | undefined
+  #restMs: number = REST_MS.min
+  #problem = ''
+
+  constructor(options: CopyOptions, directory: string) {
+    this.#options = options
+    this.#directory = directory
+  }
+
+  /** Undefined before the first answer. */
+  get lane(): Lane | undefined {
+    if (this.#lane !== undefined || this.#views.size === 0) return this.#lane
+    const beganMs = performance.now()
+    this.#lane = laneOf(
+      this.#directory,
+      [...this.#views.values()].flatMap(({ nodes }) => [...nodes.values()]),
+    )
+    this.#restMs = Math.min(REST_MS.max, REST_MS.min + REST_MS.factor * (performance.now() - beganMs))
+    return this.#lane
+  }
+
+  poke(): void {
+    this.#alarm.poke()
+  }
+
+  /** Until the signal aborts. Never rejects. */
+  async run(paths: readonly string[], look: (lane: Lane) => Promise<void>, signal: AbortSignal): Promise<void> {
+    signal.addEventListener('abort', () => this.poke(), { once: true })
+    const following = this.#follow(paths, signal)
+    while (!signal.aborted) {
+      const { lane } = this
+      try {
+        if (lane !== undefined) {
+          await look(lane)
+          this.#problem = ''
+        }
+      } catch (error) {
+        if (!signal.aborted) this.#say(error)
+      }
+      await pause(this.#restMs, signal)
+      await this.#alarm.sleepUntil(performance.now() + Math.min(REST_MS.max, this.#options.ttlSeconds * 200))
+    }
+    await following
+  }
+
+  async #follow(paths: readonly string[], signal: AbortSignal): Promise<void> {
+    for (let failures = 1; !signal.aborted; failures += 1) {
+      try {
+        for await (const views of this.#options.client.followTogether(paths, { quorum: true, signal })) {
+          for (const [path, view] of views) this.#views.set(path, view)
+          this.#lane = undefined
+          this.poke()
+        }
+      } catch (error) {
+        if (!signal.aborted) this.#say(error)
+      }
+      await pause(backoffMs(failures, RETRY_MS_MAX), signal)
+    }
+  }
+
+  #say(error: unknown): void {
+    const { group, log } = this.#options
+    // The agent says itself when the store does not answer.
+    if (error instanceof TxnError || (error instanceof ClientError && error.retriable && !(error instanceof ApiError)))
+      return
+    let problem = reasonOf(error)
+    if (error instanceof NoStreams) problem = '--group needs muster 1.1.0 or newer on all members'
+    if (error instanceof ApiError && error.status === 401)
+      problem = `the user has to read and write ${rightsFor(group)}`
+    if (problem !== this.#problem) log.error({ group }, `cannot take part in the group: ${problem}`)
+    this.#problem = problem
+  }
+}

@@ -1,0 +1,43 @@
+/** What a copy needs of the agent that it is a part of. */
+import type { ClusterClient } from '../../client/cluster-client.ts'
+import type { RenderLog } from '../render/template-job.ts'
+import type { Settings } from './settings.ts'
+
+/** The configuration as the store has it now. */
+export interface Newest {
+  readonly settings: Settings
+  readonly index: number
+}
+
+export interface Program {
+  /** Undefined: it cannot be read at the moment. */
+  newest(): Newest | undefined
+  /** Changes have come that may not be the last of their burst. */
+  isChanging(): boolean
+  /** Writes, checks and reloads, or restarts. Starts a command that has ended. Never rejects: see `problem`. */
+  use(settings: Settings): Promise<void>
+  /** Why the settings in use have not reached the program. */
+  problem(): string | undefined
+  /** Resolves when it has been up and healthy for so long, or the signal aborts. @returns why it has not. */
+  observe(forMs: number, signal: AbortSignal): Promise<string | undefined>
+  /** Its command has ended, and waits for `use`. */
+  isDown(): boolean
+  /** Whether the settings in use are fit for the cache. */
+  trust(isGood: boolean): void
+}
+
+export interface CopyOptions {
+  readonly client: ClusterClient
+  readonly group: string
+  readonly name: string
+  /** Both sorted. See `State`. */
+  readonly paths: readonly string[]
+  readonly live: readonly string[]
+  readonly settleMs: number
+  /** From 0 to 1. */
+  readonly share: number
+  /** After so long without a sign of life a copy is gone. */
+  readonly ttlSeconds: number
+  readonly program: Program
+  readonly log: RenderLog
+}

@@ -1,0 +1,92 @@
+/**
+ * The keys as one copy sees them: configuration of the version that it was given, and service instances as they are now.
+ *
+ * Owns: which key is which.
+ */
+import { isWithin } from '../../document/node.ts'
+import type { AgentLog } from '../log.ts'
+import type { Snapshot } from '../render/feed.ts'
+import type { Keys } from '../render/keys.ts'
+import { LastGood } from '../render/last-good.ts'
+import type { Newest } from './ports.ts'
+import { type Settings, settingsOf } from './settings.ts'
+
+/** Registrator writes instances there without a TTL. */
+const INSTANCE_PATHS = ['/services', '/skydns']
+const READER = 'group'
+
+export class StagedKeys implements Keys {
+  /** The followed paths that may hold configuration, and the parts of them that do not. */
+  readonly paths: readonly string[]
+  readonly live: readonly string[]
+  settings: Settings | undefined
+  /** The program is being brought to these settings. */
+  isSwitching = false
+  readonly #keys: Keys
+  /** A store that has lost a path has not changed it. */
+  readonly #lastGood: LastGood
+  readonly #last = new Map<string, Snapshot>()
+
+  constructor(keys: Keys, followed: readonly string[], exempt: readonly string[], log: AgentLog) {
+    const live = [...new Set([...INSTANCE_PATHS, ...exempt])]
+    this.paths = [...new Set(followed)].filter((path) => !live.some((one) => isWithin(one, path))).sort()
+    this.live = live.filter((one) => this.paths.some((path) => isWithin(path, one))).sort()
+    this.#keys = keys
+    this.#lastGood = new LastGood(log)
+  }
+
+  prepare(paths: readonly string[], signal: AbortSignal): Promise<void> {
+    return this.#keys.prepare(paths, signal)
+  }
+
+  snapshot(path: string): Snapshot | undefined {
+    const now = this.#present(path)
+    if (now === undefined || !this.paths.includes(path)) return now
+    const staged = this.settings?.values.get(path)
+    if (staged === undefined) return undefined
+    const values = new Map([...[...now.values].filter(([key]) => this.#isLive(key, now)), ...staged])
+    return { ...now, values, missing: now.missing && values.size === 0 }
+  }
+
+  /** Undefined while any path cannot be read. */
+  newest(): Newest | undefined {
+    const values = new Map<string, [string, string][]>()
+    let index = 0
+    try {
+      for (const path of this.paths) {
+        const now = this.#read(path)
+        if (now === undefined) return undefined
+        values.set(
+          path,
+          [...now.values].filter(([key]) => !this.#isLive(key, now)),
+        )
+        index = Math.max(index, now.index)
+      }
+    } catch {
+      return undefined
+    }
+    return { settings: settingsOf(values), index }
+  }
+
+  /** The way back has to work while the store is being read again, or refuses the login. */
+  #present(path: string): Snapshot | undefined {
+    try {
+      return this.#read(path) ?? this.#last.get(path)
+    } catch (error) {
+      if (!this.isSwitching || !this.#last.has(path)) throw error
+      return this.#last.get(path)
+    }
+  }
+
+  #read(path: string): Snapshot | undefined {
+    const [now] = this.#lastGood.read(READER, this.#keys, [path]) ?? []
+    if (now === undefined) return undefined
+    this.#lastGood.keep(READER, [path], [now])
+    this.#last.set(path, now)
+    return now
+  }
+
+  #isLive(key: string, { expiring }: Snapshot): boolean {
+    return expiring?.has(key) === true || this.live.some((path) => isWithin(path, key))
+  }
+}

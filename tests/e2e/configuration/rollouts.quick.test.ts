@@ -1,0 +1,38 @@
+/** Rollouts as a user meets them: real copies of `muster render` and `muster env`. */
+import { expect, test } from 'vitest'
+import { clusterOfFile } from '../../support/cluster.ts'
+import { startRolloutRig } from '../../support/rollout-rig.ts'
+
+const cluster = clusterOfFile({ members: 1 })
+
+test('env: a fatal change stops at the first copy, a newcomer gets the last good one, and the next change reaches all', async () => {
+  const rig = await startRolloutRig(cluster(), 'first')
+  expect(await rig.apply('one', '--wait')).toMatch(/No copy is listening.*exit 0/s)
+  const copies = await Promise.all(['a', 'b'].map((name) => rig.env(name)))
+  await rig.until({ updated: 2 })
+  expect(await rig.apply('fatal', '--wait', '--note', 'oops')).toMatch(
+    /stopped at a: the program exited with status 3.*exit 5/s,
+  )
+  copies.push(await rig.env('c'))
+  await rig.until({ copies: [{}, {}, { state: 'held back' }] })
+  expect(await rig.muster('rollout', 'status', 'first')).toMatch(
+    /stopped.*127\.0\.0\.1 {2}"oops".*\na .*refused: the program.*\nb .*held back.*exit 5/s,
+  )
+  expect(await rig.apply('two', '--wait')).toMatch(/3 of 3 copies.*exit 0/s)
+  await expect.poll(() => copies.map(rig.runs)).toEqual(['one fatal one two', 'one two', 'one two'])
+})
+
+test('render --restart without a group puts the last good file back, and ends only if that fails too', async () => {
+  const rig = await startRolloutRig(cluster(), 'alone')
+  await rig.set('one')
+  const copy = await rig.render('a', '', '--restart', '--settle', '1h')
+  await rig.set('fatal')
+  await expect.poll(() => rig.runs(copy)).toBe('one fatal one')
+  await copy.untilOutput(/the last good file is back in place: the command exited with status 3/)
+  await rig.set('two')
+  await expect.poll(() => rig.runs(copy)).toBe('one fatal one two')
+  rig.crash(copy)
+  await expect.poll(() => rig.runs(copy)).toBe('one fatal one two one')
+  rig.crash(copy)
+  expect((await copy.exited).code).toBe(137)
+})

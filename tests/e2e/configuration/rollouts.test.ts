@@ -1,0 +1,154 @@
+/** Rollouts when more goes wrong than the change. */
+import { readFile, rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { clusterOfFile, startCluster } from '../../support/cluster.ts'
+import { startRolloutRig } from '../../support/rollout-rig.ts'
+
+const cluster = clusterOfFile({ members: 1 })
+const FOR_EVER = ['--settle', '1h']
+
+async function begin(group) {
+  const rig = await startRolloutRig(cluster(), group)
+  await rig.set('one')
+  return rig
+}
+
+test('render: a change that the check refuses stays stopped after a HUP, while instances pass', async () => {
+  const rig = await begin('checked')
+  const copies = await Promise.all(
+    ['a', 'b'].map((name) => rig.render(name, 'check_cmd = "! grep wrong {{.src}}"', ...rig.inGroup(name))),
+  )
+  const files = () => Promise.all(['a', 'b'].map((name) => readFile(join(rig.folder, name, 'out'), 'utf8')))
+  await rig.until({ updated: 2 })
+  const said = await rig.apply('wrong', '--wait', '--no-values')
+  expect(said).toMatch(/stopped at a.*exit 5/s)
+  expect(said).not.toContain('wrong')
+  expect(await rig.apply('wrong', '--wait')).toMatch(/Nothing to change.*check_cmd.*wrong.*exit 5/s)
+  // With one more path it is in another lane.
+  const resource = join(rig.folder, 'b/conf.d/t.toml')
+  await writeFile(resource, (await readFile(resource, 'utf8')).replace('keys = [', 'keys = ["/more", '))
+  for (const copy of copies) {
+    process.kill(copy.pid, 'SIGHUP')
+    await copy.untilOutput(/the directory was read again/)
+  }
+  await rig.client.set('/services/checked/1', 'x')
+  await rig.client.set('/checked/up/1', 'y', { ttl: 600 })
+  await expect.poll(files).toEqual(['one [x] [y]', 'one [x] [y]'])
+  expect(copies[1].stderr).not.toContain('refusing')
+  expect(await rig.apply('two', '--wait')).toMatch(/complete.*exit 0/s)
+  expect(await files()).toEqual(['two [x] [y]', 'two [x] [y]'])
+})
+
+test('render --restart: the copy runs again, the change is taken back, and its values leave the store', async () => {
+  const rig = await begin('restarted')
+  const copy = await rig.render('a', '', '--restart', ...rig.inGroup('a'), ...FOR_EVER)
+  await rig.until({ updated: 1 })
+  expect(await rig.apply('fatal', '--revert-on-failure')).toMatch(/Took back.*exit 5/s)
+  await rig.until({ phase: 'done', updated: 1 })
+  expect(rig.runs(copy)).toBe('one fatal one')
+  await expect
+    .poll(async () => JSON.stringify(await rig.client.get('/_rollout_values/restarted', { recursive: true })))
+    .not.toContain('fatal')
+})
+
+test('a copy that leads and is killed in its turn counts as a failure, and a retry goes on without it', async () => {
+  const rig = await begin('killed')
+  const a = await rig.env('a', ...FOR_EVER)
+  const b = await rig.env('b')
+  await rig.set('two')
+  await a.untilOutput(/runs two/)
+  process.kill(a.pid, 'SIGKILL')
+  rig.crash(a)
+  await rig.until({ phase: 'stopped', failure: { copy: 'a' } })
+  expect(rig.runs(b)).toBe('one')
+  expect(await rig.muster('rollout', 'retry', 'killed')).toContain('exit 0')
+  await rig.until({ phase: 'done', updated: 1 })
+  expect(rig.runs(b)).toBe('one two')
+})
+
+test('a copy that turns unhealthy after its turn still stops the rollout', async () => {
+  const rig = await begin('late')
+  const copies = [
+    await rig.env('a', '--check', 'cmd:! test -e sick', '--check-interval', '50ms'),
+    await rig.env('b', ...FOR_EVER),
+    await rig.env('c'),
+  ]
+  await rig.set('two')
+  await copies[1].untilOutput(/runs two/)
+  await writeFile(join(rig.folder, 'sick'), '')
+  await rig.until({ failure: { copy: 'a', reason: expect.stringContaining('health check') } })
+  await rm(join(rig.folder, 'sick'))
+  await expect.poll(() => copies.map(rig.runs)).toEqual(['one two one', 'one two one', 'one'])
+})
+
+test('a revert ends a trial at once, and the pipeline that waited turns red', async () => {
+  const rig = await begin('reverted')
+  const copy = await rig.env('a', ...FOR_EVER)
+  await rig.until({ updated: 1 })
+  const applying = rig.apply('two', '--revert-on-failure')
+  await copy.untilOutput(/runs two/)
+  expect(await rig.apply('two', '--wait-timeout', '100ms')).toMatch(/has not ended.*exit 5/s)
+  await rig.muster('revert', '/reverted')
+  expect(await applying).toMatch(/a later change has replaced this one.*exit 5/s)
+  await expect.poll(() => rig.runs(copy)).toBe('one two one')
+  expect(await rig.apply('one', '--group', 'misspelt')).toMatch(/no copy of misspelt.*exit 5/s)
+})
+
+test('a group whose very first version is fatal is not stuck with it', async () => {
+  const rig = await startRolloutRig(cluster(), 'unborn')
+  await rig.set('fatal')
+  expect((await (await rig.env('a')).exited).code).toBe(3)
+  await rig.set('one')
+  const copies = await Promise.all(['a', 'b'].map((name) => rig.env(name)))
+  await expect.poll(() => copies.map((copy) => rig.runs(copy).split(' ').at(-1))).toEqual(['one', 'one'])
+  await rig.until({ phase: 'done', updated: 2 })
+})
+
+test('without the store a copy still goes back, and its cache never holds a version on trial', async () => {
+  const own = await startCluster({ members: 1 })
+  const rig = await startRolloutRig(own, 'away')
+  await rig.set('one')
+  const words = (name) => [...rig.inGroup(name), ...FOR_EVER, '--restart', '--cache-dir', 'cache']
+  const copy = await rig.render('a', '', ...words('a'))
+  await rig.set('two')
+  await copy.untilOutput(/runs two/)
+  await (await own.leader()).kill()
+  expect(rig.runs(await rig.render('a', '', ...words('b')))).toBe('one')
+  rig.crash(copy)
+  await expect.poll(() => rig.runs(copy)).toBe('one two one')
+})
+
+test('the rights in the manual are enough, and a copy that lacks them names them', async () => {
+  const rig = await startRolloutRig(await startCluster({ members: 1 }), 'web')
+  const asRoot = async (line) => expect(await rig.muster('-u', 'root:secret', ...line.split(' '))).toContain('exit 0')
+  await rig.set('one')
+  await asRoot('user add root:secret')
+  for (const name of ['copy', 'ci'])
+    for (const line of [`user add ${name}:secret`, `role add ${name}`, `user grant ${name} --roles ${name}`])
+      await asRoot(line)
+  for (const line of [
+    'auth enable',
+    'role revoke guest --path /* --rw',
+    'role grant copy --path /web* --read',
+    'role grant ci --path /web/* --rw',
+    'role grant ci --path /_rollouts/web/* --read',
+  ])
+    await asRoot(line)
+  const copy = rig.start(
+    '-u',
+    'copy:secret',
+    'env',
+    '/web',
+    ...rig.inGroup('a'),
+    '--',
+    'sh',
+    '-c',
+    'echo runs $_VALUE; exec sleep 600',
+  )
+  await copy.untilOutput(/the user has to read and write \/_rollouts\/web\/\* and \/_rollout_values\/web\/\*/)
+  for (const top of ['_rollouts', '_rollout_values']) await asRoot(`role grant copy --path /${top}/web/* --rw`)
+  await copy.untilOutput(/runs one/)
+  expect(await rig.apply('two', '-u', 'ci:secret', '--group', 'web')).toMatch(/complete.*exit 0/s)
+  expect(rig.runs(copy)).toBe('one two')
+})

@@ -1,0 +1,191 @@
+/**
+ * The decisions of a rollout under a seeded schedule. Every copy may lead at any time, all see the store late, transactions arrive late or
+ * lose their answers, and copies come, die and are taken for dead.
+ */
+import fc from 'fast-check'
+import { expect, test } from 'vitest'
+import { begin, copyStep, isNews, leadStep } from '../../src/rollout/decide.ts'
+import { keysOf, laneOf } from '../../src/rollout/records.ts'
+import { statusOf } from '../../src/rollout/status.ts'
+import { cases } from '../support/search.ts'
+
+const LANE = '/_rollouts/web/1'
+const KEYS = keysOf(LANE)
+const SHARE = 0.34
+const COPIES_MAX = 9
+
+/** A version named `bad` fails on every copy, and one named `deadly` takes the agent along. */
+class World {
+  index = 1
+  keys = new Map()
+  newest = { id: 'good0', index: 1 }
+  copies = []
+  late = []
+  /** How many copies have begun each round. */
+  tried = new Map()
+  born = 0
+
+  get lane() {
+    return laneOf(LANE, this.keys.values())
+  }
+
+  commit({ conditions = [], changes }) {
+    const holds = ({ key, prevExist, prevIndex, prevValue, action }) => {
+      const now = this.keys.get(key)
+      if (now === undefined) return !prevExist && prevIndex === undefined && action !== 'delete'
+      return (
+        prevExist !== false &&
+        (prevIndex ?? now.modifiedIndex) === now.modifiedIndex &&
+        (prevValue ?? now.value) === now.value
+      )
+    }
+    if (![...conditions, ...changes].every(holds)) return false
+    const before = this.lane.state
+    for (const { key, value } of changes) {
+      this.index += 1
+      if (value === undefined) this.keys.delete(key)
+      else this.keys.set(key, { path: key, value, modifiedIndex: this.index })
+    }
+    const { state, reports } = this.lane
+    check(state === undefined || state.good.id.startsWith('good'), 'a bad version became the last good one')
+    check((state?.target.index ?? 0) >= (before?.target.index ?? 0), 'the target went back in time')
+    const busy = [...reports].filter(
+      ([id, { trying }]) => trying !== undefined && !this.copies.find((copy) => copy.id === id)?.wasCutOff,
+    )
+    check(busy.length <= SHARE * COPIES_MAX, 'too many copies are busy')
+    check(new Set(busy.map(([, { trying }]) => trying)).size <= 1, 'a round began before the last was cleared up')
+    return true
+  }
+
+  change(kind) {
+    this.index += 1
+    if (this.lane.state !== undefined)
+      this.newest = { id: kind === 'revert' ? this.lane.state.good.id : `${kind}${this.index}`, index: this.index }
+  }
+
+  join() {
+    const id = `c${this.born++}`
+    if (this.copies.length < COPIES_MAX)
+      this.copies.push({ id, report: { name: id }, lane: this.lane, newest: this.newest })
+  }
+
+  die(copy) {
+    this.copies = this.copies.filter((other) => other !== copy)
+    if (copy.wasCutOff) this.expire(copy)
+    else this.late.push({ changes: [{ action: 'delete', key: KEYS.report(copy.id) }] })
+  }
+
+  expire(copy) {
+    copy.wasCutOff = true
+    this.keys.delete(KEYS.report(copy.id))
+  }
+
+  see(copy) {
+    copy.lane = this.lane
+  }
+
+  read(copy) {
+    copy.newest = this.newest
+  }
+
+  deliver() {
+    if (this.late.length > 0) this.commit(this.late.shift())
+  }
+
+  lead({ lane, newest }, isLate) {
+    const decision = isNews(lane, newest)
+      ? begin(lane, { paths: [], live: [], good: lane.state?.good ?? newest, target: newest })
+      : leadStep(lane, SHARE)
+    if (decision !== undefined && isLate) this.late.push(decision)
+    else if (decision !== undefined) this.commit(decision)
+  }
+
+  act(copy, isAnswerLost) {
+    const reporting = (report) => ({ action: 'set', key: KEYS.report(copy.id), value: JSON.stringify(report) })
+    const step = copyStep(copy.lane, copy.id, copy.report)
+    if (step?.kind === 'start') copy.report.runs = step.version
+    if (step?.kind === 'abort') copy.version = undefined
+    if (step?.kind !== 'write') return void this.commit({ changes: [reporting(copy.report)] })
+    const wasStopped = this.lane.state.failure !== undefined
+    const isMade = this.commit({ ...step.decision, changes: [...step.decision.changes, reporting(step.report)] })
+    if (!isMade || isAnswerLost || step.version === undefined) return
+    Object.assign(copy, { report: step.report, version: step.version })
+    const count = (this.tried.get(step.report.trying) ?? 0) + 1
+    this.tried.set(step.report.trying, count)
+    check(!wasStopped, 'a copy took a change that had been stopped')
+    check(count === 1 || step.version.startsWith('good'), 'a bad version reached a second copy')
+  }
+
+  /** A trial ends, or the way back from one. */
+  work(copy) {
+    const { version, report } = copy
+    copy.version = undefined
+    if (version?.startsWith('deadly')) this.die(copy)
+    else if (version?.startsWith('bad')) report.refused = { round: report.trying, version, reason: 'it is bad' }
+    else Object.assign(report, { runs: version ?? report.runs, trying: undefined })
+  }
+
+  /** Without faults, until nothing is left to do. */
+  settle() {
+    for (let pass = 0; pass < 40; pass += 1) {
+      while (this.late.length > 0) this.deliver()
+      for (const copy of this.copies) for (const step of ['see', 'read', 'lead', 'act', 'work']) this[step](copy)
+    }
+    return statusOf(this.lane)
+  }
+}
+
+function check(holds, otherwise) {
+  if (!holds) throw new Error(otherwise)
+}
+
+const WEIGHTS = { see: 80, act: 60, lead: 30, work: 20, read: 15, deliver: 8, join: 3, change: 2, expire: 2, die: 1 }
+const event = fc.tuple(
+  fc.constantFrom(...Object.entries(WEIGHTS).flatMap(([name, weight]) => Array(weight).fill(name))),
+  fc.nat(1000),
+  fc.nat(4).map((n) => n === 4),
+)
+
+test('a bad version reaches one copy, and whatever has happened, the next good one reaches all', () => {
+  let rounds = 0
+  const property = fc.property(
+    fc.integer({ min: 1, max: COPIES_MAX }),
+    fc.noShrink(fc.noBias(fc.array(event, { minLength: 1500, maxLength: 1500 }))),
+    (size, events) => {
+      const world = new World()
+      for (let at = 0; at < size; at += 1) world.join()
+      for (const [name, pick, isFaulty] of events) {
+        if (world.copies.length === 0) world.join()
+        if (name === 'change') world.change(['good', 'good', 'bad', 'deadly', 'revert'][pick % 5])
+        else world[name](world.copies[pick % world.copies.length], isFaulty)
+      }
+      rounds += world.tried.size
+      world.settle()
+      world.join()
+      world.change('good')
+      expect(world.settle()).toMatchObject({ phase: 'done', good: world.newest, updated: world.copies.length })
+      world.change('deadly')
+      expect(world.settle()).toMatchObject({
+        phase: 'stopped',
+        updated: 0,
+        failure: { reason: expect.stringContaining('during its turn') },
+      })
+    },
+  )
+  fc.assert(property, { numRuns: cases(150) })
+  expect(rounds).toBeGreaterThan(cases(150))
+})
+
+test('a turn that was taken late is not withdrawn by a lead that saw the copy gone', () => {
+  const world = new World()
+  for (let at = 0; at < 3; at += 1) world.join()
+  world.settle()
+  world.change('bad')
+  const [first, lead] = world.copies
+  for (const step of ['read', 'see', 'lead', 'see', 'lead']) world[step](lead)
+  world.expire(first)
+  for (const copy of world.copies) world.see(copy)
+  world.act(first)
+  world.lead(lead)
+  expect(world.lane.turns.get(first.id)).toMatchObject({ isTaken: true })
+})
