@@ -82,7 +82,7 @@ async function costOf(cluster: Cluster, count: number): Promise<{ cpu: number; o
     const { index } = await client.set(`${prefix}/value`, `${version} ${fillerOf(256)}`)
     const { kind } = await awaitOutcome(
       client,
-      { prefix, after: index - 1, index },
+      { prefix, keys: [`${prefix}/value`], index },
       { group, signal, onStatus: NOTHING },
     )
     if (kind !== 'done' || uses !== (version + 1) * count)

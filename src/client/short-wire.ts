@@ -78,6 +78,7 @@ export class ShortWire implements Carrier {
       }
       asked.once('socket', (socket) => {
         isConnected = asked.reusedSocket
+        if (isConnected) return
         socket.once(isSecure ? 'secureConnect' : 'connect', () => {
           isConnected = true
         })

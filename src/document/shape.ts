@@ -5,7 +5,7 @@
  */
 import { below, byName, DEPTH_MAX, type DocumentNode, isWithin, type NodeType, TYPES, upFrom, walk } from './node.ts'
 
-export const SHAPE_NAME = '_muster_shape'
+const SHAPE_NAME = '_muster_shape'
 
 /** By the directory that they describe. */
 export type Shapes = ReadonlyMap<string, DocumentNode>

@@ -31,6 +31,7 @@ const CALLS: Readonly<Record<string, Call>> = {
   position: (client, options) => client.position(options),
   poll: (client, { signal }) => client.poll('/a', { waitIndex: 1, signal }),
   txn: (client, options) => client.txn({ changes: [{ action: 'delete', key: '/a' }] }, options),
+  document: (client, options) => client.document('/a', options),
   history: (client, options) => client.history('/a', options),
   revert: (client, options) => client.revert(1, options),
   planRevert: (client, options) => client.planRevert(1, options),

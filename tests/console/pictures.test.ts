@@ -12,6 +12,7 @@ import { openConsole } from '../support/browser.ts'
 import { ROOT } from '../support/child.ts'
 import { type Cluster, startCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
+import { startRolloutRig } from '../support/rollout-rig.ts'
 import { ask } from './users-rig.ts'
 
 const UPDATED = process.env['UPDATE_PICTURES'] === 'yes'
@@ -28,6 +29,7 @@ const PAGES = [
   ['directory', 'keys/config/checkout', 'postgres://db1'],
   ['keys', 'keys/config/checkout/limits.json', 'perSecond'],
   ['services', 'services', '10.0.1.2:8080'],
+  ['rollouts', 'rollouts', 'the program exited with status 3'],
   ['live', 'live', 'products-8'],
   ['users', 'users', 'Authentication is'],
 ] as const
@@ -56,6 +58,7 @@ test('every page fits every width, and shows what stands in the manual', { timeo
   const [url = ''] = cluster.urls
   const page = await openConsole(url, '#/cluster', DESKTOP)
   await work(cluster)
+  await stopRollout(cluster)
   await fill(cluster)
   await page.getByText('Writes per second').first().waitFor()
   for (const [name, address, text] of PAGES) {
@@ -64,7 +67,7 @@ test('every page fits every width, and shows what stands in the manual', { timeo
     await atEveryWidth(page, name, page.getByText(text).first())
     await page.setViewportSize(DESKTOP)
     const times = (await page.locator('main').allInnerTexts()).join().match(/\S* ?\b\d\d:\d\d\b\S*/g) ?? []
-    expect(times.length > 0, `times on ${name}`).toBe(['cluster', 'services', 'live'].includes(name))
+    expect(times.length > 0, `times on ${name}`).toBe(['cluster', 'services', 'rollouts', 'live'].includes(name))
     for (const time of times) expect(time).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.?$/)
   }
 
@@ -75,6 +78,10 @@ test('every page fits every width, and shows what stands in the manual', { timeo
   const looks = await page.evaluate<string[][]>(`[...document.querySelectorAll('.instance .tag')].map((tag) =>
     [getComputedStyle(tag).backgroundColor, getComputedStyle(tag, '::before').content])`)
   for (const at of [0, 1]) expect(new Set(looks.map((look) => look[at])).size, 'one for each status').toBe(4)
+
+  await page.goto(`${url}/muster/console/#/rollouts/web`)
+  const shown = /stopped.*a larger pool\s*by 127.0.0.1.*Last good.*web-1\w{8}refused web-2\w{8}held back/s
+  await expect.poll(() => page.getByRole('region', { name: 'web' }).textContent()).toMatch(shown)
 
   // What these pages say is tested in failures.test.ts.
   if (!UPDATED && FOLDER === undefined) return
@@ -94,6 +101,8 @@ async function atEveryWidth(page: Page, name: string, wanted: Locator): Promise<
       const beyond = await page.locator('main').evaluate((main) => main.scrollWidth - main.clientWidth)
       return box !== null && box.y + box.height <= size.height && box.x + box.width <= size.width && beyond === 0
     })
+    const links = page.getByRole('navigation', { name: 'Pages' })
+    expect(await links.evaluate((nav) => nav.scrollWidth - nav.clientWidth), `links beyond the edge of ${shot}`).toBe(0)
     if (FOLDER !== undefined) await page.screenshot({ path: join(FOLDER, `${shot}.png`) })
     if (!IN_DOCS.includes(shot)) continue
     const path = join(ROOT, 'docs', 'images', `${size === PHONE ? `${name}-phone` : name}.png`)
@@ -121,6 +130,14 @@ async function work({ client, urls }: Cluster): Promise<void> {
     return members.every(({ figures }) => (figures?.values.writes.length ?? 0) >= SAMPLES)
   }
   await eventually('metrics for the charts', hasSamples, 500_000)
+}
+
+async function stopRollout(cluster: Cluster): Promise<void> {
+  const rig = await startRolloutRig(cluster, 'web')
+  await rig.apply('one')
+  await Promise.all([1, 2, 3, 4].map((n) => rig.env(`web-${n}`)))
+  await rig.until({ updated: 4 })
+  await rig.apply('fatal', '--wait', '--note', 'a larger pool')
 }
 
 async function fill({ client, urls }: Cluster): Promise<void> {

@@ -1,12 +1,9 @@
 /** The example with ten copies behind nginx: as its README says, under steady requests, while leaders are killed. */
-import { setTimeout as pace } from 'node:timers/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { planThree } from '../support/comebacks.ts'
-import { eventually } from '../support/eventually.ts'
+import { eventually, NEVER_MS } from '../support/eventually.ts'
 import { openExample } from '../support/example.ts'
 import { isInstalled } from '../support/installed.ts'
-
-const REQUEST_EVERY_MS = 10
 
 test.skipIf(!isInstalled('nginx'))(
   'with nginx, which has to be installed: a good change reaches all, a bad one reaches one, and no request fails',
@@ -27,10 +24,11 @@ test.skipIf(!isInstalled('nginx'))(
     const url = /curl .* (http:\S+)/.exec(ask)[1]
     const answers = new Set()
     let isOver = false
-    const requests = (async () => {
-      for (; !isOver; await pace(REQUEST_EVERY_MS))
-        answers.add(await fetch(url).then(async (response) => `${response.status} ${await response.text()}`, String))
-    })()
+    const request = async () => {
+      answers.add(await fetch(url).then(async (response) => `${response.status} ${await response.text()}`, String))
+      return isOver
+    }
+    const requests = Promise.all([1, 2, 3, 4].map(() => eventually('the end of the test', request, NEVER_MS)))
     onTestFinished(() => {
       isOver = true
       return requests

@@ -131,6 +131,7 @@ class World {
       while (this.late.length > 0) this.deliver()
       for (const copy of this.copies) for (const step of ['see', 'read', 'lead', 'act', 'work']) this[step](copy)
     }
+    check(this.copies.length === 0 || this.lane.turns.size === 0, 'a turn has outlived its round')
     return statusOf(this.lane)
   }
 }

@@ -13,7 +13,8 @@ export function wanted(text: string, format: Format = 'yaml', prefix = '/app'): 
 }
 
 export async function put(client: Keys, text: string | Wanted, prune = false): Promise<number | undefined> {
-  return apply(client, await compare(client, typeof text === 'string' ? wanted(text) : text, prune), 'note')
+  return (await apply(client, await compare(client, typeof text === 'string' ? wanted(text) : text, prune), 'note'))
+    ?.index
 }
 
 export async function exported(client: Keys, format: Format = 'yaml', prefix = '/app'): Promise<string> {

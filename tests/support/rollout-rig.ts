@@ -43,14 +43,14 @@ export async function startRolloutRig(cluster: Pick<Cluster, 'urls'>, group: str
     },
     env: (name: string, ...words: string[]) =>
       started(start('env', prefix, ...inGroup(name), ...words, '--', 'sh', '-c', PROGRAM)),
-    /** Its file is `NAME/out`: the value, then the instances. */
+    /** Its file is `NAME/out`: the value, then the instances, and the time on a second line. */
     async render(name: string, toml: string, ...words: string[]): Promise<Child> {
       for (const part of ['conf.d', 'templates']) await mkdir(join(folder, name, part), { recursive: true })
       const resource = `[template]\nsrc = "t"\ndest = "${name}/out"\nkeys = ["${prefix}", "/services${prefix}"]\nerror_on_missing_key = false\n`
       await writeFile(join(folder, name, 'conf.d/t.toml'), resource + toml)
       await writeFile(
         join(folder, name, 'templates/t'),
-        `{{getv "${prefix}/_value"}} {{getvs "/services${prefix}/*"}} {{getvs "${prefix}/up/*"}}`,
+        `{{getv "${prefix}/_value"}} {{getvs "/services${prefix}/*"}} {{getvs "${prefix}/up/*"}}\n{{datetime}}`,
       )
       return started(
         start(

@@ -76,13 +76,17 @@ test('no files import each other in a circle, not even for types', () => {
   expect(circles, 'move what both need into a file of its own').toEqual([])
 })
 
-test('no agent imports another, except that the registrator builds on register/', () => {
+test('no agent imports another, except that the registrator and rollouts build on others', () => {
   const agentOf = (path = '') => /^src\/agents\/([^/]+)\//.exec(path)?.[1]
   const pairs = sources('src/agents').flatMap(({ path, imports }) => {
     const others = imports.flatMap(({ target }) => agentOf(target) ?? []).filter((other) => other !== agentOf(path))
     return others.map((other) => `${agentOf(path)} → ${other}`)
   })
-  expect([...new Set(pairs)], 'what agents share belongs in catalog/ or platform/').toEqual(['registrator → register'])
+  expect([...new Set(pairs)], 'what agents share belongs in catalog/ or platform/').toEqual([
+    'registrator → register',
+    'rollout → render',
+    'rollout → register',
+  ])
 })
 
 test('every exception of the import table is used', () => {

@@ -41,8 +41,8 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: [],
     types: [],
     node: [],
-    packages: [],
-    says: 'document/ imports nothing: members, clients and the console share it',
+    packages: ['yaml'],
+    says: 'document/ imports nothing of ours: members, clients and the console share it',
   },
   {
     folder: 'src/rollout/',

@@ -95,7 +95,7 @@ async function run(client: Keys, files: readonly string[], flags: ApplyFlags): P
     return EXIT.differs
   }
   if (flags.yes !== true && !files.includes('-') && canAsk() && !(await agrees(`Make ${amount}?`))) return EXIT.failed
-  const index = await apply(client, comparison, note, say)
-  print([`Made ${amount}. To take that back: muster revert ${index ?? prefix}`])
-  return awaitRollouts(client, { prefix, after: comparison.stored.index, index }, flags)
+  const made = await apply(client, comparison, note, say)
+  print([`Made ${amount}. To take that back: muster revert ${made?.index ?? prefix}`])
+  return awaitRollouts(client, { prefix, ...made }, flags)
 }

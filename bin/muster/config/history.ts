@@ -5,9 +5,9 @@
  */
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
-import { isRemoval, newestChange } from '../../../src/agents/config/newest-change.ts'
 import type { Difference } from '../../../src/agents/config/plan.ts'
 import type { Keys } from '../../../src/client/keys.ts'
+import { isRemoval, newestChange } from '../../../src/client/newest-change.ts'
 import type { ChangeJson } from '../../../src/client/node.ts'
 import { indexOf } from '../../../src/client/watch.ts'
 import { isShapeKey } from '../../../src/document/shape.ts'

@@ -210,7 +210,7 @@ function childOf(flags: RenderFlags, [command, ...args]: readonly string[]): Sup
 }
 
 function workSettings(
-  flags: RenderFlags,
+  flags: RenderFlags & GroupFlags,
   settings: RenderSettings,
   child: Supervised | undefined,
   restartTrial: RestartTrial | undefined,
@@ -226,6 +226,7 @@ function workSettings(
   }
   return {
     restartTrial,
+    isInGroup: flags.group !== undefined,
     noop: settings.noop,
     syncOnly: settings.syncOnly,
     keepStageFile: settings.keepStageFile,

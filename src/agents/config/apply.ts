@@ -19,13 +19,19 @@ import type { Wanted } from './source.ts'
 const ATTEMPTS_MAX = 5
 const PAUSE_MS = { min: 200, max: 2_000 } as const
 
-type Client = Pick<Keys, 'get' | 'txn'>
+type Client = Pick<Keys, 'get' | 'txn' | 'history'>
 
 export interface Comparison {
   readonly wanted: Wanted
   readonly stored: Stored
   readonly prune: boolean
   readonly plan: Plan
+}
+
+export interface Made {
+  /** Of its last change. Each change takes one index. */
+  readonly index: number
+  readonly keys: readonly string[]
 }
 
 /** @throws ConfigError; ClientError. */
@@ -47,14 +53,14 @@ export function demandDirectory(prefix: string, { top }: Stored): void {
 /**
  * Whoever may write the keys can apply them, even if rights or limits leave no room for a shape. `warn` hears of that.
  *
- * @returns the index of its last change; undefined: it is not known, and the store is what the file says. @throws ConfigError; ClientError.
+ * @returns the transaction; undefined: there was none or it is not known, and the store is what the file says. @throws ConfigError; ClientError.
  */
 export async function apply(
   client: Client,
   comparison: Comparison,
   note: string,
   warn?: (sentence: string) => void,
-): Promise<number | undefined> {
+): Promise<Made | undefined> {
   const { wanted, plan } = comparison
   if (plan.changes.length > TRANSACTION_LIMITS.changesMax) {
     const problem = `${plan.changes.length} changes are more than the ${TRANSACTION_LIMITS.changesMax} of one transaction`
@@ -68,14 +74,14 @@ export async function apply(
     const inside = plan.shapeChanges.filter(({ key }) => isWithin(wanted.prefix, key))
     const shapeChanges = inside.length < plan.shapeChanges.length ? inside : []
     if (plan.changes.length + shapeChanges.length === 0 && !plan.lacksOnlyShape) throw error
-    const index = await apply(client, { ...comparison, plan: { ...plan, shapeChanges } }, note, warn)
+    const made = await apply(client, { ...comparison, plan: { ...plan, shapeChanges } }, note, warn)
     const left = plan.shapeChanges.filter((change) => !shapeChanges.includes(change)).map(({ key }) => parentOf(key))
     warn?.(`the keys are written, but the lists, order and types of ${left.join(', ')} are not: ${error.message}`)
-    return index
+    return made
   }
 }
 
-async function commit(client: Client, comparison: Comparison, note: string): Promise<number | undefined> {
+async function commit(client: Client, comparison: Comparison, note: string): Promise<Made | undefined> {
   const { wanted, stored, prune, plan } = comparison
   const conditions = [...conditionsOf(comparison)]
   for (const { key } of plan.shapeChanges) {
@@ -92,12 +98,14 @@ async function commit(client: Client, comparison: Comparison, note: string): Pro
       ...plan.shapeChanges,
     ]
     if (changes.length === 0) return undefined
+    const keys = changes.map(({ key }) => key)
     try {
-      return (await client.txn({ conditions, changes, note })).index
+      return { index: (await client.txn({ conditions, changes, note })).index, keys }
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       if (error instanceof TxnError && error.part === 'condition') {
-        if (lost > 0 && (await compare(client, wanted, prune)).plan.differences.length === 0) return undefined
+        if (lost > 0 && (await compare(client, wanted, prune)).plan.differences.length === 0)
+          return madeAt(client, keys, stored.index, note)
         const outcome =
           lost > 0
             ? 'An earlier attempt got no answer: look at muster history'
@@ -116,6 +124,15 @@ async function commit(client: Client, comparison: Comparison, note: string): Pro
       else await pause(backoffMs(lost, PAUSE_MS.max, PAUSE_MS.min))
     }
   }
+}
+
+/** Finds a transaction whose answer was lost, so that it can still be taken back. */
+async function madeAt(client: Client, keys: readonly string[], after: number, note: string): Promise<Made | undefined> {
+  const page = await client.history(keys[0] as string, { limit: 1, quorum: true }).catch(() => undefined)
+  const made = page?.events[0]?.transaction
+  return made !== undefined && made.firstIndex > after && (made.note ?? '') === note
+    ? { index: made.lastIndex, keys }
+    : undefined
 }
 
 /** Something is always being written somewhere below the root. There only the directories that the plan touches are guarded. */

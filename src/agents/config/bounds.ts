@@ -1,14 +1,18 @@
 /** What a file may hold, whatever its format. A parser takes a hundred times the memory of its input, so tokens are counted before it runs. */
+
+import { getHeapStatistics } from 'node:v8'
 import { DEPTH_MAX } from '../../document/node.ts'
 import { LineError } from './errors.ts'
 
+/** The bounds are for a heap of 2 GiB, and shrink with a smaller one. */
+const HEAP_SHARE = Math.min(1, getHeapStatistics().heap_size_limit / 2 ** 31)
 /** A few lines of YAML can stand for billions of keys. */
-export const KEYS_MAX = 200_000
+export const KEYS_MAX = Math.floor(200_000 * HEAP_SHARE)
 /** Lines, and tokens. Each key of the largest file may take seven. */
 export const TOKENS_MAX = 7 * KEYS_MAX
 /** Of all values together, and of one. No request can carry a longer one. */
-const CHARS_MAX = 256 * 1024 * 1024
-export const VALUE_CHARS_MAX = 10 * 1024 * 1024
+export const CHARS_MAX = Math.floor(256 * 1024 * 1024 * HEAP_SHARE)
+const VALUE_CHARS_MAX = 10 * 1024 * 1024
 
 /** Counts the nodes of one file. */
 export class Budget {
@@ -28,7 +32,10 @@ export class Budget {
 }
 
 export function tooMany(line: number | undefined, max: number, what: string): LineError {
-  return new LineError(line, `there are more than ${max} ${what}; split the file`)
+  return new LineError(
+    line,
+    `there are more than ${max} ${what}; split the file${HEAP_SHARE < 1 ? ', or use a machine with more memory' : ''}`,
+  )
 }
 
 export function tooDeep(line: number | undefined): LineError {
@@ -42,8 +49,8 @@ export function refuseTwice(seen: Map<string, number>, name: string, line: numbe
   seen.set(name, line)
 }
 
-export function countLineFeeds(text: string): number {
+export function countLineFeeds(text: string, feed = '\n'): number {
   let count = 0
-  for (let at = text.indexOf('\n'); at !== -1; at = text.indexOf('\n', at + 1)) count += 1
+  for (let at = text.indexOf(feed); at !== -1; at = text.indexOf(feed, at + 1)) count += 1
   return count
 }

@@ -6,11 +6,11 @@
  */
 import { below, DEPTH_MAX, type DocumentNode, isCollection } from '../../document/node.ts'
 import { isKey } from '../../document/shape.ts'
-import { KEYS_MAX, tooDeep, tooMany } from './bounds.ts'
+import { CHARS_MAX, KEYS_MAX, tooDeep, tooMany } from './bounds.ts'
 import type { Entry } from './entries.ts'
 
 /** Of all paths together. A long name is a part of every path below it. */
-const PATH_CHARS_MAX = 64 * 1024 * 1024
+const PATH_CHARS_MAX = Math.floor(CHARS_MAX / 4)
 
 /** @throws LineError */
 export function place(top: DocumentNode, prefix: string): { document: DocumentNode; keys: ReadonlyMap<string, Entry> } {

@@ -96,7 +96,6 @@ export function readText(written: string, options: SourceOptions, isAlone = true
   const { format = 'yaml', documents } = options
   // Otherwise a file whose lines end with CR alone could pass for one comment.
   const text = written.replace(/\r\n?/g, '\n')
-  if (countLineFeeds(text) > TOKENS_MAX) throw tooMany(undefined, TOKENS_MAX, 'lines')
   if (format === 'toml') return readToml(text)
   if (format === 'properties') return readProperties(text)
   if (format === 'json' || format === 'console') return readAnyJson(text, options)
@@ -141,7 +140,10 @@ function readAnyJson(text: string, { format, warn }: SourceOptions): DocumentNod
 }
 
 function textOf(path: string | number): string {
-  return readTextFile(path, FILE_BYTES_MAX).replaceAll('\r\n', '\n')
+  const text = readTextFile(path, FILE_BYTES_MAX)
+  if (Math.max(countLineFeeds(text), countLineFeeds(text, '\r')) > TOKENS_MAX)
+    throw tooMany(undefined, TOKENS_MAX, 'lines')
+  return text.replaceAll('\r\n', '\n')
 }
 
 function formatOf(path: string): Format {

@@ -80,8 +80,9 @@ function parse(text: string): AST.TOMLProgram {
 function withoutLongStrings(written: string): { text: string; strings: ReadonlyMap<number, string> } {
   const strings = new Map<number, string>()
   const marks = /#[^\n]*|"""|'''|["'=,.[{]/g
-  let [text, from, count] = ['', 0, 0]
+  let [text, from, count, pairs] = ['', 0, 0, 0]
   for (let mark = marks.exec(written); mark !== null; mark = marks.exec(written)) {
+    if (mark[0] === '=' && ++pairs > KEYS_MAX) throw tooMany(undefined, KEYS_MAX, 'keys')
     if (++count > MARKS_MAX) throw tooMany(undefined, MARKS_MAX, 'tokens')
     if (!/^["']/.test(mark[0])) continue
     marks.lastIndex = endOfString(written, marks.lastIndex, mark[0])

@@ -6,9 +6,9 @@
 import { jsonOf } from '../../document/json.ts'
 import { type DocumentNode, isCollection } from '../../document/node.ts'
 import { spelled } from '../../document/scalars.ts'
+import { yamlOf } from '../../document/yaml.ts'
 import { ConfigError, LineError } from './errors.ts'
 import { type Format, readText } from './source.ts'
-import { yamlOf } from './write-yaml.ts'
 
 /** For each format the ways to write it, the most readable first. */
 const WRITERS: Readonly<Record<Format, readonly ((top: DocumentNode) => string)[]>> = {

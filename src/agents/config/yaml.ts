@@ -15,20 +15,13 @@ import {
 } from 'yaml'
 import { collection, DEPTH_MAX, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
 import { typeInYaml } from '../../document/scalars.ts'
-import {
-  Budget,
-  countLineFeeds,
-  KEYS_MAX,
-  refuseTwice,
-  TOKENS_MAX,
-  tooDeep,
-  tooMany,
-  VALUE_CHARS_MAX,
-} from './bounds.ts'
+import { Budget, CHARS_MAX, countLineFeeds, KEYS_MAX, refuseTwice, TOKENS_MAX, tooDeep, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
 
 /** These say nothing that a document cannot hold. */
 const PLAIN_TAGS = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq)$/
+/** The library builds such text character by character, at 32 bytes each. */
+const QUOTED_CHARS_MAX = Math.floor(CHARS_MAX / 8)
 const DOCUMENTS_MAX = 1000
 
 /** Without those that are empty. @throws LineError */
@@ -41,7 +34,7 @@ export function readYamlDocuments(text: string): readonly DocumentNode[] {
 }
 
 function refuseHuge(text: string): void {
-  let [line, tokens, keys, depth, documents] = [1, 0, 0, 0, 0]
+  let [line, tokens, keys, depth, documents, quoted] = [1, 0, 0, 0, 0, 0]
   let isText = false
   for (const token of new Lexer().lex(text)) {
     const type: string = isText ? 'text' : (CST.tokenType(token) ?? '')
@@ -51,7 +44,8 @@ function refuseHuge(text: string): void {
     if (type === 'doc-mode' && ++documents > DOCUMENTS_MAX) throw tooMany(line, DOCUMENTS_MAX, 'documents')
     if (/-ind$|^comma$/.test(type) && ++keys > 2 * KEYS_MAX) throw tooMany(line, KEYS_MAX, 'keys')
     if (!isText && ++tokens > TOKENS_MAX) throw tooMany(line, TOKENS_MAX, 'tokens')
-    if (token.length > VALUE_CHARS_MAX) throw tooMany(line, VALUE_CHARS_MAX, 'characters in one value')
+    if (type === 'double-quoted-scalar') quoted += token.length
+    if (quoted > QUOTED_CHARS_MAX) throw tooMany(line, QUOTED_CHARS_MAX, 'characters in double quotes')
     line += countLineFeeds(token)
   }
 }

@@ -50,7 +50,7 @@ export class DocumentSource implements FeedSource {
       } catch (error) {
         if (!(error instanceof NoStreams) || (paths.length > 1 && !error.isTooLong)) throw error
         if (error.isTooLong && documents.hasShapes)
-          this.#log.warn({}, 'too many keys for one stream: names that begin with _, lists and types are left out')
+          this.#log.warn({}, 'too many keys for one stream: names that begin with _ are left out, and document fails')
         isAgain = false
         documents.beginAnew()
         for await (const views of this.#client.followTogether(paths, options)) {
@@ -161,10 +161,16 @@ class FollowedDocuments {
       const hidden = withShape(path, this.#shapes, keys, (key) => own.nodes.has(key) || keys.has(key))
       changed.set(path, { ...own, index, hidden, fresh: own.fresh && views.has(path) })
     }
-    return this.plain(changed)
+    return this.#marked(changed)
   }
 
+  /** For views that come without their shapes. An empty one makes `document` fail, where it would turn lists into maps. */
   plain(views: Views): Views {
+    const unknown = (path: string) => shapeAt(this.#shapes, path) && new Map([[shapeKey(path), '']])
+    return this.#marked(new Map([...views].map(([path, view]) => [path, { ...view, hidden: unknown(path) }])))
+  }
+
+  #marked(views: Views): Views {
     const isAnew = this.#isAnew
     this.#isAnew = false
     return isAnew ? new Map([...views].map(([path, view]) => [path, { ...view, isAnew }])) : views

@@ -31,9 +31,10 @@ export class RestartTrial {
     return this.#fatal?.error
   }
 
-  /** Whether these are the texts that killed the command, and not simply those that it runs with. */
+  /** Whether these are the texts that killed the command, and not simply those that it runs with. After any others, they may be tried again. */
   isFatal(texts: Texts): boolean {
     const isAll = (known: Texts | undefined): boolean => [...texts].every(([dest, text]) => known?.get(dest) === text)
+    if (!isAll(this.#fatal?.texts) && this.#running !== this.#fatal?.texts) this.#fatal = undefined
     return isAll(this.#fatal?.texts) && !isAll(this.#placed)
   }
 

@@ -35,6 +35,7 @@ export interface JobSettings {
   readonly surroundings: Omit<RenderSettings, 'missingIsEmpty'>
   readonly reloadPorts: ReloadPorts
   readonly restartTrial?: RestartTrial | undefined
+  readonly isInGroup?: boolean
   readonly log: RenderLog
 }
 
@@ -84,6 +85,7 @@ export class TemplateJob {
   #parsed: { readonly source: string; readonly template: ParsedTemplate } | undefined
   /** The keys of the last attempt, if that failed. */
   #failedWith: readonly Snapshot[] | undefined
+  #rendered: { readonly snapshots: readonly Snapshot[]; readonly atMs: number } | undefined
   /** Why the file has another owner than the resource names, as it was said. */
   #disowned: string | undefined
 
@@ -135,11 +137,7 @@ export class TemplateJob {
 
   /** Whether its last attempt failed with the same keys and values. */
   failedWith(snapshots: readonly Snapshot[]): boolean {
-    const isSame = ({ values }: Snapshot, at: number): boolean => {
-      const now = snapshots[at]?.values
-      return now?.size === values.size && [...values].every(([key, value]) => now.get(key) === value)
-    }
-    return this.#failedWith?.every(isSame) === true
+    return this.#failedWith !== undefined && haveSameValues(this.#failedWith, snapshots)
   }
 
   /** Said once: nothing can be done about it here, and the file is good. */
@@ -166,9 +164,20 @@ export class TemplateJob {
     const followed = resource.keys.map((key) => withoutPrefix(key, resource.prefix))
     const expiring = snapshots.flatMap((one) => [...(one.expiring ?? [])])
     const scope = { followed, expiring: () => new Set(expiring.map((key) => withoutPrefix(key, resource.prefix))) }
-    const text = await renderText(template, values, { ...this.#settings.surroundings, missingIsEmpty, scope })
+    const nowMs = this.#clockFor(snapshots)
+    const text = await renderText(template, values, { ...this.#settings.surroundings, missingIsEmpty, scope, nowMs })
     this.state.renders += 1
     return text
+  }
+
+  /** A timestamp must not make a file look new while its keys are held back: that would restart all copies, or retry a fatal file for ever. */
+  #clockFor(snapshots: readonly Snapshot[]): () => number {
+    const { surroundings, isInGroup, restartTrial } = this.#settings
+    if (isInGroup !== true && restartTrial === undefined) return surroundings.nowMs
+    const last = isInGroup === true || restartTrial?.error !== undefined ? this.#rendered : undefined
+    const atMs = last !== undefined && haveSameValues(last.snapshots, snapshots) ? last.atMs : surroundings.nowMs()
+    this.#rendered = { snapshots, atMs }
+    return () => atMs
   }
 
   /** Read each time, so that a mended template counts at the next attempt; parsed when it is another. */
@@ -191,6 +200,13 @@ export class TemplateJob {
     }
     return this.#parsed.template
   }
+}
+
+function haveSameValues(before: readonly Snapshot[], after: readonly Snapshot[]): boolean {
+  return before.every(({ values }, at) => {
+    const now = after[at]?.values
+    return now?.size === values.size && [...values].every(([key, value]) => now.get(key) === value)
+  })
 }
 
 /** As confd takes it off: the text, not the directory. */

@@ -5,6 +5,7 @@
  */
 import type { TxnChange } from '../../client/changes.ts'
 import { isNothingThere } from '../../client/keys.ts'
+import { newestChange } from '../../client/newest-change.ts'
 import { indexOf } from '../../client/watch.ts'
 import { parentOf } from '../../document/node.ts'
 import { asSeen, begin, isNews, leadStep, withState } from '../../rollout/decide.ts'
@@ -17,7 +18,6 @@ import {
   type State,
   type Version,
 } from '../../rollout/records.ts'
-import { newestChange } from '../config/newest-change.ts'
 import { LaneLoop } from './lane-loop.ts'
 import type { CopyOptions, Newest } from './ports.ts'
 import { fetchSettings, readLanes, SETTINGS_BYTES_MAX, type Settings, settingsOf } from './settings.ts'

@@ -5,13 +5,13 @@
  */
 import { ClientError } from '../../client/errors.ts'
 import type { Keys } from '../../client/keys.ts'
+import { newestChange } from '../../client/newest-change.ts'
 import { indexOf } from '../../client/watch.ts'
-import { isWithin } from '../../document/node.ts'
-import { shapeKey } from '../../document/shape.ts'
+import { isWithin, parentOf } from '../../document/node.ts'
+import { isShapeKey } from '../../document/shape.ts'
 import { pause } from '../../platform/backoff.ts'
 import { type Failure, type Lane, ROLLOUTS, type State } from '../../rollout/records.ts'
 import { type RolloutStatus, statusOf } from '../../rollout/status.ts'
-import { newestChange } from '../config/newest-change.ts'
 import { readLanes } from './settings.ts'
 
 /** Each look lists all reports, so a large group is looked at less often. */
@@ -19,9 +19,9 @@ const LOOK_MS = { min: 200, perCopy: 1 } as const
 
 export interface Applied {
   readonly prefix: string
-  /** The change came after this store index. Undefined: nothing was changed, and the last change is meant. */
-  readonly after?: number
-  /** Of its last key, if that is known. */
+  /** The keys of the transaction, in order. Undefined: nothing was changed, and the last change is meant. */
+  readonly keys?: readonly string[]
+  /** Of its last key. Both are known, or neither. */
   readonly index?: number | undefined
 }
 
@@ -47,14 +47,13 @@ export async function awaitOutcome(client: Keys, applied: Applied, options: Prog
   try {
     const all = await lanesAt(group === undefined ? ROLLOUTS : `${ROLLOUTS}/${group}`)
     const listening = all.filter(
-      ({ state, reports, turns }) =>
-        state !== undefined && reports.size + turns.size > 0 && sharedPaths(state, applied).length > 0,
+      ({ state, reports }) => state !== undefined && reports.size > 0 && sharedPaths(state, applied).length > 0,
     )
     /** The index that each lane has to have seen. */
     const open = new Map<string, number>()
     for (const { directory, state } of listening) {
       const index = await patiently(() => changeIndex(client, state as State, applied, signal), signal)
-      if (index > (applied.after ?? -1)) open.set(directory, index)
+      if (index !== undefined) open.set(directory, index)
     }
     if (open.size === 0) return { kind: listening.length === 0 ? 'unheard' : 'untouched' }
     for (;;) {
@@ -98,20 +97,30 @@ function sharedPaths({ paths }: State, { prefix }: Applied): readonly string[] {
   return paths.some((path) => isWithin(path, prefix)) ? [prefix] : paths.filter((path) => isWithin(prefix, path))
 }
 
-/** The first index of the newest change that the lane follows below the prefix. 0: the history has none. */
-async function changeIndex(client: Keys, state: State, applied: Applied, signal: AbortSignal): Promise<number> {
-  const search = { before: applied.index && applied.index + 1, except: state.live, signal }
-  const newest = async (path: string): Promise<number> => {
-    const event = await newestChange(client, path, search)
-    return event === undefined ? 0 : (event.transaction?.firstIndex ?? indexOf(event))
-  }
+/** The first index of the change. Undefined: the lane does not follow its keys. */
+async function changeIndex(
+  client: Keys,
+  state: State,
+  applied: Applied,
+  signal: AbortSignal,
+): Promise<number | undefined> {
+  const { keys, index: last } = applied
+  if (keys !== undefined && last !== undefined)
+    return keys.some((key) => hears(state, key, applied)) ? last - keys.length + 1 : undefined
   let index = 0
   for (const path of sharedPaths(state, applied)) {
-    // A path inside the document hears of its shape too, and a change may be of types alone.
-    const shape = state.paths.includes(path) ? await newest(shapeKey(applied.prefix)) : 0
-    index = Math.max(index, shape, await newest(path))
+    const event = await newestChange(client, path, { except: state.live, signal })
+    if (event !== undefined && hears(state, event.node.key ?? '/', applied)) index = Math.max(index, indexOf(event))
   }
   return index
+}
+
+/** A path hears of the shapes at it and above it, and of the hidden keys that those name. */
+function hears({ paths, live }: State, key: string, { prefix }: Applied): boolean {
+  if (isShapeKey(key)) return paths.some((path) => isWithin(parentOf(key), path))
+  const isHeard = (path: string): boolean =>
+    isWithin(path, key) && (isWithin(prefix, path) || !key.includes('/_', path.length - 1))
+  return paths.some(isHeard) && !live.some((path) => isWithin(path, key))
 }
 
 /** An election is no reason to give up. */

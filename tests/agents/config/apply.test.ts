@@ -96,7 +96,9 @@ test.for([true, false])('an answer is lost, and the transaction was made: %s. It
     if (isMade) await client.txn(...words)
     throw new ClientError('MUSTER_CLIENT_TIMEOUT', 'no answer', { definite: false, retriable: true })
   }
-  await apply({ get: client.get.bind(client), txn }, await compare(client, wanted('a: 1'), false), '')
+  const lossy = { get: client.get.bind(client), history: client.history.bind(client), txn }
+  const { index } = await apply(lossy, await compare(client, wanted('a: 1'), false), '')
+  expect(index).toBe((await client.position()).index)
   expect((await client.history('/app')).events).toHaveLength(1)
 })
 

@@ -5,9 +5,9 @@ import * as toml from 'smol-toml'
 import { expect, test, vi } from 'vitest'
 import * as yaml from 'yaml'
 import { apply, compare } from '../../../src/agents/config/apply.ts'
-import { newestChange } from '../../../src/agents/config/newest-change.ts'
 import { readDocument } from '../../../src/client/document.ts'
 import { ApiError } from '../../../src/client/errors.ts'
+import { newestChange } from '../../../src/client/newest-change.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
 import { exported, put, wanted } from '../../support/documents.ts'
 import { cases } from '../../support/search.ts'
@@ -114,6 +114,10 @@ test.for(Object.keys(FORMATS))('any %s document comes back, whatever was there b
       ).toEqual([])
     if (index !== undefined) await client.revert(index)
     expect(await exported(client, format)).toBe(first)
+    // Without pruning it is refused, or a second run has nothing to do.
+    const refusal = await put(client, wanted(file, format)).then(() => undefined, String)
+    if (refusal !== undefined) expect(refusal).toContain('--prune replaces it')
+    else expect((await compare(client, wanted(file, format), false)).plan.differences).toEqual([])
   })
   await fc.assert(property, { numRuns: cases(60) })
 })

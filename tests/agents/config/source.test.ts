@@ -97,7 +97,7 @@ test.for([
   [
     'a.yaml',
     `a0: &a0 [x, x]\n${Array.from({ length: 30 }, (_, at) => `a${at + 1}: &a${at + 1} [*a${at}, *a${at}]`).join('\n')}`,
-    'more than 200000 keys',
+    ' keys; split the file',
   ],
   ['a.json', '{"a": 1,\n"a": 2}', 'line 2: "a" is there twice'],
   ['a.json', '{"a": 1,\n"b": 2,\n}', 'line 3: this is not JSON'],

@@ -47,3 +47,15 @@ test('hidden names that come and go arrive with the rest of their transaction', 
   await expect.poll(() => rig.read('seen')).toBe([...versions, '{"n":4,"_a":5}', ''].join('\n'))
   expect(rig.agent.resyncs).toBe(0)
 })
+
+test('with more hidden names than a stream can follow, the file stays and plain keys go on', async () => {
+  const rig = await startRenderRig()
+  await put(rig.client, JSON.stringify({ n: 1, l: Array(1000).fill({ _id: 1 }) }))
+  await rig.template('a', '{{(document "/app").n}}', 'keys = ["/app"]')
+  await rig.template('b', '{{getv "/app/n"}}', 'keys = ["/app"]')
+  rig.follow()
+  await expect.poll(() => rig.agent.problem).toContain('too many keys for one stream')
+  await rig.client.set('/app/n', '2')
+  await expect.poll(() => rig.read('b')).toBe('2')
+  expect(await rig.read('a')).not.toBe('2')
+})

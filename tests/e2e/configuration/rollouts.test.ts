@@ -2,8 +2,14 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { NODE } from '../../support/child.ts'
 import { clusterOfFile, startCluster } from '../../support/cluster.ts'
+import { MUSTER } from '../../support/commands.ts'
+import { memberArgs, planMembers } from '../../support/member-process.ts'
+import { releasedServer } from '../../support/release.ts'
 import { startRolloutRig } from '../../support/rollout-rig.ts'
+import { scratchDir, startChild } from '../../support/scratch.ts'
+import { hasTerminals, Terminal } from '../../support/terminal.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 const FOR_EVER = ['--settle', '1h']
@@ -19,7 +25,8 @@ test('render: a change that the check refuses stays stopped after a HUP, while i
   const copies = await Promise.all(
     ['a', 'b'].map((name) => rig.render(name, 'check_cmd = "! grep wrong {{.src}}"', ...rig.inGroup(name))),
   )
-  const files = () => Promise.all(['a', 'b'].map((name) => readFile(join(rig.folder, name, 'out'), 'utf8')))
+  const files = () =>
+    Promise.all(['a', 'b'].map(async (name) => (await readFile(join(rig.folder, name, 'out'), 'utf8')).split('\n')[0]))
   await rig.until({ updated: 2 })
   const said = await rig.apply('wrong', '--wait', '--no-values')
   expect(said).toMatch(/stopped at a.*exit 5/s)
@@ -43,10 +50,11 @@ test('render: a change that the check refuses stays stopped after a HUP, while i
 test('render --restart: the copy runs again, the change is taken back, and its values leave the store', async () => {
   const rig = await begin('restarted')
   const copy = await rig.render('a', '', '--restart', ...rig.inGroup('a'), ...FOR_EVER)
-  await rig.until({ updated: 1 })
+  const other = await rig.render('b', '', '--restart', ...rig.inGroup('b'))
+  await rig.until({ updated: 2 })
   expect(await rig.apply('fatal', '--revert-on-failure')).toMatch(/Took back.*exit 5/s)
-  await rig.until({ phase: 'done', updated: 1 })
-  expect(rig.runs(copy)).toBe('one fatal one')
+  await rig.until({ phase: 'done', updated: 2 })
+  expect([copy, other].map(rig.runs)).toEqual(['one fatal one', 'one'])
   await expect
     .poll(async () => JSON.stringify(await rig.client.get('/_rollout_values/restarted', { recursive: true })))
     .not.toContain('fatal')
@@ -151,4 +159,46 @@ test('the rights in the manual are enough, and a copy that lacks them names them
   await copy.untilOutput(/runs one/)
   expect(await rig.apply('two', '-u', 'ci:secret', '--group', 'web')).toMatch(/complete.*exit 0/s)
   expect(rig.runs(copy)).toBe('one two')
+})
+
+test.skipIf(!hasTerminals())('on a terminal, revert shows the newest change of configuration and asks', async () => {
+  const rig = await begin('asked')
+  await rig.set('two')
+  await rig.client.set('/asked/leader', 'a', { ttl: 600 })
+  for (const [answer, status, value] of [
+    ['n', 1, 'two'],
+    ['y', 0, 'one'],
+  ]) {
+    const terminal = new Terminal(`${NODE} ${MUSTER} revert /asked`, { MUSTER_ENDPOINTS: cluster().urls[0] })
+    await terminal.untilShown(/"note".*_value: two -> one.*Make 1 change\? \[y\/N\]/s)
+    terminal.type(`${answer}\n`)
+    expect([await terminal.exited, (await rig.client.get('/asked/_value')).value]).toEqual([status, value])
+  }
+  expect((await rig.client.get('/asked/leader')).value).toBe('a')
+})
+
+test('a member and the tool of 1.1.0 work beside documents and groups', async () => {
+  const program = await releasedServer('1.1.0')
+  const [spec] = await planMembers(['old'], await scratchDir())
+  await startChild(NODE, [program, ...memberArgs(spec)]).untilOutput(/^musterd is ready: /m)
+  const url = `http://127.0.0.1:${spec.clientPort}`
+  const rig = await startRolloutRig({ urls: [url] }, 'old')
+  const old = async (...words) => {
+    const child = startChild(NODE, [program.replace(/musterd(\.\w+)$/, 'muster$1'), '--endpoints', url, ...words], {
+      cwd: rig.folder,
+    })
+    await child.exited
+    return child.stdout
+  }
+  await writeFile(join(rig.folder, 'a.yaml'), '_value: one\nl: [1, ~]\nexample.com/scrape: true\n')
+  const applying = ['apply', 'a.yaml', '--prefix', '/old', '--prune']
+  expect(await old(...applying)).toContain('Made 4 changes')
+  expect(await rig.muster(...applying, '--dry-run')).toBe('Nothing to change in /old.\nexit 0')
+  expect(await rig.muster(...applying)).toContain('Recorded its lists')
+  expect(await old(...applying)).toBe('Nothing to change in /old.\n')
+  expect((await rig.client.document('/old')).value).toEqual({ _value: 'one', l: [1, null], 'example.com/scrape': true })
+  const copy = await rig.env('a')
+  await rig.until({ updated: 1 })
+  expect(await rig.apply('fatal', '--revert-on-failure')).toMatch(/Took back.*exit 5/s)
+  await expect.poll(() => rig.runs(copy)).toBe('one fatal one')
 })

@@ -63,8 +63,13 @@ test('env.md: keys are variables, alone where that is asked for, and a signal te
 })
 
 test('configuration.md: a transaction, a file, the history and the way back', async () => {
-  const { blocks, run } = await openPage('configuration.md', 6, (await startCluster({ members: 1 })).urls[0] ?? '')
-  const [txn = '', apply = '', exported = '', history = '', revert = '', env = ''] = blocks
+  const { blocks, run, start } = await openPage(
+    'configuration.md',
+    9,
+    (await startCluster({ members: 1 })).urls[0] ?? '',
+  )
+  const [txn = '', apply = '', exported = '', history = '', revert = '', env = '', copies = '', bad = '', status = ''] =
+    blocks
   const shown = [
     ...(await readFile(join(ROOT, 'docs/configuration.md'), 'utf8')).matchAll(/^```text\n(.*?)^```$/gms),
   ].map(([, text = '']) => text)
@@ -76,6 +81,12 @@ test('configuration.md: a transaction, a file, the history and the way back', as
   expect(await run(env)).toBe('db2\nsecond\n')
   await run(revert)
   expect(await run(env)).toBe('db1\nfirst\n')
+  start(copies)
+  await eventually('three copies', async () => (await run(status)).includes('3 of 3'))
+  const refused = start(bad)
+  expect([(await refused.exited).code, refused.stderr]).toEqual([5, shown[2]])
+  const masked = (text = ''): string => timeless(text).replace(/\b[\da-f]{8}\b|index \d+/g, 'N')
+  expect(masked(await run(`${status} || [ $? = 5 ]`))).toBe(masked(shown[3]))
 })
 
 test('console.md: the console of a member, and one that is served from here', async () => {

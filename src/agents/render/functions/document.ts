@@ -54,6 +54,8 @@ function keysAndShapes(values: ReadonlyMap<string, string>, expiring: ReadonlySe
   for (const [key, value] of values) {
     const shape = isShapeKey(key) ? decodeShape(value) : undefined
     if (shape !== undefined) shapes.set(parentOf(key), shape)
+    else if (isShapeKey(key))
+      throw new FunctionError('lists and types are not known: there are too many keys for one stream')
     else if (expiring?.has(key) !== true) keys.push([key, value])
   }
   // Templates get no directories. The shapes stand for the empty ones.

@@ -2,7 +2,7 @@
 import { stringify } from 'yaml'
 import { jsonOf } from '../../../document/json.ts'
 import type { DocumentNode } from '../../../document/node.ts'
-import { yamlOf } from '../../config/write-yaml.ts'
+import { yamlOf } from '../../../document/yaml.ts'
 import type { TemplateFunction } from '../template/functions.ts'
 import { Moment } from '../template/moment.ts'
 import { isList, isMap, Struct, sortedKeys, type Value } from '../template/values.ts'

@@ -3,11 +3,12 @@
  *
  * Owns: telling it from what running programs write there: keys with a TTL, keys in a directory with one, and the directories for them.
  */
-import { ApiError } from '../../client/errors.ts'
-import type { Keys } from '../../client/keys.ts'
-import type { ChangeJson } from '../../client/node.ts'
-import { indexOf } from '../../client/watch.ts'
-import { isWithin, upFrom } from '../../document/node.ts'
+
+import { isWithin, upFrom } from '../document/node.ts'
+import { ApiError } from './errors.ts'
+import type { Keys } from './keys.ts'
+import type { ChangeJson } from './node.ts'
+import { indexOf } from './watch.ts'
 
 /** The first page is one event, since a page that cannot be filled costs the member a search of all its history. */
 const PAGE_EVENTS_MAX = 1000

@@ -1,7 +1,7 @@
 /** A document as YAML. What was written without quotes goes back without them, so readers of YAML 1.1 and 1.2 each see what they saw before. */
 import { type ScalarTag, stringify } from 'yaml'
-import type { DocumentNode } from '../../document/node.ts'
-import { spelled, typeInYaml } from '../../document/scalars.ts'
+import type { DocumentNode } from './node.ts'
+import { spelled, typeInYaml } from './scalars.ts'
 
 /** Text that goes into the file as it is. */
 class Verbatim {
