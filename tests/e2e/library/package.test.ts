@@ -103,6 +103,7 @@ test('the client loads nothing of the server, and of packages only undici', asyn
     'client',
     'entry',
     'catalog',
+    'document',
     'agents/register',
     'agents/log.js',
     'agents/outage.js',
