@@ -4,6 +4,7 @@ import { expect, test } from 'vitest'
 import { MusterClient } from '../../src/entry/client.ts'
 import { openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
+import { put as applyFile, wanted } from '../support/documents.ts'
 
 /** A member with users on: `root:r`, and `al:a` who may read and write below `/app`. */
 async function startWithUsers(): Promise<string> {
@@ -75,4 +76,16 @@ test('a console that only shows offers no change', async () => {
   await page.getByRole('navigation', { name: 'Path' }).getByRole('link', { name: 'dir' }).click()
   await page.getByText('1 entry').waitFor()
   expect(await buttons()).toEqual(['Export', 'Copy path', 'Copy as curl', 'Directory', 'Changes'])
+})
+
+test('a user who cannot list hidden keys moves a document with its shape and its hidden names', async () => {
+  const url = await startWithUsers()
+  await using client = new MusterClient({ endpoints: [url], auth: 'al:a' })
+  await applyFile(client, wanted('l: [1]\n_opts: {a: true}', 'yaml', '/app/from'))
+  const page = await openAs('al:a', url, '#/keys/app/from')
+  await page.getByRole('button', { name: 'Move…' }).click()
+  await page.getByLabel('New path').fill('/app/to')
+  await page.getByRole('button', { name: 'Move', exact: true }).click()
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  expect((await client.document('/app')).value).toEqual({ to: { l: [1], _opts: { a: true } }, web: { port: '80' } })
 })
