@@ -94,6 +94,8 @@ export class Agent implements KeysUser {
     this.lastGood.doubt()
     await this.#rereading
     await Promise.all(this.#groups.map((group) => group.restore()))
+    // The command may have ended before the attempt that restarted it did.
+    this.lastGood.doubt()
   }
 
   /** Index up to which the store is known for a template; undefined: not at all. */
