@@ -27,6 +27,12 @@ const WRITERS: Readonly<Record<Format, readonly ((top: DocumentNode) => string)[
 
 /** @throws ConfigError */
 export function writeDocument(prefix: string, document: DocumentNode, format: Format): string {
+  const nested = format === 'env' || format === 'properties' ? document.children.find(isCollection) : undefined
+  if (nested !== undefined)
+    throw new ConfigError(
+      'MUSTER_CONFIG_MISFIT',
+      `"${nested.name}" in ${prefix} is a ${nested.type}, and ${format} has only values; try --format yaml`,
+    )
   for (const write of WRITERS[format]) {
     const text = write(document)
     if (readsBack(text, format, document)) return text

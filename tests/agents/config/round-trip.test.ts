@@ -249,3 +249,9 @@ test('what running programs write is not the newest change of configuration', as
   await client.set('/app/a', '1')
   expect((await newestChange(client, '/app')).node.key).toBe('/app/_b')
 })
+
+test.for(['env', 'properties'])('an export as %s names the map or list that it cannot hold', async (format) => {
+  const { client } = await startChanges()
+  await put(client, 'a: 1\nhosts: [x]')
+  await expect(exported(client, format)).rejects.toThrow(`"hosts" in /app is a list, and ${format} has only values`)
+})
