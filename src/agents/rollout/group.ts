@@ -25,12 +25,17 @@ export class Group implements Stager {
   #present: { readonly keys: StagedKeys; readonly copy: Copy; readonly unlisten: readonly (() => void)[] } | undefined
   /** Undefined: it has to be read again. */
   #newest: Newest | undefined
+  /** Kept, because with instances that come and go the next burst may begin before a lead looks. */
+  #settled: Newest | undefined
   #leaving: Promise<unknown> = Promise.resolve()
   #isClosed = false
 
   constructor(options: GroupOptions) {
     this.#options = options
-    this.#debounce = new Debounce(options.wait, () => this.#present?.copy.poke())
+    this.#debounce = new Debounce(options.wait, () => {
+      this.#settled = this.#read()
+      this.#present?.copy.poke()
+    })
     options.command?.survive(() => this.#present?.copy.mayRecover === true)
   }
 
@@ -70,17 +75,23 @@ export class Group implements Stager {
     this.#leaving = Promise.all([this.#leaving, this.#present?.copy.close()])
     this.#present = undefined
     this.#newest = undefined
+    this.#settled = undefined
+  }
+
+  #read(): Newest | undefined {
+    this.#newest ??= this.#present?.keys.newest()
+    return this.#newest
   }
 
   #programOf(keys: StagedKeys, user: KeysUser): Program {
     const { command } = this.#options
     return {
-      newest: () => {
+      newest: () => (keys === this.#present?.keys ? this.#read() : undefined),
+      settled: () => {
         if (keys !== this.#present?.keys) return undefined
-        this.#newest ??= keys.newest()
-        return this.#newest
+        if (this.#settled === undefined || !this.#debounce.waits) this.#settled = this.#read()
+        return this.#settled
       },
-      isChanging: () => this.#debounce.waits,
       use: async (settings) => {
         const wasDown = command?.downStatus !== undefined
         const starts = command?.starts

@@ -13,7 +13,7 @@ import { type Lane, laneOf, rightsFor } from '../../rollout/records.ts'
 import { reasonOf } from '../render/errors.ts'
 import type { CopyOptions } from './ports.ts'
 
-/** Between two looks. A lead reads all reports at each, so it must not look for each of them. */
+/** Between two looks. A lead reads all reports and keys at each, so it must not look for each of their changes. */
 const REST_MS = { min: 20, factor: 10, max: 1_000 } as const
 const RETRY_MS_MAX = 10_000
 
@@ -23,7 +23,6 @@ export class LaneLoop {
   readonly #alarm = new Alarm()
   readonly #views = new Map<string, View>()
   #lane: Lane | undefined
-  #restMs: number = REST_MS.min
   #problem = ''
 
   constructor(options: CopyOptions, directory: string) {
@@ -34,12 +33,10 @@ export class LaneLoop {
   /** Undefined before the first answer. */
   get lane(): Lane | undefined {
     if (this.#lane !== undefined || this.#views.size === 0) return this.#lane
-    const beganMs = performance.now()
     this.#lane = laneOf(
       this.#directory,
       [...this.#views.values()].flatMap(({ nodes }) => [...nodes.values()]),
     )
-    this.#restMs = Math.min(REST_MS.max, REST_MS.min + REST_MS.factor * (performance.now() - beganMs))
     return this.#lane
   }
 
@@ -52,16 +49,18 @@ export class LaneLoop {
     signal.addEventListener('abort', () => this.poke(), { once: true })
     const following = this.#follow(paths, signal)
     while (!signal.aborted) {
+      const beganMs = performance.now()
       const { lane } = this
+      const looking = lane && look(lane)
+      // Up to its first request, a look only computes.
+      const busyMs = performance.now() - beganMs
       try {
-        if (lane !== undefined) {
-          await look(lane)
-          this.#problem = ''
-        }
+        await looking
+        if (lane !== undefined) this.#problem = ''
       } catch (error) {
         if (!signal.aborted) this.#say(error)
       }
-      await pause(this.#restMs, signal)
+      await pause(Math.min(REST_MS.max, REST_MS.min + REST_MS.factor * busyMs), signal)
       await this.#alarm.sleepUntil(performance.now() + Math.min(REST_MS.max, this.#options.ttlSeconds * 200))
     }
     await following

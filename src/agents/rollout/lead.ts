@@ -57,9 +57,9 @@ export class Lead {
   }
 
   async #look(lane: Lane): Promise<void> {
-    const { client, program, share } = this.#options
+    const { client, share } = this.#options
     const { signal } = this.#over
-    const newest = program.isChanging() ? undefined : program.newest()
+    const newest = this.#wanted(lane)
     if (newest !== undefined && isNews(lane, { id: newest.settings.id, index: newest.index }))
       return this.#begin(lane, newest)
     if (lane.state === undefined) return
@@ -75,6 +75,13 @@ export class Lead {
       await client.txn(asSeen(lane, [seen]), { signal })
     }
     await this.#sweep(lane, lane.state)
+  }
+
+  /** A revert does not wait for quiet: meanwhile more copies would get the change that it takes back. */
+  #wanted({ state }: Lane): Newest | undefined {
+    const { program } = this.#options
+    const newest = state?.good.id === state?.target.id ? undefined : program.newest()
+    return newest !== undefined && newest.settings.id === state?.good.id ? newest : program.settled()
   }
 
   async #begin(lane: Lane, { settings, index }: Newest): Promise<void> {

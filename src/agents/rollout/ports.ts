@@ -12,8 +12,8 @@ export interface Newest {
 export interface Program {
   /** Undefined: it cannot be read at the moment. */
   newest(): Newest | undefined
-  /** Changes have come that may not be the last of their burst. */
-  isChanging(): boolean
+  /** The same, without the changes that may not be the last of their burst. */
+  settled(): Newest | undefined
   /** Writes, checks and reloads, or restarts. Starts a command that has ended. Never rejects: see `problem`. */
   use(settings: Settings): Promise<void>
   /** Why the settings in use have not reached the program. */

@@ -103,6 +103,18 @@ test('a revert ends a trial at once, and the pipeline that waited turns red', as
   expect(await rig.apply('one', '--group', 'misspelt')).toMatch(/no copy of misspelt.*exit 5/s)
 })
 
+test('neither a start nor a revert waits for quiet', async () => {
+  const rig = await begin('hurried')
+  const first = await rig.env('a', '--wait', '1h')
+  process.kill(first.pid, 'SIGTERM')
+  await first.exited
+  await rig.set('two')
+  const copy = await rig.env('b', '--wait', '1h', ...FOR_EVER)
+  await copy.untilOutput(/runs two/)
+  await rig.muster('revert', '/hurried')
+  await expect.poll(() => rig.runs(copy)).toBe('one two one')
+})
+
 test('a group whose very first version is fatal is not stuck with it', async () => {
   const rig = await startRolloutRig(cluster(), 'unborn')
   await rig.set('fatal')
