@@ -171,9 +171,14 @@ describe('a connection that fails', () => {
   })
 
   test('that is never made is given up within the time of the call', async () => {
-    // The backlog of a listener that accepts nothing is no blackhole everywhere; an address for documentation is.
-    const client = clientOf(['http://192.0.2.1:2379'], { timeoutMs: 200 })
+    // A listener that never answers the handshake.
+    const sockets = []
+    const server = createServer((socket) => sockets.push(socket.on('error', () => undefined)))
+    await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
+    onTestFinished(() => void server.close())
+    const client = clientOf([`https://127.0.0.1:${server.address().port}`], { timeoutMs: 200 })
     const error = await errorOf(client.set('/a', '1'))
+    for (const socket of sockets) socket.destroy()
     expect(['MUSTER_CLIENT_TIMEOUT', 'MUSTER_CLIENT_UNREACHABLE']).toContain(error.code)
   })
 })
