@@ -26,6 +26,8 @@ export interface LogOptions {
 /** A log, and a way to have everything written before the process ends. */
 export interface ProcessLog {
   readonly log: pino.Logger
+  /** Puts text between the lines as it is. */
+  write(text: string): void
   /** Resolves when all lines are written, or with false when their reader has had time enough. */
   flush(): Promise<boolean>
 }
@@ -35,7 +37,11 @@ export function createLog({ level, format, descriptor, colours }: LogOptions): P
   const pretty = { write: (line: string) => writer.write(prettyLine(line, colours)) }
   // JSON escapes most of it already, and takes the rest in the same form.
   const json = { write: (line: string) => writer.write(printableLines(line)) }
-  return { log: pino({ level }, format === 'json' ? json : pretty), flush: () => writer.flush() }
+  return {
+    log: pino({ level }, format === 'json' ? json : pretty),
+    write: (text) => writer.write(text),
+    flush: () => writer.flush(),
+  }
 }
 
 /** Why a process ends, as one JSON line like those before it, with its line feed. */

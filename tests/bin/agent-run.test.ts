@@ -4,6 +4,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { type ChildCommand, startChildCommand } from '../../bin/muster/cli/child-command.ts'
 import { runAgent } from '../../bin/muster/services/agent-run.ts'
 import { settleAnnouncing } from '../../src/catalog/settings.ts'
+import { LogBook } from '../support/render-rig.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 
@@ -20,6 +21,7 @@ async function rig() {
   const run = async (metricsAddr: string | undefined, begin: () => Promise<void>) => {
     const words = { resync: 60, shutdownTimeout: 100, deregisterOnExit: true, logFormat: 'json' }
     return runAgent({
+      log: new LogBook(),
       flags: metricsAddr === undefined ? words : { ...words, metricsAddr },
       settings: settleAnnouncing({}),
       connection: { endpoints: [`http://127.0.0.1:${await deadPort()}`] },

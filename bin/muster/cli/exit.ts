@@ -4,6 +4,7 @@
 import process from 'node:process'
 import type { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { printable } from '../../../src/platform/printable.ts'
+import { writeError } from '../../../src/platform/standard-error.ts'
 import { adviceOn, hint } from './hints.ts'
 import type { ProgressDisplay } from './progress.ts'
 
@@ -48,7 +49,7 @@ export function interruptible(
 
 /** A sentence for people, on a line of standard error. If it describes a common failure, the hint follows. */
 export function say(sentence: string): void {
-  process.stderr.write(`muster: ${printable(sentence)}\n`)
+  writeError(`muster: ${printable(sentence)}\n`)
   hint(adviceOn(sentence))
 }
 
@@ -56,14 +57,6 @@ export function say(sentence: string): void {
 export function failureText(error: Error): string {
   const code = 'code' in error && typeof error.code === 'string' ? ` (${error.code})` : ''
   return `${error.message}${code}`
-}
-
-/** Says why a command ends that logs: as one JSON line where its log has them. */
-export async function sayWhyItEnds(error: Error, logFormat: string | undefined): Promise<void> {
-  if (logFormat !== 'json') return say(failureText(error))
-  // Read when it is needed: starting is most of what a short command costs.
-  const { fatalLine } = await import('../../../src/platform/log.ts')
-  process.stderr.write(fatalLine(error.message, 'code' in error ? { code: error.code } : {}))
 }
 
 /** Prints why it failed; the exit status. @param advice What the user can do, on a line of its own. */

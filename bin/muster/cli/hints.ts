@@ -5,9 +5,9 @@
  * that logs and etcdctl's errors keep of them. Leaves to others: usage errors (usage-hints), TLS (the client's tls-failures).
  */
 import { subscribe } from 'node:diagnostics_channel'
-import process from 'node:process'
 import { nameTlsOptions } from '../../../src/client/tls-failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
+import { writeError } from '../../../src/platform/standard-error.ts'
 
 /** What the user said about the cluster. The right hint depends on it. */
 interface Given {
@@ -47,7 +47,7 @@ export function hintLine(advice: string): string {
 export function hint(advice: string | undefined): void {
   if (advice === undefined || shown.has(advice)) return
   if (shown.size < REMEMBERED_MAX) shown.add(advice)
-  process.stderr.write(`${hintLine(advice)}\n`)
+  writeError(`${hintLine(advice)}\n`)
 }
 
 /** What to do about the failure that a message describes, if it is a common one. */

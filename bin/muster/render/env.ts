@@ -20,8 +20,7 @@ import { withArgumentRules } from '../cli/arguments.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
 import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
-import { commandLog } from '../cli/log.ts'
+import { withLog } from '../cli/log.ts'
 import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf } from './group-flags.ts'
 import { durationOf, killOptions, signalOf, waitOf } from './render-flags.ts'
 
@@ -94,22 +93,8 @@ export function addEnv(program: Command): void {
     })
 }
 
-async function begin(flags: EnvFlags, prefix: string, argv: readonly string[]): Promise<number> {
-  const { log, flush } = commandLog({
-    level: 'info',
-    format: 'pretty',
-    descriptor: 2,
-    colours: process.stderr.isTTY === true,
-  })
-  try {
-    return await run(flags, [keyPath(prefix), ...(flags.prefix ?? [])], argv, log)
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    say(failureText(error))
-    return 1
-  } finally {
-    await flush()
-  }
+function begin(flags: EnvFlags, prefix: string, argv: readonly string[]): Promise<number> {
+  return withLog({}, (log) => run(flags, [keyPath(prefix), ...(flags.prefix ?? [])], argv, log))
 }
 
 async function run(

@@ -23,8 +23,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import { cacheOf } from '../cli/cache-flag.ts'
 import { connectionOf } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
-import { commandLog } from '../cli/log.ts'
+import { withLog } from '../cli/log.ts'
 import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf, SETTLE_MS_DEFAULT } from './group-flags.ts'
 import { addRenderOptions, type RenderFlags, type RenderSettings, settingsOf } from './render-flags.ts'
 
@@ -58,23 +57,12 @@ export function addRender(program: Command): void {
   addGroupOptions(command)
 }
 
-async function begin(flags: RenderFlags, argv: readonly string[]): Promise<number> {
-  try {
+function begin(flags: RenderFlags, argv: readonly string[]): Promise<number> {
+  return withLog({}, async (log) => {
     const settings = await settingsOf(flags)
-    const { log, flush } = commandLog({
-      level: settings.logLevel,
-      format: 'pretty',
-      descriptor: 2,
-      colours: process.stderr.isTTY === true,
-    })
-    const status = await run(flags, settings, argv, log)
-    await flush()
-    return status
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    say(failureText(error))
-    return 1
-  }
+    log.level = settings.logLevel
+    return run(flags, settings, argv, log)
+  })
 }
 
 async function run(

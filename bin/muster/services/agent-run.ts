@@ -1,7 +1,7 @@
 /**
  * The life of an agent's process, whatever feeds it: from its first announcement to its exit status.
  *
- * Owns: log, client, control socket, reports, signals, and the order at the end: nobody is routed here any more, then the command is
+ * Owns: client, control socket, reports, signals, and the order at the end: nobody is routed here any more, then the command is
  * told to end. Leaves to others: which services (`register.ts`, `registrator.ts`).
  */
 
@@ -18,7 +18,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import type { ChildCommand } from '../cli/child-command.ts'
-import { commandLog } from '../cli/log.ts'
+import type { CommandLog } from '../cli/log.ts'
 import { type AgentFlags, runtimeFolder } from './agent-flags.ts'
 import { passOnQuit } from './quit-signal.ts'
 
@@ -46,6 +46,7 @@ export interface AgentParts {
 }
 
 export interface AgentRun {
+  readonly log: CommandLog
   readonly flags: AgentFlags
   readonly settings: AnnounceSettings
   readonly connection: ClientOptions
@@ -72,6 +73,7 @@ type End =
 
 /** Runs until it is told to end, or its command ends; the exit status. @throws what beginning throws. */
 export async function runAgent({
+  log,
   flags,
   settings,
   connection,
@@ -80,12 +82,6 @@ export async function runAgent({
   lingerMs,
   takesOver = false,
 }: AgentRun): Promise<number> {
-  const { log, flush } = commandLog({
-    level: flags.debug === true ? 'debug' : 'info',
-    format: flags.logFormat === 'json' ? 'json' : 'pretty',
-    descriptor: 2,
-    colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
-  })
   await using client = new MusterClient({ ...connection, logger: log, connectionsMax: 2 * STORE_REQUESTS_MAX })
   const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
   const looksFirst = flags.once === true
@@ -155,7 +151,6 @@ export async function runAgent({
     const last = await Promise.allSettled([source.release(), ...reports.map((report) => report.close())])
     for (const end of [...ends, ...last])
       if (end.status === 'rejected') log.error({ err: end.reason }, 'could not end in order')
-    await flush()
   }
 }
 

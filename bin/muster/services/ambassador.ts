@@ -17,9 +17,8 @@ import { MusterClient } from '../../../src/client/client.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
 import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
-import { sayWhyItEnds } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
-import { commandLog } from '../cli/log.ts'
+import { withLog } from '../cli/log.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
 interface AmbassadorFlags extends CacheFlags, ConnectionFlags, LookupFlags {
@@ -96,23 +95,8 @@ export function addAmbassador(program: Command): void {
     })
 }
 
-async function run(names: readonly string[], flags: AmbassadorFlags): Promise<number> {
-  const { log, flush } = commandLog({
-    level: flags.debug === true ? 'debug' : 'info',
-    format: flags.logFormat === 'json' ? 'json' : 'pretty',
-    descriptor: 2,
-    colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
-  })
-  try {
-    await serve(names, flags, log)
-    return 0
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    await sayWhyItEnds(error, flags.logFormat)
-    return 1
-  } finally {
-    await flush()
-  }
+function run(names: readonly string[], flags: AmbassadorFlags): Promise<number> {
+  return withLog(flags, (log) => serve(names, flags, log).then(() => 0))
 }
 
 async function serve(names: readonly string[], flags: AmbassadorFlags, log: AgentLog): Promise<void> {

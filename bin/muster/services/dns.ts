@@ -15,9 +15,8 @@ import { MusterClient } from '../../../src/client/client.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
 import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
-import { commandLog } from '../cli/log.ts'
+import { withLog } from '../cli/log.ts'
 
 interface DnsFlags extends ConnectionFlags, CacheFlags {
   readonly listen?: string
@@ -62,23 +61,8 @@ export function addDns(program: Command): void {
     })
 }
 
-async function run(flags: DnsFlags): Promise<number> {
-  const { log, flush } = commandLog({
-    level: flags.debug === true ? 'debug' : 'info',
-    format: flags.logFormat === 'json' ? 'json' : 'pretty',
-    descriptor: 2,
-    colours: process.stderr.isTTY === true && !process.env['NO_COLOR'],
-  })
-  try {
-    await serve(flags, log)
-    return 0
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    say(failureText(error))
-    return 1
-  } finally {
-    await flush()
-  }
+function run(flags: DnsFlags): Promise<number> {
+  return withLog(flags, (log) => serve(flags, log).then(() => 0))
 }
 
 async function serve(flags: DnsFlags, log: AgentLog): Promise<void> {

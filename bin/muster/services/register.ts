@@ -16,8 +16,8 @@ import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import { startChildCommand } from '../cli/child-command.ts'
 import { connectionOf, wholeNumber } from '../cli/connection.ts'
-import { sayWhyItEnds } from '../cli/exit.ts'
 import { collect, spanMs } from '../cli/go-values.ts'
+import { type CommandLog, withLog } from '../cli/log.ts'
 import { type AgentFlags, addAgentOptions, announcingOf } from './agent-flags.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { addCheckOptions, type CheckFlags, checkOf } from './check-flags.ts'
@@ -90,42 +90,37 @@ export function addRegister(program: Command): void {
       }
       if (flags.once === true && (rest.length > 0 || (flags.file !== undefined && name !== undefined)))
         self.error('error: --once cannot run a COMMAND')
-      process.exitCode = await run(name ?? '', rest, flags)
+      process.exitCode = await withLog(flags, (log) => run(name ?? '', rest, flags, log))
     })
 }
 
-async function run(name: string, rest: readonly string[], flags: RegisterFlags): Promise<number> {
-  try {
-    const settings = announcingOf(flags)
-    const { file } = flags
-    const check = checkOf(flags)
-    const command = file === undefined || name === '' ? rest : [name, ...rest]
-    const read = (): Promise<readonly Service[]> =>
-      file === undefined
-        ? Promise.resolve([settleService(serviceOf(name, flags, check), settings.ttl, flags.hostname)])
-        : readServices(file, settings.ttl, flags.hostname, flags)
-    // Mistakes are told before anything is started.
-    const services = await read()
-    if (flags.dryRun === true) {
-      printKeys(services, settings)
-      return 0
-    }
-    const [program, ...args] = command
-    return await runAgent({
-      flags,
-      settings,
-      connection: await connectionOf(flags),
-      feed: (parts) => fileFeed(parts, services, file === undefined ? undefined : read),
-      beside: program === undefined ? undefined : () => startChildCommand(program, args, besideEnvironment(services)),
-      lingerMs: flags.linger,
-      // A command starts anew with its agent, and has to prove its health again.
-      takesOver: program === undefined,
-    })
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    await sayWhyItEnds(error, flags.logFormat)
-    return 1
+async function run(name: string, rest: readonly string[], flags: RegisterFlags, log: CommandLog): Promise<number> {
+  const settings = announcingOf(flags)
+  const { file } = flags
+  const check = checkOf(flags)
+  const command = file === undefined || name === '' ? rest : [name, ...rest]
+  const read = (): Promise<readonly Service[]> =>
+    file === undefined
+      ? Promise.resolve([settleService(serviceOf(name, flags, check), settings.ttl, flags.hostname)])
+      : readServices(file, settings.ttl, flags.hostname, flags)
+  // Mistakes are told before anything is started.
+  const services = await read()
+  if (flags.dryRun === true) {
+    printKeys(services, settings)
+    return 0
   }
+  const [program, ...args] = command
+  return runAgent({
+    log,
+    flags,
+    settings,
+    connection: await connectionOf(flags),
+    feed: (parts) => fileFeed(parts, services, file === undefined ? undefined : read),
+    beside: program === undefined ? undefined : () => startChildCommand(program, args, besideEnvironment(services)),
+    lingerMs: flags.linger,
+    // A command starts anew with its agent, and has to prove its health again.
+    takesOver: program === undefined,
+  })
 }
 
 /** @param read reads the file again; undefined: there is none. */

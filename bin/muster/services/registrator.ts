@@ -27,8 +27,9 @@ import type { AnnounceSettings } from '../../../src/catalog/settings.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { parseSwitch } from '../../../src/server/config/switch.ts'
 import { connectionOf } from '../cli/connection.ts'
-import { say, sayWhyItEnds } from '../cli/exit.ts'
+import { say } from '../cli/exit.ts'
 import { integer, spanMs, withUnit } from '../cli/go-values.ts'
+import { type CommandLog, withLog } from '../cli/log.ts'
 import { type AgentFlags, addAgentOptions, announcingOf, RESYNC_S_DEFAULT } from './agent-flags.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { type EngineFlags, engineOf } from './engine-flags.ts'
@@ -115,42 +116,38 @@ export function addRegistrator(program: Command): void {
   addAgentOptions(command, withUnit(integer))
     .addHelpText('after', HELP)
     .action(async (registry: string | undefined, _options: object, self: Command) => {
-      process.exitCode = await run(registry, self.optsWithGlobals())
+      const flags = self.optsWithGlobals<RegistratorFlags>()
+      process.exitCode = await withLog(flags, (log) => run(registry, flags, log))
     })
 }
 
-async function run(registryText: string | undefined, given: RegistratorFlags): Promise<number> {
-  try {
-    const registry = registryText === undefined ? undefined : parseRegistry(registryText)
-    const { notes: changed, ...times } = safeTtls(given, RESYNC_S_DEFAULT)
-    const notes = [...changed]
-    const flags = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
-    const settings = { ...announcingOf(flags, placeOf(registry)), legacyLayout: formerPlaceOf(registry, flags) }
-    const engine = engineOf(flags)
-    const rules = rulesOf(flags)
-    if (rules.ip !== (flags.ip ?? ''))
-      notes.push(`-ip ${flags.ip} has a port, but each service has its own port: using ${rules.ip}`)
-    // Mistakes are told before anything is started.
-    const read = (): Promise<readonly Service[]> => servicesIn(flags.file, rules, settings, flags)
-    const services = await read()
-    if (flags.dryRun === true) {
-      for (const note of notes) say(note)
-      return await dryRun(engine, rules, services, settings)
-    }
-    return await runAgent({
-      flags,
-      settings,
-      connection: await connectionTo(registry, flags),
-      feed: (parts) => engineFeed(parts, { engine, rules, flags, settings, services, read, notes }),
-      beside: undefined,
-      lingerMs: 0,
-      takesOver: true,
-    })
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    await sayWhyItEnds(error, given.logFormat)
-    return 1
+async function run(registryText: string | undefined, given: RegistratorFlags, log: CommandLog): Promise<number> {
+  const registry = registryText === undefined ? undefined : parseRegistry(registryText)
+  const { notes: changed, ...times } = safeTtls(given, RESYNC_S_DEFAULT)
+  const notes = [...changed]
+  const flags = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
+  const settings = { ...announcingOf(flags, placeOf(registry)), legacyLayout: formerPlaceOf(registry, flags) }
+  const engine = engineOf(flags)
+  const rules = rulesOf(flags)
+  if (rules.ip !== (flags.ip ?? ''))
+    notes.push(`-ip ${flags.ip} has a port, but each service has its own port: using ${rules.ip}`)
+  // Mistakes are told before anything is started.
+  const read = (): Promise<readonly Service[]> => servicesIn(flags.file, rules, settings, flags)
+  const services = await read()
+  if (flags.dryRun === true) {
+    for (const note of notes) say(note)
+    return await dryRun(engine, rules, services, settings)
   }
+  return runAgent({
+    log,
+    flags,
+    settings,
+    connection: await connectionTo(registry, flags),
+    feed: (parts) => engineFeed(parts, { engine, rules, flags, settings, services, read, notes }),
+    beside: undefined,
+    lingerMs: 0,
+    takesOver: true,
+  })
 }
 
 function placeOf(registry: Registry | undefined): Parameters<typeof announcingOf>[1] {

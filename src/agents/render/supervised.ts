@@ -8,6 +8,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { constants } from 'node:os'
 import { printable } from '../../platform/printable.ts'
 import { getsOwnGroup, ProcessTree } from '../../platform/process-tree.ts'
+import { writeError } from '../../platform/standard-error.ts'
 import { reasonOf } from './errors.ts'
 
 /** Status of a command that cannot be started, and of one that is not there: the shell's. */
@@ -160,7 +161,7 @@ export class Supervised {
       await this.#stop()
       this.#ended(this.#status)
     } catch (error) {
-      process.stderr.write(
+      writeError(
         `muster: ${printable(reasonOf(error))}: waiting until it ends, for ${this.#options.killMs / 1000} s at most\n`,
       )
       const timer = setTimeout(() => this.#ended(STATUS_LEFT_BEHIND), this.#options.killMs)
@@ -196,7 +197,7 @@ export class Supervised {
 
   #fail(error: unknown): void {
     const isMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT'
-    process.stderr.write(`muster: cannot run ${printable(`${this.#options.command}: ${reasonOf(error)}`)}\n`)
+    writeError(`muster: cannot run ${printable(`${this.#options.command}: ${reasonOf(error)}`)}\n`)
     this.#wentDown(isMissing ? STATUS_NOT_FOUND : STATUS_NOT_EXECUTABLE)
   }
 }

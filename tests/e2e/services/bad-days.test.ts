@@ -112,14 +112,24 @@ test('SIGQUIT reaches the program after its address is gone, and one that serves
   await expect.poll(count).toBe(1)
 })
 
-test('an agent whose log nobody reads ends with the status of its program', async () => {
+test('an agent whose log nobody reads ends with its status, whatever it has left to say', async () => {
   const { folder, env } = await start()
   execFileSync('mkfifo', [`${folder}/log`])
   const pipe = openSync(`${folder}/log`, constants.O_RDWR | constants.O_NONBLOCK)
   onTestFinished(() => closeSync(pipe))
   writeSync(pipe, Buffer.alloc(4 * 1024 * 1024))
-  const words = [NODE, MUSTER, ...REGISTER, '--port', '80', '--', 'sh', '-c', 'exit 7']
-  expect((await startChild('sh', ['-c', `exec "$@" 2>${folder}/log`, 'sh', ...words], { env }).exited).code).toBe(7)
+  const missing = `${folder}/missing`
+  for (const [status, ...words] of [
+    [7, ...REGISTER, '--port', '80', '--', 'sh', '-c', 'exit 7'],
+    [127, ...REGISTER, '--port', '80', '--', missing],
+    [127, 'env', '/', '--', missing],
+    [1, 'render', '--confdir', missing],
+    [1, 'registrator', '--log-format', 'json', '--file', missing],
+    [1, 'dns', '--listen', new URL(env.MUSTER_ENDPOINTS).host],
+  ]) {
+    const agent = startChild('sh', ['-c', `exec "$@" 2>${folder}/log`, 'sh', NODE, MUSTER, ...words], { env })
+    expect((await agent.exited).code, words.join(' ')).toBe(status)
+  }
 })
 
 test.runIf(isRoot)('agents end though they may not signal their children', async () => {
