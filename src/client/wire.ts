@@ -56,6 +56,7 @@ export class Wire implements Carrier {
 
   /**
    * The limit is ours and not undici's: that one is late by up to a second, and does not count the time until there is a connection.
+   * Even ours takes effect only once the connection is made or has failed, since undici looks at the signal no sooner.
    * @param trusted Credentials may be shown to this server.
    */
   async #request(

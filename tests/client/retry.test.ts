@@ -170,7 +170,7 @@ describe('a connection that fails', () => {
     }
   })
 
-  test('that is never made is given up within the time of the call', async () => {
+  test('that is never made is given up, and has carried nothing', async () => {
     // A listener that never answers the handshake.
     const sockets = []
     const server = createServer((socket) => sockets.push(socket.on('error', () => undefined)))
@@ -179,7 +179,7 @@ describe('a connection that fails', () => {
     const client = clientOf([`https://127.0.0.1:${server.address().port}`], { timeoutMs: 200 })
     const error = await errorOf(client.set('/a', '1'))
     for (const socket of sockets) socket.destroy()
-    expect(['MUSTER_CLIENT_TIMEOUT', 'MUSTER_CLIENT_UNREACHABLE']).toContain(error.code)
+    expect(error).toMatchObject({ code: 'MUSTER_CLIENT_UNREACHABLE', definite: true })
   })
 })
 
