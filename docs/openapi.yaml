@@ -16,7 +16,7 @@ info:
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://127.0.0.1:2379
-security: [{}, { basic: [] }, { certificate: [] }]
+security: [{}, { basic: [] }, { token: [] }, { certificate: [] }]
 tags:
   - { name: keys, description: "Read, write and watch keys." }
   - { name: changes, description: "Transactions, streams of events and the history." }
@@ -874,6 +874,194 @@ paths:
           $ref: "#/components/responses/Refusal"
         "503":
           $ref: "#/components/responses/Refusal"
+  /muster/v1/user/password:
+    put:
+      tags:
+        - auth
+      operationId: changeOwnPassword
+      summary: Change your own password
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/PasswordChange"
+      responses:
+        "200":
+          description: It counts from now on.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Message"
+        "400":
+          $ref: "#/components/responses/Refusal"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "403":
+          $ref: "#/components/responses/Refusal"
+        "409":
+          $ref: "#/components/responses/Refusal"
+        "413":
+          $ref: "#/components/responses/Refusal"
+        "500":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
+  /muster/v1/tokens:
+    get:
+      tags:
+        - auth
+      operationId: listTokens
+      summary: List tokens
+      parameters:
+        - name: user
+          in: query
+          description: Only those of this user.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: The oldest first.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Tokens"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "500":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
+    post:
+      tags:
+        - auth
+      operationId: addToken
+      summary: Make a token for a user
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/TokenRequest"
+      responses:
+        "201":
+          description: The only answer that has the token itself.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Token"
+        "400":
+          $ref: "#/components/responses/Refusal"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "403":
+          $ref: "#/components/responses/Refusal"
+        "404":
+          $ref: "#/components/responses/Refusal"
+        "409":
+          $ref: "#/components/responses/Refusal"
+        "413":
+          $ref: "#/components/responses/Refusal"
+        "500":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
+  /muster/v1/tokens/{id}:
+    delete:
+      tags:
+        - auth
+      operationId: revokeToken
+      summary: Revoke a token
+      parameters:
+        - name: id
+          in: path
+          required: true
+          description: As the list shows it.
+          schema:
+            type: string
+      responses:
+        "200":
+          description: What it was.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Token"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "404":
+          $ref: "#/components/responses/Refusal"
+        "409":
+          $ref: "#/components/responses/Refusal"
+        "500":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
+  /muster/v1/access:
+    post:
+      tags:
+        - auth
+      operationId: applyAccess
+      summary: Set many users and roles at once
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/AccessRequest"
+      responses:
+        "200":
+          description: What has changed, or would.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/AccessChanges"
+        "400":
+          $ref: "#/components/responses/Refusal"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "403":
+          $ref: "#/components/responses/Refusal"
+        "409":
+          $ref: "#/components/responses/Refusal"
+        "412":
+          $ref: "#/components/responses/Refusal"
+        "413":
+          $ref: "#/components/responses/Refusal"
+        "500":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
+  /muster/v1/purge:
+    post:
+      tags:
+        - auth
+      operationId: purgeHistory
+      summary: Remove the old values of a key from the history
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/PurgeRequest"
+      responses:
+        "200":
+          description: The history has no change of it up to this index.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Purged"
+        "400":
+          $ref: "#/components/responses/Refusal"
+        "401":
+          $ref: "#/components/responses/Refusal"
+        "409":
+          $ref: "#/components/responses/Refusal"
+        "413":
+          $ref: "#/components/responses/Refusal"
+        "500":
+          $ref: "#/components/responses/Refusal"
+        "503":
+          $ref: "#/components/responses/Refusal"
   # End of generated paths.
 
   /v1/catalog/services:
@@ -1282,10 +1470,11 @@ components:
         scheme: basic,
         description: "With authentication enabled, a request without a login has the role `guest`.",
       }
+    token: { type: http, scheme: bearer, description: A token. It also works as the password of a Basic login. }
     certificate:
       { type: mutualTLS, description: "With `--client-cert-auth`, the common name of the certificate is the user." }
-    consulToken: { type: apiKey, in: header, name: X-Consul-Token, description: "`USER:PASSWORD`." }
-    consulBearer: { type: http, scheme: bearer, description: "`USER:PASSWORD`." }
+    consulToken: { type: apiKey, in: header, name: X-Consul-Token, description: "A token, or `USER:PASSWORD`." }
+    consulBearer: { type: http, scheme: bearer, description: "A token, or `USER:PASSWORD`." }
 
   parameters:
     key:
@@ -1622,6 +1811,45 @@ components:
           { type: boolean, description: "Whether authentication is enabled. If not, the other fields are missing." }
         user: { type: string }
         roles: { type: array, items: { $ref: "#/components/schemas/Role" } }
+        token: { $ref: "#/components/schemas/Token" }
+    Token:
+      type: object
+      required: [id, user, created]
+      properties:
+        id: { type: string, description: The first 16 hex digits of its SHA-256. }
+        user: { type: string }
+        created: { type: string, format: date-time }
+        expiration: { type: string, format: date-time }
+        note: { type: string }
+        token: { type: string, description: Only when it is made. }
+    Tokens:
+      type: object
+      required: [tokens]
+      properties:
+        tokens: { type: array, items: { $ref: "#/components/schemas/Token" } }
+    AccessChanges:
+      type: object
+      required: [index, changes]
+      properties:
+        index: { type: integer, description: "Of the last change of users, roles or tokens." }
+        changes:
+          type: array
+          items:
+            type: object
+            required: [kind, name, action, gains, losses]
+            properties:
+              kind: { type: string, enum: [user, role, token] }
+              name: { type: string }
+              action: { type: string, enum: [added, changed, removed] }
+              gains: { type: array, items: { type: string } }
+              losses: { type: array, items: { type: string } }
+    Purged:
+      type: object
+      required: [key, index, exists]
+      properties:
+        key: { type: string }
+        index: { $ref: "#/components/schemas/Index" }
+        exists: { type: boolean, description: The key is still there. Its present value stays. }
     Health:
       type: object
       required: [health]
@@ -2078,4 +2306,98 @@ components:
           minimum: 0
           maximum: 4503599627370496
           description: The history is kept.
+    PasswordChange:
+      type: object
+      additionalProperties: false
+      required:
+        - password
+      properties:
+        password:
+          type: string
+          minLength: 1
+    TokenRequest:
+      type: object
+      additionalProperties: false
+      required:
+        - user
+      properties:
+        user:
+          type: string
+        ttl:
+          type: integer
+          minimum: 1
+          maximum: 3153600000
+          description: "Seconds until it expires. Default: never."
+        note:
+          type: string
+          maxLength: 200
+    AccessRequest:
+      type: object
+      additionalProperties: false
+      properties:
+        users:
+          type: array
+          default: []
+          maxItems: 10000
+          items:
+            type: object
+            additionalProperties: false
+            required:
+              - user
+              - roles
+            properties:
+              user:
+                type: string
+                pattern: ^(?!\.\.?$)[^/:]{1,256}$
+              roles:
+                type: array
+                items:
+                  type: string
+                  pattern: ^(?!\.\.?$)[^/]{1,256}$
+        roles:
+          type: array
+          default: []
+          maxItems: 10000
+          items:
+            type: object
+            additionalProperties: false
+            required:
+              - role
+            properties:
+              role:
+                type: string
+                pattern: ^(?!\.\.?$)[^/]{1,256}$
+              read:
+                type: array
+                default: []
+                items:
+                  type: string
+                  pattern: ^[/*]
+              write:
+                type: array
+                default: []
+                items:
+                  type: string
+                  pattern: ^[/*]
+        prune:
+          type: boolean
+          default: false
+          description: Remove the users and roles that are not named, except root.
+        dryRun:
+          type: boolean
+          default: false
+          description: Only tell what would change.
+        prevIndex:
+          type: integer
+          minimum: 0
+          description: The `index` of a dry run. If access has changed since, nothing is written.
+    PurgeRequest:
+      type: object
+      additionalProperties: false
+      required:
+        - key
+      properties:
+        key:
+          type: string
+          pattern: ^/
     # End of generated schemas.

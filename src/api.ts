@@ -126,3 +126,44 @@ export interface ClientsJson {
   readonly busiest: readonly ClientJson[]
   readonly refused: readonly ClientJson[]
 }
+
+/** What every token looks like. Secret scanners can search for it. */
+export const TOKEN_PATTERN = /^muster_[0-9a-f]{48}$/
+
+/** A token, as `/muster/v1/tokens` lists it. Times are RFC 3339. */
+export interface TokenJson {
+  /** The first 16 hex digits of its SHA-256. */
+  readonly id: string
+  readonly user: string
+  readonly created: string
+  /** Missing: never. */
+  readonly expiration?: string | undefined
+  readonly note?: string | undefined
+}
+
+/** Roles that every cluster has, beside `root`. */
+export const BUILT_IN_ROLES = {
+  backup: 'muster:backup',
+  monitor: 'muster:monitor',
+  discovery: 'muster:discovery',
+} as const
+
+/** The users and roles that `/muster/v1/access` is asked for. */
+export interface AccessJson {
+  readonly users: readonly { readonly user: string; readonly roles: readonly string[] }[]
+  readonly roles: readonly {
+    readonly role: string
+    readonly read: readonly string[]
+    readonly write: readonly string[]
+  }[]
+}
+
+/** What happens to one user, role or token, or to the flag. */
+export interface AccessChangeJson {
+  readonly kind: 'user' | 'role' | 'token' | 'authentication'
+  readonly name: string
+  readonly action: 'added' | 'changed' | 'removed'
+  /** What it gains and loses, such as `role shop` or `read /config/*`. Never a secret. */
+  readonly gains: readonly string[]
+  readonly losses: readonly string[]
+}

@@ -4,6 +4,7 @@
  * Owns: etcd's rules, from a known user to yes or no. Leaves to others: what a pattern covers
  * (patterns), who is asking (logins), requests (http/access/guard.ts).
  */
+import { BUILT_IN_ROLES } from '../api.ts'
 import { type AuthRecords, GUEST, ROOT, type User } from './records.ts'
 
 /** A request to the key space, as far as it matters here. */
@@ -37,6 +38,14 @@ export function mayGuest(records: AuthRecords, { key, write }: KeyQuestion): boo
 /** Whether a user is an administrator: may change users, roles, members and the flag. */
 export function isRoot(user: User): boolean {
   return user.roles?.includes(ROOT) === true
+}
+
+/** What only root and one built-in role may do: take backups, or see who the clients are. */
+export type Duty = 'backup' | 'monitor'
+
+export function hasDuty(records: AuthRecords, user: User, duty: Duty): boolean {
+  const role = BUILT_IN_ROLES[duty]
+  return isRoot(user) || (user.roles?.includes(role) === true && records.isBuiltIn(role))
 }
 
 /** Whether any role of a user, or else that of guests, has a pattern for writing. */

@@ -4,7 +4,7 @@
  * Owns: the way from a decision to the replicated state: read what is true now, decide, hash, write, and decide again when somebody
  * else was faster. Leaves to others: deciding (users, roles, flag), replication (the member behind the port).
  */
-import type { AuthCommand } from '../store/commands/command.ts'
+import type { AccessCommand, AuthCommand } from '../store/commands/command.ts'
 import { type Change, type Decision, type Refused, refuse } from './decision.ts'
 import type { AuthRecords } from './records.ts'
 
@@ -20,7 +20,7 @@ interface Obstacle {
 /** What a change needs from the member. */
 export interface AuthWriter {
   /** `done` gets the store's answer; `condition` is there when the world got in the way. */
-  write(command: AuthCommand, done: (answer: { readonly ok: boolean } & Obstacle) => void): void
+  write(command: AuthCommand | AccessCommand, done: (answer: { readonly ok: boolean } & Obstacle) => void): void
   /** `done` gets undefined once what this member knows is as new as anybody's. */
   quorumRead(done: (refusal: Obstacle | undefined) => void): void
 }
@@ -29,7 +29,9 @@ export interface ChangeRequest {
   /** Decides from the records of this moment. May be called several times. @param hash Of the password, once it was made. */
   readonly decide: (hash: string) => Decision
   /** Asked for when there is a change, once. Undefined: the change needs no password. `done` gets undefined when it is refused. */
-  readonly hash: ((done: (hash: string | undefined) => void) => void) | undefined
+  readonly hash?: ((done: (hash: string | undefined) => void) => void) | undefined
+  /** The cluster has the level of the command `access`, and the change may need it. */
+  readonly isLarge?: boolean
 }
 
 /** `failed`: not done as far as this member knows. `busy`: too many passwords wait to be hashed, nothing was done. */
@@ -39,7 +41,7 @@ export type Ended = Refused | Change | 'failed' | 'busy'
 export function makeChange(
   records: AuthRecords,
   member: AuthWriter,
-  { decide, hash }: ChangeRequest,
+  { decide, hash, isLarge = false }: ChangeRequest,
   done: (end: Ended) => void,
 ): void {
   let tries = 0
@@ -57,7 +59,9 @@ export function makeChange(
     }
     tries += 1
     const puts = isChange ? decision.puts : []
-    member.write({ kind: 'auth', prevAuthIndex, puts }, (answer) => {
+    // A cluster that has tokens has that level.
+    const kind = isLarge || puts.some(({ key }) => key.startsWith('tokens/')) ? 'access' : 'auth'
+    member.write({ kind, prevAuthIndex, puts }, (answer) => {
       if (answer.ok) done(decision)
       else if (answer.condition === undefined && tries < TRIES_MAX) attempt(made)
       else done(failure(answer))

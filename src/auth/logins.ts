@@ -167,8 +167,15 @@ export class Logins {
       setImmediate(finished)
       return
     }
-    const hash = this.#records.user(name)?.hash ?? DECOY_HASH
-    this.#check(password, hash, (right) => {
+    // It was found right for another address while this one waited.
+    const known = this.#recall(key)
+    if (known !== undefined) {
+      this.#answer(place, known)
+      setImmediate(finished)
+      return
+    }
+    const hash = this.#records.user(name)?.hash ?? ''
+    this.#check(password, hash || DECOY_HASH, (right) => {
       const user = this.#records.user(name)
       // The password changed meanwhile: this answer is about one that counts no more.
       if (user !== undefined && user.hash !== hash) {

@@ -3,6 +3,7 @@
  *
  * Owns: the port that the store's view fills (store/tree/auth-table.ts), and that tests fill with a map.
  */
+import type { AuthSection } from '../store/tree/auth-table.ts'
 
 /** Records of the reserved subtree, as this member knows them now. */
 export interface AuthSource {
@@ -10,8 +11,8 @@ export interface AuthSource {
   readonly enabled: boolean
   /** Moves whenever anything here changes; 0: nothing ever did. */
   readonly index: number
-  get(section: 'users' | 'roles', name: string): string | undefined
+  get(section: AuthSection, name: string): string | undefined
   /** In no particular order. */
-  names(section: 'users' | 'roles'): readonly string[]
-  count(section: 'users' | 'roles'): number
+  names(section: AuthSection): readonly string[]
+  count(section: AuthSection): number
 }

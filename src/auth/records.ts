@@ -1,10 +1,12 @@
 /**
- * Users and roles: what a record holds, and reading them.
+ * Users, roles and tokens: what a record holds, and reading them.
  *
- * Owns: the shapes, the two names that mean something by themselves, records as text in the store, remembering what was read
+ * Owns: the shapes, the names that mean something by themselves, records as text in the store, remembering what was read
  * until something changes. Leaves to others: what a user may (access), what a request makes of a record (users, roles).
  */
+import { BUILT_IN_ROLES } from '../api.ts'
 import type { AuthPut } from '../store/commands/command.ts'
+import type { AuthSection } from '../store/tree/auth-table.ts'
 import { PatternSet, type Patterns } from './patterns.ts'
 import type { AuthSource } from './ports.ts'
 
@@ -36,10 +38,22 @@ export interface Rules {
 /** A user. */
 export interface User {
   readonly user: string
-  /** As `password.ts` writes it; never shown. */
+  /** As `password.ts` writes it; never shown. Empty: the user has no password, and logs in by token or certificate. */
   readonly hash: string
   /** In the order given at creation, sorted once changed; may name roles that do not exist. Null: never given. */
   readonly roles: readonly string[] | null
+}
+
+/** A token. The store never has the token itself. */
+export interface Token {
+  readonly id: string
+  readonly user: string
+  /** SHA-256, in hex. A token is random and long, so a slow hash would add nothing. */
+  readonly hash: string
+  /** Wall times. */
+  readonly createdMs: number
+  readonly expiresMs?: number | undefined
+  readonly note?: string | undefined
 }
 
 const SURROGATE = /[\ud800-\udfff]/
@@ -48,6 +62,18 @@ const EVERYTHING: Permissions = { kv: { read: ['/*'], write: ['/*'] } }
 
 /** Built in: cannot be made, changed or deleted. */
 const ROOT_ROLE: Role = { role: ROOT, permissions: EVERYTHING }
+const SERVICES = ['/services', '/services/*']
+/** Where `muster snapshot save` notes its time. */
+const SNAPSHOT_NOTE = ['/_muster_snapshot']
+/** The others that are built in. The v2 API does not list them, and a role of that name from an earlier release comes first. */
+const BUILT_IN = new Map<string, Role>(
+  [
+    { role: BUILT_IN_ROLES.backup, permissions: { kv: { read: SNAPSHOT_NOTE, write: SNAPSHOT_NOTE } } },
+    { role: BUILT_IN_ROLES.monitor, permissions: { kv: { read: SERVICES, write: [] } } },
+    { role: BUILT_IN_ROLES.discovery, permissions: { kv: { read: [...SERVICES, '/skydns', '/skydns/*'], write: [] } } },
+  ].map((role) => [role.role, role]),
+)
+const BUILT_IN_RULES = new Map([...BUILT_IN].map(([name, role]) => [name, rulesOf(role)]))
 /** What enabling makes of the guest role when there is none. */
 export const GUEST_ROLE: Role = { role: GUEST, permissions: EVERYTHING }
 
@@ -59,6 +85,11 @@ export function putUser(user: User): AuthPut {
 /** The put that keeps a role. */
 export function putRole(role: Role): AuthPut {
   return { key: `roles/${role.role}`, value: JSON.stringify(role) }
+}
+
+/** The put that keeps a token. */
+export function putToken(token: Token): AuthPut {
+  return { key: `tokens/${token.id}`, value: JSON.stringify(token) }
 }
 
 /** By the bytes of their UTF-8, as etcd sorts names and patterns. A new array. */
@@ -77,6 +108,7 @@ export class AuthRecords {
   readonly #users = new Map<string, User | undefined>()
   readonly #roles = new Map<string, Role | undefined>()
   readonly #rules = new Map<string, Rules | undefined>()
+  readonly #tokens = new Map<string, Token | undefined>()
 
   /** @param source What counts now; it may be another one after a snapshot was installed. */
   constructor(source: () => AuthSource) {
@@ -98,12 +130,27 @@ export class AuthRecords {
   }
 
   role(name: string): Role | undefined {
-    return name === ROOT ? ROOT_ROLE : this.#read(this.#roles, 'roles', name, readRole)
+    return name === ROOT ? ROOT_ROLE : (this.#read(this.#roles, 'roles', name, readRole) ?? BUILT_IN.get(name))
   }
 
-  /** What a role that is not built in may. */
+  isBuiltIn(name: string): boolean {
+    return name === ROOT || (BUILT_IN.has(name) && this.role(name) === BUILT_IN.get(name))
+  }
+
+  token(id: string): Token | undefined {
+    return this.#read(this.#tokens, 'tokens', id, readToken)
+  }
+
+  /** In no particular order. */
+  tokens(): readonly Token[] {
+    return this.#source()
+      .names('tokens')
+      .flatMap((id) => this.token(id) ?? [])
+  }
+
+  /** What a role other than root may. */
   rules(name: string): Rules | undefined {
-    return this.#read(this.#rules, 'roles', name, readRules)
+    return this.#read(this.#rules, 'roles', name, readRules) ?? BUILT_IN_RULES.get(name)
   }
 
   /** Sorted. */
@@ -116,13 +163,13 @@ export class AuthRecords {
     return sortedNames([ROOT, ...this.#source().names('roles')])
   }
 
-  count(section: 'users' | 'roles'): number {
+  count(section: AuthSection): number {
     return this.#source().count(section)
   }
 
   #read<T>(
     seen: Map<string, T | undefined>,
-    section: 'users' | 'roles',
+    section: AuthSection,
     name: string,
     parse: (text: string) => T,
   ): T | undefined {
@@ -131,6 +178,7 @@ export class AuthRecords {
       this.#users.clear()
       this.#roles.clear()
       this.#rules.clear()
+      this.#tokens.clear()
       this.#index = source.index
     }
     const known = seen.get(name)
@@ -154,7 +202,14 @@ function readRole(text: string): Role {
   return JSON.parse(text) as Role
 }
 
+function readToken(text: string): Token {
+  return JSON.parse(text) as Token
+}
+
 function readRules(text: string): Rules {
-  const { kv } = readRole(text).permissions
+  return rulesOf(readRole(text))
+}
+
+function rulesOf({ permissions: { kv } }: Role): Rules {
   return { read: new PatternSet(kv.read), write: new PatternSet(kv.write) }
 }

@@ -22,7 +22,7 @@ export function decideRolePut(records: AuthRecords, name: string, input: RoleInp
   if (!creates && !isEmpty(input.permissions)) {
     return refuse(400, 'Role JSON contains both permissions and grant/revoke')
   }
-  if (name === ROOT) return refuseRoot()
+  if (records.isBuiltIn(name)) return refuseBuiltIn(name)
   const old = records.role(name)
   if (!creates) return old === undefined ? refuse(404, `auth: Role ${name} does not exist.`) : update(old, input)
   if (old !== undefined) return refuseLate(409, `auth: Role ${name} already exists.`)
@@ -38,13 +38,13 @@ export function decideRolePut(records: AuthRecords, name: string, input: RoleInp
 
 /** DELETE `/v2/auth/roles/NAME`. */
 export function decideRoleDelete(records: AuthRecords, name: string): Decision {
-  if (name === ROOT) return refuseRoot()
+  if (records.isBuiltIn(name)) return refuseBuiltIn(name)
   if (records.role(name) === undefined) return refuseLate(404, `auth: Role ${name} doesn't exist.`)
   return change(200, [{ key: `roles/${name}`, value: undefined }], undefined)
 }
 
-function refuseRoot(): Refused {
-  return refuse(403, `auth: Cannot modify role ${ROOT}: is root role.`)
+export function refuseBuiltIn(name: string): Refused {
+  return refuse(403, `auth: Cannot modify role ${name}: is ${name === ROOT ? 'root' : 'a built-in'} role.`)
 }
 
 /** All grants, then all revokes, or none. */

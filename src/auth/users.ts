@@ -3,8 +3,10 @@
  *
  * Owns: what is refused with which status, in etcd's order of checks. Leaves to others: JSON, hashing, replication.
  */
+import { TOKEN_PATTERN } from '../api.ts'
 import { change, type Decision, RECORDS_MAX, refuse, refuseAnother, refuseLate } from './decision.ts'
 import { type AuthRecords, putUser, ROOT, sortedNames, type User } from './records.ts'
+import { revokingAll } from './tokens.ts'
 
 /** The body of a PUT, decoded. Null lists were not given. */
 export interface UserInput {
@@ -23,6 +25,7 @@ export interface UserInput {
  */
 export function decideUserPut(records: AuthRecords, name: string, input: UserInput, hash: string): Decision {
   if (input.user !== name) return refuse(400, 'User JSON name does not match the name in the URL')
+  if (TOKEN_PATTERN.test(input.password)) return refuse(400, 'auth: A token cannot be set as a password')
   const grants = isGiven(input.grant) || isGiven(input.revoke)
   if (grants && isGiven(input.roles)) return refuse(400, 'User JSON contains both roles and grant/revoke')
   const old = records.user(name)
@@ -34,7 +37,7 @@ export function decideUserPut(records: AuthRecords, name: string, input: UserInp
 export function decideUserDelete(records: AuthRecords, name: string): Decision {
   if (records.enabled && name === ROOT) return refuse(403, 'auth: Cannot delete root user while auth is enabled.')
   if (records.user(name) === undefined) return refuseLate(404, `auth: User ${name} does not exist`)
-  return change(200, [{ key: `users/${name}`, value: undefined }], undefined)
+  return change(200, [{ key: `users/${name}`, value: undefined }, ...revokingAll(records, new Set([name]))], undefined)
 }
 
 function create(records: AuthRecords, input: UserInput, hash: string, old: User | undefined): Decision {
@@ -60,7 +63,7 @@ function update(old: User, input: UserInput, hash: string): Decision {
     if (!roles.delete(role)) return refuse(409, `auth: Revoking ungranted role ${role} for user ${old.user}`)
   }
   const user: User = { user: old.user, hash: input.password === '' ? old.hash : hash, roles: sortedNames(roles) }
-  if (user.hash === old.hash && isSame(user.roles, old.roles)) {
+  if (input.password === '' && isSame(user.roles, old.roles)) {
     return refuse(400, 'auth: User not updated. Use grant/revoke/password to update the user.')
   }
   return change(200, [putUser(user)], { user })

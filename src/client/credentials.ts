@@ -2,12 +2,18 @@
  * What a client shows to servers, and by which CAs it checks them.
  *
  * Owns: reading their files again at the moments when it matters: certificates for each new connection, and the password when a login is
- * refused. So a new password may reach its file before the cluster knows it. A file that is missing or half written changes nothing.
+ * refused. So a new password may reach its file before the cluster knows it. The cluster knows a token first, so that is read as requests
+ * are made. A file that is missing or half written changes nothing.
  */
 
 import { readFileSync } from 'node:fs'
 import process from 'node:process'
+import { TOKEN_PATTERN } from '../api.ts'
 import { readTextFile } from '../platform/text-file.ts'
+import { readConnection } from './connection-file.ts'
+
+/** A token's file is read again at most so often, unless the token is refused. */
+const TOKEN_LOOK_MS = 1000
 
 /** PEM, as texts or as files. Files are read again for each new connection. */
 export interface ClientTls {
@@ -18,6 +24,8 @@ export interface ClientTls {
   readonly caFile?: string
   readonly certFile?: string
   readonly keyFile?: string
+  /** Its CA counts where `caFile` is missing. */
+  readonly connectionFile?: string
   /** The name that the servers' certificates must bear, instead of the host of the endpoint. */
   readonly servername?: string
   /** `false`: whoever answers is taken for a server of the cluster, as Node.js has it. */
@@ -29,6 +37,9 @@ export type ClientLogin =
   | string
   | { readonly username: string; readonly password: string }
   | { readonly username: string; readonly passwordFile: string }
+  | { readonly token: string }
+  | { readonly tokenFile: string }
+  | { readonly connectionFile: string }
 
 interface Sources {
   readonly auth?: ClientLogin
@@ -42,6 +53,7 @@ export class Credentials {
   readonly #options: Sources
   #tls: ClientTls
   #problem = ''
+  #readMs = performance.now()
 
   /** @throws RangeError when a file cannot be used. */
   constructor(options: Sources) {
@@ -51,11 +63,18 @@ export class Credentials {
   }
 
   /** Whether a refused login may be cured without a restart. */
-  get hasPasswordFile(): boolean {
-    return typeof this.#options.auth === 'object' && 'passwordFile' in this.#options.auth
+  get hasLoginFile(): boolean {
+    const { auth } = this.#options
+    return typeof auth === 'object' && ('passwordFile' in auth || isTokenFile(auth))
   }
 
-  rereadPassword(): void {
+  /** Before a request. */
+  followToken(): void {
+    if (isTokenFile(this.#options.auth) && performance.now() - this.#readMs >= TOKEN_LOOK_MS) this.rereadLogin()
+  }
+
+  rereadLogin(): void {
+    this.#readMs = performance.now()
     this.#tryTo(() => {
       this.authorization = authorizationOf(this.#options.auth)
     })
@@ -85,8 +104,18 @@ export class Credentials {
   }
 }
 
+function isTokenFile(auth: ClientLogin | undefined): boolean {
+  return typeof auth === 'object' && ('tokenFile' in auth || 'connectionFile' in auth)
+}
+
 function authorizationOf(auth: ClientLogin | undefined): string | undefined {
   if (typeof auth !== 'object') return auth === undefined ? undefined : `Basic ${Buffer.from(auth).toString('base64')}`
+  if ('token' in auth) return `Bearer ${checkedToken(auth.token, 'the token')}`
+  if ('tokenFile' in auth) return `Bearer ${readToken(auth.tokenFile)}`
+  if ('connectionFile' in auth) {
+    const { token } = readConnection(auth.connectionFile)
+    return token && `Bearer ${token}`
+  }
   // A name ends at the first colon, so this one would log in as somebody else.
   if (auth.username.includes(':')) throw new RangeError('a user name must not contain a colon')
   return authorizationOf(`${auth.username}:${'passwordFile' in auth ? readPassword(auth.passwordFile) : auth.password}`)
@@ -99,10 +128,21 @@ export function readPassword(file: string): string {
   return password
 }
 
-function withFiles({ caFile, certFile, keyFile, ...texts }: ClientTls): ClientTls {
+export function readToken(file: string): string {
+  return checkedToken(read(file, readTextFile), `the text of ${file}`)
+}
+
+function checkedToken(text: string, what: string): string {
+  if (TOKEN_PATTERN.test(text.trim())) return text.trim()
+  throw new RangeError(`${what} is not a token: expected muster_ and 48 hex digits`)
+}
+
+/** The same with the texts of its files. */
+export function withFiles({ caFile, certFile, keyFile, connectionFile, ...texts }: ClientTls): ClientTls {
+  const ca = caFile === undefined ? connectionFile && readConnection(connectionFile).ca : readPem(caFile)
   return {
     ...texts,
-    ...(caFile === undefined ? {} : { ca: readPem(caFile) }),
+    ...(ca === undefined ? {} : { ca }),
     ...(certFile === undefined ? {} : { cert: readPem(certFile) }),
     ...(keyFile === undefined ? {} : { key: readPem(keyFile) }),
   }

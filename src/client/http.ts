@@ -110,11 +110,11 @@ export class Http {
     }
   }
 
-  /** Whether a loop should wait a failure out. A refused login ends when the password file is renewed. */
+  /** Whether a loop should wait a failure out. A refused login ends when its file is renewed. */
   isPassing(error: ClientError): boolean {
     return (
       error.retriable ||
-      (error instanceof ApiError && error.login === 'refused' && this.settings.credentials.hasPasswordFile)
+      (error instanceof ApiError && error.login === 'refused' && this.settings.credentials.hasLoginFile)
     )
   }
 
@@ -249,6 +249,7 @@ export class Http {
 
   async #send(endpoint: string, ask: Ask, attempt: number, mayLogInAgain = true): Promise<OpenAnswer> {
     const { credentials } = this.settings
+    credentials.followToken()
     const { authorization } = credentials
     const answer = await this.#sendOnce(endpoint, ask, attempt)
     // Only the first time: where all members are stale, reads would hop between their pasts.
@@ -256,7 +257,7 @@ export class Http {
       this.leave(endpoint, staleError(endpoint))
     if (answer.status !== 401) return answer
     if (authorization === undefined) return { ...answer, login: 'accepted' }
-    if (mayLogInAgain) credentials.rereadPassword()
+    if (mayLogInAgain) credentials.rereadLogin()
     if (!mayLogInAgain || credentials.authorization === authorization) return answer
     await answer.body.dump()
     return this.#send(endpoint, ask, attempt, false)

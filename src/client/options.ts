@@ -5,6 +5,7 @@
  */
 
 import type { Duplex } from 'node:stream'
+import { readConnection } from './connection-file.ts'
 import { type ClientLogin, type ClientTls, Credentials } from './credentials.ts'
 
 /** A server that has no connection for us after this long is left for the next. Milliseconds. */
@@ -131,6 +132,16 @@ export interface ClientOptions {
   readonly streams?: boolean
   readonly logger?: ClientLogger
   readonly hooks?: ClientHooks
+}
+
+/** The options that a connection file gives. The client follows the file's changes. @throws RangeError */
+export function fromConnectionFile(connectionFile: string): ClientOptions {
+  return {
+    endpoints: readConnection(connectionFile).endpoints,
+    findEndpoints: async () => readConnection(connectionFile).endpoints,
+    tls: { connectionFile },
+    auth: { connectionFile },
+  }
 }
 
 /** The same with everything decided. */

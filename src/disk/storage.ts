@@ -150,6 +150,8 @@ export class Storage implements Disk, HistoryReader {
   stage(keepsHistory: boolean): Staging {
     const generation = this.#begin(keepsHistory ? (this.#current?.blocks ?? []) : [])
     const ask = this.#spare.beginCopy()
+    // The state that arrives may have been purged, so it shares no file with the old one.
+    this.#inBackground(() => this.#history.close())
     const step = <T>(job: () => Promise<T>): Promise<T> =>
       this.#inTurn(job).catch((error: unknown) => {
         this.#drop(generation)
@@ -291,6 +293,8 @@ export class Storage implements Disk, HistoryReader {
 
   async #addBlocks(generation: Generation, checkpoint: Checkpoint, referrals?: Referrals): Promise<void> {
     const { pause } = this.#parts
+    // New blocks must not keep a file that has what was purged.
+    if (checkpoint.purges.length > 0) await this.#history.close()
     const stored = await writeBlocks(this.#history, checkpoint.blocks, referrals, pause)
     for (const { length } of stored) this.#savedBytes += length
     const parts = { history: this.#history, pause, lostTo: generation.lostTo }

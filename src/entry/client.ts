@@ -74,6 +74,7 @@ export type {
   RetrySeen,
   WatchLagSeen,
 } from '../client/options.ts'
+export { fromConnectionFile } from '../client/options.ts'
 export type { Status } from '../client/status.ts'
 export { NoStreams } from '../client/stream.ts'
 export type { Watched, WatchOptions } from '../client/watch.ts'

@@ -32,7 +32,7 @@ type Unused =
   | ('name' | 'dataDir' | 'listenClientUrls' | 'listenPeerUrls' | 'initialAdvertisePeerUrls' | 'initialCluster')
   | ('logLevel' | 'logFormat' | 'logOutput')
   | ('proxy' | 'proxyFailureWaitMs' | 'proxyRefreshIntervalMs' | 'proxyDialTimeoutMs')
-  | ('proxyWriteTimeoutMs' | 'proxyReadTimeoutMs' | 'discoveryFallback')
+  | ('proxyWriteTimeoutMs' | 'proxyReadTimeoutMs' | 'proxyConnection' | 'discoveryFallback')
 
 /** Any other option of `musterd`, by its name on the page of options in camel case; times end in `Ms`. */
 export type ServerOverrides = {
@@ -73,7 +73,7 @@ const OWN_OPTIONS: ReadonlySet<string> = new Set([
 const NO_OPTIONS: ReadonlySet<string> = new Set<Unused>([
   ...(['listenClientUrls', 'listenPeerUrls', 'initialAdvertisePeerUrls', 'logLevel', 'logFormat'] as const),
   ...(['logOutput', 'proxy', 'proxyFailureWaitMs', 'proxyRefreshIntervalMs', 'proxyDialTimeoutMs'] as const),
-  ...(['proxyWriteTimeoutMs', 'proxyReadTimeoutMs', 'discoveryFallback'] as const),
+  ...(['proxyWriteTimeoutMs', 'proxyReadTimeoutMs', 'proxyConnection', 'discoveryFallback'] as const),
 ])
 
 /** The peer port that the options name; 0: none. @throws RangeError when `initialCluster` does not name this member. */

@@ -142,7 +142,10 @@ export interface SavedState {
   readonly bytes: AsyncIterable<Buffer>
 }
 
-/** A member that has not agreed to transactions. */
+/** Undefined: the level is reached. */
+export type LevelAnswer = Refusal | { readonly members: readonly HoldingBack[] } | undefined
+
+/** A member that has not agreed to a level. */
 export interface HoldingBack {
   readonly id: string
   readonly name: string
@@ -185,6 +188,8 @@ export interface MemberPort {
   write(command: Command, done: (answer: WriteAnswer) => void, author?: string): void
   /** Undefined: transactions may be written. Otherwise the members that are in the way; empty if it is only a matter of moments. */
   holdingBack(): readonly HoldingBack[] | undefined
+  /** Has the cluster enable the commands `access` and `purge`, if it has not yet. */
+  reachAccessLevel(done: (answer: LevelAnswer) => void): void
   /** The events below a store index that this member still has, newest first. Read them to the end, or leave the loop. */
   readPast(index: number): AsyncIterable<readonly Event[]>
   /** Calls `done` once the store may be read linearizably (undefined), or with what got in the way. */
@@ -216,8 +221,8 @@ export interface MemberPort {
   readonly exportedWallMs: number
   /** Opens what it holds now. Rejects when the disk does not give it, or the member stops. */
   openSavedState(): Promise<SavedState>
-  /** Metrics in Prometheus text form. */
-  metricsText(): Promise<string>
+  /** Metrics in Prometheus text form. @param mayRead The directories that the asker may read beside those of guests. */
+  metricsText(mayRead?: (directory: string) => boolean): Promise<string>
 }
 
 /** A log of structured lines; pino fits. */

@@ -7,6 +7,7 @@
 import type { Duplex } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
 import { type Metrics, RequestMeter } from '../platform/metrics.ts'
+import { Audit } from './access/audit.ts'
 import { Cors, type CorsOption } from './access/cors.ts'
 import { Guard } from './access/guard.ts'
 import { bindsEveryClient, onlyHosts } from './access/host-whitelist.ts'
@@ -32,6 +33,10 @@ import { type Listener, requestListener } from './routing/request-listener.ts'
 export interface HttpServerOptions extends OptionalResources {
   readonly member: MemberPort
   readonly log: HttpLog
+  /** Default: `log`. */
+  readonly auditLog?: HttpLog
+  /** Whether routes that tell of the member need a login too. */
+  readonly requireLogin?: boolean
   /** Those not given are `HTTP_LIMITS`. */
   readonly limits?: Partial<HttpLimits>
   /** Origins that browsers may come from: `'*'`, or a list compared as it stands. Undefined: no CORS headers (as etcd 2.3). */
@@ -72,14 +77,17 @@ export class HttpServer {
     const clients = new ClientTable(log, this.#end.signal)
     const share = (limit: keyof HttpLimits): SharedLimit => new SharedLimit(limits[limit], limit, clients)
     const budget = share('bodiesBytesMax')
+    const audit = new Audit(options.auditLog ?? log, this.#end.signal)
     const context: RouteContext = {
+      audit,
+      requireLogin: options.requireLogin ?? false,
       member,
       log,
       limits,
       budget,
       clients,
       share,
-      guard: new Guard({ member, log, limits, clients, clientCertAuth: options.clientCertAuth ?? false }),
+      guard: new Guard({ member, audit, limits, clients, clientCertAuth: options.clientCertAuth ?? false }),
       meter: options.metrics?.requests ?? new RequestMeter(),
       version: options.version ?? '0.0.0',
       slices: new Slices(limits.sliceMsMax),
@@ -96,6 +104,11 @@ export class HttpServer {
       'muster_refused_total',
       'Requests and connections that a limit has refused.',
       () => clients.refusals,
+    )
+    options.metrics?.counter(
+      'muster_failed_logins_total',
+      'Requests with a wrong password or token.',
+      () => audit.failedLogins,
     )
     const route = requestListener(cors, this.app.routing, () => this.#closing !== undefined)
     const front: Listener = (request, response) => {

@@ -188,6 +188,9 @@ function histogramText(name: string, help: string, series: Iterable<readonly [st
   return `${lines.join('\n')}\n`
 }
 
+/** Which directories whoever scrapes may read. Undefined: nobody has logged in. */
+export type MayRead = ((directory: string) => boolean) | undefined
+
 /** The metrics of one member. */
 export class Metrics {
   /** Requests of the key space. */
@@ -196,6 +199,7 @@ export class Metrics {
   readonly syncs = new SyncMeter()
   readonly #registry = new Registry()
   readonly #histograms: (() => string)[] = []
+  readonly #byReader: ((metrics: Metrics, mayRead: MayRead) => void)[] = []
 
   /** @param of Whether the process itself is measured, too. That never ends, so a process does it once. */
   constructor({ ofProcess = true }: { readonly ofProcess?: boolean } = {}) {
@@ -279,9 +283,17 @@ export class Metrics {
     })
   }
 
+  /** Metrics that depend on who asks. They are registered anew for each scrape. */
+  byReader(register: (metrics: Metrics, mayRead: MayRead) => void): void {
+    this.#byReader.push(register)
+  }
+
   /** Everything in Prometheus text form 0.0.4. */
-  async text(): Promise<string> {
+  async text(mayRead?: MayRead): Promise<string> {
+    const own = new Metrics({ ofProcess: false })
+    for (const register of this.#byReader) register(own, mayRead)
+    const registry = Registry.merge([this.#registry, own.#registry])
     const histograms = this.#histograms.map((text) => text()).join('')
-    return (await this.#registry.metrics()) + this.requests.text() + this.syncs.text() + histograms
+    return (await registry.metrics()) + this.requests.text() + this.syncs.text() + histograms
   }
 }

@@ -100,8 +100,13 @@ export function keysOf(directory: string) {
 }
 
 /** The patterns on which the copies of a group need to read and write. */
+export function patternsFor(group: string): readonly string[] {
+  return [`${ROLLOUTS}/${group}/*`, `${VALUES}/${group}/*`]
+}
+
+/** The same in words. */
 export function rightsFor(group: string): string {
-  return `${ROLLOUTS}/${group}/* and ${VALUES}/${group}/*`
+  return patternsFor(group).join(' and ')
 }
 
 export function laneOf(directory: string, keys: Iterable<LaneKey>): Lane {

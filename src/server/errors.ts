@@ -23,6 +23,8 @@ export type MemberErrorCode =
   | 'MUSTER_NOTHING_TO_KEEP'
   /** The cluster removed this member. */
   | 'MUSTER_MEMBER_REMOVED'
+  /** The connection file of a proxy cannot be used. */
+  | 'MUSTER_PROXY_CONNECTION'
 
 export class MemberError extends CodedError<MemberErrorCode> {
   override readonly name = 'MemberError'

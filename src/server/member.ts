@@ -3,7 +3,10 @@
  *
  * Owns: that order. Decides nothing itself, and leaves to each folder how its part is built.
  */
+
 import { IdentityFile } from '../disk/identity-file.ts'
+import { EntryKind } from '../raft/types.ts'
+import { isOfKind } from '../store/commands/command-codec.ts'
 import { MemberCatalog } from './catalog/member-catalog.ts'
 import { buildMemberPort } from './clients/build-port.ts'
 import { MemberDns } from './clients/dns.ts'
@@ -18,7 +21,9 @@ import type { Replication } from './cluster/replication.ts'
 import { buildReplication } from './cluster/replication.ts'
 import type { StartParts } from './context.ts'
 import { contextOf } from './context.ts'
+import { CertificateWatch } from './health/certificate-watch.ts'
 import { DirectoryWatch } from './health/directory-watch.ts'
+import { Eraser } from './health/eraser.ts'
 import { Health } from './health/health.ts'
 import { Scrub } from './health/scrub.ts'
 import { Telemetry } from './metrics/telemetry.ts'
@@ -36,6 +41,9 @@ const DRAIN_MS_MAX = 1500
 /** Builds a member on data that were read (`start/start-member.ts`), and starts it. */
 export async function startOn(data: MemberData, parts: StartParts, loading: Loading): Promise<Member> {
   const { disk } = data
+  const isOwed = data.state.raft.entries.some(
+    (entry) => entry.kind === EntryKind.command && isOfKind(entry.data, 'purge'),
+  )
   const testTime = parts.home.time?.join()
   const context = contextOf(parts, data, testTime ?? systemClock)
   const { config, log, tls, clusterId, id, directory, version, usage } = context
@@ -45,7 +53,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const telemetry: Telemetry = new Telemetry(context, { port: () => port, http: () => http })
   const later = { health: () => health, removal: () => removal, scrub: () => scrub }
   const replication: Replication = buildReplication(context, data, telemetry, later, ended)
-  const { replica, driver, transport, handshakes } = replication
+  const { replica, driver, transport, handshakes, agreedLevel } = replication
   const health = new Health(context, disk, replication)
   const scrub: Scrub = new Scrub({ disk, driver, replica, log })
   const port = buildMemberPort(context, replication, health, telemetry.metrics)
@@ -60,7 +68,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     freshness: health.freshness,
     connect: () => http.connect(),
   })
-  const serving = new Serving(context, { replica, port, http, dns, loading })
+  const serving = new Serving(context, { replica, port, http, dns, loading, agreedLevel })
   const removal = new Removal({
     replica,
     log,
@@ -91,6 +99,8 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const directoryWatch = new DirectoryWatch({ directory, disk, driver, replica, log, rewritten })
   directoryWatch.begin()
   const lostPassword = new LostPassword({ directory, member: port, clock: systemClock, log })
+  const eraser = new Eraser({ disk, driver, replica, log, isOwed })
+  const certificates = new CertificateWatch(tls, replica.alarms, systemClock)
   telemetry.begin(replica, health, scrub, catalog)
   const ready = serving.begin(removal)
 
@@ -100,6 +110,8 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     health.end()
     telemetry.end()
     lostPassword.end()
+    eraser.end()
+    certificates.end()
     removal.cancel()
     await serving.end()
     port.end()

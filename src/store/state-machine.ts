@@ -6,11 +6,13 @@
  *
  * Deterministic: members that applied the same entries have equal trees, indexes, clocks and counters of writes.
  */
+
 import assert from 'node:assert'
 import { ErrorCode, type StoreStatsJson } from '../api.ts'
 import { digestSteps, digestTree } from './checksums/digest.ts'
 import type { Landmarks } from './checksums/landmarks.ts'
 import type {
+  AccessCommand,
   AdvanceIndexCommand,
   AuthCommand,
   Command,
@@ -22,6 +24,7 @@ import type { Outcome } from './commands/outcome.ts'
 import { type Event, keptBefore, makeEvent } from './events/event.ts'
 import { EventWindow, lastIndexOf } from './events/event-blocks.ts'
 import { History } from './events/history.ts'
+import { type Purge, withoutPurged } from './events/purges.ts'
 import { UnsavedEvents } from './events/unsaved-events.ts'
 import { HISTORY_LIMITS_DEFAULT, type KeptBounds, keptBoundsOf, type StoreOptions } from './options.ts'
 import { type Cut, type Image, takeNodes } from './saving/cut.ts'
@@ -86,6 +89,8 @@ export class StateMachine {
   #level: number
   readonly #keptBounds: KeptBounds
   #unsaved = new UnsavedEvents()
+  #purges: readonly Purge[] = []
+  #purgeCount = 0
   #awaited: Awaited | undefined
 
   /** @param state What was read from rows; without it the store is empty. */
@@ -138,6 +143,16 @@ export class StateMachine {
   /** Term of the last applied entry. */
   get appliedTerm(): number {
     return this.#appliedTerm
+  }
+
+  /** Those whose events may still be among the unsaved ones, or on the disk. Whoever reads either leaves them out. */
+  get purges(): readonly Purge[] {
+    return this.#purges
+  }
+
+  /** How many this process has applied. */
+  get purgeCount(): number {
+    return this.#purgeCount
   }
 
   /** The body of `/v2/stats/store`, in wire order. */
@@ -232,6 +247,7 @@ export class StateMachine {
   cut(isWhole = false): Cut {
     const history = this.#history
     const unsaved = this.#unsaved
+    const purges = this.#purges
     const { events, entryIndexes } = unsaved.take()
     const from = events.findLastIndex(({ index }) => index <= history.clearedTo) + 1
     const added = this.#eventWindow.add(events.slice(from), entryIndexes.slice(from))
@@ -240,12 +256,13 @@ export class StateMachine {
     const changed = this.#tree.drainChanged()
     const blocks = added.filter((block) => lastIndexOf(block) > marks.clearedTo)
     return {
-      ...{ marks, proof, isWhole, blocks, keptBounds: this.#keptBounds },
+      ...{ marks, proof, isWhole, blocks, purges, keptBounds: this.#keptBounds },
       changes: isWhole ? takeNodes(this.#tree) : changed,
-      passed: keptBefore(events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1),
+      passed: withoutPurged(keptBefore(events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1), purges),
       saved: () => {
         history.saved(marks.storeIndex)
         unsaved.saved(marks.storeIndex)
+        this.#purges = this.#purges.filter((purge) => !purges.includes(purge))
       },
     }
   }
@@ -255,7 +272,8 @@ export class StateMachine {
     const history = this.#history
     const lost = (index: number): void => history.clear(index)
     const unsaved = this.#level >= Level.transactions ? this.#unsaved.all() : undefined
-    return { ...this.#settled(), nodes: takeNodes(this.#tree), recent: history.inMemory(), unsaved, lost }
+    const { purges } = this
+    return { ...this.#settled(), nodes: takeNodes(this.#tree), recent: history.inMemory(), unsaved, purges, lost }
   }
 
   /** The events that cannot be read from the disk yet, in order, also those that watchers can no longer look back to. */
@@ -289,6 +307,7 @@ export class StateMachine {
     this.#counters = staged.#counters
     this.#level = staged.#level
     this.#unsaved = new UnsavedEvents()
+    this.#purges = []
     this.members.refresh()
     this.auth.refresh()
     this.watchers.resume(missedFrom)
@@ -317,13 +336,20 @@ export class StateMachine {
       case 'raiseLevel':
         raiseLevel(this.#tree, command.to)
         this.#level = levelOf(this.#tree)
-        return undefined
+        return this.#quietly()
       case 'putMember':
         return this.#noted(putMember(this.#tree, command))
       case 'removeMember':
         return this.#noted(removeMember(this.#tree, command))
       case 'auth':
+      case 'access':
         return this.#authChanged(command)
+      case 'purge':
+        // A watcher that looked back over the gap would miss changes, so it is told to read anew.
+        this.#history.clear(this.storeIndex)
+        this.#purges = [...this.#purges, { path: command.key, index: this.storeIndex }]
+        this.#purgeCount += 1
+        return this.#quietly()
       case 'advanceIndex':
       case 'skipIndex':
         return this.#advanced(command)
@@ -339,17 +365,15 @@ export class StateMachine {
   /** The member list changed. Whoever asked is answered; no watcher hears of it. */
   #noted(node: Node): Outcome {
     this.members.refresh()
-    return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
+    return this.#quietly(node)
   }
 
   /** Users, roles or the flag changed, unless somebody else was first. No watcher hears of it. */
-  #authChanged(command: AuthCommand): Outcome {
+  #authChanged(command: AuthCommand | AccessCommand): Outcome {
     if (!putAuth(this.#tree, command)) return this.#tree.fail(ErrorCode.compareFailed, 'auth')
     this.auth.refresh()
     this.observer?.rightsChanged()
-    const node = this.#tree.find('0/auth')
-    assert(node !== undefined, 'every auth command leaves the subtree behind')
-    return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
+    return this.#quietly(this.#tree.find('0/auth'))
   }
 
   /** After `advanceIndex` what happened before is nobody's past. Whoever waits for what comes next goes on waiting. */
@@ -360,9 +384,13 @@ export class StateMachine {
       this.#history.clear(this.storeIndex)
       this.watchers.passOver(from)
     }
-    const root = this.#tree.find(ROOT)
-    assert(root !== undefined, 'there is always a root')
-    return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(root, this.#clockMs), undefined, false, true) }
+    return this.#quietly()
+  }
+
+  /** The success of a command that makes no event. */
+  #quietly(node = this.#tree.find(ROOT)): Outcome {
+    assert(node !== undefined, 'there is always a root')
+    return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
   }
 
   readonly #happened = (event: Event, removed: Node | undefined): void => {

@@ -60,6 +60,22 @@ test('a wrong password is hashed each time, and an unknown user costs as much', 
   expect(answers).toEqual(['wrong', 'wrong', 'wrong', 'wrong'])
 })
 
+test('a login that many machines share is hashed only until it is known', async () => {
+  const { auth, answers, settle, find } = makeRig()
+  auth.user('al')
+  for (let at = 0; at < 24; at += 1) find(header('al', 'al'), `10.0.0.${at}`)
+  const hashed = settle()
+  await expect.poll(() => answers).toEqual(Array(24).fill('al'))
+  expect(hashed.length + settle().length).toBeLessThanOrEqual(LOGIN_LIMITS.runningMax + 1)
+})
+
+test('a user without a password is refused as slowly as any', () => {
+  const { auth, answers, settle, find } = makeRig()
+  auth.user('al', [], '')
+  find(header('al', ''))
+  expect([settle(), answers]).toEqual([[DECOY_HASH], ['wrong']])
+})
+
 test('what is no login is refused without hashing', () => {
   const { answers, checks, find } = makeRig()
   for (const text of ['Bearer x', 'Basic !', `Basic ${Buffer.from('no colon').toString('base64')}`]) find(text)

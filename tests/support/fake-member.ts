@@ -7,6 +7,7 @@ import type {
   AlarmView,
   FollowerStats,
   HoldingBack,
+  LevelAnswer,
   MemberPort,
   PeerTraffic,
   RaftView,
@@ -104,6 +105,12 @@ export class FakeMember implements MemberPort {
 
   holdingBack(): readonly HoldingBack[] | undefined {
     return this.store.level >= Level.transactions ? undefined : [{ id: 'b2', name: 'n2', isConnected: true }]
+  }
+
+  reachAccessLevel(done: (answer: LevelAnswer) => void): void {
+    const members = this.holdingBack()
+    if (members === undefined && this.store.level < Level.access) this.apply({ kind: 'raiseLevel', to: Level.access })
+    done(members && { members })
   }
 
   /** It never saves, so all its events are in memory. */

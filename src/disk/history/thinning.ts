@@ -7,6 +7,7 @@
 
 import { type Event, isKept } from '../../store/events/event.ts'
 import { blocksOf, rowBytes } from '../../store/events/event-blocks.ts'
+import { type Purge, withoutPurged } from '../../store/events/purges.ts'
 import type { Cut } from '../../store/saving/cut.ts'
 import { type Amount, lastOf, type StoredBlock } from './block.ts'
 import type { HistoryFiles } from './history-files.ts'
@@ -14,6 +15,9 @@ import { writeBlocks } from './history-writer.ts'
 
 /** The newest thinned block is written again with the next events until it has this size. Otherwise each checkpoint could add a file. */
 const SMALL_BYTES_MAX = 64 * 1024
+
+/** In memory at a time, after a purge. About 4 MiB. */
+const REWRITTEN_BLOCKS_MAX = 16
 
 export interface ThinningParts {
   readonly history: HistoryFiles
@@ -26,7 +30,7 @@ export interface ThinningParts {
 export async function thin(
   parts: ThinningParts,
   blocks: readonly StoredBlock[],
-  { marks, passed, keptBounds }: Pick<Cut, 'marks' | 'passed' | 'keptBounds'>,
+  { marks, passed, keptBounds, purges }: Pick<Cut, 'marks' | 'passed' | 'keptBounds' | 'purges'>,
 ): Promise<readonly StoredBlock[]> {
   const window = blocks.filter((block) => lastOf(block) > marks.clearedTo)
   const left = { events: keptBounds.eventsMax, bytes: keptBounds.bytesMax }
@@ -41,12 +45,30 @@ export async function thin(
   const fresh = passed.toReversed().filter((event) => fits({ events: 1, bytes: rowBytes(event) }))
   const gone = blocks.filter((block) => lastOf(block) <= marks.clearedTo && lastOf(block) > parts.lostTo)
   const staying = gone.toReversed().filter(({ kept }) => fits(kept))
+  if (purges.length > 0) {
+    const older = await rewrite(parts, staying.reverse(), purges)
+    return [...older, ...(await writeApart(parts, fresh.reverse())), ...window]
+  }
   const leaving = staying.filter((block) => block.isThinned !== true)
   const thinned = staying.filter((block) => block.isThinned === true)
   if (leaving.length + fresh.length === 0) return [...thinned.reverse(), ...window]
   if (thinned[0] !== undefined && thinned[0].bytes < SMALL_BYTES_MAX) leaving.push(thinned.shift() as StoredBlock)
   const events = [...(await keptIn(parts.history, leaving.reverse())), ...fresh.reverse()]
   return [...thinned.reverse(), ...(await writeApart(parts, events)), ...window]
+}
+
+/** Copies all blocks without what was purged. Their files can go then. */
+async function rewrite(
+  parts: ThinningParts,
+  blocks: readonly StoredBlock[],
+  purges: readonly Purge[],
+): Promise<readonly StoredBlock[]> {
+  const stored: StoredBlock[] = []
+  for (let at = 0; at < blocks.length; at += REWRITTEN_BLOCKS_MAX) {
+    const events = await keptIn(parts.history, blocks.slice(at, at + REWRITTEN_BLOCKS_MAX))
+    stored.push(...(await writeApart(parts, withoutPurged(events, purges))))
+  }
+  return stored
 }
 
 async function keptIn(history: HistoryFiles, blocks: readonly StoredBlock[]): Promise<readonly Event[]> {

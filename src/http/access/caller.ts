@@ -1,9 +1,9 @@
 /** Whoever makes a request, and what they may do. */
 
 import type { Socket } from 'node:net'
-import type { KeyQuestion } from '../../auth/access.ts'
-import { isRoot, mayGuest, mayUser, mayWriteAnything } from '../../auth/access.ts'
-import type { AuthRecords, User } from '../../auth/records.ts'
+import type { Duty, KeyQuestion } from '../../auth/access.ts'
+import { hasDuty, isRoot, mayGuest, mayUser, mayWriteAnything } from '../../auth/access.ts'
+import type { AuthRecords, Token, User } from '../../auth/records.ts'
 import { clientOf } from '../clients/client-table.ts'
 import { Rejection } from '../routing/errors.ts'
 import { verifiedCommonName } from './client-certificate.ts'
@@ -12,9 +12,10 @@ import { verifiedCommonName } from './client-certificate.ts'
  * - `reader`: a user or a guest. The route then asks for each key.
  * - `writer`: the same, if they may write any key at all.
  * - `user`: anybody but a guest.
+ * - `backup`, `monitor`: root, or a user with the built-in role for that.
  * - `root`: a user with the role root.
  */
-export type Access = 'reader' | 'writer' | 'user' | 'root'
+export type Access = 'reader' | 'writer' | 'user' | Duty | 'root'
 
 /** `unchecked`: authentication is disabled. `busy`: so many logins wait to be checked that this one was not. */
 export type Identity = User | 'guest' | 'unchecked' | 'wrong' | 'busy'
@@ -23,12 +24,15 @@ export class Caller {
   readonly identity: Identity
   /** The request has `X-Muster-Login: explain`. Others are denied exactly as etcd denies them. */
   asksWhy = false
-  readonly #socket: Socket
+  readonly socket: Socket
+  /** Undefined: they have not logged in with one. */
+  readonly token: Token | undefined
   readonly #records: AuthRecords
 
-  constructor(identity: Identity, socket: Socket, records: AuthRecords) {
+  constructor(identity: Identity, socket: Socket, records: AuthRecords, token?: Token) {
+    this.token = token
     this.identity = identity
-    this.#socket = socket
+    this.socket = socket
     this.#records = records
   }
 
@@ -36,9 +40,13 @@ export class Caller {
     return typeof this.identity === 'string' ? undefined : this.identity
   }
 
+  get address(): string {
+    return this.socket.remoteAddress ?? ''
+  }
+
   /** For the history: the user, or the name in the certificate, or else the address. */
   get author(): string {
-    return this.user?.user ?? verifiedCommonName(this.#socket) ?? clientOf(this.#socket)
+    return this.user?.user ?? verifiedCommonName(this.socket) ?? clientOf(this.socket)
   }
 
   may(question: KeyQuestion): boolean {
@@ -58,6 +66,7 @@ export class Caller {
   #has(access: Access): boolean {
     const { user } = this
     if (access === 'writer') return mayWriteAnything(this.#records, user)
-    return access === 'reader' || (user !== undefined && (access === 'user' || isRoot(user)))
+    if (access === 'reader' || user === undefined) return access === 'reader'
+    return access === 'user' || (access === 'root' ? isRoot(user) : hasDuty(this.#records, user, access))
   }
 }

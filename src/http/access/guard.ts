@@ -1,73 +1,92 @@
 /**
- * Finds out who is asking: by the login, or else by the certificate. Without either it is a guest.
+ * Finds out who is asking: by a token, a password, or else by the certificate. Without any it is a guest.
  *
- * With auth off a request costs one look at a flag. With it on, one whose login is remembered is judged at once, without a promise.
+ * With auth off a request costs one look at a flag. With it on, one with a token or a remembered password is judged at once, without a promise.
  */
 
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyRequest } from 'fastify'
-import { isRoot } from '../../auth/access.ts'
+import { parseBasic } from '../../auth/basic.ts'
 import { LOGIN_LIMITS, Logins } from '../../auth/logins.ts'
 import { AuthRecords, type User } from '../../auth/records.ts'
+import { type Claim, claimIn, hasExpired, tokenOf } from '../../auth/tokens.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { HttpLog, MemberPort } from '../ports.ts'
-import type { Access } from './caller.ts'
+import type { MemberPort } from '../ports.ts'
+import type { Audit } from './audit.ts'
+import type { Access, Identity } from './caller.ts'
 import { Caller } from './caller.ts'
 import { verifiedCommonName } from './client-certificate.ts'
+import { Standings } from './standing.ts'
 
 export interface GuardOptions {
-  readonly member: Pick<MemberPort, 'store'>
-  readonly log: HttpLog
+  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy'>
+  readonly audit: Pick<Audit, 'failedLogin'>
   /** Whether the common name of a verified client certificate names a user. */
   readonly clientCertAuth: boolean
   readonly limits: HttpLimits
   readonly clients?: ClientTable
 }
 
+/** The last token of a connection, as it was judged by the records at `authIndex`. */
+interface LastToken {
+  readonly header: string
+  readonly authIndex: number
+  readonly caller: Caller
+}
+
 /** Judges the requests of one member. */
 export class Guard {
   readonly records: AuthRecords
   readonly logins: Logins
-  readonly #member: Pick<MemberPort, 'store'>
-  readonly #log: HttpLog
-  readonly #clients: ClientTable | undefined
-  readonly #clientCertAuth: boolean
+  readonly standings: Standings
+  readonly #options: GuardOptions
+  /** A hash for each request would add a quarter to the CPU of a read. */
+  readonly #lastTokens = new WeakMap<Socket, LastToken>()
 
-  constructor({ member, log, clientCertAuth, limits, clients }: GuardOptions) {
-    this.#clients = clients
-    this.#member = member
-    this.#log = log
-    this.#clientCertAuth = clientCertAuth
+  constructor(options: GuardOptions) {
+    const { member, limits } = options
+    this.#options = options
     this.records = new AuthRecords(() => member.store.auth)
     this.logins = new Logins(this.records, { ...LOGIN_LIMITS, waitingMax: limits.passwordsWaitingMax })
+    this.standings = new Standings({
+      authIndex: () => member.store.auth.index,
+      nowMs: () => member.wallNowMs(),
+      renew: (caller) => this.renew(caller),
+    })
   }
 
   /** Whether there is anything to judge. */
   get enabled(): boolean {
-    return this.#member.store.auth.enabled
+    return this.#options.member.store.auth.enabled
   }
 
-  /** Undefined: a password has to be checked first. @param header `Authorization`; empty where there is none. */
+  /** Undefined: the login has to be checked first. @param header `Authorization`; empty where there is none. */
   identifyAtOnce(socket: Socket, header: string): Caller | undefined {
     if (!this.enabled) return new Caller('unchecked', socket, this.records)
-    const identity = header === '' ? (this.#userOfCertificate(socket) ?? 'guest') : this.logins.remembered(header)
-    if (typeof identity === 'object') this.#clients?.loggedIn(socket, identity.user)
-    return identity && new Caller(identity, socket, this.records)
+    if (header === '') return this.#admitted(this.#userOfCertificate(socket) ?? 'guest', socket)
+    const authIndex = this.records.index
+    const last = this.#lastTokens.get(socket)
+    if (last?.authIndex === authIndex && last.header === header) return this.#unlessExpired(last.caller)
+    const claim = claimIn(header)
+    if (claim !== undefined) {
+      const caller = this.#byToken(claim, socket)
+      if (typeof caller === 'string') return undefined
+      this.#lastTokens.set(socket, { header, authIndex, caller })
+      return caller
+    }
+    const user = this.logins.remembered(header)
+    return user && this.#admitted(user, socket)
   }
 
   /** @param done Called once, maybe at once; never when the client goes away before. */
   identify({ socket, headers: { authorization = '' } }: IncomingMessage, done: (caller: Caller) => void): void {
     const known = this.identifyAtOnce(socket, authorization)
     if (known !== undefined) return done(known)
-    const address = socket.remoteAddress ?? ''
-    const isGone = (): boolean => socket.destroyed
-    this.logins.find(authorization, address, isGone, (login) => {
-      if (login === 'wrong') this.#log.debug({ address }, 'credentials were refused')
-      if (login === 'busy') this.#clients?.refused(socket, 'passwordsWaitingMax')
-      done(new Caller(login, socket, this.records))
-    })
+    const claim = claimIn(authorization)
+    if (claim === undefined) this.#checkPassword(authorization, socket, done)
+    else this.#checkToken(claim, socket, done)
   }
 
   /** For a route that has waited: rights may be lost meanwhile, or authentication enabled. @throws Rejection */
@@ -77,15 +96,77 @@ export class Guard {
     if (rejection !== undefined) throw rejection
   }
 
-  /** Whether somebody who was admitted as root would still be. */
-  isStillRoot({ user }: Caller): boolean {
-    if (!this.enabled) return true
-    const now = user === undefined ? undefined : this.records.user(user.user)
-    return now !== undefined && now.hash === user?.hash && isRoot(now)
+  /** Who somebody is by now who was identified earlier. No password is checked: one who would need that counts as `wrong`. */
+  renew(caller: Caller): Caller {
+    const { identity, token, socket } = caller
+    const as = (now: Identity): Caller => new Caller(now, socket, this.records)
+    if (!this.enabled) return as('unchecked')
+    if (typeof identity === 'string') return as(identity === 'guest' ? identity : 'wrong')
+    if (token !== undefined) {
+      const found = this.#byToken(token, socket)
+      return typeof found === 'string' ? as('wrong') : found
+    }
+    const user = this.records.user(identity.user)
+    return as(user?.hash === identity.hash ? user : 'wrong')
+  }
+
+  #checkToken(claim: Claim, socket: Socket, done: (caller: Caller) => void): void {
+    const { member, audit } = this.#options
+    const address = socket.remoteAddress ?? ''
+    const decide = (): void => {
+      const found = this.#byToken(claim, socket)
+      if (typeof found !== 'string') return done(found)
+      audit.failedLogin({
+        address,
+        reason: `token ${found}`,
+        token: claim.id,
+        user: this.records.token(claim.id)?.user,
+      })
+      done(new Caller('wrong', socket, this.records))
+    }
+    // It may have been made a moment ago, through another member. So this one catches up before it says no.
+    if (this.records.token(claim.id) === undefined) member.healthy(() => void (socket.destroyed || decide()))
+    else decide()
+  }
+
+  #checkPassword(header: string, socket: Socket, done: (caller: Caller) => void): void {
+    const { audit, clients } = this.#options
+    const address = socket.remoteAddress ?? ''
+    const isGone = (): boolean => socket.destroyed
+    this.logins.find(header, address, isGone, (login) => {
+      if (login === 'wrong') {
+        const user = this.records.user(parseBasic(header)?.user ?? '')?.user
+        audit.failedLogin({ address, reason: user === undefined ? 'user unknown' : 'password wrong', user })
+      }
+      if (login === 'busy') clients?.refused(socket, 'passwordsWaitingMax')
+      done(new Caller(login, socket, this.records))
+    })
+  }
+
+  #unlessExpired(caller: Caller): Caller | undefined {
+    const { member, clients } = this.#options
+    const { token, socket } = caller
+    if (token === undefined || (token.expiresMs !== undefined && hasExpired(token, member.wallNowMs())))
+      return undefined
+    clients?.loggedIn(socket, token.user)
+    return caller
+  }
+
+  /** A text says why not. */
+  #byToken(claim: Claim, socket: Socket): Caller | string {
+    const token = tokenOf(this.records, claim, this.#options.member.wallNowMs())
+    if (typeof token === 'string') return token
+    const user = this.records.user(token.user)
+    return user === undefined ? 'unknown' : this.#admitted(user, socket, token)
+  }
+
+  #admitted(identity: User | 'guest', socket: Socket, token?: Caller['token']): Caller {
+    if (identity !== 'guest') this.#options.clients?.loggedIn(socket, identity.user)
+    return new Caller(identity, socket, this.records, token)
   }
 
   #userOfCertificate(socket: Socket): User | undefined {
-    const name = this.#clientCertAuth ? verifiedCommonName(socket) : undefined
+    const name = this.#options.clientCertAuth ? verifiedCommonName(socket) : undefined
     return name === undefined ? undefined : this.records.user(name)
   }
 }

@@ -6,7 +6,6 @@
  */
 
 import type { ServerResponse } from 'node:http'
-import type { AuthSource } from '../../auth/ports.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Watcher, WatchRequest } from '../../store/watches/watcher.ts'
 import type { Slices } from '../keys/slices.ts'
@@ -48,7 +47,8 @@ export class Flushes {
 }
 
 export interface EventStreamParts extends Pick<HttpLimits, 'streamBufferBytesMax' | 'stallMsMax'> {
-  readonly auth: Pick<AuthSource, 'index'>
+  /** See `access/standing.ts`. */
+  readonly holds: () => boolean
   readonly flushes: Flushes
   readonly member: Pick<MemberPort, 'freshness' | 'membersVersion'>
 }
@@ -56,8 +56,6 @@ export interface EventStreamParts extends Pick<HttpLimits, 'streamBufferBytesMax
 export class EventStream {
   readonly #response: ServerResponse
   readonly #parts: EventStreamParts
-  /** Of the users and roles by which it was let in. */
-  readonly #authIndex: number
   #membersVersion: number
   #watcher: Watcher | undefined
   #heartbeat: NodeJS.Timeout | undefined
@@ -88,7 +86,6 @@ export class EventStream {
   constructor(response: ServerResponse, parts: EventStreamParts) {
     this.#response = response
     this.#parts = parts
-    this.#authIndex = parts.auth.index
     this.#membersVersion = parts.member.membersVersion
   }
 
@@ -108,12 +105,7 @@ export class EventStream {
   flush(): void {
     const response = this.#response
     if (response.destroyed || response.writableEnded || response.writableNeedDrain) return
-    // Its client comes back, and is judged anew.
-    if (this.#parts.auth.index !== this.#authIndex) {
-      this.#watcher?.cancel()
-      response.end()
-      return
-    }
+    if (!this.#parts.holds()) return
     const line = `{"index":${this.#watcher?.position()},"events":[${this.#events.join(',')}]${this.#news()}}\n`
     this.#events = []
     this.#chars = 0
@@ -121,6 +113,13 @@ export class EventStream {
     if (!response.write(line)) closeIfUnread(response, this.#parts.stallMsMax)
     this.#wake?.()
     this.#wake = undefined
+  }
+
+  /** Without the events that wait. */
+  end(): void {
+    if (this.#response.writableEnded) return
+    this.#watcher?.cancel()
+    this.#response.end()
   }
 
   /** Fields that most lines do without. */

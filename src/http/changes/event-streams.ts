@@ -6,6 +6,9 @@
 
 import type { ServerResponse } from 'node:http'
 import { ErrorCode, STREAM_KEYS_MAX } from '../../api.ts'
+import type { Caller } from '../access/caller.ts'
+import { Rights } from '../access/rights.ts'
+import type { Standings } from '../access/standing.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import { invalidField, overloaded, Refused } from '../keys/refused.ts'
@@ -28,9 +31,11 @@ export class EventStreams {
   readonly #flushes: Flushes
   readonly #open = new Map<ServerResponse, EventStream>()
   readonly #places: SharedLimit
+  readonly #standings: Standings
   #isEnded = false
 
-  constructor({ member, limits, slices, share }: RouteContext) {
+  constructor({ member, limits, slices, share, guard }: RouteContext) {
+    this.#standings = guard.standings
     this.#places = share('watchersMax')
     this.#member = member
     this.#limits = limits
@@ -64,10 +69,12 @@ export class EventStreams {
     response.once('close', () => this.#places.give(response.req.socket))
 
     const { store } = this.#member
-    const stream = new EventStream(response, {
+    const mayRead = (caller: Caller): boolean =>
+      [path, ...morePaths].every((each) => new Rights(caller).may('read', each, recursive))
+    const stream: EventStream = new EventStream(response, {
       ...this.#limits,
       member: this.#member,
-      auth: store.auth,
+      holds: this.#standings.attend(response, reply.request.caller, mayRead, () => stream.end()),
       flushes: this.#flushes,
     })
     const paths = morePaths.length === 0 ? { path } : { path, morePaths }

@@ -1,8 +1,7 @@
-/** `/muster/v1/clients`: who keeps this member busy, and whom it refuses. For root, since it shows addresses and users. */
+/** `/muster/v1/clients`: who keeps this member busy, and whom it refuses. For root and monitors, since it shows addresses and users. */
 
 import type { FastifyInstance } from 'fastify'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_ROOT } from '../routing/declarations.ts'
 import { errorResponses, responseOf } from '../routing/schema.ts'
 
 const schema = {
@@ -13,5 +12,5 @@ const schema = {
 }
 
 export async function clientRoutes(app: FastifyInstance, { clients }: RouteContext): Promise<void> {
-  app.get('/muster/v1/clients', { ...FOR_ROOT, schema }, () => clients.report())
+  app.get('/muster/v1/clients', { config: { access: 'monitor', bodyBytesMax: 0 }, schema }, () => clients.report())
 }

@@ -64,7 +64,7 @@ export async function answerListing(
     if (!isFresh && needsProof) isFresh = await catchUp(parts, query, request.socket)
     await catalog.current()
   }
-  if (store.auth.index !== judgedAt) {
+  if (store.auth.index !== judgedAt || request.caller.token?.expiresMs !== undefined) {
     await guard.admitAgain(request, 'reader')
     reader = readerOf(request.caller, catalog.directory)
   }

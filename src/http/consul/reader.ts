@@ -1,9 +1,11 @@
 /**
  * Who asks Consul's API, and which services they may see.
  *
- * Owns: the token, which is `USER:PASSWORD`, and the right that a service takes.
+ * Owns: the token, which is one of muster's or `USER:PASSWORD`, and the right that a service takes.
  */
+
 import type { FastifyReply, FastifyRequest } from 'fastify'
+import { TOKEN_PATTERN } from '../../api.ts'
 import type { Caller } from '../access/caller.ts'
 import { Rights } from '../access/rights.ts'
 
@@ -25,7 +27,7 @@ export function readerOf(caller: Caller, directory: string): Reader {
   return { key: caller.user === undefined ? 'guest' : `user ${caller.user.user}`, mayRead }
 }
 
-/** A hook that turns a token into the Basic login that the guard knows. As in Consul, the parameter comes before the headers. */
+/** A hook that turns a token into the header that the guard knows. As in Consul, the parameter comes before the headers. */
 export function tokenAsLogin(
   { raw: { headers }, query }: FastifyRequest,
   _reply: FastifyReply,
@@ -34,6 +36,7 @@ export function tokenAsLogin(
   const [parameter] = [(query as { readonly token?: string | string[] }).token].flat()
   const header = String(headers['x-consul-token'] ?? '') || /^bearer (.+)$/i.exec(headers.authorization ?? '')?.[1]
   const token = parameter ? Buffer.from(parameter) : header && Buffer.from(header, 'latin1')
-  if (token) headers.authorization = `Basic ${token.toString('base64')}`
+  if (token)
+    headers.authorization = TOKEN_PATTERN.test(`${token}`) ? `Bearer ${token}` : `Basic ${token.toString('base64')}`
   done()
 }

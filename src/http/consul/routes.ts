@@ -30,7 +30,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
   kv: 'keep keys at /v2/keys',
   txn: 'send transactions to /muster/v1/txn',
   session: 'use "muster lock", or keys with a TTL',
-  acl: 'use "muster user" and "muster role"',
+  acl: 'use "muster token" and "muster access"',
   snapshot: 'use "muster snapshot save"',
   operator: 'use "muster member" and "muster status"',
   event: 'watch a key at /v2/keys',
@@ -43,7 +43,7 @@ const INSTEAD: Readonly<Record<string, string>> = {
 }
 
 const LOGIN_ERRORS: Readonly<Record<string, { readonly status: number; readonly message: string }>> = {
-  unauthorized: { status: 403, message: 'Permission denied: wrong user or password. A token is USER:PASSWORD' },
+  unauthorized: { status: 403, message: 'Permission denied: give a valid token, or USER:PASSWORD as the token' },
   passwordsWaitingMax: { status: 429, message: 'too many logins are queued: retry later' },
 }
 

@@ -5,12 +5,12 @@
  */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import { type ChangeRequest, type Ended, makeChange } from '../../auth/administration.ts'
-import { type Decision, refuse } from '../../auth/decision.ts'
+import type { ChangeRequest } from '../../auth/administration.ts'
 import { decideDisable, decideEnable } from '../../auth/flag.ts'
 import type { Role } from '../../auth/records.ts'
 import { decideRoleDelete, decideRolePut } from '../../auth/roles.ts'
 import { decideUserDelete, decideUserPut } from '../../auth/users.ts'
+import { changeRecords } from '../access/change-records.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
 import { type Pieces, sendPieces } from '../keys/pieces.ts'
 import { emptyForm, readPairs } from '../request/form.ts'
@@ -18,7 +18,7 @@ import { decodeUtf8 } from '../request/text.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { bodyOf, FOR_ANYONE, FOR_ROOT, queryOf } from '../routing/declarations.ts'
-import { HttpError, Rejection, rewordRejections } from '../routing/errors.ts'
+import { HttpError, rewordRejections } from '../routing/errors.ts'
 import { replyNotAllowed, replyNotFound, stream } from '../routing/reply.ts'
 import { decodeRole, decodeUser, renderRole, renderUser, rolesPieces, userPieces, usersPieces } from './auth-json.ts'
 
@@ -106,20 +106,9 @@ function answerAsEtcd(app: FastifyInstance, clusterId: string): void {
   })
 }
 
-/** Whoever is no longer root when the change is decided is refused. @returns the body of the answer. */
+/** @returns the body of the answer. */
 async function changeAsRoot(context: RouteContext, reply: FastifyReply, change: ChangeRequest): Promise<string> {
-  const { guard, member } = context
-  let isAdmitted = true
-  const decide = (made: string): Decision => {
-    isAdmitted = guard.isStillRoot(reply.request.caller)
-    return isAdmitted ? change.decide(made) : refuse(401, 'Insufficient credentials')
-  }
-  const end = await new Promise<Ended>((done) => makeChange(guard.records, member, { ...change, decide }, done))
-  if (!isAdmitted) {
-    await guard.admitAgain(reply.request, 'root')
-    return changeAsRoot(context, reply, change)
-  }
-  if (end === 'busy') throw new Rejection('passwordsWaitingMax')
+  const end = await changeRecords(context, reply.request, change)
   if (end === 'failed') throw new HttpError(500, 'Internal Server Error')
   if (end.kind === 'refused') throw new HttpError(end.status, end.message)
   reply.code(end.status)

@@ -9,7 +9,7 @@ import type { FastifyInstance } from 'fastify'
 import { jsonString } from '../keys/json.ts'
 import type { MemberPort, RaftView } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_ANYONE } from '../routing/declarations.ts'
+import { FOR_OBSERVERS } from '../routing/declarations.ts'
 
 const PROGRESS_STATES = {
   probe: 'StateProbe',
@@ -22,7 +22,7 @@ const NOBODY = '0'
 
 export async function debugRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
   const limit = fileDescriptorLimit()
-  app.get('/debug/vars', FOR_ANYONE, (_, reply) => {
+  app.get('/debug/vars', FOR_OBSERVERS, (_, reply) => {
     const fields = [
       `"cmdline": [${process.argv.map(jsonString).join(',')}]`,
       ...(limit === undefined ? [] : [`"file_descriptor_limit": ${limit}`]),

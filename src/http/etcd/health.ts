@@ -3,16 +3,20 @@
  */
 
 import type { FastifyInstance } from 'fastify'
+import { claimIn } from '../../auth/tokens.ts'
+import type { Caller } from '../access/caller.ts'
+import { Rights } from '../access/rights.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_ANYONE } from '../routing/declarations.ts'
+import { FOR_ANYONE, FOR_OBSERVERS } from '../routing/declarations.ts'
+import { Rejection } from '../routing/errors.ts'
 
 /** The versions of etcd that clients take this for, and choose their protocol by. */
 export const ETCD_VERSION = { server: '2.3.8', cluster: '2.3.0' } as const
 /** The answer of `/version`. */
 export const VERSION = `{"etcdserver":"${ETCD_VERSION.server}","etcdcluster":"${ETCD_VERSION.cluster}"}`
 
-export async function healthRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
+export async function healthRoutes(app: FastifyInstance, { member, guard }: RouteContext): Promise<void> {
   app.get('/version', FOR_ANYONE, (_, reply) => reply.type(JSON_TYPE).send(VERSION))
   app.get('/health', FOR_ANYONE, async (_, reply) => {
     const hasLeader = await new Promise<boolean>((done) => member.healthy(done))
@@ -24,10 +28,14 @@ export async function healthRoutes(app: FastifyInstance, { member }: RouteContex
     reply.code(503).header('x-content-type-options', 'nosniff')
     return `${JSON.stringify({ health: 'false', reason: alarm && `ALARM ${alarm.code}` })}\n`
   })
-  app.all('/metrics', FOR_ANYONE, (_, reply) =>
-    member.metricsText().then(
+  app.all('/metrics', FOR_OBSERVERS, async ({ raw }, reply) => {
+    const caller = await new Promise<Caller>((done) => guard.identify(raw, done))
+    // Otherwise a revoked token would blind the alerts on services unnoticed. A wrong password has always been ignored here.
+    if (caller.identity === 'wrong' && claimIn(raw.headers.authorization ?? '')) throw new Rejection('unauthorized')
+    const rights = new Rights(caller)
+    return member.metricsText(caller.user && ((directory) => rights.may('read', directory, true))).then(
       (text) => reply.type('text/plain; version=0.0.4; charset=utf-8').send(text),
       () => reply.code(500).send('metrics cannot be read\n'),
-    ),
-  )
+    )
+  })
 }

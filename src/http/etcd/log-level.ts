@@ -42,8 +42,11 @@ export async function logLevelRoutes(
   app: FastifyInstance,
   options: { setLogLevel(level: LocalLogLevel): void },
 ): Promise<void> {
-  rewordRejections(app, () => new HttpError(400, 'Invalid json body'))
-  app.put('/config/local/log', { config: { access: 'anyone', bodyBytesMax: BODY_BYTES_MAX } }, (request, reply) => {
+  rewordRejections(app, ({ reason }) =>
+    reason === 'unauthorized' ? undefined : new HttpError(400, 'Invalid json body'),
+  )
+  const config = { access: 'anyone', lockedTo: 'root', bodyBytesMax: BODY_BYTES_MAX } as const
+  app.put('/config/local/log', { config }, (request, reply) => {
     const name = readLevelName(decodeUtf8(bodyOf(request)))
     if (name === undefined) throw new Rejection('malformed')
     const level = LEVELS.get(name.toUpperCase())

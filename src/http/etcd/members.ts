@@ -7,6 +7,7 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { MemberJson } from '../../api.ts'
+import type { Audit } from '../access/audit.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
 import { jsonString } from '../keys/json.ts'
 import type { MemberChangeAnswer, MemberPort } from '../ports.ts'
@@ -25,7 +26,7 @@ const BODIES_BYTES_MAX = 4 * 1024 * 1024
 
 type MemberAddAnswer = Parameters<Parameters<MemberPort['memberChanges']['add']>[1]>[0]
 
-export async function memberRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
+export async function memberRoutes(app: FastifyInstance, { member, audit }: RouteContext): Promise<void> {
   // Only those who were admitted see the cluster's id.
   const setHeaders = async (_: FastifyRequest, reply: FastifyReply): Promise<void> => {
     reply.type(JSON_TYPE).header('x-etcd-cluster-id', member.clusterId)
@@ -45,12 +46,17 @@ export async function memberRoutes(app: FastifyInstance, { member }: RouteContex
     })
     app.post(url, { config, preParsing: [setHeaders, checkType] }, async (request, reply) => {
       const answer = await new Promise<MemberAddAnswer>((done) => member.memberChanges.add(peerUrlsOf(request), done))
+      auditMembers(audit, request, 'added', answer, {
+        name: answer.ok ? answer.member.id : undefined,
+        peerURLs: peerUrlsOf(request),
+      })
       if (!answer.ok) throw errorOf(answer, '')
       return reply.code(201).send(`${renderMember(answer.member)}\n`)
     })
     app.delete(url, { ...FOR_ROOT, preParsing: [setHeaders, checkId] }, async (request, reply) => {
       const id = idOf(request)
       const answer = await new Promise<MemberChangeAnswer>((done) => member.memberChanges.remove(id, done))
+      auditMembers(audit, request, 'removed', answer, { name: id })
       if (answer.ok) return reply.code(204).send('')
       throw answer.reason === 'idRemoved'
         ? new HttpError(410, `Member permanently removed: ${id}`)
@@ -61,6 +67,7 @@ export async function memberRoutes(app: FastifyInstance, { member }: RouteContex
       const answer = await new Promise<MemberChangeAnswer>((done) =>
         member.memberChanges.update(id, peerUrlsOf(request), done),
       )
+      auditMembers(audit, request, 'changed', answer, { name: id, peerURLs: peerUrlsOf(request) })
       if (answer.ok) return reply.code(204).send('')
       throw errorOf(answer, id)
     })
@@ -72,6 +79,17 @@ export async function memberRoutes(app: FastifyInstance, { member }: RouteContex
     ...FOR_ANYONE,
     handler: () => clientUrls().sort().join(', '),
   })
+}
+
+/** A change that has failed may still be under way. One that was refused for its id or URL is not. */
+export function auditMembers(
+  audit: Audit,
+  { caller }: FastifyRequest,
+  action: 'added' | 'changed' | 'removed',
+  answer: MemberChangeAnswer,
+  fields: { readonly name: string | undefined; readonly peerURLs?: readonly string[] },
+): void {
+  if (answer.ok || answer.reason === 'failed') audit.action(caller, `member.${action}`, fields, answer.ok)
 }
 
 async function checkId(request: FastifyRequest, reply: FastifyReply): Promise<void> {

@@ -6,6 +6,7 @@
 
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
+import type { KeyQuestion } from '../../auth/access.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
 import type { Caller } from '../access/caller.ts'
@@ -85,7 +86,7 @@ export class KeysHandler {
     if (request.kind === 'invalid') return this.#finish(exchange, errorAnswer(member, request.code, request.cause))
     const question = { key: path, write: method !== 'GET' && method !== 'HEAD', recursive: request.recursive }
     if (!caller.may(question)) this.#deny(exchange, caller)
-    else if (request.kind === 'watch') this.#watch(exchange, request)
+    else if (request.kind === 'watch') this.#watch(exchange, request, caller, question)
     else if ('decline' in client && this.#willStream(request)) client.decline()
     else if (request.kind === 'write') this.#write(exchange, request, caller.author)
     else if (request.quorum) this.#readWithQuorum({ client, method: 'QGET', startMs: exchange.startMs }, request)
@@ -104,13 +105,16 @@ export class KeysHandler {
     return !('ok' in found) && (found.dir ? request.kind === 'read' : !isShort(found.value))
   }
 
-  #watch({ client }: Exchange, request: WatchKeyRequest): void {
+  #watch({ client }: Exchange, request: WatchKeyRequest, caller: Caller, question: KeyQuestion): void {
     if ('decline' in client) return client.decline()
     this.#context.meter.watched()
     // One whose login was checked while the server began to close comes too late to be told to end.
-    client.stream((response) =>
-      this.#context.closing.aborted ? response.destroy() : this.watches.start(response, request),
-    )
+    client.stream((response) => {
+      if (this.#context.closing.aborted) return void response.destroy()
+      // etcd judges a watch only when it begins, and so it stays for those that have no token.
+      const holds = caller.token && this.#context.guard.standings.attend(response, caller, (now) => now.may(question))
+      this.watches.start(response, request, holds)
+    })
   }
 
   /** @param hasTurn Whether this pass of the loop has no other large listing to begin. */

@@ -37,8 +37,12 @@ export class Watches {
     return this.#open.size
   }
 
-  /** Answers a watch: at once with an error or a past event, else with headers now and events as they come. */
-  start(response: ServerResponse, request: WatchKeyRequest): void {
+  /**
+   * Answers a watch: at once with an error or a past event, else with headers now and events as they come.
+   *
+   * @param holds Asked before each event; see `access/standing.ts`.
+   */
+  start(response: ServerResponse, request: WatchKeyRequest, holds?: () => boolean): void {
     const member = this.#member
     if (!this.#places.take(response.req.socket)) {
       sendAnswer(response, overloadAnswer(member, 'watchersMax'))
@@ -52,6 +56,7 @@ export class Watches {
       since: request.since,
       deliver: (event) => {
         try {
+          if (holds?.() === false) return true
           if (request.stream) return this.#fanOut.stream(sink, event)
           this.#fanOut.finish(response, event)
         } catch (error) {

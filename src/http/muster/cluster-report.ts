@@ -3,7 +3,7 @@
  */
 
 import type { FastifyInstance } from 'fastify'
-import { FOR_ANYONE } from '../routing/declarations.ts'
+import { FOR_OBSERVERS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { closedObject, errorResponses, responseOf } from '../routing/schema.ts'
 import { rootCommand } from './root-command.ts'
@@ -63,7 +63,7 @@ export async function clusterReportRoutes(
   { cluster }: { readonly cluster: ClusterPort },
 ): Promise<void> {
   // An empty `since` has always meant 0.
-  const lenient = { ...FOR_ANYONE, schema: CLUSTER, attachValidation: true }
+  const lenient = { ...FOR_OBSERVERS, schema: CLUSTER, attachValidation: true }
   app.get<{ Querystring: { since?: unknown } }>('/muster/v1/cluster', lenient, ({ query }) => {
     const sinceMs = Number(query.since ?? Number.POSITIVE_INFINITY)
     if (Number.isNaN(sinceMs)) throw new HttpError(400, 'since is a time in milliseconds since 1970')

@@ -1,11 +1,16 @@
 /**
- * `/muster/v1/user`: as whom this member takes whoever asks, and what that user may do. Ours: etcd tells a user nothing of itself, and
+ * `/muster/v1/user`: as whom this member takes whoever asks, what that user may do, and a new password. Ours: etcd tells a user nothing of itself, and
  * answers a wrong password as it answers a missing right.
  */
 
 import type { FastifyInstance } from 'fastify'
+import type { ChangeRequest } from '../../auth/administration.ts'
+import { decideUserPut } from '../../auth/users.ts'
+import { changeRecords, demandChange } from '../access/change-records.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { errorResponses, responseOf } from '../routing/schema.ts'
+import { HttpError } from '../routing/errors.ts'
+import { closedObject, errorResponses, responseOf, TEXT } from '../routing/schema.ts'
+import { tokenJson } from './access-routes.ts'
 
 const schema = {
   tags: ['auth'],
@@ -14,13 +19,46 @@ const schema = {
   response: { 200: responseOf('Your user and its roles.', ['CurrentUser']), ...errorResponses('Refusal', 401, 503) },
 }
 
-export async function currentUserRoutes(app: FastifyInstance, { guard }: RouteContext): Promise<void> {
-  app.get('/muster/v1/user', { schema, config: { access: 'user', bodyBytesMax: 0 } }, ({ caller: { user } }) => {
+const PASSWORD = {
+  tags: ['auth'],
+  operationId: 'changeOwnPassword',
+  summary: 'Change your own password',
+  body: {
+    title: 'PasswordChange',
+    ...closedObject({ password: { ...TEXT, minLength: 1, $comment: 'must not be empty' } }, 'password'),
+  },
+  response: {
+    200: responseOf('It counts from now on.', ['Message']),
+    ...errorResponses('Refusal', 400, 401, 403, 409, 413, 500, 503),
+  },
+}
+
+export async function currentUserRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
+  const { guard } = context
+  app.get('/muster/v1/user', { schema, config: { access: 'user', bodyBytesMax: 0 } }, ({ caller: { user, token } }) => {
     if (user === undefined) return { enabled: false }
     return {
       enabled: true,
       user: user.user,
       roles: (user.roles ?? []).flatMap((name) => guard.records.role(name) ?? []),
+      token: token && tokenJson(token),
     }
+  })
+
+  const config = { access: 'user', bodyBytesMax: 4096 } as const
+  app.put<{ Body: { password: string } }>('/muster/v1/user/password', { schema: PASSWORD, config }, async (request) => {
+    const { caller, body } = request
+    const user = caller.user?.user
+    if (user === undefined) throw new HttpError(409, 'authentication is disabled, so nobody is logged in')
+    // A password that came from a token or a certificate would outlast its revocation.
+    if (caller.token !== undefined || !request.headers.authorization)
+      throw new HttpError(403, 'log in with your present password to change it')
+    const input = { user, password: body.password, roles: null, grant: null, revoke: null }
+    const change: ChangeRequest = {
+      decide: (hash) => decideUserPut(guard.records, user, input, hash),
+      hash: (done) => guard.logins.hash(body.password, caller.address, done),
+    }
+    demandChange(await changeRecords(context, request, change, 'user'))
+    return { message: 'the password was changed' }
   })
 }

@@ -1,7 +1,7 @@
 /**
  * `/muster/v1/export?path=/`: a recursive listing with all that is hidden. Ours; etcd never lists hidden keys.
  *
- * Owns: who may (root, where authentication is enabled), how many at a time. The body is that of a recursive GET, so that one reader serves
+ * Owns: who may (root and the role for backups, where authentication is enabled), how many at a time. The body is that of a recursive GET, so that one reader serves
  * for both. Leaves to others: rendering (keys/listing).
  */
 
@@ -13,7 +13,7 @@ import { sendListing } from '../keys/listing.ts'
 import { refusedAnswer, sendAnswer, successPairs } from '../keys/reply.ts'
 import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_ROOT } from '../routing/declarations.ts'
+import { FOR_BACKUPS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { stream } from '../routing/reply.ts'
 import { errorResponses, indexedResponseOf } from '../routing/schema.ts'
@@ -35,7 +35,7 @@ const schema = {
 
 export async function exportRoutes(
   app: FastifyInstance,
-  { member, slices, limits, share }: RouteContext,
+  { member, audit, slices, limits, share }: RouteContext,
 ): Promise<void> {
   const running = share('exportsMax')
   const render = (response: ServerResponse, path: string): void => {
@@ -53,8 +53,9 @@ export async function exportRoutes(
     const listing = { directory: found, recursive: true, sorted: false, hidden: true, clockMs, pairs }
     sendListing(response, listing, slices, limits.stallMsMax, () => running.give(response.req.socket))
   }
-  app.get<{ Querystring: { path: string } }>('/muster/v1/export', { ...FOR_ROOT, schema }, ({ query }, reply) => {
+  app.get<{ Querystring: { path: string } }>('/muster/v1/export', { ...FOR_BACKUPS, schema }, ({ query }, reply) => {
     if (!running.take(reply.request.socket)) throw new HttpError(503, 'too many exports (exportsMax reached)')
+    audit.action(reply.request.caller, 'export.taken', { key: query.path })
     slices.add(() => {
       stream(reply, (response) => render(response, cleanPath(`/${query.path}`)))
       return true

@@ -1,7 +1,7 @@
 /**
  * `/muster/v1/snapshot`: everything that this member holds, as the file that `muster snapshot` reads. Ours.
  *
- * Owns: who may (root, where authentication is enabled), how many at a time, that it lacks nothing that was acknowledged before it was asked for, and
+ * Owns: who may (root and the role for backups, where authentication is enabled), how many at a time, that it lacks nothing that was acknowledged before it was asked for, and
  * the pace: no faster than the client reads. Leaves to others: the file (`server/clients/backup-stream.ts`).
  */
 
@@ -12,7 +12,7 @@ import { refusedAnswer, successPairs } from '../keys/reply.ts'
 import type { Refusal, SavedState } from '../ports.ts'
 import { closeIfUnread, sendHead, sendMessage } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_ROOT } from '../routing/declarations.ts'
+import { FOR_BACKUPS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { replyWith } from '../routing/reply.ts'
 import { errorResponses, FLAG, indexedResponseOf, responseOf } from '../routing/schema.ts'
@@ -40,21 +40,24 @@ const schema = {
 
 export async function snapshotRoutes(
   app: FastifyInstance,
-  { member, guard, limits, log, share }: RouteContext,
+  { member, guard, audit, limits, log, share }: RouteContext,
 ): Promise<void> {
   const sending = share('exportsMax')
   // Any other word than `false` has always asked for a quorum.
-  const lenient = { ...FOR_ROOT, schema, attachValidation: true }
+  const lenient = { ...FOR_BACKUPS, schema, attachValidation: true }
   app.get<{ Querystring: { quorum: unknown } }>('/muster/v1/snapshot', lenient, async (request, reply) => {
     if (request.query.quorum !== false) {
       const refusal = await new Promise<Refusal | undefined>((done) => member.quorumRead(done))
       if (refusal !== undefined) return replyWith(reply, refusedAnswer(member, refusal))
-      await guard.admitAgain(request, 'root')
+      await guard.admitAgain(request, 'backup')
     }
     if (!sending.take(request.socket)) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
     const response = reply.hijack().raw
-    const opened = ({ index }: SavedState): void =>
+    guard.standings.attend(response, request.caller, (caller) => caller.rejection('backup') === undefined)
+    const opened = ({ index }: SavedState): void => {
+      audit.action(request.caller, 'backup.taken', { index })
       sendHead(response, 200, successPairs(member, index).with(1, 'application/octet-stream'))
+    }
     try {
       await send(response, member.openSavedState(), opened, limits.stallMsMax)
     } catch (error) {

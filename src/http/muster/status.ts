@@ -6,7 +6,7 @@ import type { FastifyInstance } from 'fastify'
 import type { MemberPort, SelfStats } from '../ports.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_ANYONE } from '../routing/declarations.ts'
+import { FOR_OBSERVERS } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
 import { FLAG, responseOf } from '../routing/schema.ts'
 import { SingleFlight } from './single-flight.ts'
@@ -37,7 +37,7 @@ export async function statusRoutes(
     renderWithDigest(statusOf(member, version), member.store.digestSteps()),
   )
   // Any other word than `true` has always meant no digest.
-  const lenient = { ...FOR_ANYONE, schema, attachValidation: true }
+  const lenient = { ...FOR_OBSERVERS, schema, attachValidation: true }
   app.get<{ Querystring: { digest?: unknown } }>('/muster/v1/status', lenient, ({ query }, reply) => {
     reply.type(JSON_TYPE).header('x-muster-version', version)
     if (query.digest !== true) reply.send(statusOf(member, version))

@@ -19,10 +19,12 @@ import type { KeysHandler } from '../keys/handler.ts'
 import { Refused } from '../keys/refused.ts'
 import { errorPairs, loginPairs } from '../keys/reply.ts'
 import { keysRoutes } from '../keys/routes.ts'
+import { accessRoutes } from '../muster/access-routes.ts'
 import { type ClusterPort, clusterReportRoutes } from '../muster/cluster-report.ts'
 import { type ConsoleMode, consoleRoutes } from '../muster/console.ts'
 import { currentUserRoutes } from '../muster/current-user.ts'
 import { exportRoutes } from '../muster/export.ts'
+import { purgeRoutes } from '../muster/purge.ts'
 import { snapshotRoutes } from '../muster/snapshot.ts'
 import { statusRoutes } from '../muster/status.ts'
 import { storeIndexRoutes } from '../muster/store-index.ts'
@@ -79,6 +81,8 @@ export function buildApp(context: RouteContext, resources: Resources): FastifyIn
     app.register(snapshotRoutes, context)
     app.register(storeIndexRoutes, context)
     app.register(currentUserRoutes, context)
+    app.register(accessRoutes, context)
+    app.register(purgeRoutes, context)
     if (consul !== undefined) app.register(consulRoutes, { ...context, ...consul, waiters, prefix: '/v1' })
     if (resources.console !== undefined) app.register(consoleRoutes, resources.console)
     if (resources.legacyEndpoints) app.register(legacyClusterRoutes, context).register(moduleRoutes, context)

@@ -1,6 +1,7 @@
 /** What the routes of one server share. Every plugin gets it as its options. */
 
 import type { RequestMeter } from '../../platform/metrics.ts'
+import type { Audit } from '../access/audit.ts'
 import type { Guard } from '../access/guard.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
@@ -12,6 +13,9 @@ import type { HttpLog, MemberPort } from '../ports.ts'
 export interface RouteContext {
   readonly member: MemberPort
   readonly guard: Guard
+  readonly audit: Audit
+  /** See `lockedTo` in `declarations.ts`. */
+  readonly requireLogin: boolean
   readonly log: HttpLog
   readonly limits: HttpLimits
   readonly meter: RequestMeter

@@ -17,6 +17,8 @@ declare module 'fastify' {
      * - `perKey`: the handler refuses, by `request.caller`. Only for `/v2`, where a wrong parameter is reported before a wrong login.
      */
     readonly access: Access | 'anyone' | 'perKey'
+    /** What `access` is instead with `--require-login`. */
+    readonly lockedTo?: Access
     /** With 0 a body is thrown away unread. */
     readonly bodyBytesMax: number
     /** For all its bodies together, instead of the server's. A flood of large values then does not lock the route out. */
@@ -28,16 +30,19 @@ declare module 'fastify' {
   }
 }
 
-/** The options of the two most common kinds of route. Neither takes a body. */
+/** The options of the most common kinds of route. None takes a body. */
 export const FOR_ANYONE = { config: { access: 'anyone', bodyBytesMax: 0 } } as const
+export const FOR_OBSERVERS = { config: { ...FOR_ANYONE.config, lockedTo: 'user' } } as const
+export const FOR_BACKUPS = { config: { access: 'backup', bodyBytesMax: 0 } } as const
 export const FOR_ROOT = { config: { access: 'root', bodyBytesMax: 0 } } as const
 
 /** `request.body` becomes Latin-1 text, or the parsed JSON where the route has a schema for it. */
-export function enforceDeclarations(app: FastifyInstance, { guard, budget, large }: RouteContext): void {
+export function enforceDeclarations(app: FastifyInstance, { guard, budget, large, requireLogin }: RouteContext): void {
   app.decorateRequest('caller')
   app.addContentTypeParser('*', (request, _payload, done) => receiveBody(request, budget, done))
   app.addHook('onRoute', (route) => {
-    const { access, bodyBytesMax } = route.config ?? {}
+    const { lockedTo, bodyBytesMax } = route.config ?? {}
+    const access = (requireLogin ? lockedTo : undefined) ?? route.config?.access
     if (access === undefined || bodyBytesMax === undefined) {
       throw new Error(`${route.method} ${route.url} must declare config.access and config.bodyBytesMax`)
     }

@@ -33,6 +33,8 @@ export type WarningCode =
   | 'MUSTER_STALE'
   /** Most instances of a service have stopped renewing. */
   | 'MUSTER_MASS_EXPIRY'
+  /** A certificate of this member expires soon, or has expired. */
+  | 'MUSTER_CERTIFICATE_EXPIRES'
 
 export interface Alarm {
   readonly code: AlarmCode | WarningCode

@@ -5,7 +5,7 @@
  */
 import type { Raft } from '../../raft/raft.ts'
 import type { Membership } from '../../raft/types.ts'
-import { LEVEL_MAX } from '../../store/commands/level.ts'
+import { Level } from '../../store/commands/level.ts'
 import type { ReplicaParts } from '../parts.ts'
 import type { Requests } from '../requests/requests.ts'
 import type { Expirer } from './expirer.ts'
@@ -28,7 +28,7 @@ export class LeaderDuties {
 
   propose(membership: Membership): void {
     const { raft, store, clock, requests, expirer } = this.#parts
-    const raise = store.level < LEVEL_MAX ? this.#raiser.due(store.level, membership, raft.term) : undefined
+    const raise = store.level < Level.transactions ? this.#raiser.due(store.level, membership, raft.term) : undefined
     if (raise !== undefined && raft.propose([requests.proposal(raise)]) === 'accepted') {
       this.#raiser.proposed(raise, raft.term)
     }

@@ -21,7 +21,7 @@ export function buildMemberPort(
   return memberPort({
     ...{ replica, transport, clock, clusterId, name, time, freshness, agreedLevel, data: usage },
     readPast: (index) => driver.readPast(index),
-    metricsText: () => metrics.text(),
+    metricsText: (mayRead) => metrics.text(mayRead),
     writes: new WriteGate({ replica, memory, clock, heldBytesMax, waitMsMax }),
     openSavedState: () => openSavedState({ driver, replica, clock, clusterId, name, version }),
     memberChanges: new MemberChanges({ replica, transport, log, clock: systemClock, isStrict }),

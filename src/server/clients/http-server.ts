@@ -19,7 +19,7 @@ interface Served {
 }
 
 export function buildHttpServer(
-  { config, log, tls, share, version, memoryBytes }: MemberContext,
+  { config, log, tls, share, version, memoryBytes, home }: MemberContext,
   { member, cluster, catalog, metrics }: Served,
 ): HttpServer {
   return new HttpServer({
@@ -29,6 +29,9 @@ export function buildHttpServer(
     member,
     consul: { catalog, datacenter: config.dnsDatacenter },
     log,
+    // No log level silences the audit log, except in a program that brings its own logger.
+    auditLog: home.isEmbedded === true ? log : log.child({}, { level: 'info' }),
+    requireLogin: config.requireLogin,
     setLogLevel: (level) => {
       log.level = level
       // Not as `level`, which is the level of the line itself.

@@ -10,6 +10,7 @@ import type {
   AlarmView,
   FollowerStats,
   HoldingBack,
+  LevelAnswer,
   MemberChangesPort,
   MemberPort,
   PeerTraffic,
@@ -21,12 +22,13 @@ import type {
   WriteAnswer,
 } from '../../http/ports.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
-import { memberId, type Role } from '../../raft/types.ts'
+import type { Role } from '../../raft/types.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Command } from '../../store/commands/command.ts'
 import { Level } from '../../store/commands/level.ts'
+import { holdingBack, reachAccessLevel } from '../cluster/level-on-demand.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import type { Freshness } from '../health/freshness.ts'
 import { TrafficMeter } from '../metrics/traffic-rates.ts'
@@ -48,7 +50,7 @@ export interface MemberPortOptions {
   readonly clusterId: string
   readonly name: string
   /** The member's metrics in Prometheus text form. */
-  readonly metricsText: () => Promise<string>
+  readonly metricsText: MemberPort['metricsText']
   readonly clock: Clock
   /** What time it is for the cluster. */
   readonly time: Pick<ClusterTime, 'aheadMs'>
@@ -82,7 +84,7 @@ class ReplicaPort implements EndingMemberPort {
   readonly #name: string
   readonly #replica: Replica
   readonly #writes: MemberPortOptions['writes']
-  readonly #metricsText: () => Promise<string>
+  readonly metricsText: MemberPort['metricsText']
   readonly #clock: Clock
   readonly #time: MemberPortOptions['time']
   readonly #startWallMs: number
@@ -101,7 +103,7 @@ class ReplicaPort implements EndingMemberPort {
     this.#name = options.name
     this.#writes = options.writes
     this.#replica = options.replica
-    this.#metricsText = options.metricsText
+    this.metricsText = options.metricsText
     this.#clock = options.clock
     this.#time = options.time
     this.#startWallMs = options.clock.wallMs()
@@ -153,10 +155,11 @@ class ReplicaPort implements EndingMemberPort {
 
   holdingBack(): readonly HoldingBack[] | undefined {
     if (this.#replica.store.level >= Level.transactions) return undefined
-    return this.members().flatMap(({ id, name }) => {
-      const agreed = this.#agreedLevel(memberId(id))
-      return (agreed ?? Level.first) >= Level.transactions ? [] : [{ id, name, isConnected: agreed !== undefined }]
-    })
+    return holdingBack({ replica: this.#replica, agreedLevel: this.#agreedLevel }, Level.transactions)
+  }
+
+  reachAccessLevel(done: (answer: LevelAnswer) => void): void {
+    reachAccessLevel({ replica: this.#replica, agreedLevel: this.#agreedLevel }, done)
   }
 
   quorumRead(done: (refusal: Refusal | undefined) => void): void {
@@ -246,10 +249,6 @@ class ReplicaPort implements EndingMemberPort {
 
   exported(): void {
     this.exportedWallMs = this.#clock.wallMs()
-  }
-
-  metricsText(): Promise<string> {
-    return this.#metricsText()
   }
 
   end(): void {

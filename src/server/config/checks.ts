@@ -12,7 +12,14 @@ const MEMORY_BYTES_MIN = 128 * 1024 * 1024
 
 /** The first rule that `config` breaks, as a sentence; undefined when all is well. */
 export function brokenRule(config: Config): string | undefined {
-  return timingRule(config) ?? boundsRule(config) ?? memoryRule(config) ?? listenRule(config) ?? tlsRule(config)
+  return (
+    timingRule(config) ??
+    boundsRule(config) ??
+    memoryRule(config) ??
+    listenRule(config) ??
+    tlsRule(config) ??
+    tokenRule(config)
+  )
 }
 
 /** The first rule that is broken by what was said and what was not, whatever the values; undefined when all is well. */
@@ -22,6 +29,7 @@ export function brokenSettings(settings: Settings): string | undefined {
     return 'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery" or "discovery-srv"'
   }
   const mode = settings.get('proxy')?.text ?? 'off'
+  if (isGiven(settings, 'proxy-connection') && mode === 'off') return '--proxy-connection needs --proxy on, or readonly'
   const fallback = settings.get('discovery-fallback')?.text ?? OPTIONS.discoveryFallback.fallback
   const mayBeProxy = mode !== 'off' || (isGiven(settings, 'discovery') && fallback === 'proxy')
   if (settings.has('listen-client-urls') && !settings.has('advertise-client-urls') && !mayBeProxy) {
@@ -32,6 +40,11 @@ export function brokenSettings(settings: Settings): string | undefined {
 
 function isGiven(settings: Settings, flag: string): boolean {
   return (settings.get(flag)?.text ?? '') !== ''
+}
+
+function tokenRule({ initialRootTokenHash: hash }: Config): string | undefined {
+  if (hash === '' || /^[0-9a-f]{64}$/.test(hash)) return undefined
+  return '--initial-root-token-hash takes the SHA-256 of a token, as 64 hex digits, and not the token itself'
 }
 
 function memoryRule({ memoryLimitBytes: bytes }: Config): string | undefined {

@@ -22,6 +22,7 @@ const GROUP_TITLES: Readonly<Record<OptionGroup, string>> = {
   Member: 'This member:',
   Cluster: 'The cluster:',
   Discovery: 'Finding the other members at the first start:',
+  Access: 'Authentication:',
   'Client TLS': 'TLS towards clients:',
   'Peer TLS': 'TLS between members:',
   Proxy: 'A proxy in place of a member:',

@@ -14,7 +14,13 @@ import { LoadError, type Setting } from './settings.ts'
 export interface FileSettings {
   readonly settings: ReadonlyMap<string, Setting>
   readonly warnings: readonly string[]
+  /** It says `member-folder: true`, as those of `muster init` do. */
+  readonly isOfFolder?: boolean
 }
+
+/** The file of options in a member's folder, and the key that marks it. */
+export const FOLDER_FILE = 'musterd.yaml'
+export const FOLDER_KEY = 'member-folder'
 
 /** Sections of the YAML form, with what their keys are called as flags. */
 const SECTIONS: Readonly<
@@ -52,10 +58,12 @@ export function parseConfigFile(path: string, text: string): FileSettings {
       }
     }
   }
-  return settingsOf(
+  const flags = pairs.filter(([key]) => key !== FOLDER_KEY)
+  const read = settingsOf(
     path,
-    pairs.map(([flag, value]) => [flag, asSwitch(flag, value)]),
+    flags.map(([flag, value]) => [flag, asSwitch(flag, value)]),
   )
+  return pairs.some(([key, value]) => key === FOLDER_KEY && value === 'true') ? { ...read, isOfFolder: true } : read
 }
 
 /** YAML has more words for yes and no than flags have. */

@@ -71,6 +71,9 @@ export interface Config {
   readonly leaveApi3Keys: boolean
   readonly console: 'on' | 'read-only' | 'off'
   readonly legacyEndpoints: boolean
+  /** Empty: not given. */
+  readonly initialRootTokenHash: string
+  readonly requireLogin: boolean
   readonly clientTls: TlsConfig
   readonly peerTls: TlsConfig
   readonly listenPeerUrls: readonly ListenEndpoint[]
@@ -90,6 +93,8 @@ export interface Config {
   readonly discoverySrv: string
   readonly discoverySrvName: string
   readonly proxy: 'off' | 'on' | 'readonly'
+  /** Empty: not given. */
+  readonly proxyConnection: string
   readonly proxyFailureWaitMs: number
   readonly proxyRefreshIntervalMs: number
   readonly proxyDialTimeoutMs: number

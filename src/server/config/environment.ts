@@ -24,7 +24,7 @@ export type Environment = Readonly<Record<string, string | undefined>>
 const PREFIXES = ['MUSTER_', 'ETCD_'] as const
 /** What `muster`, the tool, and clients of etcd read: one environment may serve them and a member. */
 const OF_OTHER_PROGRAMS =
-  /^(MUSTER_(ENDPOINTS|USERNAME|CACERT|CERT|KEY|RUNTIME_DIR|(LOCK|ELECT|SERVICE)\w*)|ETCD_(MACHINES|HOST|WATCH_\w+))$/
+  /^(MUSTER_(ENDPOINTS|CONNECTION|USERNAME|PASSWORD_FILE|TOKEN|TOKEN_FILE|CACERT|CERT|KEY|RUNTIME_DIR|(LOCK|ELECT|SERVICE)\w*)|ETCD_(MACHINES|HOST|WATCH_\w+))$/
 
 export function readEnvironment(env: Environment): EnvironmentSettings {
   const settings = new Map<string, VariableSetting>()

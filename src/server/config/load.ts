@@ -4,6 +4,8 @@
  * Owns: the order of precedence: flags, `MUSTER_` variables, `ETCD_` variables, files, defaults. Touches neither the process
  * nor the network, and of the disk only the file of options that was asked for.
  */
+import { statSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { packageVersion } from '../../platform/package-version.ts'
 import { printable } from '../../platform/printable.ts'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
@@ -11,8 +13,9 @@ import { buildConfig } from './build.ts'
 import { brokenRule, brokenSettings } from './checks.ts'
 import { parseCommandLine } from './command-line.ts'
 import type { Config } from './config.ts'
-import { parseConfigFile, parseOldConfigFile } from './config-file.ts'
+import { FOLDER_FILE, parseConfigFile, parseOldConfigFile } from './config-file.ts'
 import { type Environment, readEnvironment } from './environment.ts'
+import { OPTION_ROWS } from './options.ts'
 import { LoadError, type Setting } from './settings.ts'
 import { settle } from './settle.ts'
 
@@ -71,7 +74,12 @@ export function loadConfig(argv: readonly string[], env: Environment, readFile: 
 function addFile(settings: Map<string, Setting>, readFile: ReadFile): readonly string[] {
   const file = settings.get('config-file')
   if (file !== undefined && file.text !== '') {
-    const read = parseConfigFile(file.text, readOrFail(file, readFile))
+    const path = isFolder(file.text) ? join(file.text, FOLDER_FILE) : file.text
+    const read = parseConfigFile(path, readOrFail({ ...file, text: path }, readFile))
+    if (read.isOfFolder === true) {
+      addFolder(settings, read.settings, dirname(path))
+      return read.warnings
+    }
     const others = [...settings.values()].filter((setting) => setting !== file).map(({ source }) => source)
     settings.clear()
     for (const [flag, setting] of read.settings) settings.set(flag, setting)
@@ -82,6 +90,31 @@ function addFile(settings: Map<string, Setting>, readFile: ReadFile): readonly s
   const read = parseOldConfigFile(old.text, readOrFail(old, readFile))
   for (const [flag, setting] of read.settings) if (!settings.has(flag)) settings.set(flag, setting)
   return read.warnings
+}
+
+/**
+ * A member's folder can be moved, so its paths are relative to it. Flags and `MUSTER_` variables come before it. `ETCD_` variables come
+ * after it, since the image and the systemd unit keep their defaults in those.
+ */
+function addFolder(settings: Map<string, Setting>, ofFile: ReadonlyMap<string, Setting>, folder: string): void {
+  const paths = OPTION_ROWS.filter(([, { placeholder }]) => placeholder === 'FILE' || placeholder === 'DIR')
+  settings.delete('config-file')
+  for (const [flag, setting] of ofFile) {
+    if (settings.get(flag)?.source.startsWith('ETCD_') === false) continue
+    const isPath = paths.some(([, option]) => option.flag === flag)
+    settings.set(flag, isPath ? { ...setting, text: resolve(folder, setting.text) } : setting)
+  }
+  if (!settings.has('data-dir'))
+    settings.set('data-dir', { text: resolve(folder, 'data'), source: folder, fromFlag: false })
+}
+
+function isFolder(path: string): boolean {
+  try {
+    return statSync(path).isDirectory()
+  } catch {
+    // Reading it says what is wrong.
+    return false
+  }
 }
 
 function readOrFail({ text: path, source }: Setting, readFile: ReadFile): string {

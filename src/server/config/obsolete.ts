@@ -113,7 +113,10 @@ const translated: readonly (readonly [flag: string, boolean: boolean, note: stri
 ]
 
 const files: readonly (readonly [string, string])[] = [
-  ['config-file', 'a YAML file as etcd 3 reads it: keys are flags; all other flags and variables are ignored'],
+  [
+    'config-file',
+    "a member's folder from muster init; or a YAML file as etcd 3 reads it: keys are flags, and all other flags and variables are ignored",
+  ],
   ['config', 'a TOML file as etcd 0.4 reads it; flags and variables override it'],
 ]
 

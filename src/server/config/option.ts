@@ -21,6 +21,7 @@ export type OptionGroup =
   | 'Member'
   | 'Cluster'
   | 'Discovery'
+  | 'Access'
   | 'Client TLS'
   | 'Peer TLS'
   | 'Proxy'

@@ -6,6 +6,7 @@
  */
 
 import type { Option } from './option.ts'
+import { ACCESS_ROWS } from './rows/access.ts'
 import { CLUSTER_ROWS } from './rows/cluster.ts'
 import { DISCOVERY_ROWS } from './rows/discovery.ts'
 import { DNS_ROWS } from './rows/dns.ts'
@@ -21,6 +22,7 @@ export const OPTIONS = {
   ...MEMBER_ROWS,
   ...CLUSTER_ROWS,
   ...DISCOVERY_ROWS,
+  ...ACCESS_ROWS,
   ...SECURITY_ROWS,
   ...PROXY_ROWS,
   ...SERVICE_ROWS,

@@ -10,10 +10,10 @@ import { parseEndpoints } from './urls.ts'
 
 const ANY: Readonly<Record<string, string>> = { '0.0.0.0': '127.0.0.1', '::': '[::1]', localhost: '127.0.0.1' }
 
-/** The first client URL, dialled on the loopback when it listens everywhere. Throws a RangeError on a bad value. */
-export function ownClientUrl(env: Environment): string {
+/** The first client URL, dialled on the loopback when it listens everywhere. Throws a RangeError on a bad value. @param urls Instead of the variable's. */
+export function ownClientUrl(env: Environment, urls?: string): string {
   const { flag, fallback } = OPTIONS.listenClientUrls
-  const text = readEnvironment(env).settings.get(flag)?.text ?? fallback
+  const text = urls ?? readEnvironment(env).settings.get(flag)?.text ?? fallback
   const [first] = parseEndpoints(text)
   if (first === undefined) throw new RangeError(`no URL in "${text}"`)
   const host = ANY[first.host] ?? (first.host.includes(':') ? `[${first.host}]` : first.host)

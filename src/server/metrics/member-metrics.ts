@@ -19,7 +19,7 @@ import type { ClusterTime } from '../health/cluster-time.ts'
 import type { SpaceWatch } from '../health/disk-space.ts'
 import type { MemoryWatch } from '../health/memory.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
-import { ServiceCounts } from './service-counts.ts'
+import { type Census, ServiceCounts } from './service-counts.ts'
 
 export interface MetricSources {
   /** muster's own. */
@@ -83,7 +83,8 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
     () => hostNames.slowCount,
   )
   measureRenewals(metrics, measured.massExpiry)
-  measureServices(metrics, new ServiceCounts(measured.catalog, store.auth))
+  const counts = new ServiceCounts(measured.catalog, store.auth)
+  metrics.byReader((own, mayRead) => measureServices(own, counts.take(mayRead)))
 }
 
 function measureRenewals(metrics: Metrics, watch: MetricSources['massExpiry']): void {
@@ -148,17 +149,17 @@ function measureMemory(metrics: Metrics, store: StateMachine, memory: MetricSour
   )
 }
 
-function measureServices(metrics: Metrics, census: ServiceCounts): void {
+function measureServices(metrics: Metrics, census: Promise<Census>): void {
   metrics.gauge('muster_services_unlisted', 'Services that muster_service_instances leaves out.', async () => {
-    const { told, up, down } = await census.take()
+    const { told, up, down } = await census
     return up + down - told.size
   })
   metrics.labelledGauge(
     'muster_service_instances',
-    'Registered instances below /services. At most 1000 services are listed, and only those that guests may read.',
+    'Registered instances below /services. At most 1000 services are listed, and only those that guests or the login of the scraper may read.',
     ['service', 'status'],
     async () => {
-      const { told } = await census.take()
+      const { told } = await census
       return [...told].flatMap(([service, instances]) => {
         // The first is always there, so that a service without any is a line with 0 and not a missing one.
         const statuses = (['passing', 'warning', 'critical', 'draining'] as const).filter((status) => {
@@ -173,7 +174,7 @@ function measureServices(metrics: Metrics, census: ServiceCounts): void {
     'All registered services: up with an instance that takes connections, down without.',
     ['state'],
     async () => {
-      const { up, down } = await census.take()
+      const { up, down } = await census
       return [
         [{ state: 'up' }, up],
         [{ state: 'down' }, down],

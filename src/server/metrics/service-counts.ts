@@ -3,10 +3,12 @@
  *
  * Owns: how many services are told one by one, and whose names may be told at all. Leaves to others: the counts (`../catalog/`).
  */
+
 import { mayGuest } from '../../auth/access.ts'
 import type { AuthSource } from '../../auth/ports.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import type { InstanceStatus } from '../../catalog/record.ts'
+import type { MayRead } from '../../platform/metrics.ts'
 import type { MemberCatalog } from '../catalog/member-catalog.ts'
 
 /**
@@ -19,7 +21,7 @@ export const SERVICES_TOLD_MAX = 1000
 export type Instances = Readonly<Record<InstanceStatus, number>>
 
 export interface Census {
-  /** By name; `SERVICES_TOLD_MAX` at most, and only those that everybody may read. */
+  /** By name; `SERVICES_TOLD_MAX` at most, and only those that the asker may read. */
   readonly told: ReadonlyMap<string, Instances>
   /** All services: with an instance that takes connections, and without. */
   readonly up: number
@@ -30,6 +32,7 @@ export class ServiceCounts {
   readonly #catalog: MemberCatalog
   readonly #auth: AuthSource
   readonly #records: AuthRecords
+  /** For guests, who may be many. */
   #last: { readonly version: number; readonly census: Census } | undefined
 
   constructor(catalog: MemberCatalog, auth: AuthSource) {
@@ -38,26 +41,27 @@ export class ServiceCounts {
     this.#records = new AuthRecords(() => auth)
   }
 
-  async take(): Promise<Census> {
+  async take(mayRead?: MayRead): Promise<Census> {
     await this.#catalog.current()
+    if (mayRead !== undefined) return this.#count(mayRead)
     const { version } = this.#catalog
     if (this.#last?.version !== version) this.#last = { version, census: this.#count() }
     return this.#last.census
   }
 
-  #count(): Census {
+  #count(mayRead?: MayRead): Census {
     const told = new Map<string, Instances>()
     const totals = { up: 0, down: 0 }
     for (const { name, counts } of this.#catalog.services()) {
       totals[counts.passing + counts.warning > 0 ? 'up' : 'down'] += 1
-      if (told.size < SERVICES_TOLD_MAX && this.#mayTell(name)) told.set(name, { ...counts })
+      if (told.size < SERVICES_TOLD_MAX && this.#mayTell(`${this.#catalog.directory}/${name}`, mayRead))
+        told.set(name, { ...counts })
     }
     return { told, ...totals }
   }
 
-  /** Metrics are for everybody who reaches the port, so a name is told only if a guest may read it. */
-  #mayTell(name: string): boolean {
-    if (!this.#auth.enabled) return true
-    return mayGuest(this.#records, { key: `${this.#catalog.directory}/${name}`, write: false, recursive: true })
+  #mayTell(key: string, mayRead: MayRead): boolean {
+    if (!this.#auth.enabled || mayRead?.(key) === true) return true
+    return mayGuest(this.#records, { key, write: false, recursive: true })
   }
 }

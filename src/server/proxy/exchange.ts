@@ -21,6 +21,8 @@ export interface ExchangePort {
   readonly proxyId: string
   /** How long a member may take to begin its answer to anything but a watch. Milliseconds. */
   readonly answerMsMax: number
+  /** `Authorization` for requests that have none. */
+  readonly login?: (() => string | undefined) | undefined
   /** Where to send a request for `url`. */
   to(url: string): Dispatcher
   worked(url: string): void
@@ -64,6 +66,8 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#urls = urls
     this.#isWatch = isWatch
     this.#headers = requestHeaders(request.rawHeaders, request.socket.remoteAddress, body?.length ?? 0, port.proxyId)
+    const login = request.headers.authorization === undefined ? port.login?.() : undefined
+    if (login !== undefined) this.#headers.push('Authorization', login)
     this.#isSafe = request.method === 'GET' || request.method === 'HEAD' || request.method === 'OPTIONS'
   }
 

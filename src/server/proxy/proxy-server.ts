@@ -53,6 +53,8 @@ export interface ProxyServerOptions {
   readonly makeSecureServer?: MakeSecureServer | undefined
   /** TLS towards the members. */
   readonly tls?: UpstreamTls | undefined
+  /** `Authorization` for requests that have none. */
+  readonly login?: () => string | undefined
   /** Uniform in [0, 1), for the order in which members are asked. Missing: `Math.random`. */
   readonly random?: () => number
 }
@@ -119,6 +121,7 @@ export class ProxyServer {
     })
     this.#port = {
       proxyId: randomUUID(),
+      login: options.login,
       answerMsMax: readMsMax > 0 ? Math.min(readMsMax, options.answerMsMax) : options.answerMsMax,
       to: (url) => this.#upstreams.to(url),
       worked: (url) => this.#endpoints.worked(url),

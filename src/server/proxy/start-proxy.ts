@@ -16,6 +16,7 @@ import { advertisedHosts, listenAll } from '../start/listen.ts'
 import { openFilesMax } from '../start/open-files.ts'
 import type { TlsRole } from '../tls/settings.ts'
 import { TlsSide } from '../tls/tls-side.ts'
+import { byConnection } from './by-connection.ts'
 import { readClusterFile, writeClusterFile } from './cluster-file.ts'
 import { ProxyServer } from './proxy-server.ts'
 
@@ -39,7 +40,8 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
   if (config.listenDns !== '') log.warn('--listen-dns is ignored: this is a proxy. "muster dns" answers beside it')
   const dataDir = resolve(config.dataDir)
   const given = members?.flatMap(({ peerUrls }) => peerUrls.map(({ href }) => href))
-  const peerUrls = (await readClusterFile(dataDir)) ?? given ?? (await resolvePeers(config, { log }))
+  const way = config.proxyConnection === '' ? undefined : byConnection(config, log, LIST_MS_MAX)
+  const peerUrls = way?.peerUrls ?? (await readClusterFile(dataDir)) ?? given ?? (await resolvePeers(config, { log }))
   const client = await openSide('client', config, log)
   const peer = await openSide('peer', config, log)
   const remember = (urls: readonly string[]): void => {
@@ -48,11 +50,12 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
     })
   }
   // So that the next start is one of a proxy, also when no member was there to be asked.
-  await writeClusterFile(dataDir, peerUrls).catch((error: unknown) => {
-    const reason = error instanceof Error ? error.message : String(error)
-    const sentence = `cannot use "${dataDir}" as data directory: ${reason}`
-    throw new StoreError('MUSTER_DATA_DIR_UNUSABLE', sentence, { cause: error })
-  })
+  if (way === undefined)
+    await writeClusterFile(dataDir, peerUrls).catch((error: unknown) => {
+      const reason = error instanceof Error ? error.message : String(error)
+      const sentence = `cannot use "${dataDir}" as data directory: ${reason}`
+      throw new StoreError('MUSTER_DATA_DIR_UNUSABLE', sentence, { cause: error })
+    })
   const proxy = new ProxyServer({
     isReadonly: config.proxy === 'readonly',
     peerUrls,
@@ -80,6 +83,7 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
     makeSecureServer: client?.createServer,
     // As in etcd: with no certificates of its own towards clients, it shows members what members show each other.
     tls: client ?? peer,
+    ...way,
   })
 
   let ended: (error: Error | undefined) => void = () => {}

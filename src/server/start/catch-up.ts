@@ -29,12 +29,14 @@ export function votes({ id, members }: Pick<Replica, 'id' | 'members'>): boolean
  * whoever stops closes the ports that are open by now, and no others.
  *
  * @param stranded is called once if no majority has come after some seconds.
+ * @param prepare is what has to be done then, before `done`. It is tried until it succeeds.
  */
 export function onceCaughtUp(
   replica: Replica,
   log: Log,
   done: () => unknown,
   stranded: () => void = () => {},
+  prepare: (prepared: (isDone: boolean) => void) => void = (prepared) => prepared(true),
 ): { cancel(): Promise<void> } {
   let isOver = false
   let doing: unknown
@@ -48,13 +50,18 @@ export function onceCaughtUp(
     clearTimeout(hint)
     clearTimeout(retry)
   }
+  const tried = (isDone: boolean): void => {
+    if (isOver) return
+    if (isDone) {
+      end()
+      doing = done()
+    } else retry = setTimeout(attempt, RETRY_MS)
+  }
   const attempt = (): void => {
     replica.quorumRead((refused) => {
       if (isOver || refused?.condition === 'MUSTER_STOPPED') return
-      if (refused === undefined) {
-        end()
-        doing = done()
-      } else retry = setTimeout(attempt, RETRY_MS)
+      if (refused === undefined) prepare(tried)
+      else tried(false)
     })
   }
   attempt()

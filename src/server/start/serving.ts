@@ -3,13 +3,16 @@
  *
  * Owns: their order, and cancelling them. Leaves to others: each step (`catch-up.ts`, `listen.ts`, `publish.ts`).
  */
+
 import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
+import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { MemberDns } from '../clients/dns.ts'
 import type { Removal } from '../cluster/removal.ts'
 import type { MemberContext } from '../context.ts'
 import { onceCaughtUp, onceVoting, votes } from './catch-up.ts'
+import { firstLogin } from './first-login.ts'
 import { listenForClients } from './listen.ts'
 import type { Loading } from './loading.ts'
 import { tellShare } from './open-files.ts'
@@ -22,6 +25,7 @@ interface ServingParts {
   readonly http: HttpServer
   readonly dns: MemberDns
   readonly loading: Loading
+  readonly agreedLevel: AgreedLevel
 }
 
 export class Serving {
@@ -38,7 +42,7 @@ export class Serving {
 
   /** @returns `Member.ready`. */
   async begin(removal: Pick<Removal, 'removed'>): Promise<void> {
-    const { id, log } = this.#context
+    const { id, log, config } = this.#context
     const { replica, port, http, loading } = this.#parts
     await new Promise<void>((done) => {
       if (replica.store.members.isRemoved(id)) {
@@ -51,7 +55,8 @@ export class Serving {
         done(serving)
         return serving
       }
-      this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http))
+      const prepare = firstLogin(this.#parts, config.initialRootTokenHash, log)
+      this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http), prepare)
     })
     await this.#published.promise
     await new Promise<void>((voting) => onceVoting(replica, voting))

@@ -91,7 +91,13 @@ export class TlsSide {
 
   /** When the certificate that is shown expires, milliseconds since 1970; undefined without one, and for one that is renewed by itself. */
   get expiresWallMs(): number | undefined {
-    return usesOwnCertificate(this.#options.settings) ? undefined : this.#files.material.leaf?.validToDate.getTime()
+    return this.validity?.toMs
+  }
+
+  /** The same with its beginning. */
+  get validity(): { readonly fromMs: number; readonly toMs: number } | undefined {
+    const leaf = usesOwnCertificate(this.#options.settings) ? undefined : this.#files.material.leaf
+    return leaf && { fromMs: leaf.validFromDate.getTime(), toMs: leaf.validToDate.getTime() }
   }
 
   /**

@@ -10,7 +10,7 @@
 import { ByteReader, ByteWriter } from '../bytes.ts'
 import { StoreError } from '../errors.ts'
 import type { Command } from './command.ts'
-import { WITH_CODE } from './command-table.ts'
+import { COMMANDS, WITH_CODE } from './command-table.ts'
 
 const Version = { plain: 1, withByline: 2 } as const
 
@@ -49,4 +49,9 @@ export function decodeCommand(bytes: Uint8Array): Command {
   const by = version === Version.withByline ? { timeMs: reader.f64(), author: reader.string() } : undefined
   reader.end()
   return by === undefined ? command : Object.assign(command, { by })
+}
+
+/** Without decoding it. */
+export function isOfKind(bytes: Uint8Array, kind: Command['kind']): boolean {
+  return bytes[1] === COMMANDS[kind].code
 }

@@ -12,6 +12,7 @@ import {
   type Encoding,
   EXPIRE,
   PUT_MEMBER,
+  packed,
   RAISE_LEVEL,
   REMOVE_MEMBER,
   SET,
@@ -63,6 +64,8 @@ export const COMMANDS: { readonly [K in Command['kind']]: Row<K> } = {
     growth: TRANSACTION_GROWTH,
   },
   skipIndex: { code: 14, level: Level.transactions, encoding: SKIP_INDEX, growth: NO_GROWTH },
+  access: { code: 15, level: Level.access, encoding: packed('access'), growth: NO_GROWTH },
+  purge: { code: 16, level: Level.access, encoding: packed('purge'), growth: NO_GROWTH },
 }
 
 const BY_CODE = new Map(Object.values(COMMANDS).map(({ code, encoding }) => [code, encoding]))

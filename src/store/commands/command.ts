@@ -112,7 +112,7 @@ export interface RemoveMemberCommand {
 /** Most puts that one auth command may hold: enabling needs two. */
 export const AUTH_PUTS_MAX = 8
 
-/** One record of the auth subtree: `users/NAME`, `roles/NAME` or `enabled`. Undefined takes it away. */
+/** One record of the auth subtree: `users/NAME`, `roles/NAME`, `tokens/ID` or `enabled`. Undefined takes it away. */
 export interface AuthPut {
   readonly key: string
   readonly value: string | undefined
@@ -128,6 +128,18 @@ export interface AuthCommand {
   readonly prevAuthIndex: number
   /** At most `AUTH_PUTS_MAX`. Empty: only what the very first change brings with it. */
   readonly puts: readonly AuthPut[]
+}
+
+/** The same with any number of puts, which may be of tokens. */
+export interface AccessCommand extends Omit<AuthCommand, 'kind'> {
+  readonly kind: 'access'
+}
+
+/** Takes all changes of a key, and of the keys below it, out of the history (`events/purges.ts`). No event, and no store index. */
+export interface PurgeCommand {
+  readonly kind: 'purge'
+  /** Not `path`, which marks the commands that write a key. */
+  readonly key: string
 }
 
 /**
@@ -199,6 +211,8 @@ export type Command = (
   | PutMemberCommand
   | RemoveMemberCommand
   | AuthCommand
+  | AccessCommand
+  | PurgeCommand
   | AdvanceIndexCommand
   | SkipIndexCommand
   | RaiseLevelCommand

@@ -1,8 +1,8 @@
 /**
  * Which commands the log of this cluster may hold.
  *
- * Owns: `0/level`, and what each level brings. Leaves to others: when it is raised (`replica/leader/level-raiser.ts`), and keeping out members that
- * do not know it (`peer/handshake.ts`).
+ * Owns: `0/level`, and what each level brings. Leaves to others: when it is raised (`replica/leader/level-raiser.ts`,
+ * `server/cluster/level-on-demand.ts`), and keeping out members that do not know it (`peer/handshake.ts`).
  *
  * A member exits on a command that it does not know. So a release's new commands are proposed only once the level says that every member
  * knows them. The level never falls.
@@ -15,6 +15,8 @@ export const Level = {
   first: 1,
   /** Transactions, and the time and author of a write. A directory notes when something was taken out of it. */
   transactions: 2,
+  /** Tokens, many changes of users and roles at once, and purges. It is raised at their first use, so 1.1.0 can come back until then. */
+  access: 3,
 } as const
 
 /** The highest that this release knows. */

@@ -8,6 +8,7 @@
 import type { ProofData } from '../checksums/proof.ts'
 import type { Event } from '../events/event.ts'
 import type { EventBlock } from '../events/event-blocks.ts'
+import type { Purge } from '../events/purges.ts'
 import type { KeptBounds } from '../options.ts'
 import type { Change } from '../tree/changed.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
@@ -30,6 +31,8 @@ export interface Cut {
   /** New events before those, which have left the window already and are kept. */
   readonly passed: readonly Event[]
   readonly keptBounds: KeptBounds
+  /** The events on the disk may still have what these take out. The new ones do not. */
+  readonly purges: readonly Purge[]
   /** To be called when those can be read from the disk. Until then they stay in memory. */
   saved(): void
 }
@@ -43,6 +46,8 @@ export interface Image {
   readonly recent: readonly Event[]
   /** All that are not on the disk yet. Undefined: the cluster keeps no events beyond the window. */
   readonly unsaved: readonly Event[] | undefined
+  /** As in a cut. */
+  readonly purges: readonly Purge[]
   /** Says that events up to `index` could not be read there. */
   lost(index: number): void
 }

@@ -8,6 +8,7 @@
  * key behind its section, the value; marks first, then events, then nodes, parents first. The end record is a zero byte,
  * the number of records (f64) and the CRC-32 of every byte before that record.
  */
+
 import assert from 'node:assert'
 import { crc32 } from 'node:zlib'
 import { ByteWriter } from '../bytes.ts'
@@ -16,6 +17,7 @@ import { StoreError } from '../errors.ts'
 import { type Event, keptBefore } from '../events/event.ts'
 import { blocksOf } from '../events/event-blocks.ts'
 import { encodeEvents, eventHeadBytes, eventKey } from '../events/event-rows.ts'
+import { type Purge, withoutPurged } from '../events/purges.ts'
 import type { StoreOptions } from '../options.ts'
 import type { HistoryReader, RowSink } from '../ports.ts'
 import type { StateMachine } from '../state-machine.ts'
@@ -89,7 +91,7 @@ async function* rowsOf(image: Image, history: HistoryReader): AsyncGenerator<Ite
   const { marks, recent } = image
   const writer = new ByteWriter()
   yield [[MARKS_KEY, encodeMarks(writer, marks)]]
-  if (image.unsaved !== undefined) yield* keptRows(writer, image.unsaved, marks.clearedTo, history)
+  if (image.unsaved !== undefined) yield* keptRows(writer, image.unsaved, marks.clearedTo, history, image.purges)
   const memoryFrom = recent[0]?.index ?? marks.storeIndex + 1
   for (let from = marks.clearedTo + 1; from < memoryFrom; ) {
     const events = await history.read(from)
@@ -114,17 +116,18 @@ async function* keptRows(
   unsaved: readonly Event[],
   clearedTo: number,
   history: HistoryReader,
+  purges: readonly Purge[],
 ): AsyncGenerator<Iterable<StateRow>, void, void> {
   const end = Math.min(clearedTo + 1, unsaved[0]?.index ?? Number.POSITIVE_INFINITY)
   for (let from = 1; from < end; ) {
     const events = await history.read(from)
     if ('lostTo' in events) from = events.lostTo + 1
     else {
-      yield eventRows(writer, keptBefore(events, end))
+      yield eventRows(writer, withoutPurged(keptBefore(events, end), purges))
       from = (events.at(-1)?.index ?? end) + 1
     }
   }
-  yield eventRows(writer, keptBefore(unsaved, clearedTo + 1))
+  yield eventRows(writer, withoutPurged(keptBefore(unsaved, clearedTo + 1), purges))
 }
 
 function* eventRows(writer: ByteWriter, all: readonly Event[]): Generator<StateRow, void, void> {

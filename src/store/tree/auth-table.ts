@@ -1,14 +1,14 @@
 /**
- * Users, roles and the auth flag, as a typed view of the reserved subtree.
+ * Users, roles, tokens and the auth flag, as a typed view of the reserved subtree.
  *
- * Owns: `0/auth/users/<name>`, `0/auth/roles/<name>`, `0/auth/enabled` and `0/auth/changed`, whose `modifiedIndex` is the store
+ * Owns: `0/auth/users/<name>`, `0/auth/roles/<name>`, `0/auth/tokens/<id>`, `0/auth/enabled` and `0/auth/changed`, whose `modifiedIndex` is the store
  * index of the last change; what the auth command does to them. Leaves to others: what a record says and which change is right (auth/).
  *
  * As in etcd each put takes one store index, and the very first change four more (for the directories that etcd makes). Unlike
  * there no change makes an event.
  */
 import assert from 'node:assert'
-import type { AuthCommand } from '../commands/command.ts'
+import type { AccessCommand, AuthCommand } from '../commands/command.ts'
 import type { Keyspace } from './keyspace.ts'
 import { makeFile } from './node.ts'
 import { ownString } from './path.ts'
@@ -19,7 +19,9 @@ const CHANGED = 'changed'
 /** What etcd spends on its three directories before it notes that auth is off. */
 const DIRECTORY_STEPS = 3
 
-/** Reads users, roles and the flag out of the tree. */
+export type AuthSection = 'users' | 'roles' | 'tokens'
+
+/** Reads users, roles, tokens and the flag out of the tree. */
 export class AuthTable {
   readonly #tree: () => Keyspace
   #enabled = false
@@ -42,17 +44,17 @@ export class AuthTable {
   }
 
   /** The record of that name, or undefined. */
-  get(section: 'users' | 'roles', name: string): string | undefined {
+  get(section: AuthSection, name: string): string | undefined {
     return this.#tree().find(`${ROOT}/${section}/${name}`)?.value
   }
 
   /** All names of a section, in no particular order. */
-  names(section: 'users' | 'roles'): readonly string[] {
+  names(section: AuthSection): readonly string[] {
     return [...(this.#tree().find(`${ROOT}/${section}`)?.children?.keys() ?? [])]
   }
 
   /** How many records a section holds. */
-  count(section: 'users' | 'roles'): number {
+  count(section: AuthSection): number {
     return this.#tree().find(`${ROOT}/${section}`)?.children?.size ?? 0
   }
 
@@ -64,7 +66,7 @@ export class AuthTable {
 }
 
 /** Makes the change, all of it, unless the state it was computed from is no longer the present one: then false, and nothing happens. */
-export function putAuth(tree: Keyspace, command: AuthCommand): boolean {
+export function putAuth(tree: Keyspace, command: AuthCommand | AccessCommand): boolean {
   const present = tree.find(`${ROOT}/${CHANGED}`)?.modifiedIndex ?? 0
   if (present !== command.prevAuthIndex) return false
   if (present === 0) {
@@ -77,7 +79,7 @@ export function putAuth(tree: Keyspace, command: AuthCommand): boolean {
 }
 
 function write(tree: Keyspace, key: string, value: string | undefined, index: number): void {
-  assert(/^(?:enabled|changed|(?:users|roles)\/[^/]+)$/.test(key), 'an auth command writes records and the flag')
+  assert(/^(?:enabled|changed|(?:users|roles|tokens)\/[^/]+)$/.test(key), 'an auth command writes records and the flag')
   const path = `${ROOT}/${key}`
   const cursor = tree.walk(path)
   if (value !== undefined) {

@@ -16,8 +16,6 @@ import { openRig } from '../../support/tls-rig.ts'
 
 useCheapHashes()
 
-const log = { debug() {}, info() {}, warn() {}, error() {} }
-
 /** Auth is on; al may read /al, guests /open; root and boss may everything; nobody has a password. */
 function makeMember(): FakeMember {
   const member = new FakeMember()
@@ -56,8 +54,10 @@ function makeRequest({ cn, authorized = true, header }: Shown) {
   return { request: { headers, socket } as unknown as IncomingMessage, looks }
 }
 
+const log = { debug() {}, info() {}, warn() {}, error() {} }
+
 function makeGuard(clientCertAuth = true) {
-  return new Guard({ member: makeMember(), log, clientCertAuth, limits: HTTP_LIMITS })
+  return new Guard({ member: makeMember(), audit: { failedLogin() {} }, clientCertAuth, limits: HTTP_LIMITS })
 }
 
 function judge(guard: Guard, request: IncomingMessage, key: string): string | undefined {

@@ -44,6 +44,8 @@ const FIELDS = {
   putMember: { id: value, peerUrls: urls, name, clientUrls: urls },
   removeMember: { id: value },
   auth: { prevAuthIndex: fc.maxSafeNat(), puts: fc.array(fc.record({ key: value, value: name }), { maxLength: 8 }) },
+  access: { prevAuthIndex: fc.maxSafeNat(), puts: fc.array(fc.record({ key: value, value: name }), { maxLength: 30 }) },
+  purge: { key: path },
   advanceIndex: { to },
   skipIndex: { to },
   raiseLevel: { to: fc.nat() },

@@ -14,11 +14,12 @@ import type { RouteContext } from '../../routing/context.ts'
 import { FOR_ANYONE, FOR_ROOT } from '../../routing/declarations.ts'
 import { HttpError } from '../../routing/errors.ts'
 import { replyNotFound, replyWith } from '../../routing/reply.ts'
+import { auditMembers } from '../members.ts'
 
 /** 0.4's defaults. Nothing here takes members out of a cluster by itself. */
 const CONFIG = '{"activeSize":9,"removeDelay":1800,"syncInterval":5}'
 
-export async function legacyClusterRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
+export async function legacyClusterRoutes(app: FastifyInstance, { member, audit }: RouteContext): Promise<void> {
   const isLeader = ({ id }: MemberJson): boolean => id === member.leader()
   const named = ({ params }: FastifyRequest): MemberJson | undefined =>
     member.members().find(({ name }) => name === (params as { readonly name: string }).name)
@@ -46,8 +47,9 @@ export async function legacyClusterRoutes(app: FastifyInstance, { member }: Rout
   app.delete('/v2/admin/machines/:name', FOR_ROOT, async (request, reply) => {
     const found = named(request)
     if (found === undefined) return replyNotFound(reply)
-    const { ok } = await new Promise<MemberChangeAnswer>((done) => member.memberChanges.remove(found.id, done))
-    if (!ok) throw new HttpError(500, 'Internal Server Error')
+    const answer = await new Promise<MemberChangeAnswer>((done) => member.memberChanges.remove(found.id, done))
+    auditMembers(audit, request, 'removed', answer, { name: found.id })
+    if (!answer.ok) throw new HttpError(500, 'Internal Server Error')
     return ''
   })
 }

@@ -14,6 +14,15 @@ export const PROXY_ROWS = {
     scope: 'member',
     help: 'Run as a member (off), as a proxy for the members (on), or as a proxy that passes on reads only (readonly). Once the data directory belongs to a member or a proxy, that decides.',
   },
+  proxyConnection: {
+    flag: 'proxy-connection',
+    kind: 'text',
+    group: 'Proxy',
+    placeholder: 'FILE',
+    fallback: '',
+    scope: 'member',
+    help: 'A connection file. The proxy finds the members at its endpoints and trusts its CA, so it needs no peer port. Requests without a login get its token, and the proxy then listens on loopback only.',
+  },
   proxyFailureWaitMs: {
     flag: 'proxy-failure-wait',
     kind: 'integer',

@@ -1,0 +1,48 @@
+/** What puts will change, in words that hold no secret: for the diff of an access file, and for the audit log. Pure. */
+import type { AccessChangeJson } from '../api.ts'
+import type { AuthPut } from '../store/commands/command.ts'
+import type { AuthRecords, Role, Token, User } from './records.ts'
+
+/** @param records From before the puts. */
+export function differencesOf(records: AuthRecords, puts: readonly AuthPut[]): readonly AccessChangeJson[] {
+  return puts.map(({ key, value }) => {
+    if (key === 'enabled') {
+      const name = value === 'true' ? 'enabled' : 'disabled'
+      return { kind: 'authentication', name, action: 'changed', gains: [], losses: [] }
+    }
+    const name = key.slice(key.indexOf('/') + 1)
+    const now: unknown = value === undefined ? undefined : JSON.parse(value)
+    if (key.startsWith('roles/')) return compare('role', name, records.role(name), now as Role | undefined, rightsOf)
+    if (key.startsWith('tokens/')) return compare('token', name, records.token(name), now as Token | undefined, factsOf)
+    const [before, after] = [records.user(name), now as User | undefined]
+    const difference = compare('user', name, before, after, ({ roles }) => (roles ?? []).map((role) => `role ${role}`))
+    const hasNewPassword = after !== undefined && after.hash !== (before?.hash ?? '')
+    return hasNewPassword ? { ...difference, gains: [...difference.gains, 'new password'] } : difference
+  })
+}
+
+function compare<T>(
+  kind: AccessChangeJson['kind'],
+  name: string,
+  before: T | undefined,
+  after: T | undefined,
+  partsOf: (record: T) => readonly string[],
+): AccessChangeJson {
+  const [had, has] = [new Set(before && partsOf(before)), new Set(after && partsOf(after))]
+  const action = before === undefined ? 'added' : after === undefined ? 'removed' : 'changed'
+  return {
+    kind,
+    name,
+    action,
+    gains: [...has].filter((part) => !had.has(part)),
+    losses: [...had].filter((part) => !has.has(part)),
+  }
+}
+
+function rightsOf({ permissions: { kv } }: Role): readonly string[] {
+  return (['read', 'write'] as const).flatMap((verb) => (kv[verb] ?? []).map((pattern) => `${verb} ${pattern}`))
+}
+
+function factsOf({ user, expiresMs }: Token): readonly string[] {
+  return [`user ${user}`, ...(expiresMs === undefined ? [] : [`expiration ${new Date(expiresMs).toISOString()}`])]
+}

@@ -1,0 +1,64 @@
+/**
+ * A change of users, roles or tokens on behalf of a request.
+ *
+ * Owns: that its maker has the right at the moment in which it is decided, the audit log, and the level that it needs. Leaves to others:
+ * deciding and writing (`auth/`).
+ */
+import type { FastifyRequest } from 'fastify'
+import type { AccessChangeJson } from '../../api.ts'
+import { type ChangeRequest, type Ended, makeChange } from '../../auth/administration.ts'
+import { type Change, type Decision, type Refused, refuse } from '../../auth/decision.ts'
+import { differencesOf } from '../../auth/differences.ts'
+import { causeOf } from '../keys/reply.ts'
+import type { HoldingBack, LevelAnswer, MemberPort } from '../ports.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { HttpError, Rejection } from '../routing/errors.ts'
+import type { Access } from './caller.ts'
+
+/** `failed`: the cluster has not confirmed it. @throws Rejection */
+export async function changeRecords(
+  context: RouteContext,
+  request: FastifyRequest,
+  change: ChangeRequest,
+  access: Access = 'root',
+): Promise<Change | Refused | 'failed'> {
+  const { guard, member, audit } = context
+  let isAdmitted = true
+  let changes: readonly AccessChangeJson[] = []
+  const decide = (made: string): Decision => {
+    isAdmitted = guard.renew(request.caller).rejection(access) === undefined
+    const decision = isAdmitted ? change.decide(made) : refuse(401, 'Insufficient credentials')
+    changes = decision.kind === 'change' ? differencesOf(guard.records, decision.puts) : []
+    return decision
+  }
+  const end = await new Promise<Ended>((done) => makeChange(guard.records, member, { ...change, decide }, done))
+  if (!isAdmitted) {
+    await guard.admitAgain(request, access)
+    return changeRecords(context, request, change, access)
+  }
+  if (end === 'busy') throw new Rejection('passwordsWaitingMax')
+  if (end === 'failed' || end.kind === 'change') audit.changes(request.caller, changes, end !== 'failed')
+  return end
+}
+
+/** For the routes of `/muster/v1`. @throws HttpError unless the change was made. */
+export function demandChange(end: Change | Refused | 'failed'): void {
+  if (end === 'failed')
+    throw new HttpError(500, 'the cluster has not confirmed the change: look whether it was made, and try again')
+  if (end.kind === 'refused') throw new HttpError(end.status, end.message.replace(/^auth: /, ''))
+}
+
+/** Has the cluster enable tokens, declared access and purges. @throws HttpError */
+export async function demandAccessLevel(member: MemberPort): Promise<void> {
+  const answer = await new Promise<LevelAnswer>((done) => member.reachAccessLevel(done))
+  if (answer === undefined) return
+  if ('condition' in answer) throw new HttpError(500, causeOf(answer))
+  throw new HttpError(409, `this is enabled once every member supports it: ${answer.members.map(stepFor).join('; ')}`)
+}
+
+function stepFor({ id, name, isConnected }: HoldingBack): string {
+  const member = name === '' ? `member ${id}` : `member "${name}"`
+  return isConnected
+    ? `upgrade ${member} to a release after 1.1.0, and run it without --allow-downgrade`
+    : `start ${member}, or remove it`
+}

@@ -1,0 +1,130 @@
+/**
+ * `/muster/v1/tokens` and `/muster/v1/access`: tokens, and many users and roles at once.
+ *
+ * Owns: bodies, answers, and that one such change runs at a time. They would otherwise overtake each other until most gave up. Leaves to
+ * others: what a change comes to (`auth/tokens.ts`, `auth/declared.ts`).
+ */
+
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import type { AccessChangeJson, TokenJson } from '../../api.ts'
+import { type Decision, refuse } from '../../auth/decision.ts'
+import { type Declared, decideDeclared } from '../../auth/declared.ts'
+import { differencesOf } from '../../auth/differences.ts'
+import type { Token } from '../../auth/records.ts'
+import { hashOf, idOf, newToken } from '../../auth/token-text.ts'
+import { decideTokenAdd, decideTokenRevoke } from '../../auth/tokens.ts'
+import { changeRecords, demandAccessLevel, demandChange } from '../access/change-records.ts'
+import { SharedLimit } from '../clients/shared-limit.ts'
+import { jsonTime } from '../keys/json.ts'
+import { causeOf } from '../keys/reply.ts'
+import type { Refusal } from '../ports.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { FOR_ROOT } from '../routing/declarations.ts'
+import { HttpError } from '../routing/errors.ts'
+import { ACCESS, ADD_TOKEN, LIST_TOKENS, REVOKE_TOKEN } from './access-schemas.ts'
+
+/** Changes that wait for their turn. One more is refused with 503. */
+const WAITING_MAX = 256
+const FOR_TOKEN = { access: 'root', bodyBytesMax: 4096 } as const
+const FOR_ACCESS = { access: 'root', bodyBytesMax: 4 * 1024 * 1024 } as const
+
+interface TokenBody {
+  readonly user: string
+  readonly ttl?: number
+  readonly note?: string
+}
+
+interface AccessBody extends Declared {
+  readonly dryRun: boolean
+  readonly prevIndex?: number
+}
+
+export function tokenJson({ id, user, createdMs, expiresMs, note }: Token): TokenJson {
+  return {
+    id,
+    user,
+    created: jsonTime(createdMs),
+    expiration: expiresMs === undefined ? undefined : jsonTime(expiresMs),
+    note,
+  }
+}
+
+export async function accessRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
+  const { member, guard } = context
+  const { records } = guard
+  const waiting = new SharedLimit(WAITING_MAX)
+  let last: Promise<unknown> = Promise.resolve()
+  const change = async (request: FastifyRequest, decide: () => Decision): Promise<void> => {
+    if (!waiting.take(request.socket))
+      throw new HttpError(503, 'too many changes of access are waiting: try again shortly')
+    const turn = last.then(async () => {
+      if (request.socket.destroyed) throw new HttpError(408, 'the client has gone')
+      await demandAccessLevel(member)
+      demandChange(await changeRecords(context, request, { decide, isLarge: true }))
+    })
+    last = turn.catch(() => {})
+    await turn.finally(() => waiting.give(request.socket))
+  }
+  const catchUp = async (request: FastifyRequest): Promise<void> => {
+    const refusal = await new Promise<Refusal | undefined>((done) => member.quorumRead(done))
+    if (refusal !== undefined) throw new HttpError(500, causeOf(refusal))
+    await guard.admitAgain(request, 'root')
+  }
+
+  app.get<{ Querystring: { user?: string } }>(
+    '/muster/v1/tokens',
+    { ...FOR_ROOT, schema: LIST_TOKENS },
+    async (request) => {
+      await catchUp(request)
+      const { user } = request.query
+      const tokens = records.tokens().filter((token) => user === undefined || token.user === user)
+      return { tokens: tokens.sort((one, other) => one.createdMs - other.createdMs).map(tokenJson) }
+    },
+  )
+
+  app.post<{ Body: TokenBody }>(
+    '/muster/v1/tokens',
+    { config: FOR_TOKEN, schema: ADD_TOKEN },
+    async (request, reply) => {
+      const { user, ttl, note } = request.body
+      const text = newToken()
+      const [hash, createdMs] = [hashOf(text), member.wallNowMs()]
+      const token = { id: idOf(hash), user, hash, createdMs, expiresMs: ttl && createdMs + ttl * 1000, note }
+      await change(request, () => decideTokenAdd(records, token))
+      reply.code(201).header('cache-control', 'no-store')
+      return { ...tokenJson(token), token: text }
+    },
+  )
+
+  app.delete<{ Params: { id: string } }>(
+    '/muster/v1/tokens/:id',
+    { ...FOR_ROOT, schema: REVOKE_TOKEN },
+    async (request) => {
+      const { id } = request.params
+      await catchUp(request)
+      const token = records.token(id)
+      const decide = (): Decision => decideTokenRevoke(records, id, member.wallNowMs())
+      // A mistake must not raise the level of the cluster.
+      if (token === undefined) demandChange(decide())
+      await change(request, decide)
+      return tokenJson(token as Token)
+    },
+  )
+
+  app.post<{ Body: AccessBody }>('/muster/v1/access', { config: FOR_ACCESS, schema: ACCESS }, async (request) => {
+    const { body } = request
+    let changes: readonly AccessChangeJson[] = []
+    const decide = (): Decision => {
+      if (body.prevIndex !== undefined && body.prevIndex !== records.index) {
+        return refuse(412, 'users, roles or tokens have changed since prevIndex, and nothing was written')
+      }
+      const decision = decideDeclared(records, body, request.caller.user?.user)
+      if (decision.kind === 'change') changes = differencesOf(records, decision.puts)
+      return decision
+    }
+    await catchUp(request)
+    demandChange(decide())
+    if (!body.dryRun && changes.length > 0) await change(request, decide)
+    return { index: records.index, changes }
+  })
+}

@@ -1,0 +1,38 @@
+/** `POST /muster/v1/purge`: takes the past of a key out of the history. For root, since it removes the record of who changed what. */
+
+import type { FastifyInstance } from 'fastify'
+import { cleanPath } from '../../store/tree/path.ts'
+import { demandAccessLevel } from '../access/change-records.ts'
+import { causeOf } from '../keys/reply.ts'
+import type { WriteAnswer } from '../ports.ts'
+import type { RouteContext } from '../routing/context.ts'
+import { HttpError } from '../routing/errors.ts'
+import { closedObject, errorResponses, responseOf, TEXT } from '../routing/schema.ts'
+
+const schema = {
+  tags: ['auth'],
+  operationId: 'purgeHistory',
+  summary: 'Remove the old values of a key from the history',
+  body: {
+    title: 'PurgeRequest',
+    ...closedObject({ key: { ...TEXT, pattern: '^/', $comment: 'must begin with a slash' } }, 'key'),
+  },
+  response: {
+    200: responseOf('The history has no change of it up to this index.', ['Purged']),
+    ...errorResponses('Refusal', 400, 401, 409, 413, 500, 503),
+  },
+}
+
+export async function purgeRoutes(app: FastifyInstance, { member, guard, audit }: RouteContext): Promise<void> {
+  const config = { access: 'root', bodyBytesMax: 32 * 1024 } as const
+  app.post<{ Body: { key: string } }>('/muster/v1/purge', { schema, config }, async (request) => {
+    const key = cleanPath(request.body.key)
+    await demandAccessLevel(member)
+    await guard.admitAgain(request, 'root')
+    const answer = await new Promise<WriteAnswer>((done) => member.write({ kind: 'purge', key }, done))
+    audit.action(request.caller, 'history.purged', { key }, answer.ok)
+    if ('condition' in answer) throw new HttpError(500, causeOf(answer))
+    const { tree, storeIndex } = member.store
+    return { key, index: answer.ok ? answer.event.index : storeIndex, exists: tree.find(key) !== undefined }
+  })
+}

@@ -1,0 +1,23 @@
+/** Options for authentication. */
+import type { Option } from '../option.ts'
+
+export const ACCESS_ROWS = {
+  initialRootTokenHash: {
+    flag: 'initial-root-token-hash',
+    kind: 'text',
+    group: 'Access',
+    placeholder: 'SHA256',
+    fallback: '',
+    scope: 'member',
+    help: 'The SHA-256 of a token for root, in hex; muster init writes it. A cluster that has never had users enables authentication before its first request, with no rights for guests. Other clusters ignore it.',
+  },
+  requireLogin: {
+    flag: 'require-login',
+    kind: 'switch',
+    group: 'Access',
+    placeholder: 'BOOL',
+    fallback: 'false',
+    scope: 'member',
+    help: 'While authentication is enabled, require a login for metrics, statistics and the status too, and root for changing the log level. /health, /version and the addresses of the members stay open.',
+  },
+} as const satisfies Readonly<Record<string, Option>>

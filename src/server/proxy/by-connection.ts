@@ -1,0 +1,72 @@
+/**
+ * A proxy that reaches its cluster as any client does, by a connection file. It needs no certificate of a member.
+ *
+ * Owns: finding the members at their client ports, and lending the token. That lets a program such as Traefik, which reads its own
+ * credentials only once, outlive a token.
+ */
+import { createSecureContext, type SecureContext } from 'node:tls'
+import { MusterClient } from '../../client/client.ts'
+import { readConnection } from '../../client/connection-file.ts'
+import { type ClientTls, Credentials } from '../../client/credentials.ts'
+import { systemCaContext } from '../../platform/system-cas.ts'
+import type { Log } from '../../replica/ports.ts'
+import type { Config } from '../config/config.ts'
+import { MemberError } from '../errors.ts'
+import type { ProxyServerOptions } from './proxy-server.ts'
+
+const LOOPBACK = /^(127\.|::1$)/
+
+/** Client URLs stand where other proxies have peer URLs. */
+type Way = Pick<ProxyServerOptions, 'peerUrls' | 'findPeers' | 'list' | 'tls' | 'login' | 'remember'>
+
+/** @throws MemberError MUSTER_PROXY_CONNECTION */
+export function byConnection(
+  { proxyConnection: connectionFile, listenClientUrls }: Config,
+  log: Log,
+  timeoutMs: number,
+): Way {
+  const sources = { auth: { connectionFile }, tls: { connectionFile } }
+  const isLocal = listenClientUrls.every(({ host }) => LOOPBACK.test(host))
+  let credentials: Credentials
+  try {
+    credentials = new Credentials({ ...sources, logger: log })
+    if (credentials.authorization !== undefined && !isLocal)
+      throw new RangeError(
+        `whoever reaches this proxy would get the token of ${connectionFile}: listen on loopback, or remove the token`,
+      )
+  } catch (error) {
+    throw new MemberError('MUSTER_PROXY_CONNECTION', (error as Error).message, error)
+  }
+  let trust: { readonly tls: ClientTls; readonly secureContext: SecureContext } | undefined
+  return {
+    peerUrls: readConnection(connectionFile).endpoints,
+    findPeers: async () => readConnection(connectionFile).endpoints,
+    remember: () => {},
+    list: async (url) => {
+      await using client = new MusterClient({
+        endpoints: [url],
+        tls: sources.tls,
+        syncMs: 0,
+        timeoutMs,
+        retry: { attemptsMax: 1 },
+      })
+      return (await client.members.list()).map((member) => {
+        // The token must not go out in the clear because a member also listens without TLS.
+        const clientURLs = member.clientURLs.filter((own) => own.startsWith('https:') || !url.startsWith('https:'))
+        return { clientURLs, peerURLs: clientURLs }
+      })
+    },
+    tls: {
+      connectOptions: () => {
+        const tls = credentials.tls()
+        if (trust?.tls !== tls)
+          trust = { tls, secureContext: tls.ca === undefined ? systemCaContext() : createSecureContext(tls) }
+        return { secureContext: trust.secureContext }
+      },
+    },
+    login: () => {
+      credentials.followToken()
+      return isLocal ? credentials.authorization : undefined
+    },
+  }
+}

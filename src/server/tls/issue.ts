@@ -1,0 +1,112 @@
+/**
+ * Makes a key and its certificate: for `--auto-tls`, and for `muster init`.
+ *
+ * Owns: the extensions. `@peculiar/asn1-x509` encodes them, and Node.js makes keys and signatures.
+ */
+import { createPublicKey, generateKeyPair, hash, type KeyObject, randomBytes, sign, X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import { promisify } from 'node:util'
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
+import * as x509 from '@peculiar/asn1-x509'
+
+const SIGNATURES = {
+  'P-256': { digest: 'sha256', algorithm: '1.2.840.10045.4.3.2' },
+  'P-521': { digest: 'sha512', algorithm: '1.2.840.10045.4.3.4' },
+} as const
+const ATTRIBUTES = { organization: '2.5.4.10', commonName: '2.5.4.3' } as const
+const PURPOSES = { server: x509.id_kp_serverAuth, client: x509.id_kp_clientAuth } as const
+const KEY_ID_BYTES = 20
+
+/** PEM. */
+export interface Pair {
+  readonly cert: string
+  readonly key: string
+}
+
+export interface Wanted {
+  readonly curve: keyof typeof SIGNATURES
+  readonly subject: readonly [attribute: keyof typeof ATTRIBUTES, text: string]
+  /** Wall times. */
+  readonly fromMs: number
+  readonly toMs: number
+  /** For which ends of a connection, and which addresses and names. Missing: it is a CA. */
+  readonly leaf?: { readonly purposes: readonly (keyof typeof PURPOSES)[]; readonly hosts: readonly string[] }
+}
+
+/** @param ca with an ECDSA key. Without it the certificate signs itself. */
+export async function issue(wanted: Wanted, ca?: Pair): Promise<Pair> {
+  const { publicKey, privateKey } = await promisify(generateKeyPair)('ec', { namedCurve: wanted.curve })
+  const { digest, algorithm } = SIGNATURES[wanted.curve]
+  const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm })
+  const subject = nameOf(wanted.subject)
+  const issuer = ca && AsnConvert.parse(new X509Certificate(ca.cert).raw, x509.Certificate).tbsCertificate.subject
+  const serial = randomBytes(16)
+  // A serial number is positive, and its shortest form begins with no zero.
+  serial[0] = ((serial[0] as number) & 0x7f) | 0x40
+  const tbsCertificate = new x509.TBSCertificate({
+    version: x509.Version.v3,
+    serialNumber: buffered(serial),
+    signature: signatureAlgorithm,
+    issuer: issuer ?? subject,
+    subject,
+    validity: new x509.Validity({ notBefore: new Date(wanted.fromMs), notAfter: new Date(wanted.toMs) }),
+    subjectPublicKeyInfo: infoOf(publicKey),
+    extensions: new x509.Extensions([...usagesOf(wanted), ...keyIdsOf(publicKey, ca)]),
+  })
+  const signature = sign(digest, Buffer.from(AsnConvert.serialize(tbsCertificate)), ca?.key ?? privateKey)
+  const certificate = new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue: buffered(signature) })
+  return {
+    cert: new X509Certificate(Buffer.from(AsnConvert.serialize(certificate))).toString(),
+    key: privateKey.export({ type: 'sec1', format: 'pem' }) as string,
+  }
+}
+
+function nameOf([attribute, text]: Wanted['subject']): x509.Name {
+  const value = new x509.AttributeValue(
+    /^[A-Za-z0-9 .-]*$/.test(text) ? { printableString: text } : { utf8String: text },
+  )
+  const part = new x509.AttributeTypeAndValue({ type: ATTRIBUTES[attribute], value })
+  return new x509.Name([new x509.RelativeDistinguishedName([part])])
+}
+
+function usagesOf({ leaf }: Wanted): x509.Extension[] {
+  const { keyCertSign, cRLSign, digitalSignature, keyEncipherment } = x509.KeyUsageFlags
+  if (leaf === undefined) {
+    return [
+      extension(x509.id_ce_keyUsage, true, new x509.KeyUsage(keyCertSign | cRLSign)),
+      extension(x509.id_ce_basicConstraints, true, new x509.BasicConstraints({ cA: true, pathLenConstraint: 0 })),
+    ]
+  }
+  const names = leaf.hosts.map(
+    (host) => new x509.GeneralName(isIP(host) === 0 ? { dNSName: host } : { iPAddress: host }),
+  )
+  return [
+    extension(x509.id_ce_keyUsage, true, new x509.KeyUsage(digitalSignature | keyEncipherment)),
+    extension(x509.id_ce_extKeyUsage, false, new x509.ExtendedKeyUsage(leaf.purposes.map((end) => PURPOSES[end]))),
+    extension(x509.id_ce_basicConstraints, true, new x509.BasicConstraints({ cA: false })),
+    extension(x509.id_ce_subjectAltName, false, new x509.SubjectAlternativeName(names)),
+  ]
+}
+
+/** Python verifies strictly from 3.13 on, and refuses a chain without these. */
+function keyIdsOf(publicKey: KeyObject, ca: Pair | undefined): x509.Extension[] {
+  const idOf = (key: KeyObject): ArrayBuffer =>
+    buffered(hash('sha256', Buffer.from(infoOf(key).subjectPublicKey), 'buffer').subarray(0, KEY_ID_BYTES))
+  const own = extension(x509.id_ce_subjectKeyIdentifier, false, new x509.SubjectKeyIdentifier(idOf(publicKey)))
+  if (ca === undefined) return [own]
+  const keyIdentifier = new x509.KeyIdentifier(idOf(createPublicKey(ca.key)))
+  return [own, extension(x509.id_ce_authorityKeyIdentifier, false, new x509.AuthorityKeyIdentifier({ keyIdentifier }))]
+}
+
+function infoOf(publicKey: KeyObject): x509.SubjectPublicKeyInfo {
+  return AsnConvert.parse(publicKey.export({ type: 'spki', format: 'der' }), x509.SubjectPublicKeyInfo)
+}
+
+function extension(id: string, critical: boolean, value: object): x509.Extension {
+  return new x509.Extension({ extnID: id, critical, extnValue: new OctetString(AsnConvert.serialize(value)) })
+}
+
+/** The bytes alone: small buffers of Node.js are views of a larger one. */
+function buffered(bytes: Uint8Array): ArrayBuffer {
+  return new Uint8Array(bytes).buffer
+}
