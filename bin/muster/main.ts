@@ -33,6 +33,13 @@ const FILES: readonly CommandFile[] = [
     commands: ['role', 'auth'],
     add: async (program) => (await import('./users/roles.ts')).addRoleCommands(program),
   },
+  {
+    commands: ['token', 'service'],
+    add: async (program) => (await import('./users/tokens.ts')).addTokenCommands(program),
+  },
+  { commands: ['access'], add: async (program) => (await import('./users/access.ts')).addAccess(program) },
+  { commands: ['init'], add: async (program) => (await import('./init/init.ts')).addInit(program) },
+  { commands: ['purge'], add: async (program) => (await import('./config/purge.ts')).addPurge(program) },
   { commands: ['console'], add: async (program) => (await import('./cluster/console.ts')).addConsole(program) },
   { commands: ['backup'], add: async (program) => (await import('./backups/backup.ts')).addBackup(program) },
   {

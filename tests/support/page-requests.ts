@@ -136,7 +136,8 @@ export class PageReader {
     for (const [id] of text.matchAll(/(?<="|Cluster-Id: )[0-9a-f]{8,16}(?="|$)/gm)) {
       if (!this.#onPage.has(id)) this.#onPage.set(id, PAGE_IDS[this.#ids++] ?? id)
     }
-    return [...this.#onPage].reduce((changed, [real, onPage]) => changed.replaceAll(real, onPage), text)
+    const shown = text.replace(/muster_[0-9a-f]{48}/, 'muster_…')
+    return [...this.#onPage].reduce((changed, [real, onPage]) => changed.replaceAll(real, onPage), shown)
   }
 }
 

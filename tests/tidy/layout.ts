@@ -203,6 +203,16 @@ export interface ImportException {
 
 export const IMPORT_EXCEPTIONS: readonly ImportException[] = [
   {
+    from: 'bin/',
+    to: 'src/auth/token-text.ts',
+    reason: "muster init makes root's first token before any member runs: both have to hash it alike",
+  },
+  {
+    from: 'bin/',
+    to: 'src/server/tls/issue.ts',
+    reason: 'muster init makes certificates with the code that --auto-tls uses',
+  },
+  {
     from: 'src/http/',
     to: 'src/store/tree/listing.ts',
     reason: 'which nodes a GET shows is a rule of the store; the routes call that pure function on the tree they read',

@@ -8,12 +8,20 @@
  * `MUSTER_CA_FILE`, `MUSTER_CERT_FILE` and `MUSTER_KEY_FILE` are the server's and mean something else: they are not read here.
  */
 
-import { existsSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type ClientTls, readPassword } from '../../../src/client/credentials.ts'
+import { type ClientTls, readPassword, readToken } from '../../../src/client/credentials.ts'
 import { type ClientOptions, TIMER_MS_MAX } from '../../../src/client/options.ts'
-import { type EndpointFlags, endpointsIn, ourVariable, serversOf, variable } from './endpoints.ts'
+import {
+  connectionFor,
+  type EndpointFlags,
+  endpointsIn,
+  isRereadable,
+  ourVariable,
+  serversOf,
+  variable,
+} from './endpoints.ts'
 import { durationMs, withUnit } from './go-values.ts'
 import { noteConnection } from './hints.ts'
 
@@ -23,6 +31,7 @@ export interface ConnectionFlags extends EndpointFlags {
   readonly username?: string
   readonly user?: string
   readonly passwordFile?: string
+  readonly tokenFile?: string
   readonly caFile?: string
   readonly certFile?: string
   readonly keyFile?: string
@@ -54,12 +63,14 @@ interface TlsTexts {
 /** Adds the options that all commands share. They are taken before the command's name and after it. */
 export function addGlobalOptions(program: Command): Command {
   const options = [
+    new Option('--connection <FILE>', 'endpoints, CA and token, as muster init writes them (or MUSTER_CONNECTION)'),
     new Option('--endpoints <URLS>', 'client URLs, comma-separated (default: 127.0.0.1, ports 2379 and 4001)'),
     new Option('-C, --peers <URLS>', 'the same as --endpoints').hideHelp(),
     new Option('--endpoint <URLS>', 'the same as --endpoints').hideHelp(),
     new Option('-u, --username <USER[:PASSWORD]>', 'log in as this user; prompts if the password is missing'),
     new Option('--user <USER[:PASSWORD]>', 'the same as --username').hideHelp(),
     new Option('--password-file <FILE>', "that user's password; read again when it changes"),
+    new Option('--token-file <FILE>', 'log in with the token in this file; read again when it changes'),
     new Option('--cacert, --ca-file <FILE>', 'CA certificate that verifies the servers (PEM)'),
     new Option('--cert, --cert-file <FILE>', 'client certificate (PEM)'),
     new Option('--key, --key-file <FILE>', 'private key of the client certificate (PEM)'),
@@ -87,10 +98,10 @@ export async function connectionOf(
   prompted: NodeJS.WriteStream = process.stderr,
 ): Promise<ClientOptions> {
   const { endpoints, servername, findEndpoints } = await serversOf(flags)
-  const auth = await loginOf(flags, prompted)
+  const auth = tokenOf(flags, endpoints) ?? (await loginOf(flags, prompted))
   noteConnection({ hasLogin: auth !== undefined })
   const tls = {
-    ...readTls(tlsFilesOf(flags)),
+    ...tlsOf(flags),
     ...(servername === undefined ? {} : { servername }),
   }
   return {
@@ -106,6 +117,18 @@ export async function connectionOf(
 /** A duration as a timer takes it: nobody waits for longer than the longest. */
 function timerMs(ms: number): number {
   return Math.min(TIMER_MS_MAX, Math.ceil(ms))
+}
+
+/** The CA of the connection file, where that counts. */
+export function connectionCa(flags: ConnectionFlags): ClientTls | undefined {
+  const { ca, file } = connectionFor(flags, flags.caFile, ourVariable('CACERT')) ?? {}
+  return ca === undefined ? undefined : { ca, ...(file === undefined ? {} : { connectionFile: file }) }
+}
+
+/** What to show and whom to trust. @throws RangeError when a file cannot be read. */
+export function tlsOf(flags: ConnectionFlags): ClientTls {
+  const ca = connectionCa(flags)
+  return { ...readTls({ ...tlsFilesOf(flags), ...(ca && { caFile: undefined }) }), ...ca }
 }
 
 /** The files that flags or variables name. */
@@ -162,6 +185,26 @@ export function keyPath(text: string): string {
   throw new InvalidArgumentError('Expected a path that begins with "/" and has no empty, "." or ".." names.')
 }
 
+/** Undefined: no token is given, or a user comes before it. */
+function tokenOf(flags: ConnectionFlags, endpoints: readonly string[]): ClientOptions['auth'] {
+  const inFile = (tokenFile: string) => (isRereadable(tokenFile) ? { tokenFile } : { token: readToken(tokenFile) })
+  const hasUser = Boolean(flags.username || flags.user || flags.passwordFile)
+  if (hasUser && flags.tokenFile) throw new RangeError('give --token-file or a user, not both')
+  if (hasUser) return undefined
+  if (flags.tokenFile) return inFile(flags.tokenFile)
+  const [tokenFile, token] = [ourVariable('TOKEN_FILE'), ourVariable('TOKEN')]
+  const named = connectionFor(flags, false, tokenFile ?? token ?? ourVariable('USERNAME'))
+  if (named?.token === undefined)
+    return tokenFile === undefined ? (token === undefined ? undefined : { token }) : inFile(tokenFile)
+  const isSecure = (url: string): boolean => /^https:/i.test(url)
+  if (named.endpoints.every(isSecure) && !endpoints.every(isSecure)) {
+    throw new RangeError(
+      "these endpoints would get the token of the connection file without TLS: use https, or --connection ''",
+    )
+  }
+  return named.file === undefined ? { token: named.token } : { connectionFile: named.file }
+}
+
 /** Undefined: nobody logs in. */
 async function loginOf(flags: ConnectionFlags, prompted: NodeJS.WriteStream): Promise<ClientOptions['auth']> {
   const given = flags.username || flags.user || (ourVariable('USERNAME') ?? variable('ETCDCTL_USERNAME'))
@@ -197,11 +240,6 @@ function readTls({ caFile, certFile, keyFile }: TlsFiles): ClientTls {
   checkPair(texts)
   const files = Object.entries({ caFile, certFile, keyFile }).filter(([, file]) => isRereadable(file))
   return { ...texts, ...Object.fromEntries(files) }
-}
-
-/** A pipe, as from `<(command)`, is not. */
-function isRereadable(file: string | undefined): boolean {
-  return file !== undefined && existsSync(file) && statSync(file).isFile()
 }
 
 /** Whatever else is wrong with them is told when a connection is made. @throws RangeError, in etcdctl's wording. */

@@ -4,7 +4,9 @@
  * Owns: the order in which these are asked, which is etcdctl's with ours in front; which of the URLs that members publish may be
  * asked; the forms in which etcdctl takes them. Leaves to others: the options themselves (connection), refusing what is no endpoint (the client).
  */
+import { existsSync, statSync } from 'node:fs'
 import process from 'node:process'
+import { type Connection, readConnection } from '../../../src/client/connection-file.ts'
 import { withoutLogin } from '../../../src/client/endpoints.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { say } from './exit.ts'
@@ -26,6 +28,8 @@ export interface EndpointFlags {
   readonly peers?: string
   readonly discoverySrv?: string
   readonly insecureDiscovery?: boolean
+  /** A connection file. Empty: none, whatever the variable says. */
+  readonly connection?: string
   /** No flag: where a command has found `endpoints` by flags of its own, and can do so again. */
   readonly findEndpoints?: (() => Promise<readonly string[]>) | undefined
 }
@@ -37,19 +41,54 @@ export interface Servers extends Pick<EndpointFlags, 'findEndpoints'> {
 }
 
 /** Whether the flags say which servers. */
-export function areServersGiven({ endpoints, endpoint, peers, discoverySrv }: EndpointFlags): boolean {
-  return Boolean(endpoints || endpoint || peers || discoverySrv)
+export function areServersGiven({ endpoints, endpoint, peers, discoverySrv, connection }: EndpointFlags): boolean {
+  return Boolean(endpoints || endpoint || peers || discoverySrv || connection)
 }
 
 /** Whether a variable says it. */
 export function areServersInVariables(): boolean {
   return (
-    ourVariable('ENDPOINTS') !== undefined || variable('ETCDCTL_DISCOVERY_SRV', ...ENDPOINT_VARIABLES) !== undefined
+    (ourVariable('ENDPOINTS') ?? ourVariable('CONNECTION')) !== undefined ||
+    variable('ETCDCTL_DISCOVERY_SRV', ...ENDPOINT_VARIABLES) !== undefined
   )
+}
+
+/** A connection file, as it was when it was first read. */
+export interface NamedConnection extends Connection {
+  /** Undefined: it cannot be read again. */
+  readonly file: string | undefined
+}
+
+/** A pipe can be read only once. */
+let lastRead: { readonly name: string; readonly connection: NamedConnection } | undefined
+
+/**
+ * The connection file, if it is what counts for one setting. Flags come before variables, and among either the file comes last. The
+ * variables of etcdctl come after all of ours.
+ *
+ * @param flag and `own`: whether a flag, and a variable of ours, gives that setting. @throws RangeError
+ */
+export function connectionFor(flags: EndpointFlags, flag: unknown, own: unknown): NamedConnection | undefined {
+  const name = flags.connection ?? (own ? undefined : ourVariable('CONNECTION'))
+  if (flag || !name) return undefined
+  if (lastRead?.name !== name)
+    lastRead = { name, connection: { ...readConnection(name), file: isRereadable(name) ? name : undefined } }
+  return lastRead.connection
+}
+
+/** A pipe, as from `<(command)`, is not. */
+export function isRereadable(file: string | undefined): boolean {
+  return file !== undefined && existsSync(file) && statSync(file).isFile()
 }
 
 /** Asks flags, variables and DNS, in this order. @throws RangeError when DNS knows no server of a domain. */
 export async function serversOf(flags: EndpointFlags): Promise<Servers> {
+  const named = connectionFor(flags, areServersGiven({ ...flags, connection: '' }), ourVariable('ENDPOINTS'))
+  if (named !== undefined) {
+    const { endpoints, file } = named
+    const findEndpoints = file === undefined ? undefined : async () => readConnection(file).endpoints
+    return { endpoints, findEndpoints, servername: undefined }
+  }
   const domain = flags.discoverySrv || variable('ETCDCTL_DISCOVERY_SRV')
   const insecure = flags.insecureDiscovery === true || variable('ETCDCTL_INSECURE_DISCOVERY') !== undefined
   const found = domain === undefined ? [] : await discover(domain, insecure)

@@ -54,7 +54,7 @@ export function hint(advice: string | undefined): void {
 export function adviceOn(message: string): string | undefined {
   if (/Insufficient credentials|status 401\b|status code 401\b/.test(message)) {
     return given.hasLogin && !given.hasSource
-      ? 'check the password, and the roles of the user: muster -u root user get USER'
+      ? 'check the password or token, and the roles of the user: muster -u root user get USER'
       : `authentication is enabled: log in with ${flagNames('username')}`
   }
   const [, closedAt] = /(http:\/\/\S+): (?:other side closed|socket hang up|read ECONNRESET)/.exec(message) ?? []

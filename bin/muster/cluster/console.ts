@@ -11,12 +11,11 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type ListenAddress, parseListen } from '../../../src/agents/ambassador/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
-import type { ClientTls } from '../../../src/client/credentials.ts'
 import { Endpoints, originOf } from '../../../src/client/endpoints.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { packageFolder } from '../../../src/platform/package-version.ts'
 import type { ConsoleCluster } from '../../../src/server/console-proxy/console-server.ts'
-import { type ConnectionFlags, otherConnectionOf, tlsFilesOf } from '../cli/connection.ts'
+import { type ConnectionFlags, tlsOf } from '../cli/connection.ts'
 import { endpointsIn, listOf, serversOf } from '../cli/endpoints.ts'
 import { failureText, say } from '../cli/exit.ts'
 
@@ -102,7 +101,7 @@ function urlsOf(texts: readonly string[]): readonly string[] {
 async function openMember(flags: ConsoleFlags): Promise<number> {
   const { endpoints } = await serversOf(flags)
   const urls = urlsOf(endpoints)
-  await using client = new MusterClient({ endpoints: urls, syncMs: 0, tls: await tlsOf(flags) })
+  await using client = new MusterClient({ endpoints: urls, syncMs: 0, tls: tlsOf(flags) })
   const failures: string[] = []
   for (const url of urls) {
     try {
@@ -129,7 +128,7 @@ async function serve(flags: ConsoleFlags): Promise<number> {
   const server = new ConsoleServer({
     clusters: flags.cluster ?? [await clusterAtEndpoints(flags)],
     folder,
-    tls: await tlsOf(flags),
+    tls: tlsOf(flags),
     log: { debug() {}, info() {}, warn: tell, error: tell },
   })
   const told = Promise.withResolvers<void>()
@@ -149,20 +148,6 @@ async function serve(flags: ConsoleFlags): Promise<number> {
 async function clusterAtEndpoints(flags: ConsoleFlags): Promise<ConsoleCluster> {
   const urls = urlsOf((await serversOf(flags)).endpoints)
   return { name: new URL(urls[0] as string).hostname, endpoints: urls }
-}
-
-/** The files that flags and variables name; no login, which is the browser's. */
-async function tlsOf(flags: ConsoleFlags): Promise<ClientTls> {
-  const { caFile, certFile, keyFile } = tlsFilesOf(flags)
-  const { tls } = await otherConnectionOf(
-    {
-      ...(caFile === undefined ? {} : { fromCaFile: caFile }),
-      ...(certFile === undefined ? {} : { fromCertFile: certFile }),
-      ...(keyFile === undefined ? {} : { fromKeyFile: keyFile }),
-    },
-    '',
-  )
-  return tls ?? {}
 }
 
 function tell(fields: object, message: string): void {

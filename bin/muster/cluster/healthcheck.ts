@@ -13,7 +13,7 @@ import { TIMER_MS_MAX } from '../../../src/client/options.ts'
 import { tlsSentence } from '../../../src/client/tls-failures.ts'
 import { systemCas } from '../../../src/platform/system-cas.ts'
 import { ownClientUrl } from '../../../src/server/config/own-url.ts'
-import { type ConnectionFlags, tlsFilesOf } from '../cli/connection.ts'
+import { type ConnectionFlags, connectionCa, tlsFilesOf } from '../cli/connection.ts'
 import { areServersGiven, areServersInVariables, ourVariable, serversOf, variable } from '../cli/endpoints.ts'
 import { adviceOn, hint } from '../cli/hints.ts'
 
@@ -25,8 +25,8 @@ interface HealthcheckFlags extends ConnectionFlags {
 }
 
 const HELP = `
-It asks the first of these that is set: --url, --endpoints (all have to be healthy), the member of MUSTER_LISTEN_CLIENT_URLS,
-MUSTER_ENDPOINTS. Otherwise it asks this machine at port 2379. It needs no login.
+It asks the first of these that is set: --url, --endpoints (all have to be healthy), the member of MUSTER_CONFIG_FILE or
+MUSTER_LISTEN_CLIENT_URLS, MUSTER_ENDPOINTS. Otherwise it asks this machine at port 2379. It needs no login.
 
 Without --cert-file and --key-file or their variables, it uses the member's own certificate (MUSTER_CERT_FILE, MUSTER_KEY_FILE).
 
@@ -66,12 +66,20 @@ interface Asked {
 async function askedFor(flags: HealthcheckFlags): Promise<Asked> {
   if (flags.url !== undefined)
     return { urls: [flags.url.includes('://') ? flags.url : `http://${flags.url}`], isOwn: false }
-  const isMember = ourVariable('LISTEN_CLIENT_URLS') ?? variable('ETCD_LISTEN_CLIENT_URLS')
+  const isMember =
+    ourVariable('CONFIG_FILE') ?? ourVariable('LISTEN_CLIENT_URLS') ?? variable('ETCD_LISTEN_CLIENT_URLS')
   if (!areServersGiven(flags) && (isMember !== undefined || !areServersInVariables())) {
-    return { urls: [ownClientUrl(process.env)], isOwn: true }
+    return { urls: [ownClientUrl(process.env, await folderUrls())], isOwn: true }
   }
   const { endpoints, servername } = await serversOf(flags)
   return { urls: new Endpoints(endpoints, 'given').urls, isOwn: false, servername }
+}
+
+/** Where the member listens whose file of options the environment names. */
+async function folderUrls(): Promise<string | undefined> {
+  if ((ourVariable('CONFIG_FILE') ?? variable('ETCD_CONFIG_FILE')) === undefined) return undefined
+  const loaded = (await import('../../../src/server/config/load.ts')).loadConfig([], process.env)
+  return 'config' in loaded ? loaded.config.listenClientUrls[0]?.href : undefined
 }
 
 /** Whether all that are asked are healthy; one that is not does not keep the others from being asked. */
@@ -99,12 +107,13 @@ function cannotAsk(error: unknown): false {
  */
 function tlsOptions(flags: HealthcheckFlags, { isOwn, servername }: Asked): RequestOptions {
   const { caFile, certFile, keyFile } = tlsFilesOf(flags)
+  const ca = (isOwn ? undefined : connectionCa(flags)?.ca) ?? (caFile === undefined ? undefined : readFileSync(caFile))
   // The member's own: one certificate commonly serves both ends.
   const cert = certFile ?? ourVariable('CERT_FILE') ?? variable('ETCD_CERT_FILE')
   const key = keyFile ?? ourVariable('KEY_FILE') ?? variable('ETCD_KEY_FILE')
   return {
     ...(servername === undefined ? {} : { servername }),
-    ...(caFile !== undefined ? { ca: readFileSync(caFile) } : isOwn ? { rejectUnauthorized: false } : trusted()),
+    ...(ca !== undefined ? { ca } : isOwn ? { rejectUnauthorized: false } : trusted()),
     ...(cert === undefined || key === undefined ? {} : { cert: readFileSync(cert), key: readFileSync(key) }),
   }
 }

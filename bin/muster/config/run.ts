@@ -1,4 +1,5 @@
 /** What the commands for configuration share: a client, their exit statuses, and the sentence for a failure. */
+
 import process from 'node:process'
 import { createInterface } from 'node:readline/promises'
 import { isatty } from 'node:tty'
@@ -6,6 +7,7 @@ import type { Command } from 'commander'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
+import type { ClientOptions } from '../../../src/client/options.ts'
 import { ShortWire } from '../../../src/client/short-wire.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { EXIT, failureText, say } from '../cli/exit.ts'
@@ -17,18 +19,21 @@ const SENTENCES: ReadonlySet<number> = new Set([101, 401, 600])
 export const ROLLOUT_FAILED = 5
 
 /** Does the work with a client of the cluster, and sets the exit status. */
-export async function withClient(command: Command, work: (client: ClusterClient) => Promise<number>): Promise<void> {
+export async function withClient(
+  command: Command,
+  work: (client: ClusterClient, options: ClientOptions) => Promise<number>,
+): Promise<void> {
   try {
-    await using client = new ClusterClient(
-      { ...(await connectionOf(command.optsWithGlobals())), syncMs: 0 },
-      (settings) => new ShortWire(settings),
-    )
-    process.exitCode = await work(client)
+    const options = await connectionOf(command.optsWithGlobals())
+    await using client = new ClusterClient({ ...options, syncMs: 0 }, (settings) => new ShortWire(settings))
+    process.exitCode = await work(client, options)
   } catch (error) {
     if (!(error instanceof Error)) throw error
     say(error instanceof ApiError && SENTENCES.has(error.code) ? error.reason : failureText(error))
     if (error instanceof ClientError && !error.definite)
-      say('it is not known whether the change was made; muster history shows it')
+      say(
+        `it is not known whether the change was made${error instanceof ApiError && error.code === 0 ? '' : '; muster history shows it'}`,
+      )
     const isRefused =
       error instanceof ConfigError
         ? error.code === 'MUSTER_CONFIG_CHANGED'

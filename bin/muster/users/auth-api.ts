@@ -45,6 +45,21 @@ export class AuthApi {
     )
   }
 
+  /** False, and nothing is done: whoever is logged in is somebody else, or the server does not say. @throws CommandFailed. */
+  async changeOwnPassword(name: string, password: string): Promise<boolean> {
+    const me = (await this.#ask({ method: 'GET', target: '/muster/v1/user' }).catch(() => ({}))) as {
+      readonly user?: string
+    }
+    if (me.user !== name) return false
+    await this.#ask({
+      method: 'PUT',
+      target: '/muster/v1/user/password',
+      body: JSON.stringify({ password }),
+      json: true,
+    })
+    return true
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#cluster.close()
   }

@@ -18,6 +18,7 @@ import { AuthApi } from './auth-api.ts'
 
 interface RoleFlags extends ConnectionFlags {
   readonly path?: readonly string[]
+  readonly dir?: readonly string[]
   readonly read?: boolean
   readonly write?: boolean
   readonly readwrite?: boolean
@@ -52,17 +53,18 @@ export function addRoleCommands(program: Command): void {
       '<role>',
     )
       .option('--path <PATH>', 'a key, or a prefix that ends in *; may be repeated', collect)
+      .option('--dir <PATH>', 'a directory with all below it, and nothing beside it; may be repeated', collect)
       .option('--read', 'read access')
       .option('--write', 'write access')
       .option('--rw, --readwrite', 'read and write access')
-      .addHelpText('after', examples(`role ${verb} reader --path '/services/*' --read`))
+      .addHelpText('after', examples(`role ${verb} reader --dir /services --read`))
       .action(acting((made) => changePermissions(made, verb)))
   }
   const auth = group(program, 'auth', 'enable or disable authentication')
   command(auth, 'enable', 'enable authentication; the user root must exist')
     .addHelpText(
       'after',
-      `\nClients that do not log in have the role guest, which at first may read and write all keys.\n${examples('user add root', 'auth enable', "-u root role revoke guest --path '/*' --write")}`,
+      `\nClients that do not log in have the role guest, which at first may read and write all keys.\n${examples('user add root', 'auth enable', "-u root role revoke guest --path '/*' --readwrite")}`,
     )
     .action(acting((made) => turn(made, true)))
   command(auth, 'disable', 'disable authentication: every client may do everything')
@@ -107,7 +109,10 @@ async function remove(made: Command): Promise<void> {
 
 async function changePermissions(made: Command, verb: 'grant' | 'revoke'): Promise<void> {
   const flags = made.opts<RoleFlags>()
-  const kv = rights(flags, [...new Set(flags.path ?? [''])].map(checkedPath))
+  const below = (flags.dir ?? [])
+    .map((path) => path.replace(/\/$/, ''))
+    .flatMap((path) => (path === '' ? ['/*'] : [path, `${path}/*`]))
+  const kv = rights(flags, [...new Set([...(flags.path ?? (flags.dir ? [] : [''])), ...below])].map(checkedPath))
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
   const before = await api.read('roles', name)
@@ -137,23 +142,24 @@ async function turn(made: Command, on: boolean): Promise<void> {
   if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
   await using api = await AuthApi.open(made)
   // Asked first: afterwards only root may read a role.
-  const writable = on ? await writableByGuests(api) : []
+  const { read = [], write = [] } = on ? await rightsOfGuests(api) : {}
   await api.change(on ? 'PUT' : 'DELETE', 'enable', '')
   printLine(`Authentication ${on ? 'Enabled' : 'Disabled'}`)
-  for (const path of writable) {
+  for (const path of new Set([...(write ?? []), ...(read ?? [])])) {
+    const verbs = [...(read?.includes(path) ? ['read'] : []), ...(write?.includes(path) ? ['write'] : [])]
     const quoted = `'${path.replaceAll("'", `'\\''`)}'`
     hint(
-      `guests (clients that do not log in) may still write ${path}. To stop that: muster -u root role revoke guest --path ${quoted} --write`,
+      `guests (clients that do not log in) may still ${verbs.join(' and ')} ${path}. To stop that: muster -u root role revoke guest --path ${quoted} --${verbs.join('')}`,
     )
   }
 }
 
 /** If there is no role `guest` yet, enabling authentication creates it with access to all keys. */
-async function writableByGuests(api: AuthApi): Promise<readonly string[]> {
+async function rightsOfGuests(api: AuthApi): Promise<{ readonly read?: Patterns; readonly write?: Patterns }> {
   try {
-    return ((await api.read('roles', 'guest')) as RoleJson).permissions?.kv?.write ?? []
+    return ((await api.read('roles', 'guest')) as RoleJson).permissions?.kv ?? {}
   } catch (error) {
-    if (error instanceof CommandFailed) return ['/*']
+    if (error instanceof CommandFailed) return { read: ['/*'], write: ['/*'] }
     throw error
   }
 }

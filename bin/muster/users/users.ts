@@ -48,7 +48,10 @@ export function addUserCommands(program: Command): void {
     .action(acting((made) => changeRoles(made, 'revoke')))
   command(user, 'passwd', 'change the password of a user; prompts for it', '<user>')
     .option('--data-dir <DIR>', 'reset a lost root password through the data directory of a member on this machine')
-    .addHelpText('after', examples('user passwd ann', 'user passwd root --data-dir /var/lib/musterd'))
+    .addHelpText(
+      'after',
+      examples('user passwd ann', '-u ann user passwd ann', 'user passwd root --data-dir /var/lib/musterd'),
+    )
     .action(acting(changePassword))
 }
 
@@ -104,7 +107,12 @@ async function changePassword(made: Command): Promise<void> {
     return
   }
   await using api = await AuthApi.open(made)
-  await api.changeUser(name, named(name, await askPassword('New password: ', process.stdout)))
+  const password = await askPassword('New password: ', process.stdout)
+  await api.changeUser(name, named(name, password)).catch(async (error: unknown) => {
+    // The v2 API lets only root change a password.
+    const isDenied = error instanceof Error && error.message.includes('Insufficient credentials')
+    if (!isDenied || !(await api.changeOwnPassword(name, password))) throw error
+  })
   printLine('Password updated')
 }
 

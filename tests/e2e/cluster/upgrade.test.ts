@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { NODE } from '../../support/child.ts'
 import { planThree, REJOIN, type Three, wipe } from '../../support/comebacks.ts'
 import { MUSTERD } from '../../support/commands.ts'
+import { eventually } from '../../support/eventually.ts'
 import { releasedServer } from '../../support/release.ts'
 import { startChild } from '../../support/scratch.ts'
 
@@ -143,4 +144,27 @@ test('a member of 1.1.0 applies a hold, and an agent of 1.1.0 ends it by renewin
   expect(await cluster.client.json(old.url, '/v1/health/service/web?passing')).toHaveLength(3)
   agent.kill('SIGCONT')
   await expect.poll(ttls).toEqual(['usual', 'usual', 'usual'])
+})
+
+test('a member of 1.1.0 can come back until the first token, which waits for all members', async () => {
+  const old = { program: await releasedServer('1.1.0') }
+  const { cluster, members, again, start, put } = await planThree()
+  const [a] = members
+  const post = (path, body) => fetch(`${a.url}/muster/v1/${path}`, { method: 'POST', body: JSON.stringify(body) })
+  const addUser = () => post('access', { users: [{ user: 'app', roles: [] }] })
+  const refusal = (pattern) => eventually(`${pattern}`, async () => pattern.test(await (await addUser()).text()))
+  await start()
+  await put(a, '/k')
+  await members[2].terminate()
+  await refusal(/start member ."c.", or remove it/)
+  const c = again(members[2], old)
+  await c.start()
+  await put(c, '/by-old')
+  await refusal(/upgrade member ."c."/)
+  await c.terminate()
+  const upgraded = again(c, NEW)
+  await upgraded.start()
+  await eventually('the change', async () => (await addUser()).ok)
+  expect((await post('tokens', { user: 'app' })).status).toBe(201)
+  await cluster.untilEqual()
 })

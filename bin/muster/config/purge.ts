@@ -1,0 +1,37 @@
+/** `muster purge`: takes a secret that was stored by mistake out of the history. */
+import type { Command } from 'commander'
+import type { ClusterClient } from '../../../src/client/cluster-client.ts'
+import { keyPath } from '../cli/connection.ts'
+import { EXIT, say } from '../cli/exit.ts'
+import { ask } from '../users/access-api.ts'
+import { agrees, canAsk, print, withClient } from './run.ts'
+
+const HELP = `
+First delete or overwrite the secret: present values stay. Then every change of the key, and of the keys below it, leaves
+the history of all members and later backups. It cannot be undone, and those changes cannot be reverted afterwards.
+Earlier backups and whoever has read the secret still have it, so replace the secret too.
+
+Examples:
+  muster rm /config/shop/password
+  muster purge /config/shop/password`
+
+/** Adds the command. */
+export function addPurge(program: Command): void {
+  const command = program
+    .command('purge')
+    .description('remove the old values of a key from the history')
+    .argument('<KEY>', 'a key or a directory', keyPath)
+    .option('-y, --yes', 'do not ask for confirmation')
+    .addHelpText('after', HELP)
+    .action((key: string, { yes }: { yes?: boolean }) =>
+      withClient(command, (client) => purge(client, key, yes === true)),
+    )
+}
+
+async function purge(client: ClusterClient, key: string, isSure: boolean): Promise<number> {
+  if (!isSure && canAsk() && !(await agrees(`Remove the history of ${key} for good?`))) return EXIT.failed
+  const { exists } = await ask<{ exists: boolean }>(client, 'POST', 'purge', { key })
+  print([`Purged the history of ${key}.`])
+  if (exists) say(`${key} still exists. If it holds the secret, delete or overwrite it, and purge again`)
+  return EXIT.done
+}

@@ -1,0 +1,46 @@
+/** `/muster/v1/tokens`, `/access` and `/purge` for the commands, and how a change of access is shown. */
+import type { AccessChangeJson, AccessJson } from '../../../src/api.ts'
+import type { ClusterClient } from '../../../src/client/cluster-client.ts'
+import { errorOf } from '../../../src/client/failures.ts'
+import { printable } from '../../../src/platform/printable.ts'
+
+export interface AccessAnswer {
+  readonly index: number
+  readonly changes: readonly AccessChangeJson[]
+}
+
+export interface AccessRequest extends AccessJson {
+  readonly prune?: boolean
+  readonly dryRun?: boolean
+  readonly prevIndex?: number
+}
+
+const SIGNS = { added: '+', changed: '~', removed: '-' } as const
+
+/** @param path Below `/muster/v1/`. @throws ApiError; RangeError for a server that lacks the path. */
+export async function ask<T>(
+  client: ClusterClient,
+  method: 'GET' | 'POST' | 'DELETE',
+  path: string,
+  body?: object,
+): Promise<T> {
+  const { status, text, endpoint } = await client.request(method, `/muster/v1/${path}`, body && { body })
+  if (status < 300) return JSON.parse(text) as T
+  if (status === 404 && !text.startsWith('{'))
+    throw new RangeError(`${endpoint} cannot do this: it needs a muster after release 1.1.0`)
+  throw errorOf({ status, text, index: 0, reads: method === 'GET', earlier: undefined })
+}
+
+export function askForAccess(client: ClusterClient, request: AccessRequest): Promise<AccessAnswer> {
+  return ask(client, 'POST', 'access', request)
+}
+
+export function changeLines(changes: readonly AccessChangeJson[]): readonly string[] {
+  return changes
+    .flatMap(({ kind, name, action, gains, losses }) => [
+      `${SIGNS[action]} ${kind} ${name}`,
+      ...losses.map((part) => `    - ${part}`),
+      ...gains.map((part) => `    + ${part}`),
+    ])
+    .map(printable)
+}

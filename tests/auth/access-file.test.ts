@@ -1,0 +1,41 @@
+/** What an access file means, and what is said of one that is wrong. */
+import { expect, test } from 'vitest'
+import { parseAccessFile, serviceAccess } from '../../bin/muster/users/access-file.ts'
+
+test('a path is a directory with all below it, unless it ends in a star', () => {
+  const text = 'roles:\n  r:\n    read: [/a/, "/b*"]\n    readwrite: [/]\nusers:\n  007: [r]\n  no:\n'
+  expect(parseAccessFile(text)).toEqual({
+    roles: [{ role: 'r', read: ['/a', '/a/*', '/b*', '/*'], write: ['/*'] }],
+    users: [
+      { user: '007', roles: ['r'] },
+      { user: 'no', roles: [] },
+    ],
+  })
+})
+
+test('services are a list, or a map with further roles, in YAML or JSON', () => {
+  for (const text of ['services: [shop]', 'services:\r\n  shop:\r\n', '{"services": {"shop": {}}}'])
+    expect(parseAccessFile(text)).toEqual(serviceAccess('shop'))
+  expect(parseAccessFile('services: {shop: {roles: [pay]}}').users).toEqual([
+    { user: 'shop', roles: ['service:shop', 'pay'] },
+  ])
+})
+
+test.for([
+  ['# nothing\n', 'it is empty'],
+  ['user: {}', 'the file: unknown field "user"; expected services, roles, users'],
+  ['users: {ann: {password: hunter2}}', 'users.ann: an access file holds no secrets'],
+  ['users: {ann: hunter2}', 'users.ann: expected a list of roles'],
+  ['roles: {r: {read: [config]}}', 'roles.r.read: a path begins with "/"'],
+  ['roles: {r: {read: [/a/*/b]}}', 'only at its end'],
+  ['roles: {r: {read: [/a/../b]}}', '".." names'],
+  ['roles: [r]', 'roles: expected names'],
+  ['services: [root]', 'and not root'],
+  ['services: ["*"]', 'cannot name a service'],
+  ['services: [shop]\nusers: {shop: []}', 'the user or service "shop" is there twice'],
+  ['users:\n  a: []\n  a: []', 'line 3'],
+  ['users: {}\n---\nroles: {}', 'line 2'],
+])('%j is refused', ([text, message]) => {
+  expect(() => parseAccessFile(text)).toThrow(message)
+  expect(() => parseAccessFile(text)).not.toThrow('hunter2')
+})

@@ -1,0 +1,47 @@
+/** A cluster from `muster init`, on free ports of loopback, in a shell where the tool is its administrator. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { onTestFailed, onTestFinished } from 'vitest'
+import { fromConnectionFile, MusterClient } from '../../src/entry/client.ts'
+import { freePort } from './free-port.ts'
+import { openShell } from './page-shell.ts'
+
+export async function seatOf(name) {
+  const [port, peerPort] = [await freePort(), await freePort()]
+  return { name, port, peerPort, word: `${name}=127.0.0.1:${port}:${peerPort}`, url: `https://127.0.0.1:${port}` }
+}
+
+/** No member runs yet. */
+export async function initCluster(names = ['a', 'b', 'c']) {
+  const admin = 'muster-cluster/admin/connection.json'
+  const shell = await openShell({ MUSTER_CONNECTION: admin })
+  const seats = []
+  for (const name of names) seats.push(await seatOf(name))
+  await shell.run(`muster init ${seats.map(({ word }) => word).join(' ')}`)
+  const path = (...parts) => join(shell.folder, ...parts)
+  const spawn = (name, flags = '') => {
+    const child = shell.start(`exec musterd --config-file muster-cluster/${name} ${flags}`)
+    onTestFailed(() => console.error(`--- ${name}\n${child.stderr.slice(-3000)}`))
+    return child
+  }
+  const startMembers = (some = names, flags = '') =>
+    Promise.all(
+      some.map(async (name) => {
+        const child = spawn(name, flags)
+        await child.untilOutput(/^musterd is ready/m)
+        return child
+      }),
+    )
+  const connect = (file = admin, more = {}) => {
+    const client = new MusterClient({ ...fromConnectionFile(path(file)), ...more })
+    onTestFinished(() => client.close())
+    return client
+  }
+  /** Exit status and all output of a command that may fail. */
+  const attempt = async (commands) => {
+    const child = shell.start(commands)
+    return { code: (await child.exited).code, text: child.stdout + child.stderr }
+  }
+  const read = (file) => readFileSync(path(file), 'utf8')
+  return { ...shell, seats, path, read, spawn, startMembers, connect, attempt }
+}
