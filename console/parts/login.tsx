@@ -91,7 +91,13 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
           User <input name="user" autocomplete="username" autocapitalize="none" spellcheck={false} required autofocus />
         </label>
         <label>
-          Password <input name="password" type="password" autocomplete="current-password" />
+          Password{' '}
+          <input
+            name="password"
+            type="password"
+            autocomplete="current-password"
+            placeholder="or a token of this user"
+          />
         </label>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
         {asksForPath.value && (

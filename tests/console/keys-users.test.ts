@@ -1,6 +1,8 @@
 /** The page Keys for those who may not do everything: users with a part of the tree, and consoles that only show. */
+
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
+import { serviceAccess } from '../../bin/muster/users/access-file.ts'
 import { MusterClient } from '../../src/entry/client.ts'
 import { openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
@@ -37,7 +39,11 @@ async function openAs(login: string, url: string, hash: string): Promise<Page> {
 test('a user sees the part that is his, and is told kindly about the rest', async () => {
   const url = await startWithUsers()
   const page = await openAs('al:a', url, '#/keys')
-  await page.getByText('al may not list these keys.').waitFor()
+  const readable = page.getByRole('navigation', { name: 'Paths that you may read' })
+  await page.getByText('Choose a directory.').waitFor()
+  expect(await page.getByRole('alert').count()).toBe(0)
+  await readable.getByRole('link', { name: '/app' }).click()
+  await page.getByRole('treeitem', { name: 'web' }).waitFor()
   await page.getByRole('searchbox').fill('/app/web')
   await page.keyboard.press('Enter')
   await page.getByText('1 entry').waitFor()
@@ -51,12 +57,12 @@ test('a user sees the part that is his, and is told kindly about the rest', asyn
   await page.getByRole('textbox', { name: 'New value' }).fill('81')
   await page.getByRole('button', { name: 'Save' }).click()
   await page.getByRole('textbox', { name: 'Value', exact: true }).getByText('81').waitFor()
-  await page.getByLabel('Hidden keys').check()
-  await page.getByText('Only root may list hidden keys.').waitFor()
+  expect(await page.getByLabel('Hidden keys').count()).toBe(0)
   await page.getByRole('searchbox').fill('/other/secret')
   await page.keyboard.press('Enter')
   await page.getByText('Permission denied.').waitFor()
   const ofRoot = await openAs('root:r', url, '#/keys/other/secret')
+  await ofRoot.getByRole('button', { name: 'Show', exact: true }).click()
   await ofRoot.getByRole('textbox', { name: 'Value' }).getByText('s').waitFor()
 })
 
@@ -88,4 +94,61 @@ test('a user who cannot list hidden keys moves a document with its shape and its
   await page.getByRole('button', { name: 'Move', exact: true }).click()
   await page.getByRole('dialog').waitFor({ state: 'detached' })
   expect((await client.document('/app')).value).toEqual({ to: { l: [1], _opts: { a: true } }, web: { port: '80' } })
+})
+
+test('a service logs in with its token, is offered no change of its configuration, and sees a secret only when it asks', async () => {
+  const url = await startWithUsers()
+  await using root = new MusterClient({ endpoints: [url], auth: 'root:r' })
+  await root.request('POST', '/muster/v1/access', { body: serviceAccess('shop') })
+  const { token, id } = JSON.parse(
+    (await root.request('POST', '/muster/v1/tokens', { body: { user: 'shop', ttl: 7200 } })).text,
+  )
+  await root.set('/config/shop/db_password', 'hunter1')
+  await root.set('/config/shop/db_password', 'hunter2')
+  const page = await openAs(`shop:${token}`, url, '#/keys/config/shop')
+  const buttons = () => page.getByRole('article').getByRole('button').allTextContents()
+  const isShown = async () => /hunter/.test(await page.content())
+  await page.getByRole('table').getByText('••••').waitFor()
+  expect(
+    await page.getByRole('navigation', { name: 'Paths that you may read' }).getByRole('link').allTextContents(),
+  ).toEqual(['/config/shop', '/services'])
+  expect([await buttons(), await isShown()]).toEqual([
+    ['Export', 'Copy path', 'Copy as curl', 'Directory', 'Changes'],
+    false,
+  ])
+  await page.getByRole('table').getByRole('link', { name: 'db_password' }).click()
+  await page.getByText('This looks like a secret.').waitFor()
+  await page.getByRole('button', { name: 'Changes' }).click()
+  await page.getByRole('region', { name: 'Changes' }).getByRole('button', { name: 'Show' }).nth(1).waitFor()
+  expect([await buttons(), await isShown()]).toEqual([
+    ['Copy path', 'Copy as curl', 'Value', 'Changes', 'Show', 'Show'],
+    false,
+  ])
+  await page.getByRole('button', { name: 'Value' }).click()
+  await page.getByRole('region', { name: 'Value' }).getByRole('button', { name: 'Show' }).click()
+  await page.getByText('hunter2').waitFor()
+  await page.getByRole('link', { name: 'Cluster' }).click()
+  await page.getByText('leader').first().waitFor()
+  expect(await page.getByRole('button', { name: /member|Remove/ }).count()).toBe(0)
+
+  const ofRoot = await openAs('root:r', url, '#/users')
+  await ofRoot
+    .getByRole('region', { name: 'Tokens' })
+    .getByRole('row', { name: new RegExp(`shop ${id} in [12] h`) })
+    .waitFor()
+  await ofRoot.getByRole('button', { name: `Revoke the token ${id}` }).click()
+  await ofRoot.getByRole('dialog').getByRole('button', { name: 'Revoke' }).click()
+  await ofRoot.getByText('There are no tokens.').waitFor()
+})
+
+test('somebody who is no administrator changes their own password', async () => {
+  const url = await startWithUsers()
+  const page = await openAs('al:a', url, '#/users')
+  await page.getByRole('button', { name: 'Change your password…' }).click()
+  await page.getByLabel('New password').fill('b')
+  await page.getByLabel('Repeat password').fill('b')
+  await page.getByRole('button', { name: 'Save' }).click()
+  await page.getByRole('dialog').waitFor({ state: 'detached' })
+  await using client = new MusterClient({ endpoints: [url], auth: 'al:b' })
+  expect((await client.get('/app/web/port')).node.value).toBe('80')
 })

@@ -7,12 +7,14 @@
 import { useSignal } from '@preact/signals'
 import { Fragment } from 'preact'
 import { useEffect, useMemo } from 'preact/hooks'
+import { BUILT_IN_ROLES } from '../../../src/api.ts'
 import { type ClusterReport, getCluster } from '../../api/cluster.ts'
 import { whileLookedAt } from '../../api/polling.ts'
 import { moment } from '../../format.ts'
+import { hasRole, mayAdminister } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, isReadOnly, logins } from '../../state.ts'
+import { cluster, logins } from '../../state.ts'
 import { type Change, ChangeDialog } from './changes.tsx'
 import { Charts } from './charts.tsx'
 import { Clients } from './clients.tsx'
@@ -54,7 +56,7 @@ export function ClusterPage() {
 
   const shown = seen.value
   if (shown === 'etcd') return <EtcdView />
-  const offer = isReadOnly.value
+  const offer = !mayAdminister.value
     ? undefined
     : (wanted: Change): void => {
         change.value = wanted
@@ -77,7 +79,7 @@ export function ClusterPage() {
           {problem.value === '' && <Findings report={shown.report} />}
           <MemberTable report={shown.report} offer={offer} />
           <Charts report={shown.report} history={history} />
-          <Clients />
+          {hasRole(BUILT_IN_ROLES.monitor) && <Clients />}
         </>
       )}
       {shown !== undefined && change.value !== undefined && (

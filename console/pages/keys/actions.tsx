@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals'
 import type { Node } from '../../api/keys.ts'
 import { messageOf } from '../../api/messages.ts'
-import { isReadOnly } from '../../state.ts'
+import { mayWrite, mayWriteBelow } from '../../me.ts'
 import { copyText, curlLine, download } from './copy.ts'
 import { CreateDialog } from './create.tsx'
 import { ImportDialog } from './import-dialog.tsx'
@@ -33,15 +33,15 @@ export function Actions({ session, node }: { readonly session: KeysSession; read
     const { nodes } = await readSubtree(session.cluster, node.key)
     download(`${nameOf(node.key).replaceAll('/', 'keys')}.json`, writeFile(node.key, nodes), 'application/json')
   }
-  const canChange = !isReadOnly.value
+  const canCreate = mayWriteBelow(isDirectory ? node.key : parentOf(node.key))
   return (
     <div class="bar">
-      {canChange && (
+      {canCreate && (
         <button type="button" onClick={ask('create')}>
           New…
         </button>
       )}
-      {canChange && node.key !== '/' && (
+      {mayWrite(node.key, isDirectory) && node.key !== '/' && (
         <>
           <button type="button" onClick={ask('move')}>
             Move…
@@ -56,7 +56,7 @@ export function Actions({ session, node }: { readonly session: KeysSession; read
           Export
         </button>
       )}
-      {isDirectory && canChange && (
+      {isDirectory && canCreate && (
         <button type="button" onClick={ask('import')}>
           Import…
         </button>

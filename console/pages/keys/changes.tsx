@@ -9,8 +9,10 @@ import { useEffect } from 'preact/hooks'
 import type { KeyEvent } from '../../api/keys.ts'
 import { messageOf } from '../../api/messages.ts'
 import { moment } from '../../format.ts'
+import { mayWrite } from '../../me.ts'
+import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { hrefOf, isReadOnly } from '../../state.ts'
+import { hrefOf } from '../../state.ts'
 import { Difference } from './differences.tsx'
 import { isRemoval } from './levels.ts'
 import { followPast, KEPT_MAX, type Past } from './past.ts'
@@ -70,7 +72,7 @@ export function Changes({ session, path }: { readonly session: KeysSession; read
           if (isRemoval(event) && event.prevNode?.dir === true) gone.push(key)
           const { transaction } = event
           const goesOn = transaction !== undefined && events[at - 1]?.transaction?.firstIndex === transaction.firstIndex
-          const canTakeBack = first === undefined && !isReadOnly.value
+          const canTakeBack = first === undefined && mayWrite(key)
           return (
             <li key={event.node.modifiedIndex} class={goesOn ? 'goes-on' : undefined}>
               {!goesOn && (
@@ -140,7 +142,7 @@ function Change({ session, path, event, isNewest }: ChangeProps) {
           </a>
         )}
         <span class="quiet">index {node.modifiedIndex.toLocaleString('en')}</span>
-        {earlier !== undefined && !isReadOnly.value && (
+        {earlier !== undefined && mayWrite(node.key) && (
           <button type="button" onClick={() => bringBack(session, node.key, earlier)}>
             Restore this value
           </button>
@@ -149,7 +151,9 @@ function Change({ session, path, event, isNewest }: ChangeProps) {
       {isDirectory ? (
         <p class="quiet">{isGone ? 'The directory and its contents.' : 'A directory.'}</p>
       ) : (
-        <Difference before={prevNode?.value ?? ''} now={isGone ? '' : (node.value ?? '')} />
+        <Masked path={node.key} values={[prevNode?.value, node.value]}>
+          <Difference before={prevNode?.value ?? ''} now={isGone ? '' : (node.value ?? '')} />
+        </Masked>
       )}
     </>
   )

@@ -2,8 +2,9 @@
 
 import type { ComponentChildren } from 'preact'
 import { moment } from '../../format.ts'
+import { mayWrite, readablePaths } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
-import { hrefOf, isReadOnly } from '../../state.ts'
+import { hrefOf } from '../../state.ts'
 import { Actions, Questions } from './actions.tsx'
 import { Changes } from './changes.tsx'
 import { Directory } from './directory.tsx'
@@ -20,6 +21,10 @@ export function Detail({ session }: { readonly session: KeysSession }) {
   const seen = opened.kind === 'there' ? opened : undefined
   const isDirectory = seen?.node.dir === true
   const draft = session.drafts.value.get(path)
+  // They have asked for nothing yet, so nothing was denied to them.
+  if (opened.kind === 'refused' && path === '/' && readablePaths.value.length > 0) {
+    return <p class="quiet">Choose a directory.</p>
+  }
   return (
     <article class="card detail" aria-label="Open key">
       <Breadcrumbs path={path} />
@@ -138,7 +143,7 @@ function Missing({ session, path }: { readonly session: KeysSession; readonly pa
   return (
     <Notice kind="look">
       There is no such key. It may have been deleted or have expired.{' '}
-      {!isReadOnly.value && (
+      {mayWrite(path) && (
         <button type="button" onClick={() => session.setDraft(path, { text: '', base: undefined })}>
           Create it
         </button>

@@ -3,7 +3,9 @@
  *
  * Owns: what is listed where. Leaves to others: asking for it (session.ts), showing it (tree.tsx).
  */
+
 import type { KeyEvent, Node } from '../../api/keys.ts'
+import { looksSecret, MASK } from '../../secrets.ts'
 import { childOf, isBelow, nameOf, namesOf, parentOf, pathOf } from './paths.ts'
 
 /** A row of the tree. */
@@ -118,7 +120,8 @@ export class Levels {
 }
 
 function entryOf(node: Pick<Node, 'key' | 'dir' | 'expiration' | 'value'>, depth: number): Entry {
-  const { key, dir, expiration, value = '' } = node
+  const { key, dir, expiration } = node
+  const value = looksSecret(key, node.value) ? MASK : (node.value ?? '')
   // A copy, since a slice would keep all of a large value in memory.
   const preview = value.length > PREVIEW_CHARS_MAX ? structuredClone(`${value.slice(0, PREVIEW_CHARS_MAX)}…`) : value
   return { key, name: nameOf(key), depth, isDirectory: dir === true, hasTtl: expiration !== undefined, preview }

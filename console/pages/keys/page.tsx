@@ -6,10 +6,12 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
+import { BUILT_IN_ROLES } from '../../../src/api.ts'
+import { hasRole, mayWriteBelow, readablePaths } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { useWatch } from '../../parts/stale.tsx'
 import { wantsSearch } from '../../shortcuts.ts'
-import { cluster, hrefOf, isReadOnly, logins, rest, user } from '../../state.ts'
+import { cluster, hrefOf, logins, rest, user } from '../../state.ts'
 import { Detail } from './detail.tsx'
 import { namesOf, parentOf, pathOf } from './paths.ts'
 import { Search } from './search.tsx'
@@ -71,6 +73,7 @@ function Keys() {
               <button type="submit">Go</button>
             </form>
           </search>
+          <Readable />
           {searched.value !== undefined && !words.value.startsWith('/') ? (
             <Search session={session} directory={searched.value} words={words.value} />
           ) : session.isRefused.value ? (
@@ -78,14 +81,16 @@ function Keys() {
           ) : (
             <Tree session={session} />
           )}
-          <label class="check">
-            <input
-              type="checkbox"
-              checked={session.showsHidden.value}
-              onChange={({ currentTarget }) => session.setHidden(currentTarget.checked)}
-            />
-            Hidden keys
-          </label>
+          {hasRole(BUILT_IN_ROLES.backup) && (
+            <label class="check">
+              <input
+                type="checkbox"
+                checked={session.showsHidden.value}
+                onChange={({ currentTarget }) => session.setHidden(currentTarget.checked)}
+              />
+              Hidden keys
+            </label>
+          )}
         </section>
         <div class="open">
           {isEmpty && <Empty />}
@@ -96,7 +101,24 @@ function Keys() {
   )
 }
 
+/** The ways in for somebody who may not list the root. */
+function Readable() {
+  const paths = readablePaths.value
+  if (paths.length === 0) return null
+  return (
+    <nav class="readable" aria-label="Paths that you may read">
+      <span class="quiet">You may read</span>
+      {paths.map((path) => (
+        <a key={path} href={hrefOf('keys', namesOf(path))}>
+          <bdi>{path}</bdi>
+        </a>
+      ))}
+    </nav>
+  )
+}
+
 function Refused() {
+  if (user.value !== undefined && readablePaths.value.length > 0) return null
   return (
     <Notice kind="look">
       {user.value === undefined
@@ -110,8 +132,9 @@ function Empty() {
   const address = new URL(cluster.value.base, location.origin).href
   return (
     <Notice kind="good">
-      There are no keys yet. {isReadOnly.value ? 'Write the first one' : 'Create the first one with New, or write it'}{' '}
-      from a shell: <code>curl -X PUT {address}v2/keys/greeting -d value=hello</code>. It appears here at once.
+      There are no keys yet.{' '}
+      {!mayWriteBelow('/') ? 'Write the first one' : 'Create the first one with New, or write it'} from a shell:{' '}
+      <code>curl -X PUT {address}v2/keys/greeting -d value=hello</code>. It appears here at once.
     </Notice>
   )
 }

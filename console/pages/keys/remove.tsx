@@ -1,9 +1,11 @@
 /** Deleting: a key only as the user saw it; a directory after its name was typed. */
+
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { deleteKey, type Node } from '../../api/keys.ts'
 import { failureOf, messageOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
+import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
 import { nameOf, namesOf, parentOf } from './paths.ts'
@@ -50,7 +52,9 @@ function RemoveKey({ session, node, onClose }: RemoveProps) {
         {problem.value !== '' && (
           <>
             <Notice kind="bad">{problem.value}</Notice>
-            <pre class="difference">{seen.value.value?.slice(0, EXCERPT)}</pre>
+            <Masked path={seen.value.key} values={[seen.value.value]}>
+              <pre class="difference">{seen.value.value?.slice(0, EXCERPT)}</pre>
+            </Masked>
           </>
         )}
         <Buttons onClose={onClose} isDisabled={false} />

@@ -1,4 +1,5 @@
 /** Shows what taking a change back would do, and does it. */
+
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { isShapeKey } from '../../../src/document/shape.ts'
@@ -6,6 +7,7 @@ import { type Planned, planRevert, revert } from '../../api/changes.ts'
 import { ApiError, type Cluster } from '../../api/http.ts'
 import { Code, failureOf } from '../../api/messages.ts'
 import { Dialog } from '../../parts/dialog.tsx'
+import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { Difference } from './differences.tsx'
 import { plural } from './subtree.ts'
@@ -46,7 +48,11 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
           <li key={`${action} ${key}`}>
             <code>{key}</code>{' '}
             {action === 'delete' ? 'is deleted' : prevValue === undefined ? 'is recreated' : 'gets its previous value'}
-            {dir !== true && <Difference before={prevValue ?? ''} now={value ?? ''} />}
+            {dir !== true && (
+              <Masked path={key} values={[prevValue, value]}>
+                <Difference before={prevValue ?? ''} now={value ?? ''} />
+              </Masked>
+            )}
           </li>
         ))}
       </ul>

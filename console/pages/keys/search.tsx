@@ -3,12 +3,14 @@
  *
  * Owns: the listing that is searched, which is held as long as the search is open; how many finds are shown.
  */
+
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
 import type { Node } from '../../api/keys.ts'
 import { messageOf } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { Rows } from '../../parts/rows.tsx'
+import { looksSecret, MASK } from '../../secrets.ts'
 import { hrefOf } from '../../state.ts'
 import { namesOf } from './paths.ts'
 import type { KeysSession } from './session.ts'
@@ -80,6 +82,8 @@ export function Search({ session, directory, words }: SearchProps) {
                 <span class="quiet">
                   {node.dir === true ? (
                     'Directory'
+                  ) : looksSecret(node.key, node.value) ? (
+                    MASK
                   ) : (
                     <Excerpt value={node.value ?? ''} at={inValue} length={words.length} />
                   )}

@@ -4,8 +4,9 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import type { Node } from '../../api/keys.ts'
 import { bytes } from '../../format.ts'
+import { mayWrite } from '../../me.ts'
+import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
-import { isReadOnly } from '../../state.ts'
 import { Code } from './code.tsx'
 import { download } from './copy.ts'
 import { type Format, faultIn, guessFormat, indentJson, isBinary } from './formats.ts'
@@ -65,7 +66,7 @@ export function Value({ session, node }: ValueProps) {
         <button type="button" onClick={() => download(nameOf(node.key), value, 'text/plain')}>
           Download
         </button>
-        {!isReadOnly.value && (
+        {mayWrite(node.key) && (
           <button
             type="button"
             class="main"
@@ -88,8 +89,10 @@ export function Value({ session, node }: ValueProps) {
           it.
         </Notice>
       )}
-      {fault.value !== '' && <Notice kind="look">{fault.value}</Notice>}
-      {value === '' ? <p class="quiet">The value is empty.</p> : <Code text={text} format={format} label="Value" />}
+      <Masked path={node.key} values={[value]}>
+        {fault.value !== '' && <Notice kind="look">{fault.value}</Notice>}
+        {value === '' ? <p class="quiet">The value is empty.</p> : <Code text={text} format={format} label="Value" />}
+      </Masked>
     </section>
   )
 }

@@ -2,6 +2,7 @@
 
 import type { KeyEvent, Node } from '../../api/keys.ts'
 import { duration, moment } from '../../format.ts'
+import { Masked } from '../../parts/masked.tsx'
 import { hrefOf } from '../../state.ts'
 import { Side } from './side.tsx'
 import { isDirectory, kindOf } from './words.ts'
@@ -60,9 +61,10 @@ function State({ label, node }: { readonly label: string; readonly node: Node | 
       ) : value === '' ? (
         <p class="quiet">an empty value</p>
       ) : (
-        // Long values are scrolled by keyboard as well.
-        // biome-ignore lint/a11y/noNoninteractiveTabindex: a box that scrolls has to be reached
-        <pre tabIndex={0}>{value.slice(0, VALUE_CHARS_MAX)}</pre>
+        <Masked path={node.key} values={[value]}>
+          {/* biome-ignore lint/a11y/noNoninteractiveTabindex: a box that scrolls has to be reached by keyboard */}
+          <pre tabIndex={0}>{value.slice(0, VALUE_CHARS_MAX)}</pre>
+        </Masked>
       )}
       {value.length > VALUE_CHARS_MAX && (
         <p class="quiet">

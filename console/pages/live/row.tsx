@@ -1,5 +1,7 @@
 /** One line of the list: an event, or a place where some are missing. */
+
 import { moment } from '../../format.ts'
+import { looksSecret, MASK } from '../../secrets.ts'
 import type { Entry, EventEntry } from './log.ts'
 import { isDirectory, KINDS, kindOf } from './words.ts'
 
@@ -19,7 +21,8 @@ export function EntryRow({ entry, isChosen, onChoose }: EntryRowProps) {
   }
   const { event, ms } = entry
   const kind = kindOf(event)
-  const value = (event.node.value ?? event.prevNode?.value ?? '').slice(0, PREVIEW_CHARS)
+  const whole = event.node.value ?? event.prevNode?.value ?? ''
+  const value = looksSecret(event.node.key, whole) ? MASK : whole.slice(0, PREVIEW_CHARS)
   return (
     <li>
       <button type="button" class="event" aria-pressed={isChosen} onClick={() => onChoose(entry)}>

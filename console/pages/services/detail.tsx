@@ -1,7 +1,9 @@
 /** One instance: all that its record says, and draining it. */
 
+import { drainDirectory } from '../../../src/catalog/drain.ts'
 import { duration, moment, whole } from '../../format.ts'
-import { hrefOf, isReadOnly } from '../../state.ts'
+import { mayWrite } from '../../me.ts'
+import { hrefOf } from '../../state.ts'
 import { Side } from '../live/side.tsx'
 import { Drain } from './drain.tsx'
 import type { Instance } from './registry.ts'
@@ -84,7 +86,9 @@ export function Detail({ directory, instance, isThere, onClose }: DetailProps) {
         )}
       </dl>
       {/* Only muster's agents write a TTL into the record. */}
-      {ttl > 0 && !isReadOnly.value && <Drain prefix={`/${directory.join('/')}`} instance={instance} />}
+      {ttl > 0 && mayWrite(`${drainDirectory(`/${directory.join('/')}`, instance.name)}/${instance.id}`) && (
+        <Drain prefix={`/${directory.join('/')}`} instance={instance} />
+      )}
       {!instance.hasRecord && <p class="quiet">This instance has only an address. No health check reports on it.</p>}
       <p class="links">
         <a href={hrefOf('keys', [...service, ...(status === 'passing' || status === 'warning' ? [id] : [])])}>Keys</a>

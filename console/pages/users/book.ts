@@ -3,6 +3,7 @@
  *
  * Owns: its requests, and their answers as sentences. Leaves to others: errors and logins (`api/http.ts`).
  */
+import { BUILT_IN_ROLES, type TokenJson } from '../../../src/api.ts'
 import { ApiError, type Ask, askJson, type Cluster, open } from '../../api/http.ts'
 import type { Patterns, Role } from './rights.ts'
 
@@ -17,6 +18,8 @@ export interface Book {
   readonly isOn: boolean
   readonly users: readonly User[]
   readonly roles: readonly Role[]
+  /** Undefined: the server has none, as etcd, or cannot say now. */
+  readonly tokens: readonly TokenJson[] | undefined
 }
 
 /** @throws ApiError 401 to whoever is no administrator. */
@@ -27,7 +30,23 @@ export async function readBook(of: Cluster, signal?: AbortSignal): Promise<Book>
     askJson<{ readonly roles: readonly Role[] | null }>(of, 'v2/auth/roles', { signal }),
   ])
   const full = (users ?? []).map(({ user = '', roles: own = [] }) => ({ user, roles: own }))
-  return { isOn: enabled, users: full, roles: roles ?? [] }
+  const { tokens } = await askJson<Pick<Book, 'tokens'>>(of, 'muster/v1/tokens', { signal }).catch(() => ({
+    tokens: undefined,
+  }))
+  return { isOn: enabled, users: full, roles: roles ?? [], tokens }
+}
+
+/** All that a user may be given. The v2 API does not list muster's own. */
+export function roleNames({ roles, tokens }: Book): readonly string[] {
+  return [...roles.map(({ role }) => role), ...(tokens === undefined ? [] : Object.values(BUILT_IN_ROLES))]
+}
+
+export async function revokeToken(of: Cluster, id: string): Promise<void> {
+  await open(of, `muster/v1/tokens/${id}`, { method: 'DELETE' })
+}
+
+export async function changeOwnPassword(of: Cluster, password: string): Promise<void> {
+  await open(of, 'muster/v1/user/password', { method: 'PUT', json: { password } })
 }
 
 export interface UserChange {

@@ -6,14 +6,17 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useRef } from 'preact/hooks'
-import { ApiError } from '../../api/http.ts'
+import { TOKEN_PATTERN } from '../../../src/api.ts'
+import { ApiError, loginOf } from '../../api/http.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
-import { cluster, logins, user } from '../../state.ts'
-import { type Book, readBook } from './book.ts'
+import { cluster, isReadOnly, logIn, logins, user } from '../../state.ts'
+import { type Book, changeOwnPassword, readBook } from './book.ts'
+import { FormDialog, NewPassword, passwordIn } from './form-dialog.tsx'
 import { OnOff } from './on-off.tsx'
 import { PathCheck } from './path-check.tsx'
 import { Roles } from './roles.tsx'
+import { Tokens } from './tokens.tsx'
 import { Users } from './users.tsx'
 
 type Seen = { readonly book: Book } | { readonly problem: string } | 'not allowed' | undefined
@@ -70,7 +73,10 @@ export function UsersPage() {
         <>
           <OnOff book={now.book} onChange={again} />
           <div class="people">
-            <Users book={now.book} onChange={again} />
+            <div class="column">
+              <Users book={now.book} onChange={again} />
+              {now.book.tokens !== undefined && <Tokens tokens={now.book.tokens} onChange={again} />}
+            </div>
             <div class="column">
               <Roles book={now.book} onChange={again} />
               <PathCheck book={now.book} />
@@ -93,6 +99,33 @@ function NotAllowed() {
       <p class="quiet">
         Users and roles are shown to administrators only. Ask one of them if something that you need is missing here.
       </p>
+      <OwnPassword name={user.value} />
     </section>
+  )
+}
+
+/** Not for a login by token, which the member would refuse. */
+function OwnPassword({ name }: { readonly name: string }) {
+  const isOpen = useSignal(false)
+  const show = (shows: boolean) => () => {
+    isOpen.value = shows
+  }
+  if (isReadOnly.value || TOKEN_PATTERN.test(loginOf(cluster.value)?.slice(name.length + 1) ?? '')) return null
+  const submit = async (fields: FormData): Promise<void> => {
+    const password = passwordIn(fields)
+    await changeOwnPassword(cluster.value, password)
+    logIn(`${name}:${password}`)
+  }
+  return (
+    <>
+      <button type="button" onClick={show(true)}>
+        Change your password…
+      </button>
+      {isOpen.value && (
+        <FormDialog title="Change your password" action="Save" submit={submit} onClose={show(false)}>
+          <NewPassword label="New password" isRequired of={name} />
+        </FormDialog>
+      )}
+    </>
   )
 }

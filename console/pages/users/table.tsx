@@ -18,9 +18,11 @@ export interface TableProps<Item> {
   /** The cells of one. */
   readonly row: (item: Item) => ComponentChildren
   readonly empty: string
-  readonly onAdd: () => void
-  readonly onChange: (item: Item) => void
+  /** Missing: there is no such button. */
+  readonly onAdd?: () => void
+  readonly onChange?: (item: Item) => void
   readonly onDelete: (item: Item) => void
+  readonly deleteWord?: string
   /** What cannot be done to one: it is built in, or needed. */
   readonly isFixed: (item: Item) => 'no' | 'stays' | 'wholly'
 }
@@ -46,7 +48,7 @@ export function Table<Item>(props: TableProps<Item>) {
             }}
           />
         )}
-        {!isReadOnly.value && (
+        {!isReadOnly.value && onAdd !== undefined && (
           <button type="button" onClick={onAdd}>
             New {noun}
           </button>
@@ -72,11 +74,15 @@ export function Table<Item>(props: TableProps<Item>) {
                 {row(item)}
                 {!isReadOnly.value && (
                   <td class="acts">
-                    {isFixed(item) !== 'wholly' && (
+                    {isFixed(item) !== 'wholly' && onChange !== undefined && (
                       <Act word="Edit" about={`the ${noun} ${nameOf(item)}`} run={() => onChange(item)} />
                     )}
                     {isFixed(item) === 'no' && (
-                      <Act word="Delete" about={`the ${noun} ${nameOf(item)}`} run={() => onDelete(item)} />
+                      <Act
+                        word={props.deleteWord ?? 'Delete'}
+                        about={`the ${noun} ${nameOf(item)}`}
+                        run={() => onDelete(item)}
+                      />
                     )}
                   </td>
                 )}

@@ -3,7 +3,7 @@
  */
 import { cluster, logIn, user as ownName } from '../../state.ts'
 import { useAsked } from './asked.ts'
-import { type Book, changeUser, makeUser, remove, type User } from './book.ts'
+import { type Book, changeUser, makeUser, remove, roleNames, type User } from './book.ts'
 import { FormDialog, NewPassword, passwordIn } from './form-dialog.tsx'
 import { ROOT } from './rights.ts'
 import { Table } from './table.tsx'
@@ -127,7 +127,7 @@ interface RoleChoiceProps {
 const BOXES_MAX = 300
 
 function RoleChoice({ book, held, isRootUser = false }: RoleChoiceProps) {
-  const names = book.roles.map(({ role }) => role)
+  const names = roleNames(book)
   const shown = [...new Set([...held, ...names])].slice(0, Math.max(BOXES_MAX, held.length)).sort()
   return (
     <fieldset class="boxes">
