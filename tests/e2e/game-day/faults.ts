@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto'
 import { expect } from 'vitest'
 import { NEVER_MS } from '../../support/eventually.ts'
 import { Fleet, TTL_S } from './fleet.ts'
-import { Site, until } from './site.ts'
+import { until } from './site.ts'
 
 const statusShows = (site, pattern) =>
   until(`${pattern} in the status`, async () => expect(await site.muster('status')).toMatch(pattern) ?? true)
@@ -23,7 +23,7 @@ export const EVENTS = {
   async 'members are replaced'(site, fleet) {
     for (const old of site.members) {
       const next = await site.planMember()
-      await until('a new member', () => site.root.members.add([next.peerUrl]))
+      await site.addMember(next)
       await site.setMembers([...site.members, next])
       await site.startMember(next, ['--initial-cluster-state', 'existing'])
       await fleet.changeArrives()
@@ -35,9 +35,9 @@ export const EVENTS = {
       await old.child.exited
     }
     await statusShows(site, new RegExp(`leader (${site.members.map(({ name }) => name).join('|')}),`))
-    // Until now the SRV records name only members that are gone.
+    // Until now the SRV records and connection files name only members that are gone.
     await fleet.changeArrives()
-    site.publishSrv()
+    await site.publish()
   },
 
   async 'a backup is restored'(site, fleet) {
@@ -63,11 +63,12 @@ export const EVENTS = {
   },
 }
 
-export const CONDITIONS = {
+/** Credentials of a cluster that was set up by hand. */
+export const BY_HAND = {
   async 'a client certificate is renewed'(site, fleet, meanwhile) {
-    const { cert } = await fleet.writeCertificate(5_000)
+    const { cert } = await site.writeCertificate(5_000)
     await fleet.restartSidecars()
-    await fleet.writeCertificate()
+    await site.writeCertificate()
     await meanwhile()
     await until('the end of the old one', () => Date.now() > Date.parse(new X509Certificate(cert).validTo) + 1000)
     site.breakSidecarConnections()
@@ -79,10 +80,29 @@ export const CONDITIONS = {
     await site.administer('users/agent', { user: 'agent', password })
     await outlastTtl(site)
     await meanwhile()
-    fleet.writePassword(password)
+    site.writePassword(password)
     fleet.isLockedOut = false
   },
+}
 
+/** Credentials of a cluster from `muster init`. */
+export const BY_INIT = {
+  async 'every token is replaced'(site, _fleet, meanwhile) {
+    await site.replaceTokens()
+    await meanwhile()
+  },
+
+  async 'every certificate is renewed'(site, _fleet, meanwhile) {
+    await site.renewCertificates()
+    site.breakSidecarConnections()
+    // The others have to take the new certificate of its peer port, and it theirs.
+    await site.members[0].child.end()
+    await site.startMember(site.members[0])
+    await meanwhile()
+  },
+}
+
+export const CONDITIONS = {
   async 'the first name server is down'(site, _fleet, meanwhile) {
     for (const server of site.firstNameServers) server.isSilent = true
     await site.killMembers()
@@ -125,11 +145,10 @@ export const CONDITIONS = {
   },
 }
 
-export const FAULTS = { ...CONDITIONS, ...EVENTS }
+const FAULTS = { ...BY_HAND, ...BY_INIT, ...CONDITIONS, ...EVENTS }
 
 /** @param rounds In each, a second fault comes while the first lasts. */
-export async function play(rounds) {
-  const site = new Site()
+export async function play(site, rounds) {
   await site.open()
   const fleet = new Fleet(site)
   await fleet.open()

@@ -1,16 +1,15 @@
 /** The applications of a game day: three instances with sidecars, `render`, two DNS agents and Traefik, under steady requests. */
 import { Resolver } from 'node:dns/promises'
 import { once } from 'node:events'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished } from 'vitest'
-import { writePair } from '../../support/certificates.ts'
 import { NODE } from '../../support/child.ts'
 import { MUSTER, MUSTERD } from '../../support/commands.ts'
 import { confd } from '../../support/confdir.ts'
 import { freePort } from '../../support/free-port.ts'
-import { DOMAIN, until } from './site.ts'
+import { until } from './site.ts'
 
 export const TTL_S = 9
 const HOSTS = ['127.0.1.1', '127.0.1.2', '127.0.1.3']
@@ -30,16 +29,6 @@ export class Fleet {
   }
 
   async open() {
-    const { site } = this
-    await site.administer('users/root', { user: 'root', password: 'r' })
-    await site.administer('roles/app', { role: 'app', permissions: { kv: { read: ['/*'], write: ['/services/*'] } } })
-    for (const user of ['agent', 'traefik'])
-      await site.administer(`users/${user}`, { user, password: 'first', roles: ['app'] })
-    await site.administer('enable')
-    await site.administer('roles/guest', undefined, 'DELETE')
-    mkdirSync(site.path('agent'))
-    this.writePassword('first')
-    await this.writeCertificate()
     this.port = await freePort()
     for (const host of HOSTS) {
       const server = createServer((_, response) => response.end(host)).listen(this.port, host)
@@ -53,16 +42,6 @@ export class Fleet {
     await this.restartReaders()
     await this.changeArrives()
     this.#beginRequests()
-  }
-
-  writePassword(password) {
-    writeFileSync(this.site.path('agent/password'), `${password}\n`)
-  }
-
-  async writeCertificate(validToMs) {
-    const pair = this.site.ca.issue({ cn: 'fleet', validToMs })
-    await writePair(this.site.path('agent'), pair)
-    return pair
   }
 
   async restartSidecars() {
@@ -118,17 +97,7 @@ export class Fleet {
   async #restart(name, words, ready, way = 'direct') {
     const { site } = this
     await this.#agents.get(name)?.end()
-    const login = [
-      ...['--discovery-srv', DOMAIN, '-u', 'agent', '--password-file', site.path('agent/password')],
-      ...[
-        '--cacert',
-        site.tls.trustedCaFile,
-        '--cert',
-        site.path('agent/cert.pem'),
-        '--key',
-        site.path('agent/key.pem'),
-      ],
-    ]
+    const login = site.agentFlags({ register: 'web', render: 'reader', dns: 'dns' }[words[0]])
     const child = site.start(name, [NODE, MUSTER, ...login, ...words], { way })
     this.#agents.set(name, child)
     await child.untilOutput(ready)
@@ -149,16 +118,9 @@ export class Fleet {
       '--listen-client-urls',
       `http://${proxy}`,
     ]
-    await site
-      .start('proxy', [NODE, MUSTERD, ...flags, ...site.tlsFlags('peer-'), ...site.initialCluster])
-      .untilOutput(/is ready/)
+    await site.start('proxy', [NODE, MUSTERD, ...flags, ...site.proxyFlags]).untilOutput(/is ready/)
     this.traefik = `127.0.0.1:${await freePort()}`
-    const catalog = [
-      `endpoint.address=${proxy}`,
-      'endpoint.token=traefik:first',
-      'refreshInterval=1s',
-      'exposedByDefault=false',
-    ]
+    const catalog = [`endpoint.address=${proxy}`, ...site.traefikLogin, 'refreshInterval=1s', 'exposedByDefault=false']
     site.start('traefik', [
       ...['traefik', `--entryPoints.web.address=${this.traefik}`, '--global.checkNewVersion=false'],
       ...['--providers.providersThrottleDuration=100ms', ...catalog.map((flag) => `--providers.consulCatalog.${flag}`)],

@@ -2,10 +2,15 @@
 import process from 'node:process'
 import { test } from 'vitest'
 import { isInstalled } from '../../support/installed.ts'
-import { FAULTS, play } from './faults.ts'
+import { BY_HAND, BY_INIT, CONDITIONS, EVENTS, play } from './faults.ts'
+import { InitSite } from './init-site.ts'
+import { Site } from './site.ts'
 
-test.runIf(isInstalled('traefik') && process.getuid?.() === 0)(
-  'a game day takes no healthy service offline',
-  { timeout: 900_000 },
-  () => play(Object.keys(FAULTS).map((name) => [name])),
+const day = test.runIf(isInstalled('traefik') && process.getuid?.() === 0)
+const once = (faults) => Object.keys(faults).map((name) => [name])
+
+day('a game day on a cluster from muster init takes no healthy service offline', { timeout: 900_000 }, () =>
+  play(new InitSite(), once({ ...BY_INIT, ...CONDITIONS, ...EVENTS })),
 )
+
+day('nor do a new password and client certificate', { timeout: 900_000 }, () => play(new Site(), once(BY_HAND)))

@@ -4,11 +4,11 @@
  * Each process gets its own /etc/resolv.conf. For sidecars the members' names lead to relays, which can be cut without touching anybody else.
  */
 import { randomInt } from 'node:crypto'
-import { rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { onTestFailed, onTestFinished } from 'vitest'
 import { MusterClient } from '../../../src/entry/client.ts'
-import { TestAuthority } from '../../support/certificates.ts'
+import { TestAuthority, writePair } from '../../support/certificates.ts'
 import { NODE } from '../../support/child.ts'
 import { MUSTER, MUSTERD } from '../../support/commands.ts'
 import { startDns } from '../../support/dns-server.ts'
@@ -36,7 +36,6 @@ export class Site {
   async open() {
     this.folder = await scratchDir()
     this.slowDisk = buildSlowDisk(this.folder)
-    this.tls = await this.ca.writeSide(this.folder, { hosts: [DOMAIN, `*.${DOMAIN}`, '127.0.0.1'] })
     for (const [way, zone] of Object.entries(this.#zones)) {
       // A resolver knows no other port, so the addresses are what is drawn.
       const hosts = [1, 2].map((last) => `127.${randomInt(1, 255)}.${randomInt(255)}.${last}`)
@@ -50,9 +49,86 @@ export class Site {
         console.error(`--- ${name}\n${(stdout + stderr).slice(-3000)}`)
     })
     onTestFinished(() => this.root?.close())
-    await this.setMembers([await this.planMember(), await this.planMember(), await this.planMember()])
-    this.publishSrv()
+    const members = [await this.planMember(), await this.planMember(), await this.planMember()]
+    await this.found(members)
+    await this.setMembers(members)
+    await this.publish()
     await this.startMembers()
+    await this.grantAccess()
+    this.hasAccess = true
+  }
+
+  async found() {
+    this.tls = await this.ca.writeSide(this.folder, { hosts: [DOMAIN, `*.${DOMAIN}`, '127.0.0.1'] })
+  }
+
+  async grantAccess() {
+    await this.administer('users/root', { user: 'root', password: 'r' })
+    await this.administer('roles/app', { role: 'app', permissions: { kv: { read: ['/*'], write: ['/services/*'] } } })
+    for (const user of ['agent', 'traefik'])
+      await this.administer(`users/${user}`, { user, password: 'first', roles: ['app'] })
+    await this.administer('enable')
+    await this.administer('roles/guest', undefined, 'DELETE')
+    mkdirSync(this.path('agent'))
+    this.writePassword('first')
+    await this.writeCertificate()
+  }
+
+  writePassword(password) {
+    writeFileSync(this.path('agent/password'), `${password}\n`)
+  }
+
+  async writeCertificate(validToMs) {
+    const pair = this.ca.issue({ cn: 'fleet', validToMs })
+    await writePair(this.path('agent'), pair)
+    return pair
+  }
+
+  get rootOptions() {
+    const { certFile, keyFile, trustedCaFile: caFile } = this.tls
+    return { auth: 'root:r', tls: { certFile, keyFile, caFile } }
+  }
+
+  get rootFlags() {
+    const { certFile, keyFile, trustedCaFile } = this.tls
+    return ['-u', 'root:r', '--cacert', trustedCaFile, '--cert', certFile, '--key', keyFile]
+  }
+
+  memberFlags(member) {
+    const advertised = ['--advertise-client-urls', `https://${member.host}:${member.port}`]
+    return [
+      ...this.identityOf(member),
+      ...advertised,
+      ...this.tlsFlags(''),
+      ...this.tlsFlags('peer-'),
+      '--hold-mass-expiry',
+    ]
+  }
+
+  agentFlags() {
+    return [
+      ...['--discovery-srv', DOMAIN, '-u', 'agent', '--password-file', this.path('agent/password')],
+      ...[
+        '--cacert',
+        this.tls.trustedCaFile,
+        '--cert',
+        this.path('agent/cert.pem'),
+        '--key',
+        this.path('agent/key.pem'),
+      ],
+    ]
+  }
+
+  get proxyFlags() {
+    return [...this.tlsFlags('peer-'), ...this.initialCluster]
+  }
+
+  get traefikLogin() {
+    return ['endpoint.token=traefik:first']
+  }
+
+  addMember({ peerUrl }) {
+    return until('a new member', () => this.root.members.add([peerUrl]))
   }
 
   path(name) {
@@ -90,16 +166,15 @@ export class Site {
   async setMembers(members) {
     this.members = members
     await this.root?.close()
-    const { certFile, keyFile, trustedCaFile: caFile } = this.tls
     this.root = new MusterClient({
       endpoints: members.map(({ url }) => url),
       syncMs: 0,
-      auth: 'root:r',
-      tls: { certFile, keyFile, caFile },
+      ...this.rootOptions,
     })
   }
 
-  publishSrv() {
+  /** Tells those who start later where the members are. */
+  publish() {
     for (const zone of Object.values(this.#zones)) zone[`_etcd-client-ssl._tcp.${DOMAIN}`] = this.members
   }
 
@@ -133,20 +208,9 @@ export class Site {
   }
 
   async startMember(member, more = []) {
-    const { name, host, port, peerPort, url } = member
-    const words = [
-      ...[
-        NODE,
-        MUSTERD,
-        ...this.identityOf(member),
-        ...this.tlsFlags(''),
-        ...this.tlsFlags('peer-'),
-        '--hold-mass-expiry',
-        ...more,
-      ],
-      ...['--listen-client-urls', url, '--advertise-client-urls', `https://${host}:${port}`],
-      ...['--listen-peer-urls', `https://127.0.0.1:${peerPort}`],
-    ]
+    const { name, peerPort, url } = member
+    const listening = ['--listen-client-urls', url, '--listen-peer-urls', `https://127.0.0.1:${peerPort}`]
+    const words = [NODE, MUSTERD, ...this.memberFlags(member), ...listening, ...more]
     member.child = this.start(name, words, {
       env: { LD_PRELOAD: this.slowDisk, SLOW_DISK_FILE: this.path(`${name}.delay`) },
     })
@@ -174,19 +238,14 @@ export class Site {
     for (const { relay } of this.members) relay.cut()
   }
 
-  /** Runs `muster` as root. Returns all that it printed, on one line. */
-  async muster(...words) {
-    const { certFile, keyFile, trustedCaFile } = this.tls
-    const login = ['-u', 'root:r', '--cacert', trustedCaFile, '--cert', certFile, '--key', keyFile]
-    const child = this.start('muster', [
-      NODE,
-      MUSTER,
-      '--no-sync',
-      '--endpoints',
-      this.root.endpoints.join(),
-      ...login,
-      ...words,
-    ])
+  /** Runs `muster` as root. */
+  muster(...words) {
+    return this.command(['--no-sync', '--endpoints', this.root.endpoints.join(), ...this.rootFlags, ...words])
+  }
+
+  /** Returns all that `muster` printed, on one line. */
+  async command(words) {
+    const child = this.start('muster', [NODE, MUSTER, ...words])
     await child.exited
     return (child.stdout + child.stderr).replace(/\s+/g, ' ')
   }
