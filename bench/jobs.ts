@@ -1,4 +1,5 @@
 /** All rows, in the order in which they run: those that share a cluster first, those that kill it last. */
+
 import type { Job, Row } from './row.ts'
 import { bulkJob } from './rows/bulk.ts'
 import { burstJob } from './rows/burst.ts'
@@ -7,6 +8,7 @@ import { failoverJobs } from './rows/failover.ts'
 import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
 import { rolloutJob } from './rows/rollout.ts'
 import { startJob } from './rows/start.ts'
+import { tokenJob, tokenRestartJob } from './rows/tokens.ts'
 import { authorsJob, transactionJob } from './rows/transactions.ts'
 import { ttlJob } from './rows/ttl.ts'
 import { watchJob } from './rows/watch.ts'
@@ -22,6 +24,8 @@ export const JOBS: readonly Job[] = [
   bulkJob,
   transactionJob,
   rolloutJob,
+  tokenJob,
+  tokenRestartJob,
   authorsJob,
   burstJob,
   catalogJob,

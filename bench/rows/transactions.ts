@@ -13,7 +13,7 @@ const SETS = 100
 /** Of the transactions, and of the PUTs that they replace. */
 const CONNECTIONS = 8
 /** As in `put64`. Some twenty PUTs then share a sync, which makes each much cheaper. */
-const BUSY_CONNECTIONS = 64
+export const BUSY_CONNECTIONS = 64
 const PUTS = {
   method: 'PUT',
   keys: 1000,
@@ -22,10 +22,10 @@ const PUTS = {
   query: '',
 } as const satisfies Partial<LoadSpec>
 
-const NONE = Number.NaN
-const CPU: Measure = { id: 'cpuMicros', label: 'CPU us/operation', digits: 1 }
+export const NONE = Number.NaN
+export const CPU: Measure = { id: 'cpuMicros', label: 'CPU us/operation', digits: 1 }
 
-interface Side {
+export interface Side {
   readonly cluster: Cluster
   /** Works for so many seconds. @returns how many operations that were. */
   work(seconds: number): Promise<number>
@@ -71,7 +71,7 @@ export const authorsJob: Job = {
     }),
 }
 
-function shareOf(id: string, other: string, limit: number): Measure {
+export function shareOf(id: string, other: string, limit: number): Measure {
   return { id, label: `CPU, as a share of ${other}`, digits: 2, goal: { of: 'value', bound: 'max', limit } }
 }
 
@@ -85,7 +85,7 @@ async function withCluster<T>(who: Contender, workspace: Workspace, use: (cluste
 }
 
 /** Microseconds for an operation. The sides take turns of a second, forth and back, since the machine's speed drifts by more than 5 %. */
-async function cpuOfEach(sides: readonly Side[], effort: Effort): Promise<readonly number[]> {
+export async function cpuOfEach(sides: readonly Side[], effort: Effort): Promise<readonly number[]> {
   for (const side of sides) await side.work(effort.settleSeconds)
   const totals = sides.map((side) => ({ side, cpu: 0, operations: 0 }))
   for (let turn = 0; turn < effort.seconds; turn += 1) {
@@ -98,11 +98,16 @@ async function cpuOfEach(sides: readonly Side[], effort: Effort): Promise<readon
   return totals.map(({ cpu, operations }) => cpu / operations)
 }
 
-function putsTo(cluster: Cluster, workspace: Workspace, connections: number): Side {
+export function putsTo(
+  cluster: Cluster,
+  workspace: Workspace,
+  connections: number,
+  more: Partial<LoadSpec> = {},
+): Side {
   const work: Side['work'] = async (seconds) => {
     const url = (await cluster.leader()).clientUrl
-    const { operations, errors } = await runLoad(workspace, { ...PUTS, url, connections, seconds })
-    if (errors > 0) throw new Error(`${errors} of ${operations} PUTs failed`)
+    const { operations, errors } = await runLoad(workspace, { ...PUTS, url, connections, seconds, ...more })
+    if (errors > 0) throw new Error(`${errors} of ${operations} requests failed`)
     return operations
   }
   return { cluster, work }
