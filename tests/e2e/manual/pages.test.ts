@@ -65,6 +65,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'members.md': 'tests/e2e/manual/members-page.test.ts',
   'migration.md': 'tests/e2e/manual/migration-page.test.ts',
   'patroni.md': 'tests/clients/patroni-page.test.ts',
+  'production.md': 'tests/e2e/manual/production-page.test.ts',
   'register.md': 'tests/e2e/manual/service-pages.test.ts',
   'registrator.md': 'tests/e2e/manual/service-pages.test.ts',
   'render.md': 'tests/e2e/manual/render-pages.test.ts',
@@ -120,7 +121,7 @@ test('bootstrap.md and proxy.md: members find each other by a token that another
 })
 
 test('tls.md: a cluster of three is secured from nothing, with the certificates that the page makes', async () => {
-  const [make = '', serve = '', ask = '', makeClient = '', askWithOne = '', revoke = ''] = blocksOf('tls.md', 6)
+  const [make = '', serve = '', ask = '', askWithOne = '', revoke = ''] = blocksOf('tls.md', 5)
   const { start, run } = await workplace()
   const places = new Places()
   await run(make)
@@ -142,12 +143,17 @@ test('tls.md: a cluster of three is secured from nothing, with the certificates 
   const said = await run(await places.map(ask))
   expect(said).toContain('"etcdserver"')
   expect(said).toMatch(/, healthy$/m)
+  const atPeerPort = async (name: string) =>
+    (
+      await start(await places.map(`curl -fk --cert ${name}.pem --key ${name}-key.pem https://10.0.0.1:2380/members`))
+        .exited
+    ).code === 0
+  expect([await atPeerPort('client'), await atPeerPort('m2-peer')]).toEqual([false, true])
   await stop(open)
 
   const page = await readFile(join(ROOT, 'docs/tls.md'), 'utf8')
   const [asking = ''] = /--client-cert-auth --trusted-ca-file [^`]+/.exec(page) ?? []
   const [listing = ''] = /--client-crl-file [^`]+/.exec(page) ?? []
-  await run(makeClient)
   await run(
     revoke
       .split('\n')

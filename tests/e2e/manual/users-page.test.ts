@@ -1,60 +1,60 @@
-/** docs/users.md is true: its commands run, in order and in one shell, and what it says of their effect holds. */
+/** docs/users.md is true: its commands run, in order, and what it says of their effect holds. */
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
 import { startMachines } from '../../support/muster-machines.ts'
-import { commandBlocks } from '../../support/page-blocks.ts'
+import { commandBlocks, fileBlocks } from '../../support/page-blocks.ts'
 
-test('users are turned on, an application has a role, guests have less, and root gets back in', async () => {
+test('authentication is enabled, a service and a person get rights, a secret is purged, and root gets back in', async () => {
   const blocks = commandBlocks('docs/users.md').map(({ commands }) => commands)
   expect(blocks, 'run the new block here').toHaveLength(6)
-  const [on = '', role = '', use = '', guests = '', look = '', lost = ''] = blocks
+  const [on, tokens, role, apply, purge, lost] = blocks
   const [machine] = await startMachines(['a'])
-  if (machine === undefined) throw new Error('one machine was planned')
   const { run, url } = machine
-  const status = async (method: string, key: string, login?: string): Promise<number> => {
-    const headers = login === undefined ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` }
+  const status = async (method, key, login = undefined) => {
+    const headers = login === undefined ? {} : { authorization: `Basic ${btoa(login)}` }
     return (await fetch(`${url}/v2/keys${key}`, { method, headers })).status
   }
-  const asRoot = 'export MUSTER_USERNAME=root:ROOT-PASSWORD\n'
+  const asRoot = (commands) => run(`export MUSTER_USERNAME=root:ROOT-PASSWORD\n${commands}`)
 
-  await run(on)
-  expect(await status('PUT', '/before?value=1')).toBe(201)
-  expect((await fetch(`${url}/v2/auth/users`)).status).toBe(401)
-
-  await run(role)
-  expect(await run(use)).toContain('/config/shop/colour\n')
-  const shop = 'shop:SHOP-PASSWORD'
-  expect(await status('GET', '/config/shopping', shop)).toBe(404)
-  expect(await status('PUT', '/config/other?value=1', shop)).toBe(401)
-  expect(await status('GET', '/services', shop)).toBe(404)
-  expect(await status('PUT', '/services/x?value=1', shop)).toBe(401)
-  for (const [path, below, all] of [
-    ['/config/shop/*', 200, 401],
-    ['/config/shop', 401, 401],
-  ] as const) {
-    await run(
-      `${asRoot}muster role add r; muster role grant r --path '${path}' --read; muster user add u:p; muster user grant u --roles r`,
-    )
-    expect([path, await status('GET', '/config/shop/colour', 'u:p')]).toEqual([path, below])
-    expect([path, await status('GET', '/config/shop?recursive=true', 'u:p')]).toEqual([path, all])
-    expect([path, await status('GET', '/config/shop', 'u:p')]).toEqual([path, path.endsWith('*') ? 401 : 200])
-    await run(`${asRoot}muster user remove u; muster role remove r`)
-  }
-
-  await run(asRoot + guests)
-  expect(await status('GET', '/before')).toBe(401)
-  expect(await status('GET', '/services')).toBe(404)
-  expect(await status('PUT', '/services/x?value=1')).toBe(401)
-  expect(await status('GET', '/services', 'shop:wrong')).toBe(401)
-  for (const open of ['/health', '/metrics', '/version', '/v2/stats/self', '/v2/members']) {
+  await run(`muster set /services/web/1 10.0.0.7:80\n${on}`)
+  expect([await status('GET', '/services'), await status('PUT', '/k?value=1')]).toEqual([401, 401])
+  for (const open of ['/health', '/metrics', '/version', '/v2/stats/self', '/v2/members'])
     expect([open, (await fetch(url + open)).status]).toEqual([open, 200])
+
+  expect(await asRoot(tokens)).toMatch(/"key":"\/services\/web".*\nID +USER.*\n.* shop .* never\n.* shop .*UTC\n$/)
+  expect(await status('GET', '/services', `shop:${(await run('cat shop.token')).trim()}`)).toBe(200)
+
+  await asRoot(role)
+  const ann = 'ann:ANN-PASSWORD'
+  const covered = async (login) => [
+    await status('GET', '/config/shop?recursive=true', login),
+    await status('GET', '/config/shop/colour', login),
+    await status('GET', '/config/shop-admin', login),
+  ]
+  expect(await status('PUT', '/config/shop/colour?value=blue', ann)).toBe(201)
+  expect(await covered(ann)).toEqual([200, 200, 401])
+  for (const [path, expected] of [
+    ['/config/shop', [401, 401, 401]],
+    ['/config/shop*', [200, 200, 404]],
+  ]) {
+    await asRoot(
+      `muster role add r; muster role grant r --path '${path}' --read; muster user add u:p; muster user grant u --roles r`,
+    )
+    expect([path, await covered('u:p')]).toEqual([path, expected])
+    await asRoot('muster user remove u; muster role remove r')
   }
 
-  expect(await run(asRoot + look)).toMatch(/^User: shop\nRoles:\s+shop\n/)
-  expect(await status('GET', '/config/shop', shop)).toBe(401)
+  const [{ path, text }] = fileBlocks('docs/users.md')
+  expect(await asRoot(`cat > ${path} <<'END'\n${text}END\n${apply}`)).toContain('+ user billing')
+  expect(await status('PUT', '/config/other?value=1', ann)).toBe(201)
+
+  expect(await asRoot(`${purge}\nmuster history /config`)).toMatch(/Purged the history(?![\s\S]*by-mistake)[\s\S]*blue/)
+  await eventually('the rewrite', async () =>
+    (await machine.log()).includes('the data were rewritten without the purged values'),
+  )
 
   expect(await run(lost)).toContain('Password updated')
-  await eventually('root to be in', async () => (await status('GET', '/before', 'root:NEW-PASSWORD')) === 200)
-  expect(await status('GET', '/before', 'root:ROOT-PASSWORD')).toBe(401)
+  await eventually('root to be in', async () => (await status('GET', '/services', 'root:NEW-PASSWORD')) === 200)
+  expect(await status('GET', '/services', 'root:ROOT-PASSWORD')).toBe(401)
   expect(await machine.log()).toContain('root has a new password')
 })
