@@ -48,9 +48,16 @@ export function mayWriteBelow(directory: string): boolean {
   return mayWrite(start) || (!isReadOnly.value && patterns.some((pattern) => pattern.startsWith(start)))
 }
 
+const readPatterns = computed(() => roles.value?.flatMap(({ permissions }) => permissions.kv.read ?? []) ?? [])
+
+/** The rollout groups that their roles name one by one. */
+export const readableGroups = computed(() => [
+  ...new Set(readPatterns.value.flatMap((pattern) => /^\/_rollouts\/([^/*]+)\/\*$/.exec(pattern)?.[1] ?? [])),
+])
+
 /** The paths that their roles name for reading, without those below another one, and without muster's own. */
 export const readablePaths = computed(() => {
-  const patterns = roles.value?.flatMap(({ permissions }) => permissions.kv.read ?? []) ?? []
+  const patterns = readPatterns.value
   if (patterns.some((pattern) => pattern === '/*' || pattern === '*')) return []
   const paths = [...new Set(patterns.map((pattern) => pattern.replace(/\/?\*?$/, '')))].filter((path) =>
     /^\/[^_]/.test(path),

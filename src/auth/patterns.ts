@@ -10,7 +10,7 @@ export type Patterns = readonly string[] | null
 
 const STAR = 42
 
-/** One list of patterns. Asking takes about as long for thousands of patterns as for a few. */
+/** One list of patterns. Asking makes no strings, and takes about as long for thousands of patterns as for a few. */
 export class PatternSet {
   /** Patterns that cover one key. */
   readonly #keys = new Set<string>()
@@ -40,15 +40,11 @@ export class PatternSet {
    * any other covers just that key.
    */
   covers(key: string): boolean {
-    return this.#keys.has(key) || this.#coversPrefix(key)
+    return this.#keys.has(key) || this.coversBelow(key)
   }
 
-  /** Whether patterns cover a key with all that is below it: one that ends in `*`, or `/app` together with `/app/*`. etcd refuses the latter. */
+  /** Whether a pattern covers a key with all that is below it: only one that ends in `*` can. */
   coversBelow(key: string): boolean {
-    return this.#coversPrefix(key) || (this.#keys.has(key) && this.#coversPrefix(`${key}/`))
-  }
-
-  #coversPrefix(key: string): boolean {
     const beginnings = this.#beginnings
     let low = 0
     let high = beginnings.length

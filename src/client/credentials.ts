@@ -15,6 +15,9 @@ import { readConnection } from './connection-file.ts'
 /** A token's file is read again at most so often, unless the token is refused. */
 const TOKEN_LOOK_MS = 1000
 
+const EXPLAIN = { 'x-muster-login': 'explain' }
+const NO_HEADERS = {}
+
 /** PEM, as texts or as files. Files are read again for each new connection. */
 export interface ClientTls {
   /** CAs that may have signed the servers' certificates, instead of those that Node.js and this machine know. */
@@ -60,6 +63,11 @@ export class Credentials {
     this.#options = options
     this.authorization = authorizationOf(options.auth)
     this.#tls = withFiles(options.tls ?? {})
+  }
+
+  /** The header by which a member knows our client where that has a login or a certificate. It then says why it refuses. */
+  get explain(): Readonly<Record<string, string>> {
+    return this.authorization === undefined && this.#tls.cert === undefined ? NO_HEADERS : EXPLAIN
   }
 
   /** Whether a refused login may be cured without a restart. */

@@ -63,6 +63,7 @@ export class ShortWire implements Carrier {
         lookup: hostNames.lookup,
         headers: {
           ...(trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization } : {}),
+          ...this.#settings.credentials.explain,
           ...(form === undefined ? {} : { 'content-type': contentType, 'content-length': Buffer.byteLength(form) }),
         },
         ...(signal === undefined ? {} : { signal }),

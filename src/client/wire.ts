@@ -67,11 +67,9 @@ export class Wire implements Carrier {
     trusted: boolean,
   ): Promise<Dispatcher.ResponseData> {
     const { form, signal, contentType = 'application/x-www-form-urlencoded' } = ask
-    const { authorization } = this.#credentials
+    const { authorization, explain } = this.#credentials
     const own =
-      trusted && ask.isAnonymous !== true && authorization !== undefined
-        ? { authorization, 'x-muster-login': 'explain' }
-        : {}
+      trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization, ...explain } : explain
     const limit = new AbortController()
     const timer = setTimeout(() => limit.abort(new errors.HeadersTimeoutError()), timeoutMs)
     try {

@@ -9,6 +9,7 @@
 
 import assert from 'node:assert'
 import { ErrorCode, type StoreStatsJson } from '../api.ts'
+import { AwaitedIndex, type Reached } from './checksums/awaited-index.ts'
 import { digestSteps, digestTree } from './checksums/digest.ts'
 import type { Landmarks } from './checksums/landmarks.ts'
 import type {
@@ -63,12 +64,6 @@ export interface StoreObserver {
   replaced(): void
 }
 
-/** Somebody who waits for the state at one applied index. */
-interface Awaited {
-  readonly index: number
-  readonly reached: (isExact: boolean) => void
-}
-
 /** Orphans swept in one step (keyspace.ts), so that removing a huge directory stalls nothing. */
 const SWEPT_MAX = 5000
 
@@ -91,7 +86,7 @@ export class StateMachine {
   #unsaved = new UnsavedEvents()
   #purges: readonly Purge[] = []
   #purgeCount = 0
-  #awaited: Awaited | undefined
+  readonly #awaited = new AwaitedIndex()
 
   /** @param state What was read from rows; without it the store is empty. */
   constructor(options: StoreOptions = {}, state?: State) {
@@ -186,25 +181,13 @@ export class StateMachine {
     this.#appliedTerm = entry.term
     this.#clockMs = entry.stampMs
     const outcome = command === undefined ? undefined : this.#carryOut(command, entry.term)
-    if (this.#awaited !== undefined) this.#tellAwaited(this.#awaited)
+    this.#awaited.applied(this.#appliedIndex)
     return outcome
   }
 
-  /**
-   * Calls `reached` once, when the entry at `index` is applied and the next one is not: now, if that is so. States of members can
-   * be compared only at an equal index. Not exact: the state has passed that index, or somebody else waits now, since one may.
-   *
-   * @param reached Must be quick and write nothing.
-   * @returns Ends the waiting.
-   */
-  atIndex(index: number, reached: Awaited['reached']): () => void {
-    const awaited = { index, reached }
-    this.#awaited?.reached(false)
-    this.#awaited = awaited
-    this.#tellAwaited(awaited)
-    return () => {
-      if (this.#awaited === awaited) this.#awaited = undefined
-    }
+  /** Calls `reached` once, when the entry at `index` is applied and the next one is not: now, if that is so. @returns Ends the waiting. */
+  atIndex(index: number, reached: Reached): () => void {
+    return this.#awaited.wait(index, reached, this.#appliedIndex)
   }
 
   /** Notes the first members of a new cluster, before any entry. Each member begins with the same list. */
@@ -312,18 +295,12 @@ export class StateMachine {
     this.auth.refresh()
     this.watchers.resume(missedFrom)
     this.observer?.replaced()
-    if (this.#awaited !== undefined) this.#tellAwaited(this.#awaited)
+    this.#awaited.applied(this.#appliedIndex)
   }
 
   #settled(): Pick<Cut, 'marks' | 'proof'> {
     this.#tree.sweep(Number.POSITIVE_INFINITY)
     return { marks: { ...this.marks, counters: { ...this.#counters } }, proof: this.#tree.proof.data }
-  }
-
-  #tellAwaited(awaited: Awaited): void {
-    if (awaited.index > this.#appliedIndex) return
-    this.#awaited = undefined
-    awaited.reached(awaited.index === this.#appliedIndex)
   }
 
   #carryOut(command: Command, term: number): Outcome | undefined {

@@ -67,17 +67,17 @@ test('mistakes with commands, flags and keys', async () => {
 test('auth enable says what guests may still do, its advice works, and a missing login is named', async () => {
   const url = (await startCluster({ members: 1 })).urls.join()
   await muster(url, 'user add root:secret')
-  const cure = "-u root role revoke guest --path '/*' --write"
+  const cure = "-u root role revoke guest --path '/*' --readwrite"
   expect(await muster(url, 'auth enable')).toEqual({
     code: 0,
     stdout: 'Authentication Enabled\n',
-    stderr: `muster: hint: guests (clients that do not log in) may still write /*. To stop that: muster ${cure}\n`,
+    stderr: `muster: hint: guests (clients that do not log in) may still read and write /*. To stop that: muster ${cure}\n`,
   })
   await muster(url, cure.replace('root', 'root:secret').replaceAll("'", ''))
   const refusal = 'Error:  110: The request requires user authentication (Insufficient credentials) [0]\n'
   expect(await muster(url, 'set /a 1')).toMatchObject({
     code: 4,
-    stderr: `${refusal}muster: hint: authentication is enabled: log in with --username\n`,
+    stderr: `${refusal}muster: hint: authentication is enabled: log in with --username, --connection or --token-file\n`,
   })
   expect((await muster(url, '-u root:wrong watch -f /a')).stderr).toContain(
     `${refusal}muster: hint: check the password`,

@@ -193,6 +193,21 @@ debian_package_serves() {
     chroot "$root" muster --version
 }
 
+# As the table in docs/production.md says, in a network of its own. The unit's data directory counts, since /etc is read-only for it.
+debian_package_serves_folder() {
+  local status
+  chroot "$root" sh -ec 'muster init --dir /cluster a=127.0.0.1; mv /cluster/a /etc/musterd; chown -R musterd /etc/musterd
+    mv /var/lib/musterd /cluster/data; install --directory --mode=0700 --owner=musterd /var/lib/musterd
+    cp /etc/default/musterd /cluster/settings; echo MUSTER_CONFIG_FILE=/etc/musterd >/etc/default/musterd' || return 1
+  # shellcheck disable=SC2016
+  with_new_node unshare --net bash -c 'ip link set lo up; node "$1" "$0" musterd & trap "kill $!; wait" EXIT
+    for _ in $(seq 60); do chroot "$0" muster --connection /cluster/admin/connection.json status && exit; sleep 0.5; done; exit 1' \
+    "$root" "$tests/run-unit.ts" && [ -d "$root/var/lib/musterd/db" ]
+  status=$?
+  chroot "$root" sh -ec 'rm -r /etc/musterd /var/lib/musterd; mv /cluster/data /var/lib/musterd; cp /cluster/settings /etc/default/musterd; rm -r /cluster'
+  return $status
+}
+
 debian_package_goes() {
   chroot "$root" dpkg --remove musterd && [ ! -e "$root/usr/lib/musterd" ] && [ -d "$root/var/lib/musterd/db" ] &&
     grep --quiet MUSTER_NAME=renamed "$root/etc/default/musterd" || return 1
@@ -220,5 +235,6 @@ check 'npm run dist makes archives and Debian packages' on npm12 makes_releases
 check 'a bare Debian is made' makes_bare_debian
 check 'the archive is accepted there, without Node.js' archive_works
 check 'the Debian package installs and serves as its unit says' debian_package_serves
+check 'its unit starts a member from a folder of muster init' debian_package_serves_folder
 check 'the Debian package is accepted' accepted_in_debian musterd:musterd /usr/bin
 check 'its removal keeps data and settings, and a purge leaves nothing' debian_package_goes

@@ -55,7 +55,7 @@ export function adviceOn(message: string): string | undefined {
   if (/Insufficient credentials|status 401\b|status code 401\b/.test(message)) {
     return given.hasLogin && !given.hasSource
       ? 'check the password or token, and the roles of the user: muster -u root user get USER'
-      : `authentication is enabled: log in with ${flagNames('username')}`
+      : `authentication is enabled: log in with ${flagNames('username')}${given.hasSource ? '' : ', --connection or --token-file'}`
   }
   const [, closedAt] = /(http:\/\/\S+): (?:other side closed|socket hang up|read ECONNRESET)/.exec(message) ?? []
   if (closedAt !== undefined && !answered.has(closedAt)) return httpsAdvice(closedAt)

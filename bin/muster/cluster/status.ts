@@ -10,7 +10,7 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import type { ClientsJson } from '../../../src/api.ts'
 import { ClusterClient } from '../../../src/client/cluster-client.ts'
-import { ClientError } from '../../../src/client/errors.ts'
+import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { ShortWire } from '../../../src/client/short-wire.ts'
 import type { Status } from '../../../src/client/status.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
@@ -49,7 +49,7 @@ export function addStatus(program: Command): void {
     .command('status')
     .description('show the members, the leader and any problems')
     .option('--json', 'print one line of JSON; the same as -o json')
-    .option('--clients', 'also list the busiest clients of each member; for root')
+    .option('--clients', 'also list the busiest clients of each member; for root and monitors')
     .addHelpText('after', HELP)
     .action(async () => {
       process.exitCode = await run(command.optsWithGlobals())
@@ -129,7 +129,8 @@ async function askMember(client: ClusterClient, published: PublishedUrls, member
     try {
       return await lookAt(client, member, await client.status({ endpoint }))
     } catch (error) {
-      if (!(error instanceof ClientError)) throw error
+      // A missing login says nothing about the member's health.
+      if (!(error instanceof ClientError) || (error instanceof ApiError && error.status === 401)) throw error
       problem = `cannot be asked: ${error.message}`
     }
   }

@@ -44,7 +44,7 @@ Exit status: 0 done; 1 failed; 2 usage error.`
 export function addInit(program: Command): void {
   const command = program
     .command('init')
-    .description('write the files of a secure cluster, add a member, or renew certificates')
+    .description('set up a secure cluster, add a member, or renew certificates')
     .argument('[NAME=HOST...]', 'the members; HOST may end in :CLIENT_PORT or :CLIENT_PORT:PEER_PORT', oneMoreSeat)
     .option('--dir <DIR>', 'where the folders are', 'muster-cluster')
     .option('--days <N>', 'how long the certificates of members are valid', wholeNumber(1, 3650), 365)

@@ -9,6 +9,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef } from 'preact/hooks'
 import { BUILT_IN_ROLES } from '../../../src/api.ts'
 import { hasRole, mayWriteBelow, readablePaths } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { Readable } from '../../parts/readable.tsx'
 import { useWatch } from '../../parts/stale.tsx'
 import { wantsSearch } from '../../shortcuts.ts'
 import { cluster, hrefOf, logins, rest, user } from '../../state.ts'
@@ -73,7 +74,7 @@ function Keys() {
               <button type="submit">Go</button>
             </form>
           </search>
-          <Readable />
+          <Readable page="keys" paths={readablePaths.value} />
           {searched.value !== undefined && !words.value.startsWith('/') ? (
             <Search session={session} directory={searched.value} words={words.value} />
           ) : session.isRefused.value ? (
@@ -98,22 +99,6 @@ function Keys() {
         </div>
       </div>
     </>
-  )
-}
-
-/** The ways in for somebody who may not list the root. */
-function Readable() {
-  const paths = readablePaths.value
-  if (paths.length === 0) return null
-  return (
-    <nav class="readable" aria-label="Paths that you may read">
-      <span class="quiet">You may read</span>
-      {paths.map((path) => (
-        <a key={path} href={hrefOf('keys', namesOf(path))}>
-          <bdi>{path}</bdi>
-        </a>
-      ))}
-    </nav>
   )
 }
 

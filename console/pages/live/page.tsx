@@ -2,7 +2,9 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo, useRef } from 'preact/hooks'
+import { readablePaths } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { Readable } from '../../parts/readable.tsx'
 import { Rows, wideRowHeight } from '../../parts/rows.tsx'
 import { useWatch } from '../../parts/stale.tsx'
 import { cluster, hrefOf, logins, rest } from '../../state.ts'
@@ -85,7 +87,10 @@ function Events({ path }: { readonly path: string }) {
           ))}
         </fieldset>
       </div>
-      {stream.refusal.value !== '' && <Notice kind="bad">{stream.refusal.value}</Notice>}
+      <Readable page="live" paths={readablePaths.value} />
+      {stream.refusal.value !== '' && (path !== '/' || readablePaths.value.length === 0) && (
+        <Notice kind="bad">{stream.refusal.value}</Notice>
+      )}
       {stream.missed.value > 0 && (
         <Notice kind="look">
           Up to {stream.missed.value.toLocaleString('en')} events were missed: they are no longer in the server's

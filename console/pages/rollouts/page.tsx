@@ -1,4 +1,5 @@
 /** The page Rollouts: which copy runs which version of its configuration. `#/rollouts/NAME` needs rights on that group alone. */
+
 import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { lanesIn, ROLLOUTS } from '../../../src/rollout/records.ts'
@@ -7,7 +8,9 @@ import { ApiError } from '../../api/http.ts'
 import { getKey } from '../../api/keys.ts'
 import { messageOf } from '../../api/messages.ts'
 import { whileLookedAt } from '../../api/polling.ts'
+import { readableGroups } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
+import { Readable } from '../../parts/readable.tsx'
 import { cluster, logins, rest } from '../../state.ts'
 import { GroupCard } from './group.tsx'
 
@@ -38,7 +41,10 @@ export function RolloutsPage() {
   return (
     <>
       <h1>Rollouts</h1>
-      {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
+      <Readable page="rollouts" paths={readableGroups.value} />
+      {problem.value !== '' && (rest.value[0] || readableGroups.value.length === 0) && (
+        <Notice kind="bad">{problem.value}</Notice>
+      )}
       {statuses.value?.length === 0 && (
         <section class="card rollout">
           <p>No copy runs in a group. Copies that do take each change in turns, and a bad change stops at the first.</p>

@@ -36,7 +36,7 @@ export function reasonOfUser(roles: readonly Role[], question: Question): Reason
   for (const { role, permissions } of roles) {
     if (role === ROOT) return { role, pattern: '*' }
     const patterns = (question.write ? permissions.kv.write : permissions.kv.read) ?? []
-    const pattern = patterns.find((each) => covers(each, question)) ?? wholeDirectory(patterns, question)
+    const pattern = patterns.find((each) => covers(each, question))
     if (pattern !== undefined) return { role, pattern }
   }
   return undefined
@@ -51,10 +51,4 @@ export function reasonOfGuest(guest: Role | undefined, question: Question): Reas
 function covers(pattern: string, { key, recursive }: Question): boolean {
   if (pattern.endsWith('*')) return key.startsWith(pattern.slice(0, -1))
   return !recursive && pattern !== '' && pattern === key
-}
-
-/** `/app` together with `/app/*` covers the directory with all that is below it. */
-function wholeDirectory(patterns: readonly string[], question: Question): string | undefined {
-  if (question.key === '' || !patterns.includes(question.key)) return undefined
-  return patterns.find((each) => covers(each, { ...question, key: `${question.key}/` }))
 }

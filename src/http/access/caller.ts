@@ -22,7 +22,7 @@ export type Identity = User | 'guest' | 'unchecked' | 'wrong' | 'busy'
 
 export class Caller {
   readonly identity: Identity
-  /** The request has `X-Muster-Login: explain`. Others are denied exactly as etcd denies them. */
+  /** The request has `X-Muster-Login: explain`, as those of our client do. Others are denied exactly as etcd denies them. */
   asksWhy = false
   readonly socket: Socket
   /** Undefined: they have not logged in with one. */
@@ -52,7 +52,19 @@ export class Caller {
   may(question: KeyQuestion): boolean {
     const { identity } = this
     if (identity === 'guest') return mayGuest(this.#records, question)
-    return typeof identity === 'string' ? identity === 'unchecked' : mayUser(this.#records, identity, question)
+    if (typeof identity === 'string') return identity === 'unchecked'
+    return mayUser(this.#records, identity, question) || this.#mayWholeDirectory(identity, question)
+  }
+
+  /**
+   * `/app` together with `/app/*` covers a recursive request for `/app`. etcd refuses that, and allows the same request for `/app/`. So
+   * this opens nothing new, and whoever may be a client of etcd still gets etcd's answer.
+   */
+  #mayWholeDirectory(user: User, { key, write, recursive }: KeyQuestion): boolean {
+    if (!recursive || (this.token === undefined && !this.asksWhy)) return false
+    const may = (asked: string, isRecursive: boolean): boolean =>
+      mayUser(this.#records, user, { key: asked, write, recursive: isRecursive })
+    return may(key, false) && may(`${key}/`, true)
   }
 
   /** Undefined: they have that access. */

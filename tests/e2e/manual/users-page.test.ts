@@ -32,7 +32,10 @@ test('authentication is enabled, a service and a person get rights, a secret is 
     await status('GET', '/config/shop-admin', login),
   ]
   expect(await status('PUT', '/config/shop/colour?value=blue', ann)).toBe(201)
-  expect(await covered(ann)).toEqual([200, 200, 401])
+  expect(await covered(`ann:${(await asRoot('muster token add ann')).trim()}`)).toEqual([200, 200, 401])
+  expect([await covered(ann), await status('GET', '/config/shop/?recursive=true', ann)]).toEqual([[401, 200, 401], 200])
+  const asAnn = `export MUSTER_USERNAME=${ann}\nmuster ls -r /config/shop; muster env --onetime /config/shop -- printenv COLOUR`
+  expect(await run(asAnn)).toBe('/config/shop/colour\nblue\n')
   for (const [path, expected] of [
     ['/config/shop', [401, 401, 401]],
     ['/config/shop*', [200, 200, 404]],

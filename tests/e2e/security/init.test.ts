@@ -1,11 +1,15 @@
 /** `muster init`, and the commands that give access to its cluster. */
+
 import { X509Certificate } from 'node:crypto'
 import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { issue } from '../../../src/server/tls/issue.ts'
+import { NODE } from '../../support/child.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { initCluster, seatOf } from '../../support/init-cluster.ts'
+import { isInstalled } from '../../support/installed.ts'
+import { releasedServer } from '../../support/release.ts'
 import { visit } from '../../support/tls-rig.ts'
 
 const DAY_MS = 86_400_000
@@ -169,6 +173,10 @@ test('the tool picks its login by a rule, and protects what exists', async () =>
     await fails(`${login} get /k`, 'Insufficient credentials')
   expect(await run('MUSTER_USERNAME=ann:old muster --connection <(cat $MUSTER_CONNECTION) get /k')).toBe('v\n')
   await fails(`muster --endpoints http://127.0.0.1:${seats[0].port} get /k`, 'without TLS')
+  await fails(
+    `muster --connection '' --cacert muster-cluster/admin/ca.pem --endpoints ${seats[0].url} status`,
+    'hint: authentication is enabled',
+  )
   await fails('muster --connection notes get /k', 'notes is not a connection file')
   await fails('muster token add ann --out notes', 'notes is not a connection file')
   expect(read('notes')).toBe('precious\n')
@@ -191,4 +199,19 @@ test('the tool picks its login by a rule, and protects what exists', async () =>
   expect(await run('muster access apply access.yaml --prune; muster access apply access.yaml --dry-run')).toMatch(
     /Made 3 changes.\nNothing to change.\n$/,
   )
+})
+
+test.runIf(isInstalled('etcdctl'))('etcdctl, clients of Consul and the tool of 1.1.0 take a token', async () => {
+  const { startMembers, run, seats } = await initCluster(['a'])
+  await startMembers()
+  const token = (await run('muster service add shop')).trim()
+  await run('muster set /config/shop/colour blue; muster set /services/shop/1 10.0.0.1:80')
+  const [{ url }, ca] = [seats[0], 'muster-cluster/admin/ca.pem']
+  const old = `${NODE} ${(await releasedServer('1.1.0')).replace('musterd.ts', 'muster.ts')}`
+  for (const tool of ['ETCDCTL_API=2 etcdctl', old])
+    expect(await run(`${tool} --endpoints ${url} --ca-file ${ca} -u shop:${token} ls -r /config/shop`)).toBe(
+      '/config/shop/colour\n',
+    )
+  for (const login of [`-H 'X-Consul-Token: ${token}'`, `-H 'Authorization: Bearer ${token}'`, `-G -d token=${token}`])
+    expect(await run(`curl -fsS --noproxy '*' --cacert ${ca} ${login} ${url}/v1/catalog/services`)).toContain('"shop"')
 })

@@ -1,0 +1,16 @@
+/** The ways in for somebody who may not read all that a page shows by default. */
+import { hrefOf } from '../state.ts'
+
+export function Readable({ page, paths }: { readonly page: string; readonly paths: readonly string[] }) {
+  if (paths.length === 0) return null
+  return (
+    <nav class="readable" aria-label="Paths that you may read">
+      <span class="quiet">You may read</span>
+      {paths.map((path) => (
+        <a key={path} href={hrefOf(page, path.split('/').filter(Boolean))}>
+          <bdi>{path}</bdi>
+        </a>
+      ))}
+    </nav>
+  )
+}
