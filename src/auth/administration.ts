@@ -8,8 +8,10 @@ import type { AccessCommand, AuthCommand } from '../store/commands/command.ts'
 import { type Change, type Decision, type Refused, refuse } from './decision.ts'
 import type { AuthRecords } from './records.ts'
 
-/** How often a change is computed anew because another one came first; then it is given up. */
-const TRIES_MAX = 16
+/** Changes that wait for their turn at one member. One more is refused. */
+export const CHANGES_WAITING_MAX = 1_000
+/** How often a change is computed anew because another member's came first; then it is given up. The leader's may all come first. */
+export const TRIES_MAX = CHANGES_WAITING_MAX
 
 /** `limit`: the name of a queue's limit, where that refused the request. */
 interface Obstacle {
@@ -37,37 +39,61 @@ export interface ChangeRequest {
 /** `failed`: not done as far as this member knows. `busy`: too many passwords wait to be hashed, nothing was done. */
 export type Ended = Refused | Change | 'failed' | 'busy'
 
-/** Carries a change out. @param done Called once. */
-export function makeChange(
-  records: AuthRecords,
-  member: AuthWriter,
-  { decide, hash, isLarge = false }: ChangeRequest,
-  done: (end: Ended) => void,
-): void {
-  let tries = 0
-  const attempt = (made: string): void => {
-    const decision = decide(made)
-    const isChange = decision.kind === 'change'
-    if (isChange && hash !== undefined && made === '') {
-      hash((fresh) => (fresh === undefined ? done('busy') : attempt(fresh)))
-      return
-    }
-    const prevAuthIndex = records.index
-    if (!isChange && !(decision.lays && prevAuthIndex === 0)) {
-      done(decision)
-      return
-    }
-    tries += 1
-    const puts = isChange ? decision.puts : []
-    // A cluster that has tokens has that level.
-    const kind = isLarge || puts.some(({ key }) => key.startsWith('tokens/')) ? 'access' : 'auth'
-    member.write({ kind, prevAuthIndex, puts }, (answer) => {
-      if (answer.ok) done(decision)
-      else if (answer.condition === undefined && tries < TRIES_MAX) attempt(made)
-      else done(failure(answer))
-    })
+interface Waiting {
+  readonly attempt: () => void
+  readonly done: (end: Ended) => void
+}
+
+/** Carries the changes of one member out, one at a time: of those that are written side by side, all but one would be in vain. */
+export class Administration {
+  readonly #records: AuthRecords
+  readonly #member: AuthWriter
+  readonly #waiting: Waiting[] = []
+  #isWriting = false
+
+  constructor(records: AuthRecords, member: AuthWriter) {
+    this.#records = records
+    this.#member = member
   }
-  member.quorumRead((refusal) => (refusal === undefined ? attempt('') : done(failure(refusal))))
+
+  /** @param done Called once. */
+  change({ decide, hash, isLarge = false }: ChangeRequest, done: (end: Ended) => void): void {
+    let tries = 0
+    const attempt = (made: string): void => {
+      if (this.#isWriting) return this.#wait({ attempt: () => attempt(made), done })
+      const decision = decide(made)
+      const isChange = decision.kind === 'change'
+      if (isChange && hash !== undefined && made === '') {
+        hash((fresh) => (fresh === undefined ? done('busy') : attempt(fresh)))
+        return
+      }
+      const prevAuthIndex = this.#records.index
+      if (!isChange && !(decision.lays && prevAuthIndex === 0)) {
+        done(decision)
+        return
+      }
+      tries += 1
+      const puts = isChange ? decision.puts : []
+      // A cluster that has tokens has that level.
+      const kind = isLarge || puts.some(({ key }) => key.startsWith('tokens/')) ? 'access' : 'auth'
+      this.#isWriting = true
+      this.#member.write({ kind, prevAuthIndex, puts }, (answer) => {
+        this.#isWriting = false
+        if (answer.ok) done(decision)
+        else if (answer.condition === undefined && tries < TRIES_MAX) attempt(made)
+        else done(failure(answer))
+        // Otherwise, without a leader, each would wait for the timeouts of all before it.
+        if (answer.condition !== undefined) for (const other of this.#waiting.splice(0)) other.done(failure(answer))
+        while (!this.#isWriting && this.#waiting.length > 0) this.#waiting.shift()?.attempt()
+      })
+    }
+    this.#member.quorumRead((refusal) => (refusal === undefined ? attempt('') : done(failure(refusal))))
+  }
+
+  #wait(change: Waiting): void {
+    if (this.#waiting.length < CHANGES_WAITING_MAX) this.#waiting.push(change)
+    else change.done(failure({ limit: `${CHANGES_WAITING_MAX} changes of users, roles and tokens` }))
+  }
 }
 
 function failure({ limit }: Obstacle): Ended {

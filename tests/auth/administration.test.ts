@@ -1,6 +1,6 @@
 /** Making a change: true state, one hash, again when somebody else was faster. */
 import { expect, test } from 'vitest'
-import { type Ended, makeChange } from '../../src/auth/administration.ts'
+import { Administration, CHANGES_WAITING_MAX, type Ended, TRIES_MAX } from '../../src/auth/administration.ts'
 import { decideUserDelete, decideUserPut } from '../../src/auth/users.ts'
 import type { AuthCommand } from '../../src/store/commands/command.ts'
 import { AuthRig, userInput } from '../support/auth-rig.ts'
@@ -23,6 +23,7 @@ function makeRig() {
       })
     },
   }
+  const administration = new Administration(auth.records, member)
   const end = (ended: Ended) => {
     ends.push(
       typeof ended === 'string'
@@ -39,14 +40,14 @@ function makeRig() {
     ends,
     grant: (...grant: string[]) => {
       const decide = () => decideUserPut(auth.records, 'a', userInput('a', { grant }), '')
-      makeChange(auth.records, member, { decide, hash: undefined }, end)
+      administration.change({ decide, hash: undefined }, end)
     },
     password: (hash: (done: (made: string | undefined) => void) => void) => {
       const decide = (made: string) => decideUserPut(auth.records, 'a', userInput('a', { password: 'p' }), made)
-      makeChange(auth.records, member, { decide, hash }, end)
+      administration.change({ decide, hash }, end)
     },
     remove: () => {
-      makeChange(auth.records, member, { decide: () => decideUserDelete(auth.records, 'a'), hash: undefined }, end)
+      administration.change({ decide: () => decideUserDelete(auth.records, 'a'), hash: undefined }, end)
     },
     settle: () => {
       for (let next = waiting.shift(); next !== undefined; next = waiting.shift()) next()
@@ -72,6 +73,40 @@ test('of two equal grants at the same time one is told that it came second', () 
   expect(ends).toEqual(['200', '409 auth: Granting duplicate role r for user a'])
 })
 
+test('changes that come together are written once each, and one too many is refused', () => {
+  const { auth, ends, sent, grant, settle } = makeRig()
+  auth.user('a', [])
+  for (let role = 0; role < CHANGES_WAITING_MAX + 2; role += 1) grant(`r${role}`)
+  expect(ends).toEqual([expect.stringMatching(/^500 too many requests wait/)])
+  settle()
+  expect([auth.records.user('a')?.roles?.length, sent.length]).toEqual([
+    CHANGES_WAITING_MAX + 1,
+    CHANGES_WAITING_MAX + 1,
+  ])
+})
+
+test('a change that another member overtakes is computed again, and those behind it follow', () => {
+  const { auth, ends, grant, settle } = makeRig()
+  auth.user('a', [])
+  grant('r')
+  grant('s')
+  auth.user('b', [])
+  settle()
+  expect([ends, auth.records.user('a')?.roles]).toEqual([
+    ['200', '200'],
+    ['r', 's'],
+  ])
+})
+
+test('when the cluster fails one change, those behind it end too', () => {
+  const { auth, ends, sent, grant, member, settle } = makeRig()
+  auth.user('a', [])
+  for (const role of ['r', 's', 't']) grant(role)
+  member.condition = 'timeout'
+  settle()
+  expect([ends, sent.length]).toEqual([['failed', 'failed', 'failed'], 1])
+})
+
 test('who is overtaken again and again gives up', () => {
   const { auth, ends, sent, grant, member } = makeRig()
   auth.user('a', [])
@@ -80,7 +115,7 @@ test('who is overtaken again and again gives up', () => {
     done({ ok: false })
   }
   grant('r')
-  expect([ends, sent.length]).toEqual([['failed'], 16])
+  expect([ends, sent.length]).toEqual([['failed'], TRIES_MAX])
 })
 
 test('nothing is decided before this member knows what the others know', () => {

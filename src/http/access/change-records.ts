@@ -6,7 +6,7 @@
  */
 import type { FastifyRequest } from 'fastify'
 import type { AccessChangeJson } from '../../api.ts'
-import { type ChangeRequest, type Ended, makeChange } from '../../auth/administration.ts'
+import type { ChangeRequest, Ended } from '../../auth/administration.ts'
 import { type Change, type Decision, type Refused, refuse } from '../../auth/decision.ts'
 import { differencesOf } from '../../auth/differences.ts'
 import { causeOf } from '../keys/reply.ts'
@@ -22,7 +22,7 @@ export async function changeRecords(
   change: ChangeRequest,
   access: Access = 'root',
 ): Promise<Change | Refused | 'failed'> {
-  const { guard, member, audit } = context
+  const { guard, audit } = context
   let isAdmitted = true
   let changes: readonly AccessChangeJson[] = []
   const decide = (made: string): Decision => {
@@ -31,7 +31,7 @@ export async function changeRecords(
     changes = decision.kind === 'change' ? differencesOf(guard.records, decision.puts) : []
     return decision
   }
-  const end = await new Promise<Ended>((done) => makeChange(guard.records, member, { ...change, decide }, done))
+  const end = await new Promise<Ended>((done) => guard.administration.change({ ...change, decide }, done))
   if (!isAdmitted) {
     await guard.admitAgain(request, access)
     return changeRecords(context, request, change, access)

@@ -7,6 +7,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { FastifyRequest } from 'fastify'
+import { Administration } from '../../auth/administration.ts'
 import { parseBasic } from '../../auth/basic.ts'
 import { LOGIN_LIMITS, Logins } from '../../auth/logins.ts'
 import { AuthRecords, type User } from '../../auth/records.ts'
@@ -21,7 +22,7 @@ import { verifiedCommonName } from './client-certificate.ts'
 import { Standings } from './standing.ts'
 
 export interface GuardOptions {
-  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy'>
+  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy' | 'write' | 'quorumRead'>
   readonly audit: Pick<Audit, 'failedLogin'>
   /** Whether the common name of a verified client certificate names a user. */
   readonly clientCertAuth: boolean
@@ -39,16 +40,18 @@ interface LastToken {
 /** Judges the requests of one member. */
 export class Guard {
   readonly records: AuthRecords
+  readonly administration: Administration
   readonly logins: Logins
   readonly standings: Standings
   readonly #options: GuardOptions
-  /** A hash for each request would add a quarter to the CPU of a read. */
+  /** Saves a hash for each request. */
   readonly #lastTokens = new WeakMap<Socket, LastToken>()
 
   constructor(options: GuardOptions) {
     const { member, limits } = options
     this.#options = options
     this.records = new AuthRecords(() => member.store.auth)
+    this.administration = new Administration(this.records, member)
     this.logins = new Logins(this.records, { ...LOGIN_LIMITS, waitingMax: limits.passwordsWaitingMax })
     this.standings = new Standings({
       authIndex: () => member.store.auth.index,

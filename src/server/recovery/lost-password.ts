@@ -9,7 +9,7 @@
  */
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { type AuthWriter, type Ended, makeChange } from '../../auth/administration.ts'
+import { Administration, type AuthWriter, type Ended } from '../../auth/administration.ts'
 import { decideRootHash, REQUEST_FILE, readRequest } from '../../auth/lost-password.ts'
 import type { AuthSource } from '../../auth/ports.ts'
 import { AuthRecords } from '../../auth/records.ts'
@@ -93,7 +93,7 @@ export class LostPassword {
 
   #change(hash: string): Promise<Ended> {
     const decide = () => decideRootHash(this.#records, hash)
-    return new Promise((done) => makeChange(this.#records, this.#parts.member, { decide, hash: undefined }, done))
+    return new Promise((done) => new Administration(this.#records, this.#parts.member).change({ decide }, done))
   }
 
   #sayOnce(sentence: string): void {

@@ -154,9 +154,9 @@ describe('a change made through another member', () => {
     a.send(grant('r'))
     b.send(grant('s'))
     while (http.member.held.length < 2) await new Promise((done) => setImmediate(done))
-    // Both have read; from now on whatever is held is a write that was computed from the same state.
+    // Both have read the same state. The first is being written, and the second waits for its turn.
     for (const go of http.member.held.splice(0)) go()
-    expect(http.member.held).toHaveLength(2)
+    expect(http.member.held).toHaveLength(1)
     http.member.release()
     expect(parseAnswer(await a.answer()).body).toBe('{"user":"al","roles":["al","r"]}\n')
     expect(parseAnswer(await b.answer()).body).toBe('{"user":"al","roles":["al","r","s"]}\n')
