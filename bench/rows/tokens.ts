@@ -1,5 +1,12 @@
 /** What a token costs beside a guest, and whether a fleet with a token for each client outlives a restart of all members. */
 import { setTimeout as rest } from 'node:timers/promises'
+import { SILENT } from '../../src/agents/log.ts'
+import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
+import { OutageLog } from '../../src/agents/register/outage-log.ts'
+import { Registration } from '../../src/agents/register/registration.ts'
+import { Semaphore } from '../../src/agents/register/semaphore.ts'
+import { settleService } from '../../src/agents/register/service.ts'
+import { settleAnnouncing } from '../../src/catalog/settings.ts'
 import { MusterClient } from '../../src/entry/client.ts'
 import type { Cluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
@@ -7,9 +14,8 @@ import type { Job } from '../row.ts'
 import { BUSY_CONNECTIONS, cpuOfEach, NONE, putsTo, shareOf } from './transactions.ts'
 
 const CLIENTS = 5000
-/** That of the agents, by default. */
-const TTL_SECONDS = 30
-const AT_ONCE = 20
+const SETTINGS = settleAnnouncing({})
+const AT_ONCE = 100
 
 export const tokenJob: Job = {
   rows: [
@@ -52,15 +58,20 @@ export const tokenRestartJob: Job = {
   async run({ cluster, effort }) {
     const users = Array.from({ length: Math.min(CLIENTS, 5 * effort.watchers) }, (_, at) => `client${at}`)
     await using root = await enable(cluster, users, '/services/*')
-    const clients: MusterClient[] = []
+    const ends: (() => Promise<void>)[] = []
     await using stack = new AsyncDisposableStack()
-    stack.defer(async () => void (await Promise.all(clients.map((client) => client.close()))))
-    const register = async (id: string): Promise<void> => {
-      const client = new MusterClient({ endpoints: root.endpoints, auth: { token: await tokenOf(root, id) } })
-      clients.push(client)
-      await client.register({ name: 'fleet', id, host: '127.0.0.1', port: 80 }, { ttl: TTL_SECONDS })
+    stack.defer(async () => void (await Promise.all(ends.map((end) => end()))))
+    // The agent's heartbeat on one connection, without its watch for drains: 5,000 whole agents are too much for one process.
+    const register = async ([id, token]: readonly [string, string]): Promise<void> => {
+      const client = new MusterClient({ endpoints: root.endpoints, connectionsMax: 1, auth: { token } })
+      const store = clientStore(client, requestTimeoutMs(SETTINGS.refreshMs))
+      const registration = new Registration(store, SETTINGS, new Semaphore(1), new OutageLog(SILENT), SILENT)
+      ends.push(() => registration.close(false, 0).then(() => client.close()))
+      const { instance } = settleService({ name: 'fleet', id, host: '127.0.0.1', port: 80 }, SETTINGS.ttl)
+      registration.want({ ...instance, status: 'passing', since: new Date().toISOString() })
+      await registration.settled()
     }
-    for (let at = 0; at < users.length; at += AT_ONCE) await Promise.all(users.slice(at, at + AT_ONCE).map(register))
+    await inBatches(await inBatches(users, async (id) => [id, await tokenOf(root, id)] as const), register)
 
     const killedMs = performance.now()
     await cluster.stop()
@@ -70,7 +81,7 @@ export const tokenRestartJob: Job = {
     const renewed = async (): Promise<number> =>
       (await root.get('/services/fleet')).node.nodes?.filter(({ modifiedIndex = 0 }) => modifiedIndex > index).length ??
       0
-    const deadlineMs = performance.now() + 3 * TTL_SECONDS * 1000
+    const deadlineMs = performance.now() + 3 * SETTINGS.ttl * 1000
     while ((await renewed()) < users.length && performance.now() < deadlineMs) await rest(1000)
     const values = { renewedMs: performance.now() - killedMs, cpuMicros: cpuMicros(cluster.pids) / users.length }
     // An instance that expired and came back shows only here.
@@ -78,6 +89,13 @@ export const tokenRestartJob: Job = {
     const lost = Math.max(expireCount, users.length - (await renewed()))
     return [{ row: 'tokens5000', values: { ...values, lost }, errors: [] }]
   },
+}
+
+async function inBatches<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
+  const results: R[] = []
+  for (let at = 0; at < items.length; at += AT_ONCE)
+    results.push(...(await Promise.all(items.slice(at, at + AT_ONCE).map(work))))
+  return results
 }
 
 /** Enables authentication, with a role for the users. Guests keep theirs, so both are judged by a pattern. @returns root's client. */
