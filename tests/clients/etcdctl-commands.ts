@@ -248,6 +248,7 @@ export const AUTH_COMMANDS: readonly Command[] = [
   ].map(line),
   ...['-u ann:annpw get /none', '-u ann:annpw ls /', '-u ann:annpw rm /mine', '-u root:rootpw get /open/a'].map(line),
   { args: ['-u', 'ann:annpw', 'user', 'passwd', 'ann'], stdin: 'mine\n' },
+  { args: ['-u', 'ann:annpw', 'user', 'passwd', 'root'], stdin: 'mine\n' },
   { args: ['-u', 'root:rootpw', 'user', 'passwd', 'ann'], stdin: 'second\n' },
   ...['-u ann:annpw get /open/a', '-u ann:second get /open/a'].map(line),
   { args: ['-u', 'root:rootpw', 'user', 'passwd', 'ann'], stdin: 'annpw\n' },

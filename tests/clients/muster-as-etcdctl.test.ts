@@ -73,7 +73,8 @@ const REASON =
 
 async function compare(theirs: Server, ours: Server, commands: readonly Command[]): Promise<void> {
   for (const command of commands) {
-    if (command.args.includes('--version')) continue
+    // Only with muster can users change their own password (COMPATIBILITY.md).
+    if (command.args.includes('--version') || command.args.join(' ') === '-u ann:annpw user passwd ann') continue
     const [expected, found] = await Promise.all([run(theirs, command), run(ours, command, MUSTER)])
     const wanted = command.args[0] === 'member' ? comparable(expected).replace(NO_REASON, REASON) : comparable(expected)
     expect.soft(comparable(found), command.args.join(' ')).toBe(wanted)

@@ -291,14 +291,14 @@ test('a directory becomes a file, and a file becomes keys', async () => {
 })
 
 test('hidden keys are shown on request, and followed when they are open', async () => {
-  await put('/veiled/_secret/key', 'old')
+  await put('/veiled/_hidden/key', 'old')
   const page = await openKey('/veiled')
   await page.getByText('0 entries').waitFor()
   await page.getByLabel('Hidden keys').check()
-  await page.getByRole('treeitem', { name: '_secret' }).getByRole('link').click()
+  await page.getByRole('treeitem', { name: '_hidden' }).getByRole('link').click()
   await page.getByRole('treeitem', { name: 'key', exact: true }).getByRole('link').click()
   await page.getByRole('textbox', { name: 'Value' }).getByText('old').waitFor()
-  await put('/veiled/_secret/key', 'new')
+  await put('/veiled/_hidden/key', 'new')
   await page.getByRole('textbox', { name: 'Value' }).getByText('new').waitFor()
 })
 

@@ -148,7 +148,9 @@ test('a user sees what he may read, and is told kindly what he may not', async (
   await page.reload()
   await line(page, /passing.*one/).waitFor()
   await page.getByRole('link', { name: 'Live' }).click()
-  await page.getByText('Permission denied for /. Log in as a user who can read it').waitFor()
+  await page.getByRole('navigation', { name: 'Paths that you may read' }).getByText('/services').waitFor()
+  await page.evaluate("location.hash = '#/live/config'")
+  await page.getByText('Permission denied for /config. Log in as a user who can read it').waitFor()
 })
 
 test('no name can become a command in a line that is copied', async () => {
