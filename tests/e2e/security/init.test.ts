@@ -215,3 +215,17 @@ test.runIf(isInstalled('etcdctl'))('etcdctl, clients of Consul and the tool of 1
   for (const login of [`-H 'X-Consul-Token: ${token}'`, `-H 'Authorization: Bearer ${token}'`, `-G -d token=${token}`])
     expect(await run(`curl -fsS --noproxy '*' --cacert ${ca} ${login} ${url}/v1/catalog/services`)).toContain('"shop"')
 })
+
+test('a hundred machines rotate their tokens at once, through all members', async () => {
+  const { startMembers, run, seats } = await initCluster(['a', 'b', 'c'])
+  await startMembers()
+  const token = (await run('muster token add root')).trim()
+  const curl = `curl -sS --noproxy '*' --cacert muster-cluster/admin/ca.pem -H 'Authorization: Bearer ${token}' -Z --parallel-immediate --parallel-max 100`
+  const urlOf = (at) => `${seats[at % seats.length].url}/muster/v1/tokens`
+  const added = await run(`${curl} -d '{"user":"root"}' ${Array.from({ length: 100 }, (_, at) => urlOf(at)).join(' ')}`)
+  const ids = [...added.matchAll(/"id":"(\w+)"/g)].map(([, id]) => id)
+  expect(new Set(ids).size).toBe(100)
+  await run(`${curl} -X DELETE ${ids.map((id, at) => `${urlOf(at)}/${id}`).join(' ')}`)
+  const left = await run('muster token list')
+  expect(ids.filter((id) => left.includes(id))).toEqual([])
+})
