@@ -44,7 +44,7 @@ interface Waiting {
   readonly done: (end: Ended) => void
 }
 
-/** Carries the changes of one member out, one at a time: of those that are written side by side, all but one would be in vain. */
+/** Carries the changes of one member out, one at a time. Of several that are written at once, only the first could succeed. */
 export class Administration {
   readonly #records: AuthRecords
   readonly #member: AuthWriter

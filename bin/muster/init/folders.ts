@@ -82,7 +82,7 @@ export class Folders {
       return new Folders(directory, JSON.parse(read(RECORD_FILE)), pair('ca'), pair('peer-ca'))
     } catch (error) {
       throw new RangeError(
-        `${directory} is not what muster init has written: name that with --dir (${(error as Error).message})`,
+        `${directory} is not a folder of muster init: name the right one with --dir (${(error as Error).message})`,
       )
     }
   }

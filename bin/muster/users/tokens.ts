@@ -1,8 +1,8 @@
 /**
  * `muster token` and `muster service add`: credentials for programs.
  *
- * Owns: their flags and output. The token alone goes to standard output, so that a script can take it. Neither command takes a right away
- * from a user or role that exists, or gives it one.
+ * Owns: their flags and output. The token alone goes to standard output, so that a script can take it. Both commands leave the rights
+ * of existing users and roles as they are.
  */
 import { accessSync, constants, existsSync } from 'node:fs'
 import { dirname } from 'node:path'

@@ -29,7 +29,7 @@ export function votes({ id, members }: Pick<Replica, 'id' | 'members'>): boolean
  * whoever stops closes the ports that are open by now, and no others.
  *
  * @param stranded is called once if no majority has come after some seconds.
- * @param prepare is what has to be done then, before `done`. It is tried until it succeeds.
+ * @param prepare runs once the member is caught up, before `done`. It is tried until it succeeds.
  */
 export function onceCaughtUp(
   replica: Replica,
