@@ -19,6 +19,11 @@ export function residentBytes(pid: number): number {
   return Number(pages) * PAGE_BYTES
 }
 
+/** The most that it has ever been. */
+export function peakResidentBytes(pid: number): number {
+  return Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024
+}
+
 /** Bytes that one process has sent to the disk, in whole pages. The file system's own journal is not among them. */
 export function writtenBytes(pid: number): number {
   return Number(/^write_bytes: (\d+)/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1])

@@ -5,6 +5,7 @@ import { bulkJob } from './rows/bulk.ts'
 import { burstJob } from './rows/burst.ts'
 import { catalogJob } from './rows/catalog.ts'
 import { failoverJobs } from './rows/failover.ts'
+import { fleetJobs } from './rows/fleet.ts'
 import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
 import { rolloutJob } from './rows/rollout.ts'
 import { startJob } from './rows/start.ts'
@@ -29,6 +30,7 @@ export const JOBS: readonly Job[] = [
   authorsJob,
   burstJob,
   catalogJob,
+  ...fleetJobs,
   ...failoverJobs,
 ]
 

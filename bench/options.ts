@@ -24,6 +24,8 @@ export const FULL_EFFORT: Effort = {
   watchers: 1000,
   bulkKeys: 100_000,
   ttlKeys: 100,
+  fleetInstances: 100_000,
+  fleetSeconds: 600,
   failovers: 2,
 }
 
@@ -35,17 +37,24 @@ const QUICK_EFFORT: Effort = {
   watchers: 100,
   bulkKeys: 2000,
   ttlKeys: 20,
+  fleetInstances: 2000,
+  fleetSeconds: 60,
   failovers: 1,
 }
 
 const ROUNDS_MAX = 1000
 const SECONDS_MAX = 600
+/** Each agent has a token, and a cluster holds 50,000. */
+const FLEET_THOUSANDS_MAX = 490
+const FLEET_SECONDS_MAX = 86_400
 
 /** Printed for --help. */
 export const HELP = `npm run bench -- [options]
 
   --rounds N        alternations of all contenders; medians are shown (3)
   --seconds S       of load for one measurement (5)
+  --fleet N         thousands of instances in the row fleet (100)
+  --fleet-seconds S for which the fleet runs (600)
   --only a,b        only these rows; --list shows their names
   --against NAME    etcd, none, or the folder of another checkout of muster (etcd where it is on PATH, else none)
   --subject NAME    who is measured: muster, etcd, or the folder of a checkout (muster)
@@ -65,6 +74,8 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
     options: {
       rounds: { type: 'string' },
       seconds: { type: 'string' },
+      fleet: { type: 'string' },
+      'fleet-seconds': { type: 'string' },
       only: { type: 'string' },
       against: { type: 'string' },
       subject: { type: 'string', default: 'muster' },
@@ -77,16 +88,20 @@ export function readOptions(args: readonly string[], rowNames: readonly string[]
   if (values.help) return 'help'
   if (values.list) return 'list'
   const { quick } = values
-  const seconds = wholeNumber(
-    '--seconds',
-    values.seconds ?? String((quick ? QUICK_EFFORT : FULL_EFFORT).seconds),
-    SECONDS_MAX,
+  const usual = quick ? QUICK_EFFORT : FULL_EFFORT
+  const seconds = wholeNumber('--seconds', values.seconds ?? String(usual.seconds), SECONDS_MAX)
+  const fleetSeconds = wholeNumber(
+    '--fleet-seconds',
+    values['fleet-seconds'] ?? String(usual.fleetSeconds),
+    FLEET_SECONDS_MAX,
   )
+  const fleetInstances =
+    1000 * wholeNumber('--fleet', values.fleet ?? String(usual.fleetInstances / 1000), FLEET_THOUSANDS_MAX)
   const against = values.against ?? (isInstalled('etcd') ? 'etcd' : 'none')
   return {
     contenders: against === 'none' ? [values.subject] : [values.subject, against],
     rounds: wholeNumber('--rounds', values.rounds ?? (quick ? '1' : '3'), ROUNDS_MAX),
-    effort: quick ? { ...QUICK_EFFORT, seconds } : { ...FULL_EFFORT, seconds, warmUpSeconds: Math.min(3, seconds) },
+    effort: { ...usual, seconds, fleetInstances, fleetSeconds, warmUpSeconds: Math.min(usual.warmUpSeconds, seconds) },
     wanted: wantedRows(values.only, rowNames),
     quick,
     jsonFile: values.json,

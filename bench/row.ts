@@ -50,6 +50,9 @@ export interface Effort {
   readonly watchers: number
   readonly bulkKeys: number
   readonly ttlKeys: number
+  readonly fleetInstances: number
+  /** For which the fleet runs, once it is registered. */
+  readonly fleetSeconds: number
   /** How often the leader is ended in one round. */
   readonly failovers: number
 }

@@ -482,6 +482,44 @@ paths:
           $ref: "#/components/responses/KeyError"
         "500":
           $ref: "#/components/responses/KeyError"
+  /muster/v1/renew:
+    post:
+      tags:
+        - changes
+      operationId: renew
+      summary: Renew the TTLs of many keys
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/Renewal"
+      responses:
+        "200":
+          description: All keys that are not named in `failed` were renewed.
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Renewed"
+          headers:
+            X-Etcd-Cluster-Id:
+              $ref: "#/components/headers/ClusterId"
+            X-Etcd-Index:
+              $ref: "#/components/headers/Index"
+            X-Raft-Index:
+              $ref: "#/components/headers/RaftIndex"
+            X-Raft-Term:
+              $ref: "#/components/headers/RaftTerm"
+        "400":
+          $ref: "#/components/responses/KeyError"
+        "401":
+          $ref: "#/components/responses/KeyError"
+        "409":
+          $ref: "#/components/responses/KeyError"
+        "413":
+          $ref: "#/components/responses/KeyError"
+        "500":
+          $ref: "#/components/responses/KeyError"
   /muster/v1/events:
     get:
       tags:
@@ -1671,6 +1709,24 @@ components:
       properties:
         index: { $ref: "#/components/schemas/Index" }
         events: { type: array, items: { $ref: "#/components/schemas/Event" } }
+    Renewed:
+      type: object
+      required: [index, checksums, failed]
+      properties:
+        index: { $ref: "#/components/schemas/Index" }
+        checksums:
+          type: array
+          description: For each key the CRC-32 of its value, -1 for a directory, or null if it was not renewed.
+          items: { type: [integer, "null"] }
+        failed:
+          type: array
+          items:
+            type: object
+            required: [key, errorCode, message]
+            properties:
+              key: { type: string }
+              errorCode: { type: integer, enum: [100, 101, 110] }
+              message: { type: string }
     Change:
       type: object
       description: An event with its time and author.
@@ -2266,6 +2322,23 @@ components:
         note:
           type: string
           maxLength: 1024
+    Renewal:
+      type: object
+      additionalProperties: false
+      required:
+        - keys
+        - ttl
+      properties:
+        keys:
+          type: array
+          minItems: 1
+          maxItems: 10000
+          items:
+            type: string
+        ttl:
+          type: integer
+          minimum: 1
+          maximum: 4000000000
     Revert:
       type: object
       additionalProperties: false

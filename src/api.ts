@@ -47,6 +47,9 @@ export const TRANSACTION_LIMITS = {
   noteCharsMax: 1024,
 } as const
 
+/** Keys that one request may renew. */
+export const RENEWED_KEYS_MAX = 10_000
+
 /** Keys that one stream of events may watch. */
 export const STREAM_KEYS_MAX = 1000
 

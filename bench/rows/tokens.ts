@@ -1,7 +1,9 @@
 /** What a token costs beside a guest, and whether a fleet with a token for each client outlives a restart of all members. */
+
 import { setTimeout as rest } from 'node:timers/promises'
 import { SILENT } from '../../src/agents/log.ts'
 import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
+import { Heartbeat } from '../../src/agents/register/heartbeat.ts'
 import { OutageLog } from '../../src/agents/register/outage-log.ts'
 import { Registration } from '../../src/agents/register/registration.ts'
 import { Semaphore } from '../../src/agents/register/semaphore.ts'
@@ -65,7 +67,14 @@ export const tokenRestartJob: Job = {
     const register = async ([id, token]: readonly [string, string]): Promise<void> => {
       const client = new MusterClient({ endpoints: root.endpoints, connectionsMax: 1, auth: { token } })
       const store = clientStore(client, requestTimeoutMs(SETTINGS.refreshMs))
-      const registration = new Registration(store, SETTINGS, new Semaphore(1), new OutageLog(SILENT), SILENT)
+      const registration = new Registration({
+        store,
+        settings: SETTINGS,
+        storeGate: new Semaphore(1),
+        heartbeat: new Heartbeat(store, SETTINGS.refreshMs),
+        outages: new OutageLog(SILENT),
+        log: SILENT,
+      })
       ends.push(() => registration.close(false, 0).then(() => client.close()))
       const { instance } = settleService({ name: 'fleet', id, host: '127.0.0.1', port: 80 }, SETTINGS.ttl)
       registration.want({ ...instance, status: 'passing', since: new Date().toISOString() })
@@ -91,7 +100,7 @@ export const tokenRestartJob: Job = {
   },
 }
 
-async function inBatches<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
+export async function inBatches<T, R>(items: readonly T[], work: (item: T) => Promise<R>): Promise<R[]> {
   const results: R[] = []
   for (let at = 0; at < items.length; at += AT_ONCE)
     results.push(...(await Promise.all(items.slice(at, at + AT_ONCE).map(work))))
@@ -99,7 +108,7 @@ async function inBatches<T, R>(items: readonly T[], work: (item: T) => Promise<R
 }
 
 /** Enables authentication, with a role for the users. Guests keep theirs, so both are judged by a pattern. @returns root's client. */
-async function enable(cluster: Cluster, users: readonly string[], pattern: string): Promise<MusterClient> {
+export async function enable(cluster: Cluster, users: readonly string[], pattern: string): Promise<MusterClient> {
   const endpoints = cluster.members.map(({ clientUrl }) => clientUrl)
   await using open = new MusterClient({ endpoints })
   await ask(open, 'POST', '/muster/v1/access', {
@@ -111,7 +120,7 @@ async function enable(cluster: Cluster, users: readonly string[], pattern: strin
   return new MusterClient({ endpoints, auth: { token } })
 }
 
-async function tokenOf(root: MusterClient, user: string): Promise<string> {
+export async function tokenOf(root: MusterClient, user: string): Promise<string> {
   return JSON.parse(await ask(root, 'POST', '/muster/v1/tokens', { user })).token
 }
 

@@ -4,7 +4,7 @@
  * Owns: asking for it, and telling an answer that was cut. Leaves to others: the file's form, which nobody needs to know who keeps it.
  */
 import type { Http } from './http.ts'
-import type { CallOptions } from './keys.ts'
+import type { CallOptions } from './key-options.ts'
 import { cutOr } from './listing-stream.ts'
 
 export interface BackupOptions extends CallOptions {

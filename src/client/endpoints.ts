@@ -16,6 +16,8 @@ export const ENDPOINTS_MAX = 100
 
 interface Endpoint {
   readonly url: string
+  /** The lowest is the client's own choice. Equal chances for all members spread the clients, also when a member is added. */
+  readonly rank: number
   /** Failures since it last answered. */
   failures: number
   /** It knew of no leader when it was last asked. */
@@ -29,6 +31,8 @@ interface Endpoint {
 /** Servers of one cluster. */
 export class Endpoints {
   readonly #given: readonly string[]
+  /** The caller has said which one comes first. */
+  readonly #isOrdered: boolean
   #all: readonly Endpoint[]
   #current: Endpoint
 
@@ -41,7 +45,8 @@ export class Endpoints {
     this.#given = [...new Set(texts.map(parseEndpoint))]
     if (this.#given.length === 0) throw new RangeError('no endpoint is given')
     if (this.#given.length > ENDPOINTS_MAX) throw new RangeError(`more than ${ENDPOINTS_MAX} endpoints are given`)
-    this.#all = (order === 'random' ? shuffled(this.#given) : this.#given).map(fresh)
+    this.#isOrdered = order === 'given' || this.#given.length === 1
+    this.#all = this.#isOrdered ? this.#given.map((url) => fresh(url, 0)) : ranked(this.#given, 0)
     this.#current = this.#all[0] as Endpoint
   }
 
@@ -58,6 +63,20 @@ export class Endpoints {
 
   get count(): number {
     return this.#all.length
+  }
+
+  /** Each has failed since it last answered. */
+  get haveAllFailed(): boolean {
+    return this.#all.every(({ failures }) => failures > 0)
+  }
+
+  /** Those that the client would rather ask than the one in use, best first. One that has just failed is left out. */
+  get preferred(): readonly string[] {
+    const nowMs = performance.now()
+    const all = this.#all.toSorted((a, b) => a.rank - b.rank)
+    return all
+      .slice(0, all.indexOf(this.#current))
+      .flatMap(({ url, awayUntilMs }) => (awayUntilMs <= nowMs ? [url] : []))
   }
 
   /** Whether one of them is at that origin. */
@@ -142,7 +161,9 @@ export class Endpoints {
     }
     const before = this.#all.filter(({ url }) => urls.has(url))
     for (const { url } of before) urls.delete(url)
-    this.#all = [...before, ...shuffled([...urls]).map(fresh)]
+    // Where the given ones are proxies, members are only for when those fail.
+    const areEqual = !this.#isOrdered && this.#given.some((url) => texts.includes(url))
+    this.#all = [...before, ...ranked([...urls], areEqual ? 0 : 1)]
     if (!this.#all.includes(this.#current)) this.#current = this.#all[0] as Endpoint
   }
 
@@ -156,17 +177,13 @@ export class Endpoints {
   }
 }
 
-function fresh(url: string): Endpoint {
-  return { url, failures: 0, isLeaderless: false, isStale: false, awayUntilMs: 0 }
+function fresh(url: string, rank: number): Endpoint {
+  return { url, rank, failures: 0, isLeaderless: false, isStale: false, awayUntilMs: 0 }
 }
 
-function shuffled(texts: readonly string[]): readonly string[] {
-  const left = [...texts]
-  for (let at = left.length - 1; at > 0; at -= 1) {
-    const other = Math.floor(Math.random() * (at + 1))
-    ;[left[at], left[other]] = [left[other] as string, left[at] as string]
-  }
-  return left
+/** In a random order, with ranks from `rankMin` to one more. */
+function ranked(urls: readonly string[], rankMin: number): readonly Endpoint[] {
+  return urls.map((url) => fresh(url, rankMin + Math.random())).sort((a, b) => a.rank - b.rank)
 }
 
 /** A URL as a message may show it: without the name and the password in front of its host. */

@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises'
 import type { OpenAnswer } from './carrier.ts'
 import { ApiError } from './errors.ts'
 import type { Http } from './http.ts'
-import type { CallOptions } from './keys.ts'
+import type { CallOptions } from './key-options.ts'
 import { cutOr } from './listing-stream.ts'
 
 /** What was copied. */

@@ -18,6 +18,10 @@ import { LeaderCheck } from './leader-check.ts'
 import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from './options.ts'
 import { StreamSupport } from './stream-support.ts'
 
+/** A server that takes so long for a new connection has many waiting. Milliseconds. */
+export const CROWDED_MS = 500
+const GIVEN_WAY_MS_MAX = 30_000
+
 export interface Answer {
   readonly status: number
   /** `X-Etcd-Index`; 0 when the server sent none. */
@@ -46,6 +50,8 @@ export class Http {
   readonly streams: StreamSupport
   /** Called when the list of members may be another one. */
   doubtMembers = (): void => {}
+  /** It is lean, and the cluster takes its renewals. */
+  hasRenewed = false
   readonly #wire: Carrier
   readonly #over = new AbortController()
   #requests = 0
@@ -169,12 +175,37 @@ export class Http {
     return status !== 503
   }
 
+  /** A stream tells this client of changed members, and it has no requests to spare. */
+  get hearsOfMembers(): boolean {
+    return this.hasRenewed && this.streams.works && this.#polls > 0
+  }
+
+  /** That server has renewed keys for so long. So it has a leader, and the next renewal shows whether it still has. */
+  renewed(endpoint: string, ttlMs: number): void {
+    if (!this.settings.lean || this.#over.signal.aborted) return
+    this.hasRenewed = true
+    this.#wire.shed?.(this.endpoints.current)
+    // Its streams say by themselves when they are stale.
+    if (this.streams.works) this.leaderCheck.postpone(endpoint, ttlMs / 2)
+  }
+
+  /**
+   * A watch has failed to begin. If that took long, the server is crowded, and a lean client lets renewals go first: it waits, and does not
+   * leave the server, to which its renewals may have a connection already. @returns whether it did so.
+   */
+  async #givesWay(beganMs: number, signal?: AbortSignal): Promise<boolean> {
+    if (!this.hasRenewed || performance.now() - beganMs < CROWDED_MS) return false
+    await pause(Math.random() * GIVEN_WAY_MS_MAX, signal, this.over)
+    return true
+  }
+
   /** That server failed: another is asked from now on, if there is one. */
   leave(endpoint: string, error: ClientError): void {
     this.streams.doubt()
-    this.doubtMembers()
     const before = this.endpoints.current
     this.endpoints.failed(endpoint)
+    // The lean clients of a member that has failed would all ask the next one in the same second.
+    if (!this.hasRenewed || this.endpoints.haveAllFailed) this.doubtMembers()
     const { current } = this.endpoints
     if (before === current) return
     this.settings.logger?.debug({ from: before, to: current, err: error }, 'asking another server')
@@ -229,6 +260,7 @@ export class Http {
           if (error instanceof ApiError) this.endpoints.worked(endpoint, ask.endpoint !== undefined)
           throw error
         }
+        if (ask.waits === true && (await this.#givesWay(beganMs, ask.signal))) throw error
         this.leave(endpoint, error)
         const mayRepeat = error.definite || reads || ask.repeatable === true || this.#wire.isNeverSent(thrown)
         if (!mayRepeat || attemptsMax === 1) throw error

@@ -19,91 +19,32 @@ import {
   type Txn,
   transact,
 } from './changes.ts'
-import { type Codec, decodeWith, encodeWith } from './codec.ts'
+import { decodeWith, encodeWith } from './codec.ts'
 import { type FoundDocument, readDocument } from './document.ts'
 import { ApiError } from './errors.ts'
 import { errorOf } from './failures.ts'
 import { type FollowOptions, followTree, type View } from './follow.ts'
 import type { Position } from './history.ts'
 import type { Answer, Http } from './http.ts'
+import type {
+  CallOptions,
+  Condition,
+  Decoding,
+  DeleteOptions,
+  Found,
+  GetOptions,
+  ListOptions,
+  RefreshOptions,
+  WriteOptions,
+} from './key-options.ts'
 import type { ListedNode } from './listing-parser.ts'
 import { type Listing, nodesOf } from './listing-stream.ts'
 import { type EventJson, parseEvent } from './node.ts'
 import { type Polled, type PollOptions, pollOnce } from './poll.ts'
 import { Prefix } from './prefix.ts'
+import { type Renewed, renew } from './renew.ts'
 import { encode, encodeForm, keyTarget, type Parameters } from './target.ts'
 import { cleaned, type Watched, type WatchOptions, watchKey } from './watch.ts'
-
-export interface CallOptions {
-  /** Ends the call; it rejects with the signal's reason. */
-  readonly signal?: AbortSignal | undefined
-  /** Instead of the client's, milliseconds. */
-  readonly timeoutMs?: number | undefined
-  /** Instead of the client's `retry.attemptsMax`. */
-  readonly attemptsMax?: number | undefined
-  /** Ask this server and no other. */
-  readonly endpoint?: string | undefined
-}
-
-export interface GetOptions extends CallOptions {
-  /** Read linearizably. */
-  readonly quorum?: boolean
-  /** With all that is below, not only the direct children. The answer is held whole: `list` is for many. */
-  readonly recursive?: boolean
-  /** Children in the order of their keys. */
-  readonly sorted?: boolean
-}
-
-export interface WriteOptions extends CallOptions {
-  /** Seconds, a whole number; undefined: permanent. Every write replaces the TTL. */
-  readonly ttl?: number | undefined
-  /** Leave the nodes out of the answer: `node` is then empty. muster and etcd 3.1 and later; others send all the same. */
-  readonly brief?: boolean
-}
-
-/** What must hold for a comparing call. At least one. */
-export interface Condition {
-  /** The `modifiedIndex` that the key must have; from 1 on. */
-  readonly prevIndex?: number | undefined
-  /** The value that it must have. Not empty: the API cannot compare with an empty value. */
-  readonly prevValue?: string | undefined
-}
-
-export interface RefreshOptions extends CallOptions, Condition {
-  /** Seconds, a whole number. */
-  readonly ttl: number
-}
-
-export interface DeleteOptions extends CallOptions {
-  /** Allow an empty directory. */
-  readonly dir?: boolean
-  /** With all that is below. */
-  readonly recursive?: boolean
-}
-
-/** For values that are more than text. */
-export interface Decoding<T> {
-  readonly codec: Codec<T>
-}
-
-/** What a call found or did. */
-export interface Found<T = string> extends EventJson {
-  /** The value of `node`, decoded; of a write, what was written. Undefined: a directory, or a value left out. */
-  readonly value: T | undefined
-  /** Store index at which the server answered. Of a write: the one it made. Watch from the next one on. */
-  readonly index: number
-  readonly raftIndex: number
-  readonly raftTerm: number
-  /** Empty when the server does not tell. */
-  readonly clusterId: string
-  /** Status 201: the key is new. */
-  readonly created: boolean
-}
-
-export interface ListOptions extends CallOptions {
-  /** Also what is hidden. muster only, and root only where authentication is enabled. */
-  readonly hidden?: boolean
-}
 
 /** A server prepares a listing of a million keys for so long before it sends a byte. Milliseconds. */
 const LISTING_TIMEOUT_MS = 180_000
@@ -211,6 +152,14 @@ export class Keys {
     const form = encodeForm({ refresh: true, prevExist: true, ttl: options.ttl, ...condition })
     const repeatable = options.prevIndex !== undefined || options.prevValue !== undefined
     return this.#send('PUT', path, form, options, repeatable)
+  }
+
+  /**
+   * Begins the TTLs of up to 10,000 keys anew, with one request; wakes no watcher. muster 1.2.0 and later.
+   * @throws ApiError with status 404 on other servers, and 409 while a member is older; ClientError.
+   */
+  renew(paths: readonly string[], options: CallOptions & { readonly ttl: number }): Promise<Renewed> {
+    return renew(this.#http, this.#prefix, paths, options.ttl, callOf(options))
   }
 
   /** Removes a key. @throws ApiError 100 when there is none, 102 and 108 on directories; ClientError. */

@@ -16,6 +16,7 @@ const LOOKS_MIN = 2
 const AGAIN = 0.4
 /** Many clients that began together ask at different times. */
 const JITTER = 0.2
+const POSTPONED_MS_MAX = 60_000
 
 /** What is asked of the client. */
 export interface LeaderCheckPort {
@@ -67,6 +68,14 @@ export class LeaderCheck {
     return () => {
       if (place.waiting.delete(waiter) && place.waiting.size === 0) clearTimeout(place.timer)
     }
+  }
+
+  /** A server has just shown that it has a leader, and need not be asked for so long. */
+  postpone(endpoint: string, forMs: number): void {
+    const place = this.#places.get(endpoint)
+    if (place === undefined || place.without > 0 || this.#http.endpoints.isLeaderless(endpoint)) return
+    place.dueMs = Math.max(place.dueMs, performance.now() + Math.min(forMs, POSTPONED_MS_MAX))
+    if (place.waiting.size > 0) this.#schedule(endpoint, place)
   }
 
   #placeOf(endpoint: string): Place {

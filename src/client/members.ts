@@ -9,7 +9,7 @@ import { encodeJson, type JsonAnswer, parseJson } from './answer-json.ts'
 import { ApiError, ClientError } from './errors.ts'
 import { errorOf } from './failures.ts'
 import type { Http } from './http.ts'
-import type { CallOptions } from './keys.ts'
+import type { CallOptions } from './key-options.ts'
 import { statusOf } from './status.ts'
 
 /** Time between two looks at whether a member votes, growing. Milliseconds. */

@@ -124,6 +124,11 @@ export interface ClientOptions {
   readonly leaderLookMs?: number
   /** Connections to each server for everything but watches; further requests wait for one. 64 by default. */
   readonly connectionsMax?: number
+  /**
+   * For a client that mostly calls `renew`, as thousands of agents do. After each renewal it closes spare connections. It also returns to
+   * the member that it first chose once that is back, so that such clients stay spread after a rolling restart.
+   */
+  readonly lean?: boolean
   /** Calls under way; one more is refused with `MUSTER_CLIENT_BUSY`. 10,000 by default. */
   readonly requestsMax?: number
   /** Polls of watches under way, each on a connection of its own; one more is refused likewise. 1,000 by default. */
@@ -153,6 +158,7 @@ export interface Settings {
   readonly syncMs: number
   readonly leaderLookMs: number
   readonly connectionsMax: number
+  readonly lean: boolean
   readonly requestsMax: number
   readonly watchesMax: number
   readonly logger: ClientLogger | undefined
@@ -174,6 +180,7 @@ export function settingsOf(options: ClientOptions): Settings {
     syncMs: whole('syncMs', options.syncMs, options.connect === undefined ? SYNC_MS_DEFAULT : 0, 0, TIMER_MS_MAX),
     leaderLookMs: whole('leaderLookMs', options.leaderLookMs, LEADER_LOOK_MS_DEFAULT, 0, TIMER_MS_MAX),
     connectionsMax: whole('connectionsMax', options.connectionsMax, CONNECTIONS_DEFAULT, 1),
+    lean: options.lean ?? false,
     requestsMax: whole('requestsMax', options.requestsMax, REQUESTS_MAX_DEFAULT, 1),
     watchesMax: whole('watchesMax', options.watchesMax, WATCHES_MAX_DEFAULT, 1),
     logger,

@@ -6,7 +6,7 @@
 import { parseJson } from './answer-json.ts'
 import { errorOf } from './failures.ts'
 import type { Answer, Http } from './http.ts'
-import type { CallOptions } from './keys.ts'
+import type { CallOptions } from './key-options.ts'
 
 /** A member by its own account. */
 export interface Status {

@@ -16,7 +16,7 @@ import type { PollOptions } from './poll.ts'
 import { encode } from './target.ts'
 
 /** The server is asked for a sign of life three times within a poll's time, but within these bounds. Milliseconds. */
-const HEARTBEAT_MS = { min: 100, max: 5_000 } as const
+const HEARTBEAT_MS = { min: 100, max: 5_000, leanMax: 10_000 } as const
 
 /** Of a request's target. A member takes 64 KiB for all of the head. */
 const TARGET_CHARS_MAX = 48 * 1024
@@ -47,8 +47,14 @@ export type StreamOptions = PollOptions & {
   readonly onStale?: ((error: ClientError) => void) | undefined
 }
 
-function streamTarget(paths: readonly string[], { recursive, waitIndex, pollMs }: StreamOptions): string {
-  const heartbeatMs = Math.round(Math.min(HEARTBEAT_MS.max, Math.max(HEARTBEAT_MS.min, pollMs / 3)))
+export function streamTarget(
+  paths: readonly string[],
+  { recursive, waitIndex, pollMs }: StreamOptions,
+  isLean: boolean,
+): string {
+  const heartbeatMs = Math.round(
+    Math.min(isLean ? HEARTBEAT_MS.leanMax : HEARTBEAT_MS.max, Math.max(HEARTBEAT_MS.min, pollMs / 3)),
+  )
   const keys = paths.map((key) => encode({ key })).join('&')
   if (paths.length > STREAM_KEYS_MAX || keys.length > TARGET_CHARS_MAX) throw new NoStreams(true)
   return `/muster/v1/events?${keys}&${encode({ recursive, waitIndex, heartbeatMs })}`
@@ -74,7 +80,7 @@ export async function* streamOnce(
   let left: ClientError | undefined
   let answer: OpenAnswer | undefined
   try {
-    answer = await open(http, streamTarget(paths, options), over.signal)
+    answer = await open(http, streamTarget(paths, options, http.settings.lean), over.signal)
     const { index, clusterId, body, endpoint } = answer
     body.on('error', () => {})
     yield { index, clusterId, events: [], seenTo: 0 }
@@ -95,6 +101,8 @@ export async function* streamOnce(
       if (isStale) options.onStale?.(staleError(endpoint))
       else if (!http.endpoints.isLeaderless(endpoint)) onWaiting?.()
       yield { index: Math.max(index, seenTo), clusterId, events, seenTo }
+      // A lean client keeps its stream where its requests go.
+      if (http.hasRenewed && http.endpoints.current !== endpoint) return false
     }
     return true
   } catch (error) {

@@ -11,29 +11,43 @@ import { systemCaContext } from '../platform/system-cas.ts'
 import type { Ask } from './carrier.ts'
 import { type Carrier, type OpenAnswer, openAnswer } from './carrier.ts'
 import type { ClientTls, Credentials } from './credentials.ts'
-import { type Endpoints, originOf } from './endpoints.ts'
+import { ENDPOINTS_MAX, type Endpoints, originOf } from './endpoints.ts'
 import { CONNECT_MS_MAX, type Connect, type Settings } from './options.ts'
 import { refusalOf } from './tls-failures.ts'
 
 /** The kernel looks after a silent connection from then on. Milliseconds. */
 const KEEP_ALIVE_MS = 10_000
 
+interface Pool {
+  readonly agent: Agent
+  /** Connections. */
+  readonly open: number
+}
+
 /** Connections to the servers of one cluster. */
 export class Wire implements Carrier {
-  readonly #agent: Agent
+  /** By origin, so that they can be closed one by one. Beyond `ENDPOINTS_MAX` the oldest is. */
+  readonly #short = new Map<string, Pool>()
+  /** Those that were shed, until their last answers have come. */
+  readonly #closing = new Set<Agent>()
+  readonly #makeShort: () => Pool
   /** Polls hold a connection for as long as they wait, and must not take those of a heartbeat. */
-  readonly #waiting: Agent
+  readonly #waiting: Pool
   readonly #credentials: Credentials
   /** What came while a connection was made, before anything could be sent on it. */
   readonly #neverSent = new WeakSet<object>()
+  #isClosed = false
 
   constructor({ credentials, connect, connectionsMax, watchesMax }: Settings) {
     const options = { pipelining: 1, keepAliveTimeout: 30_000, connect: connectorOf(credentials, connect) }
-    this.#agent = new Agent({ ...options, connections: connectionsMax })
-    this.#waiting = new Agent({ ...options, connections: watchesMax })
-    for (const agent of [this.#agent, this.#waiting]) {
-      agent.on('connectionError', (_origin, _targets, error) => this.#neverSent.add(error))
+    const poolOf = (connections: number): Pool => {
+      const pool = { agent: new Agent({ ...options, connections }), open: 0 }
+      pool.agent.on('connectionError', (_origin, _targets, error) => this.#neverSent.add(error))
+      pool.agent.on('connect', () => (pool.open += 1)).on('disconnect', () => (pool.open -= 1))
+      return pool
     }
+    this.#makeShort = () => poolOf(connectionsMax)
+    this.#waiting = poolOf(watchesMax)
     this.#credentials = credentials
   }
 
@@ -50,8 +64,31 @@ export class Wire implements Carrier {
     })
   }
 
+  /** undici cannot close single connections of a pool, so one with several goes whole. */
+  shed(endpoint: string): void {
+    for (const [origin, { open }] of this.#short) if (open > 1 || origin !== originOf(endpoint)) this.#drop(origin)
+  }
+
   async close(): Promise<void> {
-    await Promise.all([this.#agent.destroy(), this.#waiting.destroy()])
+    this.#isClosed = true
+    const agents = [...this.#short.values(), this.#waiting].map(({ agent }) => agent)
+    await Promise.all([...agents, ...this.#closing].map((agent) => agent.destroy()))
+  }
+
+  #poolFor(origin: string, { waits }: Ask): Pool {
+    // A pool that was destroyed refuses.
+    if (waits === true || this.#isClosed) return this.#waiting
+    const pool = this.#short.get(origin) ?? this.#makeShort()
+    this.#short.set(origin, pool)
+    if (this.#short.size > ENDPOINTS_MAX) this.#drop(this.#short.keys().next().value as string)
+    return pool
+  }
+
+  #drop(origin: string): void {
+    const { agent } = this.#short.get(origin) as Pool
+    this.#short.delete(origin)
+    this.#closing.add(agent)
+    agent.close(() => this.#closing.delete(agent))
   }
 
   /**
@@ -74,7 +111,7 @@ export class Wire implements Carrier {
     const timer = setTimeout(() => limit.abort(new errors.HeadersTimeoutError()), timeoutMs)
     try {
       // Not by URL: that would resolve the dots of a key and ask for another path.
-      return await (ask.waits === true ? this.#waiting : this.#agent).request({
+      return await this.#poolFor(origin, ask).agent.request({
         origin,
         path,
         method: ask.method,

@@ -25,6 +25,8 @@ import { MARK_FILE, readMark } from './wal/sync-mark.ts'
 
 /** History: 1, rows in LevelDB. 2, with checksums, behind a ring. 3, a log of our own, and LevelDB as its checkpoint. */
 const FORMAT_VERSION = 3
+/** The same with rows of deadlines (`checkpoint/deadlines.ts`). Data get this number with the first of them, so 1.1.0 opens them until then. */
+const FORMAT_VERSION_MAX = 4
 export const FORMAT_KEY: Buffer = Buffer.from('f')
 
 const FORMAT_VALUE = Buffer.from([0, 0, 0, FORMAT_VERSION])
@@ -76,7 +78,7 @@ async function openCurrent(place: Place): Promise<LevelDb | undefined> {
   if (checked === undefined || checked.isNew || checked.mendings.length > 0) return undefined
   const found = await survey(place)
   const version = versionOf(place, found)
-  if (version !== undefined && version !== FORMAT_VERSION) {
+  if (version !== undefined && version < FORMAT_VERSION) {
     throw new StoreError(
       'MUSTER_DATA_DIR_UNUSABLE',
       `cannot open the data in "${place.directory}": ${FOLDER} holds data of format ${version}, and ${STORE_FOLDER} holds others. An old copy ` +
@@ -116,7 +118,7 @@ async function convert(place: Place, makeStore: MakeStore): Promise<boolean> {
   const found = await survey(place)
   const version = versionOf(place, found)
   if (version === undefined) return false
-  if (version !== FORMAT_VERSION) {
+  if (version < FORMAT_VERSION) {
     await build(
       place,
       () => makeStore(UNFINISHED, { ...found, place, version }),
@@ -153,7 +155,7 @@ async function finish({ directory, folder }: Place): Promise<void> {
 
 /** Unless the row of the format says that it counts. */
 async function discardUnfinished(place: Place): Promise<void> {
-  if (versionOf(place, await survey(place)) === FORMAT_VERSION) return
+  if ((versionOf(place, await survey(place)) ?? 0) >= FORMAT_VERSION) return
   await rm(join(place.directory, UNFINISHED), { recursive: true, force: true })
 }
 
@@ -192,11 +194,21 @@ function versionOf({ directory }: Place, { headRows, rowCount }: Survey): number
     return undefined
   }
   const version = format.length === 4 ? format.readUInt32BE() : Number.NaN
-  if (version >= 1 && version <= FORMAT_VERSION) return version
+  if (version >= 1 && version <= FORMAT_VERSION_MAX) return version
   throw new StoreError(
     'MUSTER_DATA_FORMAT_NEWER',
-    `cannot read "${directory}": its data has format ${version}, this release knows ${FORMAT_VERSION}; a newer muster wrote it`,
+    `cannot read "${directory}": its data has format ${version}, this release knows ${FORMAT_VERSION_MAX}; a newer muster wrote it`,
   )
+}
+
+/** Has older releases refuse the directory from now on. @param db what `lockDirectory` returned. @throws StoreError */
+export async function raiseFormat(directory: string, db: LevelDb): Promise<void> {
+  const value = Buffer.from([0, 0, 0, FORMAT_VERSION_MAX])
+  try {
+    if ((await db.get(FORMAT_KEY))?.equals(value) !== true) await db.put(FORMAT_KEY, value, { sync: true })
+  } catch (error) {
+    throw openFailed(directory, error)
+  }
 }
 
 function putFormat(db: LevelDb): Promise<void> {

@@ -13,7 +13,7 @@ import type { Facts } from '../replica/disk.ts'
 import type { Log } from '../replica/ports.ts'
 import { folderOf } from './checkpoint/head.ts'
 import type { ReadOptions } from './checkpoint/read.ts'
-import { lockDirectory, STORE_FOLDER } from './data-directory.ts'
+import { lockDirectory, raiseFormat, STORE_FOLDER } from './data-directory.ts'
 import { isDamage, openFailed } from './errors.ts'
 import type { OldDatabase } from './formats/migration.ts'
 import type { LevelDb } from './leveldb/level-table.ts'
@@ -54,7 +54,7 @@ export class Database extends Storage {
   #lock: LevelDb
 
   private constructor(parts: StorageParts, recovered: RecoveredLog, home: Home, lock: LevelDb) {
-    super(parts, recovered)
+    super({ ...parts, raiseFormat: () => raiseFormat(home.directory, this.#lock) }, recovered)
     this.hold = home.hold
     this.#home = home
     this.#lock = lock

@@ -104,7 +104,7 @@ export class Storage implements Disk, HistoryReader {
     await this.#log.resume()
     this.#lastGeneration = Math.max(0, ...generationsIn(await files.list('')))
     if (saved !== undefined) {
-      this.#current = new Generation(this.#parts, saved.generation, saved.blocks, saved.head.marks.appliedIndex)
+      this.#current = new Generation(this.#parts, saved.generation, saved.blocks, saved.head)
       this.#current.isBroken = saved.flaw !== undefined
       this.#generations.add(this.#current)
       const damage = saved.flaw ?? recovered.hole

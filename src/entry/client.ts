@@ -54,11 +54,11 @@ export type {
   DeleteOptions,
   Found,
   GetOptions,
-  Keys,
   ListOptions,
   RefreshOptions,
   WriteOptions,
-} from '../client/keys.ts'
+} from '../client/key-options.ts'
+export type { Keys } from '../client/keys.ts'
 export type { ListedNode } from '../client/listing-parser.ts'
 export type { Listing } from '../client/listing-stream.ts'
 export type { Member, Members } from '../client/members.ts'
@@ -132,3 +132,4 @@ export class MusterClient extends KeysClient {
     return discoverNow(this, name, options)
   }
 }
+export type { Renewed } from '../client/renew.ts'

@@ -4,13 +4,15 @@
  * Owns: the port that `server/clients/member-port.ts` fills from the replica and that tests fill with a fake. Answers come by callback,
  * not promise: the write path spends one closure per request.
  */
+
 import type { MemberJson, StoreStatsJson } from '../api.ts'
 import type { AuthSource } from '../auth/ports.ts'
 import type { Durations } from '../platform/metrics.ts'
-import type { Command } from '../store/commands/command.ts'
+import type { Command, Renewal } from '../store/commands/command.ts'
 import type { Outcome } from '../store/commands/outcome.ts'
 import type { Event } from '../store/events/event.ts'
 import type { Keyspace } from '../store/tree/keyspace.ts'
+import type { Node } from '../store/tree/node.ts'
 import type { WatchHub } from '../store/watches/watch.ts'
 
 /** The world got in the way; see `replica/ports.ts` for what each code promises. */
@@ -32,6 +34,9 @@ export interface Refusal {
 
 /** What a write ends in: the store's answer, or a condition of the world. Tell them apart by `'condition' in answer`. */
 export type WriteAnswer = Outcome | Refusal
+
+/** What a renewal ends in: the store index, and what stands at each of its paths. Those with a TTL were renewed. */
+export type RenewAnswer = { readonly index: number; readonly found: readonly (Node | undefined)[] } | Refusal
 
 /** The store as routes see it. The objects may be replaced when a snapshot is installed: never keep them. */
 export interface StoreView {
@@ -186,9 +191,11 @@ export interface MemberPort {
    * @param author Who asks for it. Its events then have that, and the time.
    */
   write(command: Command, done: (answer: WriteAnswer) => void, author?: string): void
+  /** Begins TTLs anew, in an entry that other requests may share. It needs `reachAccessLevel` first. */
+  renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void
   /** Undefined: transactions may be written. Otherwise the members that are in the way; empty if it is only a matter of moments. */
   holdingBack(): readonly HoldingBack[] | undefined
-  /** Has the cluster enable the commands `access` and `purge`, if it has not yet. */
+  /** Has the cluster enable the commands `access`, `purge` and `renew`, if it has not yet. */
   reachAccessLevel(done: (answer: LevelAnswer) => void): void
   /** The events below a store index that this member still has, newest first. Read them to the end, or leave the loop. */
   readPast(index: number): AsyncIterable<readonly Event[]>

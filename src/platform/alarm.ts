@@ -4,6 +4,9 @@
  * Owns: one alarm clock for one loop. Leaves to others: what is done on waking.
  */
 
+/** A longer timer would run out at once. A sleep for longer ends after these 24 days. */
+const TIMER_MS_MAX = 2 ** 31 - 1
+
 /** The alarm clock of one loop. */
 export class Alarm {
   #timer: NodeJS.Timeout | undefined
@@ -22,7 +25,7 @@ export class Alarm {
         this.#wake = undefined
         resolve()
       }
-      this.#timer = setTimeout(this.#wake, Math.max(0, atMs - performance.now()))
+      this.#timer = setTimeout(this.#wake, Math.min(TIMER_MS_MAX, Math.max(0, atMs - performance.now())))
     })
   }
 

@@ -21,7 +21,7 @@ import type {
   SkipIndexCommand,
 } from './commands/command.ts'
 import { Level, levelOf, raiseLevel } from './commands/level.ts'
-import type { Outcome } from './commands/outcome.ts'
+import type { Outcome, Success } from './commands/outcome.ts'
 import { type Event, keptBefore, makeEvent } from './events/event.ts'
 import { EventWindow, lastIndexOf } from './events/event-blocks.ts'
 import { History } from './events/history.ts'
@@ -38,6 +38,7 @@ import { ROOT } from './tree/path.ts'
 import { WatchHub } from './watches/watch.ts'
 import { statsJson } from './writes/counters.ts'
 import { KeyWrites } from './writes/key-writes.ts'
+import { renew } from './writes/renew.ts'
 
 /** What applying needs to know of an entry. */
 export interface AppliedEntry {
@@ -237,10 +238,12 @@ export class StateMachine {
     history.clear(this.#eventWindow.trim(history.clearedTo))
     const { marks, proof } = this.#settled()
     const changed = this.#tree.drainChanged()
+    const timed = this.#tree.drainTimed()
     const blocks = added.filter((block) => lastIndexOf(block) > marks.clearedTo)
     return {
       ...{ marks, proof, isWhole, blocks, purges, keptBounds: this.#keptBounds },
       changes: isWhole ? takeNodes(this.#tree) : changed,
+      timed: isWhole ? undefined : timed,
       passed: withoutPurged(keptBefore(events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1), purges),
       saved: () => {
         history.saved(marks.storeIndex)
@@ -307,6 +310,10 @@ export class StateMachine {
     switch (command.kind) {
       case 'transaction':
         return this.#writes().transact(command)
+      case 'renew': {
+        const found = renew(this.#tree, command, this.#clockMs)
+        return { ...this.#quietly(), found }
+      }
       case 'expire':
         if (command.term === term) this.#writes().expire(command.by)
         return undefined
@@ -365,7 +372,7 @@ export class StateMachine {
   }
 
   /** The success of a command that makes no event. */
-  #quietly(node = this.#tree.find(ROOT)): Outcome {
+  #quietly(node = this.#tree.find(ROOT)): Success {
     assert(node !== undefined, 'there is always a root')
     return { ok: true, event: makeEvent(this.storeIndex, 'set', viewNode(node, this.#clockMs), undefined, false, true) }
   }

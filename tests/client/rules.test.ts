@@ -2,7 +2,7 @@
 import { PassThrough } from 'node:stream'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
-import type { CallOptions } from '../../src/client/keys.ts'
+import type { CallOptions } from '../../src/client/key-options.ts'
 import { nodesOf } from '../../src/client/listing-stream.ts'
 import type { FailoverSeen, RequestSeen } from '../../src/client/options.ts'
 import { Prefix } from '../../src/client/prefix.ts'

@@ -28,8 +28,7 @@ const KEYS: readonly Bug[] = [
       this.#settle(slot, node)`,
     put: `      const slot = old.dueSlot
       old.dueSlot = -1
-      node.dueSlot = slot
-      this.#heap[slot] = node`,
+      this.#place(slot, node)`,
     risks: 'data',
   },
   {
@@ -44,6 +43,20 @@ const KEYS: readonly Bug[] = [
     file: KEYSPACE,
     find: 'this.#changed.removeBelow(node)',
     put: 'this.#changed.bytes += 0',
+    risks: 'data',
+  },
+  {
+    name: 'a checkpoint leaves out renewals',
+    file: KEYSPACE,
+    find: '    this.#renewedFrom ??= node.modifiedIndex\n',
+    put: '    this.#renewedFrom = node.modifiedIndex\n',
+    risks: 'data',
+  },
+  {
+    name: 'a renewal gives a permanent key a TTL',
+    file: 'src/store/writes/renew.ts',
+    find: 'old !== undefined && old.deadlineMs !== 0',
+    put: 'old !== undefined',
     risks: 'data',
   },
   {

@@ -25,10 +25,10 @@ export interface ClientOdds {
 const KEYS = ['/a', '/b', '/d/x', '/d/y', '/d/s/z', '/_h/k', '/d/_h']
 /** Of these, keys that are in no directory that may expire. */
 export const LASTING_KEYS = ['/a', '/b', '/_h/k']
-const TTL_KEYS = ['/t1', '/t2', '/d/t3', '/e/t4']
-const DIRS = ['/d', '/d/s', '/e', '/q']
+export const TTL_KEYS = ['/t1', '/t2', '/d/t3', '/e/t4']
+export const DIRS = ['/d', '/d/s', '/e', '/q']
 /** Wall time of the world's beginning, for `expiration`: any time after 2000 does. */
-const EXPIRATION_FROM_MS = Date.UTC(2026, 0, 1)
+export const EXPIRATION_FROM_MS = Date.UTC(2026, 0, 1)
 /** How often, and how far at most, the store index is advanced. */
 const ADVANCES = 0.004
 const ADVANCED_BY_MAX = 1000

@@ -3,6 +3,7 @@
  *
  * Owns: the two halves of a run and the report of a failed one.
  */
+
 import { LEVEL_MAX } from '../../src/store/commands/level.ts'
 import { SimBanker } from './bankers.ts'
 import { SimClient } from './clients.ts'
@@ -14,6 +15,7 @@ import { Prng } from './prng.ts'
 import { mustServe, mustSettle } from './progress.ts'
 import { SimReader } from './readers.ts'
 import { refoundLeader } from './refounding.ts'
+import { startRenewer } from './renewer.ts'
 import { drawSettings, ELECTION_MS } from './settings.ts'
 import { SimWatcher } from './watchers.ts'
 import { World } from './world.ts'
@@ -72,7 +74,7 @@ export async function runSeed(seed: number, membership: Membership): Promise<Run
   const rejected = (error: unknown): void => world.fail(error)
   process.on('unhandledRejection', rejected)
   try {
-    return await runPlan(world, plan, seed % 2 === 0)
+    return await runPlan(world, plan, seed % 2 === 0, seed % 4 === 0)
   } catch (error) {
     const failure = asFailure(error)
     const replay = `SIM_SEED=${seed} SIM_MEMBERS=${membership} npx vitest run tests/sim/seeds.test.ts`
@@ -83,10 +85,11 @@ export async function runSeed(seed: number, membership: Membership): Promise<Run
   }
 }
 
-/** @param isUpgraded The cluster gets transactions and authors at some moment of the run. */
-async function runPlan(world: World, plan: Plan, isUpgraded: boolean): Promise<RunReport> {
+/** @param isUpgraded The cluster gets transactions and authors at some moment of the run. @param renews Then shared renewals too. */
+async function runPlan(world: World, plan: Plan, isUpgraded: boolean, renews: boolean): Promise<RunReport> {
   const clients = Array.from({ length: plan.clients }, (_, i) => new SimClient(world, `c${i + 1}`, plan.client))
   const bankers = isUpgraded ? [new SimBanker(world, plan.client), new SimBanker(world, plan.client)] : []
+  const renewers = renews ? [startRenewer(world, plan.client)] : []
   if (isUpgraded) {
     world.timeline.in(world.random.wait(plan.faultMs / 8), () => {
       world.agreedLevel = LEVEL_MAX
@@ -98,7 +101,7 @@ async function runPlan(world: World, plan: Plan, isUpgraded: boolean): Promise<R
   await world.run(plan.faultMs)
   const well = nemesis.heal()
   await mustServe(world, well)
-  for (const client of [...clients, ...bankers, ...readers]) client.stop()
+  for (const client of [...clients, ...bankers, ...renewers, ...readers]) client.stop()
   // Who was added joins, who was removed leaves, and who is told to stop has time to.
   const { operator } = nemesis
   if (operator !== undefined)

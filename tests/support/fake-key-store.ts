@@ -4,6 +4,7 @@
  * Owns: keys, failures, the list of calls. TTLs run where a test wants it, by its clock; else it
  * removes a key to let it expire. Asserts nothing.
  */
+import { crc32 } from 'node:zlib'
 import type { KeyStore } from '../../src/agents/register/ports.ts'
 import { ClientError } from '../../src/client/errors.ts'
 
@@ -27,6 +28,7 @@ export class FakeKeyStore implements KeyStore {
   readonly #deadlinesMs = new Map<string, number>()
   /** Calls under way at most, so far. */
   peak = 0
+  renew: KeyStore['renew']
   #running = 0
 
   /** Cannot be reached from now on. */
@@ -40,7 +42,7 @@ export class FakeKeyStore implements KeyStore {
 
   /** Names of calls that change something, since the list was emptied. */
   get writes(): readonly string[] {
-    return this.calls.filter((call) => !/^(read|refresh|list) /.test(call))
+    return this.calls.filter((call) => !/^(read|refresh|renew|list) /.test(call))
   }
 
   read(path: string): ReturnType<KeyStore['read']> {
@@ -73,6 +75,20 @@ export class FakeKeyStore implements KeyStore {
       this.#set(path, value, ttl)
       return { value: value ?? '', directory: value === undefined, permanent, isEmptied: false }
     })
+  }
+
+  /** From now on it has muster's request for many keys. */
+  renewing(): this {
+    this.renew = (paths, ttl) =>
+      this.#do('renew', `${paths.length}`, () =>
+        paths.map((path) => {
+          if (!this.keys.has(path) || this.permanent.has(path)) return null
+          const value = this.keys.get(path)
+          this.#set(path, value, ttl)
+          return value === undefined ? -1 : crc32(value)
+        }),
+      )
+    return this
   }
 
   removeIf(path: string, value: string): ReturnType<KeyStore['removeIf']> {

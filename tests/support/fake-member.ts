@@ -97,6 +97,12 @@ export class FakeMember implements MemberPort {
     })
   }
 
+  renew(renewal, done): void {
+    this.write({ kind: 'renew', renewals: [renewal] }, (answer) =>
+      done(answer.ok ? { index: answer.event.index, found: answer.found } : answer),
+    )
+  }
+
   /** From now on it has transactions and authors. */
   upgraded(): this {
     this.apply({ kind: 'raiseLevel', to: Level.transactions })

@@ -3,7 +3,9 @@
  *
  * Owns: putting it together, closing it. Asserts nothing.
  */
+
 import { onTestFinished } from 'vitest'
+import { Heartbeat } from '../../src/agents/register/heartbeat.ts'
 import { OutageLog } from '../../src/agents/register/outage-log.ts'
 import { Registration } from '../../src/agents/register/registration.ts'
 import { Semaphore } from '../../src/agents/register/semaphore.ts'
@@ -29,7 +31,14 @@ export function registrationRig(times: Times = {}) {
   const take = (fields: object, line: string): void => void lines.push(`${line} ${JSON.stringify(fields)}`)
   const log = { debug: take, info: take, warn: take }
   const settings = { layouts, prefix: '/services', domain: 'd', refreshMs, resyncMs }
-  const registration = new Registration(store, settings, new Semaphore(1), new OutageLog(log), log)
+  const registration = new Registration({
+    store,
+    settings,
+    storeGate: new Semaphore(1),
+    outages: new OutageLog(log),
+    heartbeat: new Heartbeat(store, refreshMs),
+    log,
+  })
   onTestFinished(async () => {
     store.comeBack()
     await registration.close(false, 1_000)

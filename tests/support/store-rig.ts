@@ -71,6 +71,7 @@ export const command = {
     prevIndex: prev.index ?? 0,
     prevValue: prev.value ?? '',
   }),
+  renew: (paths: readonly string[], ms: number): Command => ({ kind: 'renew', renewals: [{ paths, ttl: ttl(ms) }] }),
   remove: (path: string, flags: { readonly dir?: boolean; readonly recursive?: boolean } = {}): Command => ({
     kind: 'delete',
     path,

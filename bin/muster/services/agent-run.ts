@@ -82,7 +82,12 @@ export async function runAgent({
   lingerMs,
   takesOver = false,
 }: AgentRun): Promise<number> {
-  await using client = new MusterClient({ ...connection, logger: log, connectionsMax: 2 * STORE_REQUESTS_MAX })
+  await using client = new MusterClient({
+    ...connection,
+    logger: log,
+    connectionsMax: 2 * STORE_REQUESTS_MAX,
+    lean: true,
+  })
   const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
   const looksFirst = flags.once === true
   const follow = looksFirst ? undefined : client.followTogether.bind(client)

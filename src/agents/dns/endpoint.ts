@@ -28,6 +28,8 @@ export interface Found {
    * Whoever asks for an address gets those of the lowest priority, by their weights: it cannot choose itself. SkyDNS gives all, evenly.
    */
   readonly chooses: boolean
+  /** The registered services that it comes from. Missing: any change may concern it. */
+  readonly services?: readonly string[]
   /** Has what no watch shows looked at again, behind the answer. Call it now and then while the name is asked for. */
   readonly refresh?: () => void
 }

@@ -103,9 +103,9 @@ export class DnsServer {
       await Promise.all(sockets.map((each) => each.close()))
       throw error
     }
-    const servicesChanged = (isStructural: boolean): void => {
+    const servicesChanged = (isStructural: boolean, names?: ReadonlySet<string>): void => {
       if (isStructural) services.forget()
-      zone.forget()
+      zone.forget(isStructural ? undefined : names)
     }
     const skydnsChanged = (changes: Changes | undefined): void => {
       // The right to read may be gone.

@@ -64,7 +64,8 @@ export class ServiceNames {
         const instances = services.flatMap((name) => lists[names.indexOf(name)] ?? [])
         // With nobody there it is not known which tags and ids the service has.
         const chosen = instances.length === 0 ? [] : choose(instances)
-        if (chosen?.[0] !== undefined) return { endpoints: chosen.map(this.#endpointOf), chooses: true, refresh }
+        if (chosen?.[0] !== undefined)
+          return { endpoints: chosen.map(this.#endpointOf), chooses: true, services: names, refresh }
         exists ||= chosen !== undefined
       }
       return exists ? NOBODY : undefined

@@ -49,7 +49,8 @@ export interface ZoneSources {
 
 interface Kept {
   readonly answer: Answer
-  readonly refresh: (() => void) | undefined
+  readonly services: Found['services']
+  readonly refresh: Found['refresh']
   lookAtMs: number
 }
 
@@ -91,10 +92,13 @@ export class Zone {
     })
   }
 
-  /** Something in the store has changed. */
-  forget(): void {
-    this.#answers.clear()
-    this.#records = 0
+  /** Something in the store has changed. @param changed It was only instances of these services. In a large fleet some always change. */
+  forget(changed?: ReadonlySet<string>): void {
+    for (const [key, { answer, services }] of this.#answers) {
+      if (changed !== undefined && services?.some((name) => changed.has(name)) === false) continue
+      this.#answers.delete(key)
+      this.#records -= recordsIn(answer)
+    }
     this.#changes += 1
   }
 
@@ -118,19 +122,22 @@ export class Zone {
       const made = this.#answerOf(asked, found)
       // Addresses of hosts elsewhere change without a word.
       if (made instanceof Promise) return made
-      if (changes === this.#changes) this.#keep(key, made, found?.refresh)
+      if (changes === this.#changes) this.#keep(key, made, found)
       return made
     }
     const found = this.#find(name, domain)
     return found instanceof Promise ? found.then(answer) : answer(found)
   }
 
-  #keep(key: string, answer: Answer, refresh: Kept['refresh']): void {
+  #keep(key: string, answer: Answer, found: Found | undefined): void {
     // Names that do not exist are without number.
     if (answer.rcode !== RCODE.done) return
-    this.#records += answer.sets.reduce((sum, { records }) => sum + records.length, 1)
-    if (this.#records > RECORDS_MAX || this.#answers.size >= ANSWERS_MAX) this.forget()
-    this.#answers.set(key, { answer, refresh, lookAtMs: performance.now() + LOOK_MS })
+    if (this.#records + recordsIn(answer) > RECORDS_MAX || this.#answers.size >= ANSWERS_MAX) this.forget()
+    const twin = this.#answers.get(key)
+    this.#records += recordsIn(answer) - (twin === undefined ? 0 : recordsIn(twin.answer))
+    // An answer without records shows the store's index.
+    const services = answer.sets.length === 0 ? undefined : found?.services
+    this.#answers.set(key, { answer, services, refresh: found?.refresh, lookAtMs: performance.now() + LOOK_MS })
   }
 
   #find(name: string, domain: string): Found | undefined | Promise<Found | undefined> {
@@ -256,6 +263,10 @@ export class Zone {
     this.#soas.set(domain, { index, bytes })
     return bytes
   }
+}
+
+function recordsIn({ sets }: Answer): number {
+  return sets.reduce((sum, { records }) => sum + records.length, 1)
 }
 
 function orNobody(found: Found | undefined): Found {

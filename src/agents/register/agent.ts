@@ -14,6 +14,7 @@ import { Announcement, type AnnouncementStatus } from './announcement.ts'
 import type { CheckResult } from './checks/check.ts'
 import type { AgentContext } from './context.ts'
 import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
+import { Heartbeat } from './heartbeat.ts'
 import { OutageLog } from './outage-log.ts'
 import { watchAddresses } from './own-address.ts'
 import type { KeyStore } from './ports.ts'
@@ -68,7 +69,8 @@ export class Agent {
     const isAnnounced = (key: string): boolean => this.#wanted.has(key)
     const outages = new OutageLog(log)
     const drains = follow && new DrainWatch(follow, store, settings.refreshMs)
-    const shared = { store, settings, log, storeGate, checkGate, outages, drains }
+    const heartbeat = new Heartbeat(store, settings.refreshMs)
+    const shared = { store, settings, log, heartbeat, storeGate, checkGate, outages, drains }
     this.#around = { ...shared, looksFirst, takesOver, isAnnounced }
     this.#shutdownMs = shutdownMs
   }

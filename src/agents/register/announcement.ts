@@ -74,8 +74,7 @@ export class Announcement {
     this.#reason = told?.output ?? ''
     this.#drained = drained
     this.#status = drained ? 'draining' : this.#health
-    const { store, settings, storeGate, outages, log } = around
-    this.#registration = new Registration(store, settings, storeGate, outages, log)
+    this.#registration = new Registration(around)
     this.#storedDrain = new StoredDrain(service.instance, around, () => this.#update())
     // Who registers once leaves nothing that could be taken back.
     this.#legacyKeys = around.looksFirst === true ? undefined : LegacyKeys.of(service, around)

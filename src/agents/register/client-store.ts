@@ -6,14 +6,16 @@
  */
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
-import { type CallOptions, isNothingThere, type Keys } from '../../client/keys.ts'
+import type { CallOptions } from '../../client/key-options.ts'
+import { isNothingThere, type Keys } from '../../client/keys.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
 
 /** What is asked of a client. */
 export type KeysClient = Pick<
   Keys,
   'get' | 'set' | 'add' | 'setDir' | 'updateDir' | 'refresh' | 'cad' | 'delete' | 'list'
->
+> &
+  Partial<Pick<Keys, 'renew'>>
 
 /** Requests for one call, fail-over included; whoever calls tries again for ever. */
 const ATTEMPTS_MAX = 3
@@ -40,8 +42,11 @@ export function clientStore(client: KeysClient, timeoutMs: number): KeyStore {
     }
   }
 
+  const renew = client.renew?.bind(client)
+
   return {
     read,
+    ...(renew && { renew: async (paths, ttl, signal) => (await renew(paths, { ...call(signal), ttl })).checksums }),
     async write(path, value, ttl, signal) {
       await client.set(path, value, { ...call(signal), ttl, brief: true })
     },

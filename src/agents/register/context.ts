@@ -1,7 +1,9 @@
 /** The store, the settings and the bounds that all instances of one agent use. Types only. */
+
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import type { AgentLog } from '../log.ts'
 import type { DrainWatch } from './drain-watch.ts'
+import type { Heartbeat } from './heartbeat.ts'
 import type { OutageLog } from './outage-log.ts'
 import type { KeyStore } from './ports.ts'
 import type { Semaphore } from './semaphore.ts'
@@ -12,6 +14,7 @@ export interface AgentContext {
   readonly settings: RegistrationSettings
   /** Requests to the store at a time. */
   readonly storeGate: Semaphore
+  readonly heartbeat: Heartbeat
   readonly outages: OutageLog
   /** Checks at a time. */
   readonly checkGate: Semaphore

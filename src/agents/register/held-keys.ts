@@ -26,6 +26,11 @@ export class HeldKeys extends Map<string, Held> {
     this.#store = store
   }
 
+  /** Those that stand there and have a TTL of their own. */
+  alive(): readonly Held[] {
+    return [...this.values()].filter(({ key, sure }) => sure && key.kind !== 'shared' && key.kind !== 'inside')
+  }
+
   /** Whether a key has to be written. */
   lacks({ path, value }: PlacedKey): boolean {
     const held = this.get(path)

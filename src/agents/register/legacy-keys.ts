@@ -88,10 +88,9 @@ export class LegacyKeys {
   }
 
   async #run(): Promise<void> {
-    const { store, storeGate, outages, log } = this.#around
     if (!(await this.#isThere())) return this.#over.abort()
-    log.info({ path: this.keys[0]?.path }, 'keeping the keys of an earlier release for one more TTL')
-    this.#registration = new Registration(store, this.#settings, storeGate, outages, log)
+    this.#around.log.info({ path: this.keys[0]?.path }, 'keeping the keys of an earlier release for one more TTL')
+    this.#registration = new Registration({ ...this.#around, settings: this.#settings })
     this.#tell()
     const endMs = performance.now() + (this.#wanted[0]?.ttl ?? 0) * 1000
     while (!this.#over.signal.aborted && performance.now() < endMs) await this.#alarm.sleepUntil(endMs)

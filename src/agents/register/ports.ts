@@ -40,6 +40,11 @@ export interface KeyStore {
   makeDirectory(path: string, ttl: number, signal: AbortSignal): Promise<void>
   /** Begins the TTL anew and wakes no watcher. What stands there; undefined: nothing does. */
   refresh(path: string, ttl: number, signal: AbortSignal): Promise<BeatenKey | undefined>
+  /**
+   * Begins many TTLs anew. For each path the CRC-32 of its value; null: it was not renewed. Where the store has no such request, this is
+   * missing or rejects.
+   */
+  renew?(paths: readonly string[], ttl: number, signal: AbortSignal): Promise<readonly (number | null)[]>
   /** Removes a key if it has this value: `other`: it has another and stays. */
   removeIf(path: string, value: string, signal: AbortSignal): Promise<'removed' | 'gone' | 'other'>
   /** Removes a key, if it is there. */

@@ -12,6 +12,7 @@ import { type AgentLog, SILENT } from '../log.ts'
 import { Announcement, type AnnouncementStatus } from './announcement.ts'
 import { clientStore, type KeysClient, requestTimeoutMs } from './client-store.ts'
 import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
+import { Heartbeat } from './heartbeat.ts'
 import { OutageLog } from './outage-log.ts'
 import { watchAddresses } from './own-address.ts'
 import { Semaphore } from './semaphore.ts'
@@ -80,6 +81,7 @@ export async function register(client: RegisterClient, options: RegisterOptions)
   const announcement = new Announcement(settleService(options, settings.ttl), {
     store,
     drains: new DrainWatch(followOne(client), store, settings.refreshMs),
+    heartbeat: new Heartbeat(store, settings.refreshMs),
     settings,
     storeGate: new Semaphore(1),
     checkGate: new Semaphore(1),

@@ -1,8 +1,9 @@
 /**
  * One instance in the store: written, kept alive, compared, removed.
  *
- * Owns: the order of writes, the heartbeat, re-registering what is gone, giving way to a later registration,
- * back-off, the quiet comparison. Leaves to others: which keys (`layouts/`), what the instance's status is (announcement).
+ * Owns: the order of writes, re-registering what is gone, giving way to a later registration,
+ * back-off, the quiet comparison. Leaves to others: which keys (`layouts/`), what the instance's status is (announcement), renewing
+ * (heartbeat, refresher).
  *
  * All requests of one registration go one after the other, so that nothing overtakes: an address never comes before its
  * metadata, and a removal never before the write that it takes back. That holds within each layout; one that fails holds up no other.
@@ -16,18 +17,24 @@ import { ClientError } from '../../client/errors.ts'
 import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
-import { type Held, HeldKeys } from './held-keys.ts'
+import type { AgentContext } from './context.ts'
+import { type Beaten, type Heartbeat, spreadMs } from './heartbeat.ts'
+import { HeldKeys } from './held-keys.ts'
 import { KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
-import type { BeatenKey, KeyStore, StoreState } from './ports.ts'
+import type { KeyStore, StoreState } from './ports.ts'
 import { isJudged, isLeftBehind } from './previous-registration.ts'
+import { Refresher } from './refresher.ts'
 import type { Semaphore } from './semaphore.ts'
 
 /** Once closing begins, so long for what is under way before it is cut off. Milliseconds. */
 const UNDER_WAY_MS_MAX = 300
 const BACK_OFF_MS_MAX = 5_000
 
-export class Registration {
+type RegistrationParts = Pick<AgentContext, 'store' | 'settings' | 'storeGate' | 'heartbeat' | 'outages' | 'log'>
+
+export class Registration implements Beaten {
+  readonly #heartbeat: Heartbeat
   readonly #store: KeyStore
   readonly #settings: RegistrationSettings
   readonly #gate: Semaphore
@@ -37,6 +44,7 @@ export class Registration {
   readonly #alarm = new Alarm()
   readonly #over = new AbortController()
   readonly #held: HeldKeys
+  readonly #refresher: Refresher
   #instance: ServiceInstance | undefined
   #exposedPort = 0
   #wanted: readonly PlacedKey[] = []
@@ -52,19 +60,21 @@ export class Registration {
   #error: Error | undefined
   #seenAtMs: number | undefined
   #failures = 0
+  /** Infinite while the agent's heartbeat does it. 0: that has just asked for one. */
   #beatAtMs = 0
+  /** 0: somebody has asked for a comparison. */
   #resyncAtMs = 0
-  /** etcd before 2.3 takes a refresh for a write of an empty value. */
-  #refreshes = true
   #running: Promise<void> | undefined
 
-  constructor(store: KeyStore, settings: RegistrationSettings, gate: Semaphore, outages: OutageLog, log: AgentLog) {
+  constructor({ store, settings, storeGate, heartbeat, outages, log }: RegistrationParts) {
+    this.#heartbeat = heartbeat
     this.#store = store
     this.#held = new HeldKeys(store)
     this.#settings = settings
-    this.#gate = gate
+    this.#gate = storeGate
     this.#outages = outages
     this.#keyOwner = new KeyOwner(store, settings.layouts)
+    this.#refresher = new Refresher(store, this.#held, this.#keyOwner, log)
     this.#log = log
   }
 
@@ -80,6 +90,28 @@ export class Registration {
   /** How long ago the store last agreed with what is wanted, milliseconds; undefined: never. */
   get agreedMsAgo(): number | undefined {
     return this.#seenAtMs === undefined ? undefined : performance.now() - this.#seenAtMs
+  }
+
+  get ttl(): number {
+    return this.#instance?.ttl ?? 0
+  }
+
+  get aliveKeys(): readonly PlacedKey[] {
+    return this.#held.alive().map(({ key }) => key)
+  }
+
+  renewed(): void {
+    // Otherwise the loop is at work, and knows better.
+    if (this.#failures === 0 && this.#granted === this.#wishes && !this.#stopped) this.#agreed()
+  }
+
+  missed(error: ClientError): void {
+    this.#noteFailure(error)
+  }
+
+  beatAlone(): void {
+    this.#beatAtMs = 0
+    this.#alarm.poke()
   }
 
   /**
@@ -154,8 +186,8 @@ export class Registration {
 
   async #run(): Promise<void> {
     const { refreshMs, resyncMs } = this.#settings
-    // Spread over the interval: hundreds that begin together do not beat together.
-    this.#beatAtMs = performance.now() + refreshMs * (0.3 + 0.7 * Math.random())
+    using _joined = { [Symbol.dispose]: this.#heartbeat.join(this) }
+    this.#beatAfter(performance.now() + spreadMs(refreshMs))
     this.#resyncAtMs = performance.now() + resyncMs * (0.5 + Math.random() / 2)
     while (!this.#stopped) {
       try {
@@ -177,18 +209,23 @@ export class Registration {
     const nowMs = performance.now()
     // Also while a wish cannot be granted: what stands there has to live on.
     if (nowMs >= this.#beatAtMs) {
-      if (!this.#hasYielded) await this.#beat(signal)
+      const { refreshMs } = this.#settings
+      const nextMs = nowMs + (this.#beatAtMs === 0 ? spreadMs(refreshMs) : refreshMs)
+      const another = this.#hasYielded ? undefined : await this.#refresher.refresh(this.ttl, signal)
+      if (another !== undefined) this.#yield(another)
       if (this.#hasYielded) await this.#lookWhetherGone(signal)
-      this.#beatAtMs = nowMs + this.#settings.refreshMs
+      this.#beatAfter(nextMs)
     }
     let failures = await this.#reconcile(signal)
     if (nowMs >= this.#resyncAtMs) {
-      if (!this.#hasYielded) await this.#compare(signal)
+      if (!this.#hasYielded) await this.#compare(this.#resyncAtMs === 0, signal)
       this.#resyncAtMs = nowMs + this.#settings.resyncMs * (0.9 + Math.random() / 10)
       if (failures.length === 0) failures = await this.#reconcile(signal)
     }
     if (failures[0] !== undefined) throw failures[0]
-    this.#agreed()
+    this.#failures = 0
+    // This step may have asked the store nothing.
+    if (!this.#heartbeat.isFailing || this.aliveKeys.length === 0) this.#agreed()
     if (wish !== this.#wishes) return
     this.#granted = wish
     this.#settling?.resolve()
@@ -242,7 +279,7 @@ export class Registration {
 
   async #write(key: PlacedKey, signal: AbortSignal): Promise<void> {
     this.#keyOwner.note(key)
-    await this.#held.write(key, (this.#instance as ServiceInstance).ttl, signal)
+    await this.#held.write(key, this.ttl, signal)
     if (this.#keyOwner.tells(key)) this.#wasOurs = true
   }
 
@@ -256,55 +293,15 @@ export class Registration {
     await this.#attempt(record, new Map(), () => this.#write(record, signal))
   }
 
-  async #beat(signal: AbortSignal): Promise<void> {
-    const alive = [...this.#held.values()].filter(
-      ({ key, sure }) => sure && key.kind !== 'shared' && key.kind !== 'inside',
-    )
-    // Side by side: a refresh changes nothing that another could overtake, and on a busy machine each takes its time.
-    const beats = await Promise.allSettled(
-      alive.map(async ({ key }) => ({ key, found: await this.#beatOne(key, signal) })),
-    )
-    const answered = beats.flatMap((beat) => (beat.status === 'fulfilled' ? [beat.value] : []))
-    for (const { key, found } of answered) {
-      const another = found === undefined ? undefined : this.#keyOwner.anotherAt(key, found)
-      if (another !== undefined) return this.#yield(another)
-    }
-    for (const { key, found } of answered) this.#noteBeat(key, found)
-    beats.forEach((beat, at) => {
-      if (beat.status === 'fulfilled') return
-      // A key that is refused must not end the others: it is written again, which tells.
-      if (!isRefusal(beat.reason)) throw beat.reason
-      const held = alive[at] as Held
-      this.#held.set(held.key.path, { ...held, sure: false })
-    })
-  }
-
-  async #beatOne({ path, kind }: PlacedKey, signal: AbortSignal): Promise<BeatenKey | undefined> {
-    const { ttl } = this.#instance as ServiceInstance
-    if (this.#refreshes || kind !== 'own') return this.#store.refresh(path, ttl, signal)
-    return { value: '', directory: false, permanent: false, isEmptied: true }
-  }
-
-  /** What follows from what a heartbeat found at a key of ours. */
-  #noteBeat(key: PlacedKey, found: BeatenKey | undefined): void {
-    const { path, kind, value } = key
-    if (found === undefined) {
-      this.#log.warn({ path }, 'the registration was removed: registering again')
-      // Nothing is sure any more: everything is written again, in order.
-      for (const [each, held] of this.#held) this.#held.set(each, { ...held, sure: false })
-      return
-    }
-    if (kind !== 'own' || (found.value === value && !found.directory)) return
-    // By our heartbeat it has a TTL now, and would look like an agent's.
-    if (found.permanent) this.#keyOwner.note({ ...key, value: found.value })
-    if (found.isEmptied) this.#refreshes = false
-    else this.#log.warn({ path, value: found.value }, 'somebody else has overwritten this registration')
-    this.#held.set(path, { key, sure: false, values: [value] })
+  #beatAfter(atMs: number): void {
+    this.#beatAtMs = this.#heartbeat.isShared && !this.#hasYielded ? Number.POSITIVE_INFINITY : atMs
   }
 
   /** Looks at every key that is ours when it is there; nothing is written where nothing differs. */
-  async #compare(signal: AbortSignal): Promise<void> {
-    for (const key of this.#keysWhenWell()) {
+  async #compare(isAskedFor: boolean, signal: AbortSignal): Promise<void> {
+    // The shared heartbeat compares these each time.
+    const known = new Set(this.#heartbeat.isShared && !isAskedFor ? this.aliveKeys.map(({ path }) => path) : [])
+    for (const key of this.#keysWhenWell().filter(({ path }) => !known.has(path))) {
       try {
         await this.#compareOne(key, signal)
       } catch (error) {
@@ -340,6 +337,7 @@ export class Registration {
   #yield(another: OtherOwner): void {
     this.#held.clear()
     this.#hasYielded = true
+    this.#beatAtMs = Math.min(this.#beatAtMs, performance.now() + this.#settings.refreshMs)
     this.#log.warn(another, 'a later registration has this id: leaving it alone until it is gone')
   }
 
@@ -369,15 +367,18 @@ export class Registration {
     this.#outages.answered()
     this.#state = this.#hasYielded ? 'yielded' : 'registered'
     this.#error = undefined
-    this.#failures = 0
     this.#seenAtMs = performance.now()
+  }
+
+  #noteFailure(error: ClientError): void {
+    this.#outages.failed(error)
+    this.#state = isRefusal(error) ? 'refused' : 'away'
+    this.#error = error
   }
 
   #failed(error: ClientError): number {
     this.#failures++
-    this.#outages.failed(error)
-    this.#state = isRefusal(error) ? 'refused' : 'away'
-    this.#error = error
+    this.#noteFailure(error)
     return backoffMs(this.#failures, Math.min(BACK_OFF_MS_MAX, this.#settings.refreshMs / 2))
   }
 }

@@ -7,7 +7,7 @@
 import { ErrorCode } from '../../api.ts'
 import type { MusterClient } from '../../client/client.ts'
 import { ApiError } from '../../client/errors.ts'
-import type { CallOptions } from '../../client/keys.ts'
+import type { CallOptions } from '../../client/key-options.ts'
 import type { ListedNode } from '../../client/listing-parser.ts'
 import type { Listing } from '../../client/listing-stream.ts'
 import { TransferError } from './errors.ts'

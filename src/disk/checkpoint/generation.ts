@@ -4,16 +4,19 @@
  * Owns: building a checkpoint in slices and writing it as one batch. A start reads the files itself, so LevelDB is opened only for that.
  * Leaves to others: which generation counts, and that one call follows the other (`../storage.ts`).
  */
+
 import assert from 'node:assert'
 import type { Index } from '../../raft/types.ts'
 import type { Checkpoint } from '../../replica/disk.ts'
 import { ByteWriter } from '../../store/bytes.ts'
 import { eventKey } from '../../store/events/event-rows.ts'
 import { MARKS_KEY, nodeKey, type StateRow, writeNode } from '../../store/saving/rows.ts'
+import type { Timed } from '../../store/tree/keyspace.ts'
 import { LAST_WRITES } from '../errors.ts'
 import type { Files, Table } from '../files.ts'
 import { firstOf, type StoredBlock } from '../history/block.ts'
 import type { AskForRoom } from '../spare-room.ts'
+import { type DeadlineCounts, NO_DEADLINES, writeDeadlines } from './deadlines.ts'
 import { folderOf, type Head, proofOfBlocks } from './head.ts'
 import { seal, unseal } from './row-checksum.ts'
 
@@ -30,6 +33,8 @@ export interface GenerationParts {
   readonly files: Files
   /** Lets others have the loop. */
   readonly pause: () => Promise<void>
+  /** Marks the data as one that older releases cannot read. Called before rows of deadlines are written. */
+  readonly raiseFormat?: () => Promise<void>
 }
 
 export class Generation {
@@ -43,17 +48,19 @@ export class Generation {
   /** Those of the blocks that have their rows. Undefined: there is no checkpoint yet. */
   #savedBlocks: ReadonlySet<StoredBlock> | undefined
   #savedIndex: Index
+  #deadlines: DeadlineCounts | undefined
   #number: number
   #table: Table | undefined
   #writtenBytes = 0
 
-  /** @param savedIndex of the checkpoint that it has already, which names these blocks. */
-  constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], savedIndex?: Index) {
+  /** @param head of the checkpoint that it has already, which names these blocks. */
+  constructor(parts: GenerationParts, number: number, blocks: readonly StoredBlock[], head?: Head) {
     this.#parts = parts
     this.#number = number
     this.blocks = blocks
-    this.#savedBlocks = savedIndex === undefined ? undefined : new Set(blocks)
-    this.#savedIndex = savedIndex ?? 0
+    this.#savedBlocks = head === undefined ? undefined : new Set(blocks)
+    this.#savedIndex = head?.marks.appliedIndex ?? 0
+    this.#deadlines = head?.deadlines
   }
 
   /** Another one after each `reopen`. */
@@ -117,7 +124,7 @@ export class Generation {
   }
 
   /** `blocks` have to be those of the checkpoint by now. @param askForRoom for a first checkpoint. */
-  async write({ changes, marks, membership, proof }: Checkpoint, askForRoom?: AskForRoom): Promise<void> {
+  async write({ changes, timed, marks, membership, proof }: Checkpoint, askForRoom?: AskForRoom): Promise<void> {
     const table = await this.#open()
     let askedBytes = this.#writtenBytes
     const writeBatch = async (): Promise<void> => {
@@ -138,15 +145,17 @@ export class Generation {
       slices += 1
       await (this.#savedBlocks === undefined && slices % STAGED_SLICES === 0 ? writeBatch() : this.#parts.pause())
     }
+    const deadlines = timed === undefined ? this.#deadlines : await this.#writeDeadlines(table, timed)
     const { blocks } = this
     const kept = new Set(blocks)
     const saved = this.#savedBlocks ?? new Set<StoredBlock>()
     for (const block of saved) if (!kept.has(block)) table.del(eventKey(firstOf(block)))
     for (const block of kept) if (!saved.has(block)) this.#putJson(table, eventKey(firstOf(block)), block)
-    const head: Head = { marks, membership, nodes: proof, blocks: proofOfBlocks(blocks).data }
+    const head: Head = { marks, membership, nodes: proof, blocks: proofOfBlocks(blocks).data, deadlines }
     this.#putJson(table, MARKS_KEY, head)
     await writeBatch()
     this.#savedBlocks = kept
+    this.#deadlines = deadlines
     this.#savedIndex = marks.appliedIndex
   }
 
@@ -163,6 +172,13 @@ export class Generation {
     )
     this.#table ??= await this.#parts.files.openTable(folderOf(this.#number))
     return this.#table
+  }
+
+  async #writeDeadlines(table: Table, timed: Timed): Promise<DeadlineCounts> {
+    const { pause, raiseFormat } = this.#parts
+    await raiseFormat?.()
+    const batch = { put: (key: Buffer) => void this.#put(table, key), del: (key: Buffer) => table.del(key), pause }
+    return writeDeadlines(writer, timed, this.#deadlines ?? NO_DEADLINES, batch)
   }
 
   #putJson(table: Table, key: Buffer, content: Head | StoredBlock): void {

@@ -1,12 +1,14 @@
 /**
- * The rows of a checkpoint that are no nodes: its head, and one for each block of past events. Both are JSON.
+ * The rows of a checkpoint that are JSON: its head, and one for each block of past events.
  *
  * Owns: their shapes, and the name of the folder. The head stands under the key of the marks, and a block under that of its first event.
  */
+
 import type { Membership } from '../../raft/types.ts'
 import { Proof, type ProofData } from '../../store/checksums/proof.ts'
 import type { Marks } from '../../store/saving/rows.ts'
 import { firstOf, lastOf, type StoredBlock } from '../history/block.ts'
+import type { DeadlineCounts } from './deadlines.ts'
 
 export interface Head {
   readonly marks: Marks
@@ -16,6 +18,8 @@ export interface Head {
   readonly nodes: ProofData
   /** Of the rows of blocks. */
   readonly blocks: ProofData
+  /** Missing: nothing was renewed. */
+  readonly deadlines?: DeadlineCounts | undefined
 }
 
 export function folderOf(generation: number): string {

@@ -9,10 +9,12 @@ import { Proof } from '../../store/checksums/proof.ts'
 import type { Damage } from '../../store/errors.ts'
 import type { Rebuilder } from '../../store/saving/rebuild.ts'
 import type { RowBlock } from '../../store/saving/row-block.ts'
-import { proveRow, Section } from '../../store/saving/rows.ts'
+import type { RowSpan } from '../../store/saving/row-span.ts'
+import { decodeNode, isTimedRow, pathOfKey, proveRow, Section } from '../../store/saving/rows.ts'
 import { ANY_KEY } from '../errors.ts'
 import type { Files, Pace } from '../files.ts'
 import type { StoredBlock } from '../history/block.ts'
+import { Deadlines } from './deadlines.ts'
 import { folderOf, type Head, proofOfBlocks } from './head.ts'
 import { SEAL_BYTES, unseal, unsealShort } from './row-checksum.ts'
 
@@ -40,24 +42,42 @@ export async function readCheckpoint(files: Files, generation: number, options: 
   const damaged = (what: string): Error => files.damaged({ file: folder, what, missing: ANY_KEY })
   const proof = new Proof()
   const blocks: StoredBlock[] = []
+  const deadlines = new Deadlines()
   let head: Head | undefined
   let nextTold = 1
+
+  const takeOther = (section: number, value: Buffer): void => {
+    if (section === Section.deadlines) deadlines.add(value)
+    else if (section === Section.events) blocks.push(JSON.parse(value.toString()) as StoredBlock)
+    else {
+      head = JSON.parse(value.toString()) as Head
+      rebuilder?.expect(head.nodes.count)
+    }
+  }
+
+  const takeNode = ({ keyBytes, keyFrom, keyTo, bytes, from, to }: RowSpan): void => {
+    const node = deadlines.applyTo(decodeNode(pathOfKey(keyBytes, keyFrom, keyTo), bytes, from, to))
+    proof.add(node)
+    if (rebuilder?.addNode(node) === false) throw damaged('it holds a key without its directory')
+  }
+
+  /** The first row from `from` on of which a node has to be made. */
+  const passOver = (rows: RowBlock, from: number, to: number): number => {
+    if (rebuilder !== undefined) return rebuilder.pack(rows, from, to)
+    let at = from
+    while (at < to && (deadlines.isEmpty || !isTimedRow(rows.values, rows.valueFrom[at] as number))) at += 1
+    return at
+  }
 
   /** Of rows that have passed their checksums. */
   const take = (rows: RowBlock, from: number, to: number): void => {
     let at = from
-    for (; at < to && rows.sectionOf(at) !== Section.nodes; at += 1) {
-      const content: unknown = JSON.parse(rows.span(at).value().toString())
-      if (rows.sectionOf(at) === Section.events) blocks.push(content as StoredBlock)
-      else {
-        head = content as Head
-        rebuilder?.expect(head.nodes.count)
-      }
-    }
-    for (let row = at; row < to; row += 1) proveRow(proof, rows.values, rows.valueFrom[row] as number)
-    while (rebuilder !== undefined && at < to) {
-      at = rebuilder.pack(rows, at, to)
-      if (at < to && !rebuilder.addNode(rows.span(at++))) throw damaged('it holds a key without its directory')
+    for (; at < to && rows.sectionOf(at) !== Section.nodes; at += 1)
+      takeOther(rows.sectionOf(at), rows.span(at).value())
+    while (at < to) {
+      for (const end = passOver(rows, at, to); at < end; at += 1)
+        proveRow(proof, rows.values, rows.valueFrom[at] as number)
+      if (at < to) takeNode(rows.span(at++))
     }
     if (proof.count < nextTold || head === undefined) return
     nextTold = proof.count + PROGRESS_ROWS

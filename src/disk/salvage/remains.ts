@@ -4,6 +4,7 @@
  * Owns: finding it in the files of the present format: every row, block and record whose checksum is right. Changes nothing. Leaves to
  * others: older formats (`../formats/old-remains.ts`), making a state of it (`merge.ts`).
  */
+
 import { join } from 'node:path'
 import type { Entry } from '../../raft/types.ts'
 import type { Facts } from '../../replica/disk.ts'
@@ -12,6 +13,7 @@ import { Proof } from '../../store/checksums/proof.ts'
 import type { Event } from '../../store/events/event.ts'
 import { decodeNode, type Marks, pathOfKey, Section } from '../../store/saving/rows.ts'
 import type { Node } from '../../store/tree/node.ts'
+import { Deadlines } from '../checkpoint/deadlines.ts'
 import { folderOf, generationsIn, type Head } from '../checkpoint/head.ts'
 import { unseal } from '../checkpoint/row-checksum.ts'
 import { STORE_FOLDER } from '../data-directory.ts'
@@ -52,6 +54,7 @@ export async function readRemains(directory: string): Promise<Remains> {
   const history = new HistoryFiles(files, 0)
   const nodes = new Map<string, Node | undefined>()
   const events: Event[] = []
+  const deadlines = new Deadlines()
   let head: Head | undefined
   let lost = holes + (found?.lost ?? 1)
   for (const [name, stored] of found?.rows ?? []) {
@@ -60,9 +63,11 @@ export async function readRemains(directory: string): Promise<Remains> {
     if (stored !== undefined && value === undefined) lost += 1
     else if (key[0] === Section.nodes) nodes.set(pathOfKey(key), value && decodeNode(pathOfKey(key), value))
     else if (value === undefined) continue
+    else if (key[0] === Section.deadlines) deadlines.add(value)
     else if (key[0] === Section.marks) head = JSON.parse(value.toString()) as Head
     else for (const event of (await history.read(JSON.parse(value.toString()) as StoredBlock)) ?? []) events.push(event)
   }
+  for (const [path, node] of nodes) nodes.set(path, node && deadlines.applyTo(node))
   const proof = new Proof()
   for (const node of nodes.values()) if (node !== undefined) proof.add(node)
   const hasAllNodes = head !== undefined && proof.equals(head.nodes)

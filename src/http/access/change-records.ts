@@ -53,12 +53,17 @@ export async function demandAccessLevel(member: MemberPort): Promise<void> {
   const answer = await new Promise<LevelAnswer>((done) => member.reachAccessLevel(done))
   if (answer === undefined) return
   if ('condition' in answer) throw new HttpError(500, causeOf(answer))
-  throw new HttpError(409, `this is enabled once every member supports it: ${answer.members.map(stepFor).join('; ')}`)
+  throw new HttpError(409, stepsToAccessLevel(answer.members))
+}
+
+/** What the operator has to do about the members that are in the way. */
+export function stepsToAccessLevel(members: readonly HoldingBack[]): string {
+  return `this is enabled once every member supports it: ${members.map(stepFor).join('; ')}`
 }
 
 function stepFor({ id, name, isConnected }: HoldingBack): string {
   const member = name === '' ? `member ${id}` : `member "${name}"`
   return isConnected
-    ? `upgrade ${member} to a release after 1.1.0, and run it without --allow-downgrade`
+    ? `upgrade ${member} to release 1.2.0 or newer, and run it without --allow-downgrade`
     : `start ${member}, or remove it`
 }

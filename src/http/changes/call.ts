@@ -6,16 +6,18 @@
 
 import type { FastifyReply } from 'fastify'
 import { ErrorCode } from '../../api.ts'
-import type { Command } from '../../store/commands/command.ts'
+import type { Command, Renewal } from '../../store/commands/command.ts'
 import type { Outcome } from '../../store/commands/outcome.ts'
 import { cleanPath } from '../../store/tree/path.ts'
+import { stepsToAccessLevel } from '../access/change-records.ts'
 import { Rights } from '../access/rights.ts'
 import { exceededKeyLimit } from '../keys/key-limits.ts'
 import { type Pieces, sendPieces } from '../keys/pieces.ts'
 import { invalidField, overloaded, Refused } from '../keys/refused.ts'
 import { causeOf, successPairs } from '../keys/reply.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { MemberPort, Refusal, WriteAnswer } from '../ports.ts'
+import type { LevelAnswer, MemberPort, Refusal, RenewAnswer, WriteAnswer } from '../ports.ts'
+import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { stream } from '../routing/reply.ts'
 
@@ -45,6 +47,22 @@ export class Call {
     this.#context.large.decided(this.reply.raw)
     if ('condition' in answer) throw new Refused(ErrorCode.raftInternal, causeOf(answer))
     return answer
+  }
+
+  /** The cluster enables renewals with the first. @throws Refused */
+  async renew(renewal: Renewal): Promise<Exclude<RenewAnswer, Refusal>> {
+    const answer = await this.#inFlight<RenewAnswer | NonNullable<LevelAnswer>>((done) =>
+      this.member.reachAccessLevel((obstacle) => (obstacle ? done(obstacle) : this.member.renew(renewal, done))),
+    )
+    this.#context.large.decided(this.reply.raw)
+    if ('members' in answer) throw new Refused(ErrorCode.upgradeRequired, stepsToAccessLevel(answer.members))
+    if ('condition' in answer) throw new Refused(ErrorCode.raftInternal, causeOf(answer))
+    return answer
+  }
+
+  /** As `answer`, for a body that is no longer than that of its request. */
+  answerShort(index: number, body: string): void {
+    stream(this.reply, (response) => send(response, 200, successPairs(this.member, index), body))
   }
 
   /** @param index The store index that it speaks of. */

@@ -1,7 +1,7 @@
 /**
- * What muster adds to the keys: transactions, a stream of events, the history with its authors, and taking a change back.
+ * What muster adds to the keys: transactions, renewals, a stream of events, the history with its authors, and taking a change back.
  *
- * Owns: the four paths. Leaves to others: each of them.
+ * Owns: their paths. Leaves to others: each of them.
  */
 
 import type { FastifyInstance } from 'fastify'
@@ -12,9 +12,10 @@ import { Call } from './call.ts'
 import type { EventStreams } from './event-streams.ts'
 import { serveHistory } from './history.ts'
 import { Past } from './past.ts'
+import { serveRenewal } from './renew.ts'
 import { serveRevert } from './revert.ts'
-import type { EventsQuery, HistoryQuery, RevertBody, TransactionBody } from './schemas.ts'
-import { EVENTS, HISTORY, REVERT, TRANSACTION } from './schemas.ts'
+import type { EventsQuery, HistoryQuery, RenewBody, RevertBody, TransactionBody } from './schemas.ts'
+import { EVENTS, HISTORY, RENEW, REVERT, TRANSACTION } from './schemas.ts'
 import { serveTransaction } from './transaction.ts'
 
 export async function changeRoutes(
@@ -29,6 +30,9 @@ export async function changeRoutes(
 
   app.post<{ Body: TransactionBody }>('/muster/v1/txn', { schema: TRANSACTION, config: writes }, ({ body }, reply) =>
     serveTransaction(new Call(context, reply), body),
+  )
+  app.post<{ Body: RenewBody }>('/muster/v1/renew', { schema: RENEW, config: writes }, ({ body }, reply) =>
+    serveRenewal(new Call(context, reply), body),
   )
   app.get<{ Querystring: EventsQuery }>('/muster/v1/events', { schema: EVENTS, config: reads }, ({ query }, reply) =>
     context.streams.serve(new Call(context, reply), query),

@@ -1,6 +1,6 @@
 /** What the routes of this folder take and answer. Each type is what its schema lets through. */
 
-import { STREAM_KEYS_MAX, TRANSACTION_LIMITS } from '../../api.ts'
+import { RENEWED_KEYS_MAX, STREAM_KEYS_MAX, TRANSACTION_LIMITS } from '../../api.ts'
 import { closedObject, errorResponses, FLAG, indexedResponseOf, integer, TEXT } from '../routing/schema.ts'
 
 /** Over a century. */
@@ -79,6 +79,23 @@ export const TRANSACTION = {
   summary: 'Make several changes, or none',
   body: { title: 'Transaction', ...closedObject({ conditions, changes, note: NOTE }, 'changes') },
   response: { 200: indexedResponseOf('All changes were made.', ['Committed']), ...WRITE_ERRORS },
+}
+
+export interface RenewBody {
+  readonly keys: readonly string[]
+  readonly ttl: number
+}
+
+const renewedKeys = { type: 'array', minItems: 1, maxItems: RENEWED_KEYS_MAX, items: TEXT }
+export const RENEW = {
+  tags: ['changes'],
+  operationId: 'renew',
+  summary: 'Renew the TTLs of many keys',
+  body: { title: 'Renewal', ...closedObject({ keys: renewedKeys, ttl: integer(1, TTL_SECONDS_MAX) }, 'keys', 'ttl') },
+  response: {
+    200: indexedResponseOf('All keys that are not named in `failed` were renewed.', ['Renewed']),
+    ...errorResponses('KeyError', 400, 401, 409, 413, 500),
+  },
 }
 
 export interface EventsQuery {

@@ -5,8 +5,10 @@
  * (`raft/`), waiting clients (`waiters.ts`). A large entry holds each member's loop and disk for a while, and everything proposed
  * meanwhile waits behind it. So one follows the other only after a rest, in which others are quick.
  */
+
 import type { Propose } from '../../raft/message.ts'
 import type { Index, Proposal, Term } from '../../raft/types.ts'
+import { isOfKind } from '../../store/commands/command-codec.ts'
 
 export interface LargeBounds {
   /** Bytes of a command up to which it is a small one, and waits for no other. */
@@ -39,8 +41,9 @@ export class LargeProposals {
     this.#bounds = bounds
   }
 
-  isLarge(proposal: Proposal): boolean {
-    return proposal.data.length > this.#bounds.smallBytesMax
+  /** Renewals are long only because many share an entry. With rests between them, a fleet would expire while they wait. */
+  isLarge({ data }: Proposal): boolean {
+    return data.length > this.#bounds.smallBytesMax && !isOfKind(data, 'renew')
   }
 
   /** Something small is proposed here. */

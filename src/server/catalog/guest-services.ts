@@ -23,7 +23,7 @@ export class GuestServices implements ServiceSource {
     catalog: MemberCatalog,
     store: Pick<StateMachine, 'auth' | 'storeIndex'>,
     signal: AbortSignal,
-    onChange: (isStructural: boolean) => void,
+    onChange: (isStructural: boolean, names?: ReadonlySet<string>) => void,
   ) {
     this.#catalog = catalog
     this.#store = store
@@ -32,7 +32,7 @@ export class GuestServices implements ServiceSource {
       const isKnown = (name: string): boolean => this.#names?.has(name) === (catalog.service(name) !== undefined)
       const isStructural = names === undefined || ![...names].every(isKnown)
       if (isStructural) this.#names = new Set(Array.from(catalog.services(), ({ name }) => name))
-      onChange(isStructural)
+      onChange(isStructural, names)
     }
     signal.addEventListener('abort', catalog.listen(changed), { once: true })
     void catalog.current().then(() => changed())

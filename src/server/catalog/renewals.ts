@@ -57,20 +57,24 @@ export class Renewals {
   /** By key. Bounded by the keys that the service has, or had within a TTL. */
   readonly #seen = new Map<string, Seen>()
   #looks = 0
+  /** The directory of records, as it was when it had no mark. */
+  #unmarked: { readonly meta: Node | undefined; readonly size: number | undefined } | undefined
 
   look(directory: Node, clockMs: number): RenewalCensus {
     this.#looks += 1
-    const records = directory.children?.get(META_NAME)?.children
-    const marks = new Set([...(records?.values() ?? [])].filter(isMark))
+    const meta = directory.children?.get(META_NAME)
+    const records = meta?.children
+    const marks = this.#marksIn(meta)
+    const idOf = ({ key }: Node): string => key.slice(directory.key.length + 1)
     const overdue: InstanceKeys[] = []
     let listed = 0
     let unconfirmed = 0
     for (const address of directory.children?.values() ?? []) {
       if (address.deadlineMs === 0 || address.dir) continue
-      const id = address.key.slice(directory.key.length + 1)
-      const seen = this.#seen.get(address.key) ?? this.#meet(id, address, records?.get(id), clockMs)
+      const seen =
+        this.#seen.get(address.key) ?? this.#meet(idOf(address), address, records?.get(idOf(address)), clockMs)
       if (seen === undefined) continue
-      const mark = marks.size === 0 ? undefined : records?.get(id + UNCONFIRMED_SUFFIX)
+      const mark = marks.size === 0 ? undefined : records?.get(idOf(address) + UNCONFIRMED_SUFFIX)
       // A renewal gives the address a later index than its mark has.
       const isHeld = mark !== undefined && mark.modifiedIndex > address.modifiedIndex
       this.#note(seen, address, isHeld, clockMs)
@@ -79,6 +83,7 @@ export class Renewals {
         unconfirmed += 1
         marks.delete(mark)
       } else if (address.deadlineMs - clockMs < seen.marginMs) {
+        const id = idOf(address)
         overdue.push({
           address,
           record: records?.get(id),
@@ -88,6 +93,15 @@ export class Renewals {
     }
     const expired = this.#seen.size > listed ? this.#countExpired(clockMs) : 0
     return { listed, overdue, unconfirmed, expired, spentMarks: [...marks] }
+  }
+
+  /** A new mark makes the directory larger, and a removal replaces its node. Without either the records need not be looked at. */
+  #marksIn(meta: Node | undefined): Set<Node> {
+    const size = meta?.children?.size
+    const isAsBefore = this.#unmarked?.meta === meta && this.#unmarked?.size === size
+    const marks = new Set(isAsBefore ? [] : [...(meta?.children?.values() ?? [])].filter(isMark))
+    this.#unmarked = marks.size === 0 ? { meta, size } : undefined
+    return marks
   }
 
   /** Undefined: the key is no registration. */

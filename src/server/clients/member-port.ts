@@ -16,6 +16,7 @@ import type {
   PeerTraffic,
   RaftView,
   Refusal,
+  RenewAnswer,
   SavedState,
   SelfStats,
   StoreView,
@@ -26,12 +27,13 @@ import type { Role } from '../../raft/types.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { Command } from '../../store/commands/command.ts'
+import type { Command, Renewal } from '../../store/commands/command.ts'
 import { Level } from '../../store/commands/level.ts'
 import { holdingBack, reachAccessLevel } from '../cluster/level-on-demand.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import type { Freshness } from '../health/freshness.ts'
 import { TrafficMeter } from '../metrics/traffic-rates.ts'
+import { SharedRenewals } from './shared-renewals.ts'
 
 const STATES = {
   follower: 'StateFollower',
@@ -84,6 +86,7 @@ class ReplicaPort implements EndingMemberPort {
   readonly #name: string
   readonly #replica: Replica
   readonly #writes: MemberPortOptions['writes']
+  readonly #renewals: SharedRenewals
   readonly metricsText: MemberPort['metricsText']
   readonly #clock: Clock
   readonly #time: MemberPortOptions['time']
@@ -102,6 +105,7 @@ class ReplicaPort implements EndingMemberPort {
     this.freshness = options.freshness
     this.#name = options.name
     this.#writes = options.writes
+    this.#renewals = new SharedRenewals(options.writes)
     this.#replica = options.replica
     this.metricsText = options.metricsText
     this.#clock = options.clock
@@ -151,6 +155,10 @@ class ReplicaPort implements EndingMemberPort {
     // A refresh makes no event that could have an author.
     const isSigned = author !== undefined && !('refresh' in command && command.refresh)
     this.#writes.write(isSigned ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command, done)
+  }
+
+  renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void {
+    this.#renewals.add(renewal, done)
   }
 
   holdingBack(): readonly HoldingBack[] | undefined {

@@ -33,17 +33,23 @@ export function untilFirstByte(socket: Socket, told: (isTls: boolean) => void): 
 /**
  * Calls `whole` once the message is there, or what can be no beginning of one; never when the connection ends before. The socket has
  * no reader until then, and nobody has read from it.
+ *
+ * @param whole Its `putBack` gives the socket its bytes again. Until then the socket is empty, and so tells when the client hangs up.
  */
-export function untilFirstMessage(socket: Socket, whole: () => void): void {
+export function untilFirstMessage(socket: Socket, whole: (putBack: () => void) => void): void {
   let bytes: Buffer = Buffer.alloc(0)
-  const read = (): void => {
-    const chunk = socket.read() as Buffer | null
-    if (chunk === null) return
-    bytes = bytes.length === 0 ? chunk : Buffer.concat([bytes, chunk])
-    if (bytes.length < MESSAGE_BYTES_MAX && !isFirstMessage(bytes)) return
+  let isWhole = false
+  const putBack = (): void => {
     socket.off('readable', read)
     socket.unshift(bytes)
-    whole()
+  }
+  const read = (): void => {
+    const chunk = bytes.length < MESSAGE_BYTES_MAX ? (socket.read() as Buffer | null) : null
+    if (chunk === null) return
+    bytes = bytes.length === 0 ? chunk : Buffer.concat([bytes, chunk])
+    if (isWhole || (bytes.length < MESSAGE_BYTES_MAX && !isFirstMessage(bytes))) return
+    isWhole = true
+    whole(putBack)
   }
   socket.on('readable', read)
 }

@@ -3,6 +3,7 @@
  *
  * Owns: what lies between an accepted socket and a connection that speaks HTTP. Leaves to others: HTTP, and who may ask for what.
  */
+
 import { Server, type ServerOptions } from 'node:https'
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
@@ -11,15 +12,9 @@ import { whyNotAllowed } from './allowed.ts'
 import type { CertificateFiles } from './certificate-files.ts'
 import { untilFirstByte, untilFirstMessage } from './client-hello.ts'
 import { reasonOf, TOOK_TOO_LONG, verdictReason } from './handshake-errors.ts'
+import { HandshakeLine } from './handshake-line.ts'
 import { HandshakeLog } from './handshake-log.ts'
 import { demandsCertificate, type TlsLimits, type TlsLog, type TlsRole } from './settings.ts'
-
-/**
- * Handshakes begun in one turn of the loop. Each takes milliseconds, and clients may come all at once: after a restart they do, and
- * whoever means harm has opened the connections before. More at a time would keep this member from everything else, until others
- * think it gone. The library is given a connection only when the first message of its client is there, so that beginning is the work.
- */
-const BEGUN_PER_TURN_MAX = 2
 
 export interface SecureServerOptions {
   readonly role: TlsRole
@@ -43,11 +38,10 @@ export class SecureServer extends Server {
   readonly #pending = new Map<string, Socket>()
   /** Connections that have not shown yet what they speak. */
   readonly #silent = new Set<Socket>()
-  /** Connections whose handshake may begin, oldest first; those that were closed are passed over. */
-  readonly #ready: Socket[] = []
+  /** The library is given a connection only when the first message of its client is there, so that beginning is the work. */
+  readonly #line = new HandshakeLine()
   /** What the library does with a connection. */
   readonly #begin: readonly ((socket: Socket) => void)[]
-  #begunInTurn = 0
 
   constructor(
     { role, settings, files, log, limits, http, alsoPlain = false }: SecureServerOptions,
@@ -70,6 +64,7 @@ export class SecureServer extends Server {
     this.#begin = this.listeners('connection') as ((socket: Socket) => void)[]
     this.removeAllListeners('connection')
     this.on('connection', (socket: Socket) => {
+      this.#line.accepted()
       if (alsoPlain) this.#acceptEither(socket)
       else this.#accept(socket)
     })
@@ -131,29 +126,16 @@ export class SecureServer extends Server {
     socket.on('error', () => {})
     const hangUp = (): void => void socket.destroy()
     socket.on('end', hangUp)
-    untilFirstMessage(socket, () => {
-      clearTimeout(tooLong)
-      socket.off('end', hangUp)
-      this.#ready.push(socket)
-      if (this.#begunInTurn < BEGUN_PER_TURN_MAX) this.#beginNext()
+    untilFirstMessage(socket, (putBack) => {
+      const leave = this.#line.add(() => {
+        if (socket.destroyed) return
+        clearTimeout(tooLong)
+        socket.off('end', hangUp).off('close', leave)
+        putBack()
+        for (const begin of this.#begin) begin.call(this, socket)
+      })
+      socket.on('close', leave)
     })
-  }
-
-  /** Hands connections to the library, as many as may begin in this turn. */
-  #beginNext(): void {
-    while (this.#begunInTurn < BEGUN_PER_TURN_MAX) {
-      const socket = this.#ready.shift()
-      if (socket === undefined) return
-      if (socket.destroyed) continue
-      if (this.#begunInTurn === 0) setImmediate(this.#endTurn)
-      this.#begunInTurn += 1
-      for (const begin of this.#begin) begin.call(this, socket)
-    }
-  }
-
-  readonly #endTurn = (): void => {
-    this.#begunInTurn = 0
-    this.#beginNext()
   }
 
   /** Handshakes take milliseconds, so the oldest are of those who never meant to end them. */

@@ -15,6 +15,7 @@ import {
   packed,
   RAISE_LEVEL,
   REMOVE_MEMBER,
+  RENEW,
   SET,
   SKIP_INDEX,
   transaction,
@@ -66,6 +67,7 @@ export const COMMANDS: { readonly [K in Command['kind']]: Row<K> } = {
   skipIndex: { code: 14, level: Level.transactions, encoding: SKIP_INDEX, growth: NO_GROWTH },
   access: { code: 15, level: Level.access, encoding: packed('access'), growth: NO_GROWTH },
   purge: { code: 16, level: Level.access, encoding: packed('purge'), growth: NO_GROWTH },
+  renew: { code: 17, level: Level.access, encoding: RENEW, growth: NO_GROWTH },
 }
 
 const BY_CODE = new Map(Object.values(COMMANDS).map(({ code, encoding }) => [code, encoding]))

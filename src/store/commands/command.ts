@@ -196,6 +196,21 @@ export interface TransactionCommand {
   readonly note: string
 }
 
+/** What one request renews. */
+export interface Renewal {
+  readonly ttl: Ttl
+  readonly paths: readonly string[]
+}
+
+/**
+ * Begins the TTLs of keys and directories anew. What is missing or has no TTL is passed over. No event, and one store index for all of
+ * them, which becomes their `modifiedIndex`.
+ */
+export interface RenewCommand {
+  readonly kind: 'renew'
+  readonly renewals: readonly Renewal[]
+}
+
 /** When a command was asked for, and by whom, as the member that took it saw it. */
 export interface Byline {
   /** Wall time, milliseconds since 1970. Shown to people, never used to decide. */
@@ -213,6 +228,7 @@ export type Command = (
   | AuthCommand
   | AccessCommand
   | PurgeCommand
+  | RenewCommand
   | AdvanceIndexCommand
   | SkipIndexCommand
   | RaiseLevelCommand

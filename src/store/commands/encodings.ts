@@ -10,6 +10,7 @@ import type {
   CommandOf,
   KeyCondition,
   PrevIndex,
+  Renewal,
   TransactionChange,
   TransactionCommand,
   Ttl,
@@ -104,6 +105,28 @@ export const COMPARE_AND_SWAP: Encoding<'compareAndSwap'> = {
     const prevIndex = readIndex(reader)
     const prevValue = reader.string()
     return { kind: 'compareAndSwap', path, value, ttl, refresh: (flags & FLAG_2) !== 0, prevIndex, prevValue }
+  },
+}
+
+export const RENEW: Encoding<'renew'> = {
+  write(writer, { renewals }) {
+    writer.u32(renewals.length)
+    for (const { ttl, paths } of renewals) {
+      writer.f64(ttl.ms)
+      writer.f64(ttl.expirationMs)
+      writer.u32(paths.length)
+      for (const path of paths) writer.string(path)
+    }
+  },
+  read(reader) {
+    const renewals: Renewal[] = []
+    for (let count = reader.u32(); count > 0; count -= 1) {
+      const ttl = { ms: reader.f64(), expirationMs: reader.f64() }
+      const paths: string[] = []
+      for (let left = reader.u32(); left > 0; left -= 1) paths.push(reader.string())
+      renewals.push({ ttl, paths })
+    }
+    return { kind: 'renew', renewals }
   },
 }
 

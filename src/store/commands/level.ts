@@ -15,7 +15,7 @@ export const Level = {
   first: 1,
   /** Transactions, and the time and author of a write. A directory notes when something was taken out of it. */
   transactions: 2,
-  /** Tokens, many changes of users and roles at once, and purges. It is raised at their first use, so 1.1.0 can come back until then. */
+  /** Tokens, many changes of users and roles at once, purges, and shared renewals. It is raised at their first use, so 1.1.0 can come back until then. */
   access: 3,
 } as const
 

@@ -4,8 +4,10 @@
  * Owns: the two shapes and how to tell them apart. Leaves to others: statuses and bodies (HTTP), which error when
  * (writes, comparisons, removals).
  */
+
 import type { ErrorCode } from '../../api.ts'
 import type { Event } from '../events/event.ts'
+import type { Node } from '../tree/node.ts'
 
 /** The answer is no. A value, for it is decided when an entry is applied, alike on every member. */
 export interface Failure {
@@ -26,6 +28,8 @@ export interface Success {
   readonly event: Event
   /** Of a transaction: one for each change. */
   readonly events?: readonly Event[]
+  /** Of a renewal: what stands at each of its paths afterwards, in order. Those with a TTL were renewed. */
+  readonly found?: readonly (Node | undefined)[]
 }
 
 export type Outcome = Success | Failure

@@ -11,7 +11,7 @@ import type { EventBlock } from '../events/event-blocks.ts'
 import type { Purge } from '../events/purges.ts'
 import type { KeptBounds } from '../options.ts'
 import type { Change } from '../tree/changed.ts'
-import type { Keyspace } from '../tree/keyspace.ts'
+import type { Keyspace, Timed } from '../tree/keyspace.ts'
 import { type Listing, takeListing } from '../tree/listing.ts'
 import type { Node } from '../tree/node.ts'
 import { RESERVED_ROOT, ROOT } from '../tree/path.ts'
@@ -26,6 +26,8 @@ export interface Cut {
   readonly isWhole: boolean
   /** To be read once. Of two changes of one path the later counts. */
   readonly changes: Iterable<Change>
+  /** Renewals are not among the changes. Undefined: there were none. */
+  readonly timed: Timed | undefined
   /** The new events. */
   readonly blocks: readonly EventBlock[]
   /** New events before those, which have left the window already and are kept. */

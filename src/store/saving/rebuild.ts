@@ -12,9 +12,9 @@ import { History } from '../events/history.ts'
 import { HISTORY_LIMITS_DEFAULT, type HistoryLimits, type StoreOptions } from '../options.ts'
 import { StateMachine } from '../state-machine.ts'
 import { Keyspace, type Siblings } from '../tree/keyspace.ts'
+import type { Node } from '../tree/node.ts'
 import type { Packer } from './packer.ts'
 import type { RowBlock } from './row-block.ts'
-import { RowSpan } from './row-span.ts'
 import { decodeMarks, decodeNode, type Marks, pathOfKey, proveRow, Section, zeroMarks } from './rows.ts'
 
 /** Builds one state. Parents have to come before their children, and events in order. */
@@ -53,7 +53,7 @@ export class Rebuilder {
    * @throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER.
    */
   add(key: Buffer, value: Buffer): boolean {
-    if (key[0] === Section.nodes) return this.addNode(new RowSpan(key, value))
+    if (key[0] === Section.nodes) return this.addNode(decodeNode(pathOfKey(key), value))
     if (key[0] === Section.events) this.#addEvents(key, value)
     else if (key[0] === Section.marks) this.#marks = decodeMarks(value)
     else assert.fail('a row of a state is an event, node or marks row')
@@ -61,8 +61,7 @@ export class Rebuilder {
   }
 
   /** As `add`. */
-  addNode(row: RowSpan): boolean {
-    const node = decodeNode(pathOfKey(row.keyBytes, row.keyFrom, row.keyTo), row.bytes, row.from, row.to)
+  addNode(node: Node): boolean {
     this.#siblings = this.#tree.restore(node, this.#siblings)
     return this.#siblings !== undefined
   }

@@ -23,6 +23,8 @@ export type StateRow = readonly [key: Buffer, value: Buffer]
 
 /** First byte of every key. On disk and in snapshots; never reuse one. */
 export const Section = {
+  /** `d <number u32>`: deadlines of renewed nodes. Only in checkpoints (`disk/checkpoint/deadlines.ts`). */
+  deadlines: 0x64,
   /** `e <index u64>`: events that follow each other, by their first index. */
   events: 0x65,
   /** `m`: the marks. */
@@ -93,6 +95,11 @@ export function proveRow(proof: Proof, bytes: Buffer, from: number): void {
   const modifiedAt = from + ((flags & NODE_CHANGED) === 0 ? 1 : 9)
   const deadlineMs = (flags & NODE_TTL) === 0 ? 0 : f64At(bytes, modifiedAt + 8)
   proof.addVersion(f64At(bytes, from + 1), f64At(bytes, modifiedAt), deadlineMs)
+}
+
+/** Whether the node whose row begins at `from` has a TTL. */
+export function isTimedRow(bytes: Buffer, from: number): boolean {
+  return ((bytes[from] as number) & NODE_TTL) !== 0
 }
 
 /** Rebuilds a node from its row; a directory comes back empty. Throws StoreError MUSTER_DATA_DAMAGED. */

@@ -35,7 +35,9 @@ export class Changed {
         continue
       }
       if (node.dir) levels.push(childrenOf(node))
-      if (this.#changes.get(this.#placeOf(node.key))?.[1] === node) this.set(node.key, undefined)
+      // Not by identity: a renewal replaces the record, and is no change here.
+      const noted = this.#changes.get(this.#placeOf(node.key))?.[1]
+      if (noted?.createdIndex === node.createdIndex) this.set(node.key, undefined)
       else yield [node.key, undefined]
     }
     yield* this.#changes.values()

@@ -1,15 +1,22 @@
 /**
  * Which nodes fall due, soonest first.
  *
- * Owns: a binary heap ordered by (deadline, key), in which every node knows its slot, so that renewing or removing a
+ * Owns: a heap ordered by (deadline, key), in which every node knows its slot, so that renewing or removing a
  * key leaves nothing behind. Leaves to others: the clock, and what expiring does (removals.ts).
+ *
+ * A renewal takes a node from near the top to the bottom, and each node that it looks at on the way is a cache miss. So the heap is
+ * wide and flat, and has the deadlines in an array of their own.
  */
 import assert from 'node:assert'
 import type { Node } from './node.ts'
 
+/** Slots below each slot. Their deadlines fill one cache line. */
+const WIDTH = 8
+
 /** Nodes with a deadline. The order of equal deadlines is that of the keys, so that all members agree. */
 export class ExpiryHeap {
   readonly #heap: Node[] = []
+  readonly #deadlinesMs: number[] = []
 
   /** How many nodes have a deadline. */
   get size(): number {
@@ -21,11 +28,16 @@ export class ExpiryHeap {
     return this.#heap[0]
   }
 
+  /** A copy, in no order. */
+  all(): Node[] {
+    return this.#heap.slice()
+  }
+
   /** Adds a node that has a deadline and is not in the heap. */
   add(node: Node): void {
     assert(node.deadlineMs !== 0 && node.dueSlot === -1, 'a node enters the expiry heap once, with a deadline')
-    this.#heap.push(node)
-    this.#rise(this.#heap.length - 1, node)
+    this.#place(this.#heap.length, node)
+    this.#settle(node.dueSlot, node)
   }
 
   /** Takes a node out; does nothing when it is not in. */
@@ -35,6 +47,7 @@ export class ExpiryHeap {
     assert(this.#heap[slot] === node, 'a node in the expiry heap is where it says')
     node.dueSlot = -1
     const last = this.#heap.pop() as Node
+    this.#deadlinesMs.pop()
     if (last !== node) this.#settle(slot, last)
   }
 
@@ -51,50 +64,46 @@ export class ExpiryHeap {
     }
   }
 
-  #settle(slot: number, node: Node): void {
-    const parent = (slot - 1) >> 1
-    if (slot > 0 && isBefore(node, this.#heap[parent] as Node)) this.#rise(slot, node)
-    else this.#sink(slot, node)
+  /** Moves a node from a slot up or down, to where it belongs. */
+  #settle(from: number, node: Node): void {
+    let slot = from
+    for (let parent = parentOf(slot); slot > 0 && !this.#isBefore(parent, node); parent = parentOf(slot)) {
+      this.#place(slot, this.#heap[parent] as Node)
+      slot = parent
+    }
+    for (let child = this.#firstBelow(slot); slot >= from && child !== -1 && this.#isBefore(child, node); ) {
+      this.#place(slot, this.#heap[child] as Node)
+      slot = child
+      child = this.#firstBelow(slot)
+    }
+    this.#place(slot, node)
   }
 
-  #rise(from: number, node: Node): void {
-    const heap = this.#heap
-    let slot = from
-    while (slot > 0) {
-      const parentSlot = (slot - 1) >> 1
-      const parent = heap[parentSlot] as Node
-      if (!isBefore(node, parent)) break
-      heap[slot] = parent
-      parent.dueSlot = slot
-      slot = parentSlot
+  /** The slot right below that falls due first; -1: there is none. */
+  #firstBelow(slot: number): number {
+    const deadlinesMs = this.#deadlinesMs
+    let first = slot * WIDTH + 1
+    if (first >= deadlinesMs.length) return -1
+    const end = Math.min(first + WIDTH, deadlinesMs.length)
+    for (let other = first + 1; other < end; other += 1) {
+      const aheadMs = (deadlinesMs[first] as number) - (deadlinesMs[other] as number)
+      if (aheadMs > 0 || (aheadMs === 0 && this.#isBefore(other, this.#heap[first] as Node))) first = other
     }
-    heap[slot] = node
-    node.dueSlot = slot
+    return first
   }
 
-  #sink(from: number, node: Node): void {
-    const heap = this.#heap
-    const length = heap.length
-    let slot = from
-    for (;;) {
-      let childSlot = slot * 2 + 1
-      if (childSlot >= length) break
-      let child = heap[childSlot] as Node
-      const right = childSlot + 1 < length ? (heap[childSlot + 1] as Node) : undefined
-      if (right !== undefined && isBefore(right, child)) {
-        child = right
-        childSlot += 1
-      }
-      if (!isBefore(child, node)) break
-      heap[slot] = child
-      child.dueSlot = slot
-      slot = childSlot
-    }
-    heap[slot] = node
+  #isBefore(slot: number, { deadlineMs, key }: Node): boolean {
+    const ownMs = this.#deadlinesMs[slot] as number
+    return ownMs !== deadlineMs ? ownMs < deadlineMs : (this.#heap[slot] as Node).key < key
+  }
+
+  #place(slot: number, node: Node): void {
+    this.#heap[slot] = node
+    this.#deadlinesMs[slot] = node.deadlineMs
     node.dueSlot = slot
   }
 }
 
-function isBefore(a: Node, b: Node): boolean {
-  return a.deadlineMs !== b.deadlineMs ? a.deadlineMs < b.deadlineMs : a.key < b.key
+function parentOf(slot: number): number {
+  return Math.floor((slot - 1) / WIDTH)
 }

@@ -41,6 +41,12 @@ export interface Siblings {
   readonly directory: Node
 }
 
+/** The nodes that have a TTL, in no order. Those with a `modifiedIndex` below `renewedFrom` were not renewed. */
+export interface Timed {
+  readonly nodes: readonly Node[]
+  readonly renewedFrom: number
+}
+
 /** The keyspace of one store. */
 export class Keyspace {
   readonly #root = makeDirectory(ROOT, 0, 0, 0, new Children())
@@ -53,6 +59,8 @@ export class Keyspace {
   readonly #packed: Children<Node>[]
   readonly #tally: Tally
   #storeIndex: number
+  /** The store index of the first renewal since the last checkpoint. */
+  #renewedFrom: number | undefined
 
   /** When which node falls due. May hold orphans. */
   readonly due = new ExpiryHeap()
@@ -168,6 +176,17 @@ export class Keyspace {
     cursor.node = node
   }
 
+  /** Replaces the node where the last walk ended by its renewed record. A checkpoint needs no new row for that (`drainTimed`). */
+  renew(cursor: Cursor, node: Node): void {
+    const old = cursor.node as Node
+    cursor.directory.children?.hang(cursor.name, node)
+    cursor.node = node
+    this.due.replace(old, node)
+    this.proof.remove(old)
+    this.proof.add(node)
+    this.#renewedFrom ??= node.modifiedIndex
+  }
+
   /** Takes away the node where the last walk ended, with all that is in it. */
   take(cursor: Cursor): Node {
     const node = cursor.node
@@ -259,6 +278,13 @@ export class Keyspace {
     const changed = this.#changed
     this.#changed = new Changed()
     return changed.values()
+  }
+
+  /** Hands over all nodes that have a TTL, if any was renewed since the last call. No orphans may wait. */
+  drainTimed(): Timed | undefined {
+    const renewedFrom = this.#renewedFrom
+    this.#renewedFrom = undefined
+    return renewedFrom === undefined ? undefined : { nodes: this.due.all(), renewedFrom }
   }
 
   /** About how much memory came and went since then. */

@@ -89,6 +89,14 @@ export function makeDirectory(
   }
 }
 
+/** The record that replaces `old` when only its TTL begins anew. */
+export function renewed(old: Node, index: number, deadlineMs: number, expirationMs: number): Node {
+  const { key, value = '', createdIndex, children } = old
+  return children === undefined
+    ? makeFile(key, value, createdIndex, index, deadlineMs, expirationMs)
+    : makeDirectory(key, createdIndex, deadlineMs, expirationMs, children, index)
+}
+
 /**
  * Remaining time to live as clients see it: whole seconds, rounded up; 0 (not shown) for up to a second after the
  * deadline, negative after that. 0 for a permanent node.

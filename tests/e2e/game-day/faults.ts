@@ -1,8 +1,10 @@
 /** The faults of a game day. Each checks what the operator sees. One that lasts calls `meanwhile` while it does. */
+
 import { X509Certificate } from 'node:crypto'
 import { expect } from 'vitest'
 import { NEVER_MS } from '../../support/eventually.ts'
 import { Fleet, TTL_S } from './fleet.ts'
+import { UPGRADES } from './old-site.ts'
 import { until } from './site.ts'
 
 const statusShows = (site, pattern) =>
@@ -145,7 +147,7 @@ export const CONDITIONS = {
   },
 }
 
-const FAULTS = { ...BY_HAND, ...BY_INIT, ...CONDITIONS, ...EVENTS }
+const FAULTS = { ...UPGRADES, ...BY_HAND, ...BY_INIT, ...CONDITIONS, ...EVENTS }
 
 /** @param rounds In each, a second fault comes while the first lasts. */
 export async function play(site, rounds) {

@@ -1,10 +1,12 @@
 /** The faults in random order, and in pairs. `GAME_DAY_PAIRS` says how many pairs. */
+
 import process from 'node:process'
 import fc from 'fast-check'
 import { test } from 'vitest'
 import { SEED } from '../../support/search.ts'
 import { BY_HAND, BY_INIT, CONDITIONS, EVENTS, play } from './faults.ts'
 import { InitSite } from './init-site.ts'
+import { OldSite, UPGRADES } from './old-site.ts'
 import { Site } from './site.ts'
 
 const PAIRS = Number(process.env['GAME_DAY_PAIRS'] ?? 12)
@@ -35,3 +37,8 @@ test.for([
     return play(new Kind(), shuffled([...names.map((name) => [name]), ...shuffled(pairs).slice(0, PAIRS)]))
   },
 )
+
+test('an upgrade from 1.1.0 in which the agents go first', { timeout: 900_000 }, () => {
+  const [members, agents, shared] = Object.keys(UPGRADES)
+  return play(new OldSite(), [[agents], [members], [shared]])
+})

@@ -1,9 +1,11 @@
 /** Each fault once. No request fails, changes go on arriving, and the operator is told. */
+
 import process from 'node:process'
 import { test } from 'vitest'
 import { isInstalled } from '../../support/installed.ts'
 import { BY_HAND, BY_INIT, CONDITIONS, EVENTS, play } from './faults.ts'
 import { InitSite } from './init-site.ts'
+import { OldSite, UPGRADES } from './old-site.ts'
 import { Site } from './site.ts'
 
 const day = test.runIf(isInstalled('traefik') && process.getuid?.() === 0)
@@ -14,3 +16,7 @@ day('a game day on a cluster from muster init takes no healthy service offline',
 )
 
 day('nor do a new password and client certificate', { timeout: 900_000 }, () => play(new Site(), once(BY_HAND)))
+
+day('nor does the upgrade from 1.1.0, one process at a time', { timeout: 900_000 }, () =>
+  play(new OldSite(), once(UPGRADES)),
+)

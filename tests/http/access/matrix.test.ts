@@ -26,7 +26,7 @@ const ALLOWED = [
   [/^GET \/muster\/v1\/clients$/, ['monitor', 'root']],
   [/^GET \/muster\/v1\/(snapshot|export)$/, ['backup', 'root']],
   // These may write some key, and are then told that the body is wrong.
-  [/^POST \/muster\/v1\/(txn|revert)$/, ['service', 'backup', 'root']],
+  [/^POST \/muster\/v1\/(txn|revert|renew)$/, ['service', 'backup', 'root']],
   // The key is `/` or `/x`.
   [/ \/(v2\/keys|mod\/v2\/|muster\/v1\/(events|history))/, ROOT],
   [/ \/(v2\/auth\/|v2\/members|v2\/admin\/machines)/, ROOT],

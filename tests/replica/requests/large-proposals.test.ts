@@ -1,9 +1,12 @@
 /** Large proposals at a leader: a few at a time, with rests between them. */
+
 import { describe, expect, test } from 'vitest'
 import type { Propose } from '../../../src/raft/message.ts'
 import { type EntryKind, memberId, type Proposal } from '../../../src/raft/types.ts'
 import { type LargeBounds, LargeProposals } from '../../../src/replica/requests/large-proposals.ts'
 import type { WriteAnswer } from '../../../src/replica/requests/waiters.ts'
+import { encodeCommand } from '../../../src/store/commands/command-codec.ts'
+import { command } from '../../support/store-rig.ts'
 import { makeReplica, setCommand, turns } from '../builders.ts'
 
 const BOUNDS: LargeBounds = {
@@ -22,6 +25,12 @@ function proposal(seq: number, bytes: number): Proposal {
 function propose(term: number, ...proposals: readonly Proposal[]): Propose {
   return { kind: 'propose', from: FOLLOWER, to: LEADER, term, proposals }
 }
+
+test('renewals wait for no rest, however many share an entry', () => {
+  const data = encodeCommand(command.renew(Array(1000).fill('/services/web/one'), 30_000))
+  const message = propose(1, { ...proposal(1, 0), data })
+  expect(new LargeProposals(BOUNDS).sift(message)).toBe(message)
+})
 
 describe('of a follower', () => {
   test('small ones pass, large ones are kept until their turn', () => {

@@ -175,7 +175,7 @@ test('DNS sees what guests may read, from the moment at which that changes', asy
     ]
     member.apply({ kind: 'auth', prevAuthIndex: member.store.auth.index, puts })
     await catalog.current()
-    expect(onChange).toHaveBeenCalledWith(true)
+    expect(onChange).toHaveBeenCalledWith(true, undefined)
     return [[...source.names()], source.instances('a').map(({ tags }) => tags)]
   }
   expect(await seenWith(['/*'])).toEqual([['a', 'b'], [['t']]])

@@ -40,6 +40,10 @@ export class ExpiryChecker implements Checker {
       for (const event of events) this.#expire(event, entry.stampMs, atMs)
       return
     }
+    const askedMs = this.#askedMs.get(`${entry.origin}#${entry.seq}`) ?? 0
+    for (const { paths, ttl } of command?.kind === 'renew' ? command.renewals : []) {
+      for (const path of paths) if (this.#due.has(path)) this.#set(path, ttl, entry.stampMs, askedMs)
+    }
     // Transactions keep to keys without a TTL here.
     if (outcome?.ok !== true || command?.kind === 'transaction') return
     const { event } = outcome
@@ -48,7 +52,7 @@ export class ExpiryChecker implements Checker {
       return
     }
     const ttl = command !== undefined && 'ttl' in command ? command.ttl : undefined
-    this.#set(event.node.key, ttl, entry.stampMs, this.#askedMs.get(`${entry.origin}#${entry.seq}`) ?? 0)
+    this.#set(event.node.key, ttl, entry.stampMs, askedMs)
   }
 
   ended(members: readonly EndState[]): void {

@@ -24,6 +24,14 @@ export class KeysChecker implements Checker {
   applied({ entry, command, outcome, events, first }: Applied): void {
     // Bookkeeping of the cluster, as the list of members and the index are: it makes no event, and names nothing that was there.
     if (!first || command?.kind === 'putMember' || command?.kind === 'advanceIndex') return
+    if (command?.kind === 'renew' && outcome?.ok === true) {
+      for (const path of command.renewals.flatMap(({ paths }) => paths)) {
+        const node = this.#versions.get(path)?.at(-1)?.node
+        if (node?.expirationMs === undefined) continue
+        this.#push(path, { appliedIndex: entry.index, node: { ...node, modifiedIndex: outcome.event.index } })
+      }
+      return
+    }
     if (command !== undefined && 'prevValue' in command && outcome !== undefined)
       this.#checkComparison(command, outcome)
     for (const event of events) this.#change(event, entry.index)

@@ -46,6 +46,7 @@ const FIELDS = {
   auth: { prevAuthIndex: fc.maxSafeNat(), puts: fc.array(fc.record({ key: value, value: name }), { maxLength: 8 }) },
   access: { prevAuthIndex: fc.maxSafeNat(), puts: fc.array(fc.record({ key: value, value: name }), { maxLength: 30 }) },
   purge: { key: path },
+  renew: { renewals: fc.array(fc.record({ ttl: ttl.filter((one) => one !== undefined), paths: fc.array(path) })) },
   advanceIndex: { to },
   skipIndex: { to },
   raiseLevel: { to: fc.nat() },

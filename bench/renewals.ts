@@ -1,0 +1,173 @@
+/**
+ * `node bench/renewals.ts [seconds]`: what it costs three servers to keep one instance registered, for each renewal.
+ *
+ * Each system gets 10,000 instances on 1,000 agents, which renew every 10 s, without TLS and logins. Each agent has one connection, and
+ * they are spread over the servers. Needs `etcd` and `consul` on the PATH.
+ */
+import { once } from 'node:events'
+import { connect } from 'node:http2'
+import process from 'node:process'
+import { setTimeout as rest } from 'node:timers/promises'
+import { Client } from 'undici'
+import { freePort } from '../tests/support/free-port.ts'
+import { Cluster } from './cluster.ts'
+import { contender } from './contenders.ts'
+import { cpuMicros } from './cpu.ts'
+import { FORM_HEADERS, fillerOf, getText } from './requests.ts'
+import { signalGroup, Workspace } from './workspace.ts'
+
+const AGENTS = 1000
+const PER_AGENT = 10
+const INTERVAL_MS = 10_000
+/** Longer than registering all of them takes. It changes nothing about the cost of a renewal. */
+const TTL_S = 600
+const RECORD_BYTES = 200
+const LEADER_LOOKS_MAX = 300
+const seconds = Number(process.argv[2] ?? 30)
+const workspace = new Workspace()
+
+interface Servers {
+  readonly urls: readonly string[]
+  readonly pids: readonly number[]
+  stop(): Promise<void>
+}
+
+/** Registers the instances of one agent. @returns what renews them all. */
+type Register = (url: string, ids: readonly number[]) => Promise<() => Promise<void>>
+
+const keysOf = (id: number): string[] => [`/services/s${id % 100}/_meta/i${id}`, `/services/s${id % 100}/i${id}`]
+
+/** @param renewAll Whether the agent has muster's request. Otherwise it refreshes each key. */
+const byKeys =
+  (renewAll: boolean): Register =>
+  async (url, ids) => {
+    const send = senderTo(url)
+    const keys = ids.flatMap(keysOf)
+    for (const [at, key] of keys.entries())
+      await send('PUT', `/v2/keys${key}`, `ttl=${TTL_S}&value=${fillerOf(at % 2 === 0 ? RECORD_BYTES : 16)}`)
+    return async () => {
+      if (renewAll) return send('POST', '/muster/v1/renew', JSON.stringify({ keys, ttl: TTL_S }))
+      for (const key of keys) await send('PUT', `/v2/keys${key}`, `refresh=true&prevExist=true&ttl=${TTL_S}`)
+    }
+  }
+
+/** One lease for each instance, renewed over one gRPC stream for each agent. Keys on a lease add nothing to a renewal. */
+const byLeases: Register = async (url, ids) => {
+  // Protobuf needs no more than three bytes for these, and 0 would mean "choose one".
+  const messages = ids
+    .map((id) => id + 2 ** 14)
+    .map((id) => [0x08, 0x80 | (id & 0x7f), 0x80 | ((id >> 7) & 0x7f), id >> 14])
+  const grant = senderTo(url)
+  for (const id of ids) await grant('POST', '/v3/lease/grant', JSON.stringify({ TTL: TTL_S, ID: id + 2 ** 14 }))
+  const headers = {
+    ':method': 'POST',
+    ':path': '/etcdserverpb.Lease/LeaseKeepAlive',
+    'content-type': 'application/grpc',
+    te: 'trailers',
+  }
+  const stream = connect(url)
+    .on('error', () => {})
+    .request(headers)
+    .on('error', () => {})
+  return async () => {
+    for (const message of messages) {
+      stream.write(Buffer.from([0, 0, 0, 0, message.length, ...message]))
+      const [answer] = (await once(stream, 'data')) as [Buffer]
+      // It ends with the TTL, which an unknown lease does not have.
+      if (!answer.subarray(-3).equals(Buffer.from([0x18, 0x80 | (TTL_S & 0x7f), TTL_S >> 7])))
+        throw new Error('a lease was not renewed')
+    }
+  }
+}
+
+/** A TTL check for each instance, at the server that stands in for its agent. */
+const byChecks: Register = async (url, ids) => {
+  const send = senderTo(url)
+  for (const id of ids) {
+    const service = { ID: `i${id}`, Name: `s${id % 100}`, Port: 80, Check: { TTL: `${TTL_S}s`, Status: 'passing' } }
+    await send('PUT', '/v1/agent/service/register', JSON.stringify(service))
+  }
+  return async () => {
+    for (const id of ids) await send('PUT', `/v1/agent/check/pass/service:i${id}`, '')
+  }
+}
+
+const SYSTEMS: Readonly<Record<string, readonly [() => Promise<Servers>, Register]>> = {
+  'muster, one request for each agent': [() => startKeys('muster'), byKeys(true)],
+  'etcd v2, a refresh for each of two keys': [() => startKeys('etcd'), byKeys(false)],
+  'etcd v3, a lease for each instance': [() => startKeys('etcd'), byLeases],
+  'Consul, a TTL check for each instance': [startConsul, byChecks],
+}
+
+for (const [title, [start, register]] of Object.entries(SYSTEMS)) {
+  const servers = await start()
+  const renewers: (() => Promise<void>)[] = []
+  const numbers = Array.from({ length: AGENTS }, (_, at) => at).values()
+  const registering = Array.from({ length: 30 }, async () => {
+    for (const agent of numbers) {
+      const ids = Array.from({ length: PER_AGENT }, (_, at) => agent * PER_AGENT + at)
+      renewers.push(await register(servers.urls[agent % servers.urls.length] as string, ids))
+    }
+  })
+  await Promise.all(registering)
+  await renewFor(renewers, 1)
+  const rounds = Math.ceil((seconds * 1000) / INTERVAL_MS)
+  const before = cpuMicros(servers.pids)
+  await renewFor(renewers, rounds)
+  const micros = (cpuMicros(servers.pids) - before) / (rounds * AGENTS * PER_AGENT)
+  process.stdout.write(`${title}: ${micros.toFixed(0)} us of CPU\n`)
+  await servers.stop()
+}
+process.exit(0)
+
+async function renewFor(renewers: readonly (() => Promise<void>)[], rounds: number): Promise<void> {
+  const fromMs = performance.now()
+  const running = renewers.map(async (renew, at) => {
+    for (let round = 0; round < rounds; round += 1) {
+      await rest(Math.max(0, fromMs + (round + at / renewers.length) * INTERVAL_MS - performance.now()))
+      await renew()
+    }
+  })
+  await Promise.all(running)
+}
+
+function senderTo(url: string): (method: 'PUT' | 'POST', path: string, body: string) => Promise<void> {
+  const client = new Client(url, { keepAliveTimeout: 600_000 })
+  return async (method, path, body) => {
+    const answer = await client.request({ method, path, body, headers: FORM_HEADERS })
+    const text = await answer.body.text()
+    if (answer.statusCode >= 300 || text.includes('errorCode')) throw new Error(`${path}: ${text}`)
+  }
+}
+
+async function startKeys(name: string): Promise<Servers> {
+  const cluster = await Cluster.start(contender(name), workspace)
+  return { urls: cluster.members.map(({ clientUrl }) => clientUrl), pids: cluster.pids, stop: () => cluster.stop() }
+}
+
+async function startConsul(): Promise<Servers> {
+  const ports = await Promise.all([0, 1, 2].map(() => Promise.all([freePort(), freePort(), freePort()])))
+  const pids = ports.map(([http, lan, server], at) => {
+    const settings = `ports { http=${http} serf_lan=${lan} server=${server} serf_wan=-1 dns=-1 grpc=-1 grpc_tls=-1 }
+      limits { http_max_conns_per_client=${AGENTS} } disable_update_check=true`
+    const own = [
+      `-node=c${at}`,
+      `-data-dir=${workspace.folder('consul')}`,
+      `-retry-join=127.0.0.1:${ports[0]?.[1]}`,
+      `-hcl=${settings}`,
+    ]
+    return workspace.spawn(
+      'consul',
+      ['agent', '-server', '-bootstrap-expect=3', '-bind=127.0.0.1', '-log-level=error', ...own],
+      { output: 'drop' },
+    ).pid as number
+  })
+  const urls = ports.map(([http]) => `http://127.0.0.1:${http}`)
+  const hasLeader = async (url: string): Promise<boolean> =>
+    (await getText(`${url}/v1/status/leader`).catch(() => undefined))?.text.includes(':') === true
+  for (let looks = 1; (await Promise.all(urls.map(hasLeader))).includes(false); looks += 1) {
+    if (looks === LEADER_LOOKS_MAX) throw new Error('Consul has elected no leader')
+    await rest(200)
+  }
+  return { urls, pids, stop: async () => pids.forEach((pid) => void signalGroup(pid, 'SIGKILL')) }
+}

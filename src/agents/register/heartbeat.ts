@@ -1,0 +1,144 @@
+/**
+ * One request that renews the keys of all instances of an agent.
+ *
+ * Owns: when it is sent, and whether the store takes it. Leaves to each registration what is out of the ordinary: a key that is gone or has
+ * another value, and all its heartbeats where the store has no such request.
+ *
+ * It creates nothing and changes no value, so it need not wait in line with the writes of a registration.
+ */
+import { crc32 } from 'node:zlib'
+import { RENEWED_KEYS_MAX } from '../../api.ts'
+import type { PlacedKey } from '../../catalog/layouts/keys.ts'
+import { ClientError } from '../../client/errors.ts'
+import { backoffMs, doubledMs, pause } from '../../platform/backoff.ts'
+import type { KeyStore } from './ports.ts'
+
+const BACK_OFF_MS_MAX = 5_000
+/** A store that does not take the request is asked again within this time, since it may have been upgraded. */
+const PROBE_MS_MAX = 60_000
+
+/** A registration, as the heartbeat sees it. */
+export interface Beaten {
+  /** Whole seconds. */
+  readonly ttl: number
+  /** Those that stand in the store, and need renewing. */
+  readonly aliveKeys: readonly PlacedKey[]
+  renewed(): void
+  /** The store could not be asked. The heartbeat tries again. */
+  missed(error: ClientError): void
+  /** It has to refresh its keys itself: now, and for as long as the heartbeat is not shared. */
+  beatAlone(): void
+}
+
+export class Heartbeat {
+  /** False: each registration refreshes its own keys. */
+  isShared: boolean
+  /** The last request got no answer. */
+  isFailing = false
+  readonly #store: KeyStore
+  readonly #refreshMs: number
+  readonly #joined = new Set<Beaten>()
+  #over: AbortController | undefined
+  #hasWorked = false
+
+  constructor(store: KeyStore, refreshMs: number) {
+    this.#store = store
+    this.#refreshMs = refreshMs
+    this.isShared = store.renew !== undefined
+  }
+
+  /** @returns what ends it. With the last registration nothing runs any more. */
+  join(beaten: Beaten): () => void {
+    this.#joined.add(beaten)
+    if (this.#over === undefined && this.#store.renew !== undefined) {
+      this.#over = new AbortController()
+      void this.#run(this.#over.signal)
+    }
+    return () => {
+      if (!this.#joined.delete(beaten) || this.#joined.size > 0) return
+      this.#over?.abort()
+      this.#over = undefined
+      this.isFailing = false
+    }
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const refreshMs = this.#refreshMs
+    // Agents that begin together do not beat together. Each keeps its moment, or an outage would line them all up.
+    const firstMs = performance.now() + spreadMs(refreshMs)
+    let dueMs = firstMs
+    for (let failures = 0; ; ) {
+      await pause(dueMs - performance.now(), signal)
+      if (signal.aborted) return
+      try {
+        await this.#renewAll(signal)
+        failures = 0
+        this.isFailing = false
+        // A timer may run out a little early.
+        dueMs = firstMs + refreshMs * (Math.floor((Math.max(dueMs + 1, performance.now()) - firstMs) / refreshMs) + 1)
+      } catch (error) {
+        if (signal.aborted) return
+        if (!(error instanceof ClientError)) throw error
+        failures += 1
+        dueMs = performance.now() + this.#failed(error, failures)
+      }
+    }
+  }
+
+  async #renewAll(signal: AbortSignal): Promise<void> {
+    for (const { ttl, keysOf } of this.#requests()) {
+      const paths = [...keysOf.values()].flat().map(({ path }) => path)
+      const checksums = (await this.#store.renew?.(paths, ttl, signal))?.values()
+      this.#hasWorked = true
+      this.isShared = true
+      for (const [beaten, keys] of keysOf) {
+        const unlike = keys.filter((key) => !isAsWritten(key, checksums?.next().value ?? null))
+        if (unlike.length === 0) beaten.renewed()
+        else beaten.beatAlone()
+      }
+    }
+  }
+
+  /** One, unless there are too many keys for that. */
+  *#requests(): Generator<{ readonly ttl: number; readonly keysOf: ReadonlyMap<Beaten, readonly PlacedKey[]> }> {
+    for (const [ttl, all] of Map.groupBy(this.#joined, (beaten) => beaten.ttl)) {
+      let keysOf = new Map<Beaten, readonly PlacedKey[]>()
+      let count = 0
+      for (const beaten of all) {
+        const keys = beaten.aliveKeys
+        if (count + keys.length > RENEWED_KEYS_MAX) {
+          yield { ttl, keysOf }
+          keysOf = new Map()
+          count = 0
+        }
+        if (keys.length > 0) keysOf.set(beaten, keys)
+        count += keys.length
+      }
+      if (count > 0) yield { ttl, keysOf }
+    }
+  }
+
+  /** @returns the milliseconds until the next attempt. */
+  #failed(error: ClientError, failures: number): number {
+    // A cluster in trouble must not get twenty requests in place of each. But only one that has taken the request is known to have it.
+    this.isFailing = this.isShared && this.#hasWorked && error.retriable
+    if (this.isFailing) {
+      for (const beaten of this.#joined) if (beaten.aliveKeys.length > 0) beaten.missed(error)
+      return backoffMs(failures, Math.min(BACK_OFF_MS_MAX, this.#refreshMs / 2))
+    }
+    if (this.isShared) {
+      this.isShared = false
+      for (const beaten of this.#joined) beaten.beatAlone()
+    }
+    return doubledMs(failures, PROBE_MS_MAX, this.#refreshMs)
+  }
+}
+
+/** The time until a first heartbeat, so that many that begin together are spread over the interval. */
+export function spreadMs(refreshMs: number): number {
+  return refreshMs * (0.3 + 0.7 * Math.random())
+}
+
+function isAsWritten({ kind, value }: PlacedKey, checksum: number | null): boolean {
+  return checksum !== null && (kind !== 'own' || checksum === crc32(value))
+}

@@ -1,0 +1,52 @@
+/**
+ * Gathers the renewals that a member is asked for into few entries. An entry costs every member a sync, and a renewal is in no hurry.
+ *
+ * Owns: when an entry is proposed, and handing each request its part of the outcome. The HTTP server bounds how many requests wait.
+ */
+import assert from 'node:assert'
+import type { RenewAnswer } from '../../http/ports.ts'
+import type { Replica } from '../../replica/replica.ts'
+import type { Renewal } from '../../store/commands/command.ts'
+
+/** Between two entries. A renewal that finds the member idle goes at once. Milliseconds. */
+const GATHER_MS = 100
+/** With so many characters of paths an entry goes without waiting, so that applying it holds the loop for some milliseconds only. */
+const ENTRY_CHARS = 64 * 1024
+
+type Done = (answer: RenewAnswer) => void
+
+export class SharedRenewals {
+  readonly #replica: Pick<Replica, 'write'>
+  #waiting: { readonly renewal: Renewal; readonly done: Done }[] = []
+  #chars = 0
+  #timer: NodeJS.Timeout | undefined
+
+  constructor(replica: Pick<Replica, 'write'>) {
+    this.#replica = replica
+  }
+
+  /** `done` is called once, when the entry is applied here or has failed. */
+  add(renewal: Renewal, done: Done): void {
+    this.#waiting.push({ renewal, done })
+    for (const path of renewal.paths) this.#chars += path.length
+    if (this.#timer === undefined || this.#chars >= ENTRY_CHARS) this.#propose()
+  }
+
+  #propose(): void {
+    const waiting = this.#waiting
+    this.#waiting = []
+    this.#chars = 0
+    clearTimeout(this.#timer)
+    this.#timer = waiting.length === 0 ? undefined : setTimeout(() => this.#propose(), GATHER_MS).unref()
+    if (waiting.length === 0) return
+    this.#replica.write({ kind: 'renew', renewals: waiting.map(({ renewal }) => renewal) }, (answer) => {
+      if ('condition' in answer) return waiting.forEach(({ done }) => void done(answer))
+      assert(answer.ok && answer.found !== undefined, 'the store refuses no renewal')
+      let at = 0
+      for (const { renewal, done } of waiting) {
+        done({ index: answer.event.index, found: answer.found.slice(at, at + renewal.paths.length) })
+        at += renewal.paths.length
+      }
+    })
+  }
+}

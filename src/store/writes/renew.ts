@@ -1,0 +1,28 @@
+/**
+ * Renewing many TTLs with one entry.
+ *
+ * Owns: what is passed over, and the one store index. A fleet does this all day, so it makes no event and no view, and reads no value.
+ */
+import type { RenewCommand } from '../commands/command.ts'
+import type { Keyspace } from '../tree/keyspace.ts'
+import { type Node, renewed } from '../tree/node.ts'
+import { deadlineOf } from './writes.ts'
+
+/** @returns what stands at each path afterwards. A permanent key stays so: somebody wrote it by hand. */
+export function renew(tree: Keyspace, { renewals }: RenewCommand, clockMs: number): readonly (Node | undefined)[] {
+  const found: (Node | undefined)[] = []
+  let index = 0
+  for (const { ttl, paths } of renewals) {
+    const deadlineMs = deadlineOf(ttl, clockMs)
+    for (const path of paths) {
+      const cursor = tree.walk(path)
+      const old = cursor.node
+      if (old !== undefined && old.deadlineMs !== 0) {
+        index ||= tree.advance()
+        tree.renew(cursor, renewed(old, index, deadlineMs, ttl.expirationMs))
+      }
+      found.push(cursor.node)
+    }
+  }
+  return found
+}

@@ -1,0 +1,68 @@
+/** `POST /muster/v1/renew`: its answers, its rights, and what it refuses. */
+import { crc32 } from 'node:zlib'
+import { expect, test } from 'vitest'
+import { useCheapHashes } from '../../support/builtins.ts'
+import { startChanges } from '../../support/changes-rig.ts'
+import { FakeMember } from '../../support/fake-member.ts'
+import { startWithUsersOn } from '../../support/users-on.ts'
+
+useCheapHashes()
+
+test('each key stands for itself, and the answer says what was found', async () => {
+  const { client } = await startChanges()
+  const app = client.namespace('/app')
+  await app.set('/a', 'größe', { ttl: 5 })
+  await app.mkdir('/dir', { ttl: 5 })
+  const { index } = await app.set('/permanent', 'v')
+  expect(await app.renew(['/missing', '/a', '/permanent', '/dir'], { ttl: 60 })).toEqual({
+    index: index + 1,
+    checksums: [null, crc32('größe'), null, -1],
+    failed: [
+      { key: '/missing', errorCode: 100, message: 'Key not found' },
+      { key: '/permanent', errorCode: 101, message: 'The key has no TTL' },
+    ],
+  })
+  const { nodes } = (await app.get('/', { sorted: true })).node
+  expect(nodes.map(({ ttl }) => ttl)).toEqual([60, 60, undefined])
+})
+
+test('no watcher hears of it', async () => {
+  const { client } = await startChanges()
+  const { index } = await client.set('/a', 'v', { ttl: 5 })
+  await client.renew(['/a'], { ttl: 60 })
+  await client.set('/a', 'w')
+  for await (const seen of client.watch('/a', { from: index + 1 })) return expect(seen.event.node.value).toBe('w')
+})
+
+test('a key that may not be written is not renewed, tells nothing, and does not hold up the others', async () => {
+  const member = await startWithUsersOn(['/app/*'])
+  const [al, root] = [member.as('al:a'), member.as('root:r')]
+  for (const key of ['/secret', '/app/a']) await root.set(key, 'v', { ttl: 50 })
+  const { checksums, failed } = await al.renew(['/secret', '/app/../secret', '/nothing', '/app/a'], { ttl: 500 })
+  expect([checksums, failed.map(({ errorCode }) => errorCode)]).toEqual([
+    [null, null, null, crc32('v')],
+    [110, 110, 110],
+  ])
+  expect((await root.get('/secret')).node.ttl).toBeLessThanOrEqual(50)
+  await expect(al.renew(['/secret'], { ttl: 1 })).rejects.toMatchObject({ status: 401, code: 110 })
+  await expect(member.as('al:wrong').renew(['/app/a'], { ttl: 1 })).rejects.toMatchObject({ status: 401 })
+})
+
+test('while a member is older, it is refused with what to do', async () => {
+  const { post } = await startChanges({}, new FakeMember())
+  expect(await post('renew', { keys: ['/a'], ttl: 5 })).toMatchObject({
+    status: 409,
+    body: { cause: expect.stringContaining('once every member supports it') },
+  })
+})
+
+test.for([
+  [{ keys: ['/a'] }, /ttl/],
+  [{ keys: ['/a'], ttl: 0 }, /ttl/],
+  [{ keys: [], ttl: 5 }, /keys/],
+  [{ keys: ['/a', ''], ttl: 5 }, /keys\[1\]/],
+  [{ keys: Array(10_001).fill('/a'), ttl: 5 }, /10,?000/],
+])('a wrong body is named: %#', async ([body, cause]) => {
+  const { post } = await startChanges()
+  expect(await post('renew', body)).toMatchObject({ status: 400, body: { cause: expect.stringMatching(cause) } })
+})

@@ -1,0 +1,51 @@
+/** Renewals that arrive together share an entry, and each gets its own part of the outcome. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { SharedRenewals } from '../../../src/server/clients/shared-renewals.ts'
+import { command, StoreRig, ttl } from '../../support/store-rig.ts'
+
+function start(answerOf = undefined) {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const rig = new StoreRig()
+  for (const key of ['/a', '/b', '/c']) rig.do(command.set(key, key, { ttl: ttl(1) }))
+  const [entries, answers] = [[], []]
+  const renewals = new SharedRenewals({
+    write(asked, done) {
+      entries.push(asked.renewals.length)
+      done(answerOf ?? rig.apply(asked))
+    },
+  })
+  const add = (paths, ms = 1000) => renewals.add({ paths, ttl: ttl(ms) }, (answer) => answers.push(answer))
+  return { entries, answers, add }
+}
+
+test('the first goes at once, and those behind it together', () => {
+  const { entries, answers, add } = start()
+  add(['/a'])
+  add(['/b', '/none'], 2000)
+  add(['/c'], 3000)
+  expect(entries).toEqual([1])
+  vi.runAllTimers()
+  add(['/a'])
+  expect(entries).toEqual([1, 2, 1])
+  expect(answers.map(({ found }) => found.map((node) => node?.deadlineMs))).toEqual([
+    [1000],
+    [2000, undefined],
+    [3000],
+    [1000],
+  ])
+})
+
+test('an entry that is large enough waits no longer', () => {
+  const { entries, add } = start()
+  for (let count = 0; count < 10; count++) add(Array(4).fill(`/${'x'.repeat(4095)}`))
+  expect(entries).toEqual([1, 4, 4])
+})
+
+test('all hear of an entry that failed', () => {
+  const refusal = { ok: false, condition: 'MUSTER_NO_LEADER' }
+  const { answers, add } = start(refusal)
+  for (const key of ['/a', '/b', '/c']) add([key])
+  vi.runAllTimers()
+  expect(answers).toEqual([refusal, refusal, refusal])
+})

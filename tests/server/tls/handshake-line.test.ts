@@ -1,0 +1,40 @@
+/** Whose handshake begins next. */
+import { setImmediate as nextPass } from 'node:timers/promises'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { HandshakeLine } from '../../../src/server/tls/handshake-line.ts'
+
+function lineOf(count) {
+  const clock = vi.spyOn(performance, 'now').mockReturnValue(0)
+  onTestFinished(() => clock.mockRestore())
+  const [line, begun] = [new HandshakeLine(), []]
+  const leave = Array.from({ length: count }, (_, at) => line.add(() => begun.push(at)))
+  return { line, begun, leave, clock }
+}
+
+test('two begin in a pass, in order, and those who have left are passed over', async () => {
+  const { begun, leave } = lineOf(5)
+  leave[1]()
+  await nextPass()
+  expect(begun).toEqual([0, 2])
+  leave[0]()
+  await nextPass()
+  expect(begun).toEqual([0, 2, 3, 4])
+})
+
+test('in a long line the newest go first, since their clients still wait', async () => {
+  const { begun, clock } = lineOf(5)
+  clock.mockReturnValue(1000)
+  while (begun.length < 5) await nextPass()
+  expect(begun).toEqual([4, 3, 2, 1, 0])
+})
+
+test('accepting goes first, but cannot keep handshakes from beginning', async () => {
+  const { line, begun } = lineOf(4)
+  const counts = []
+  for (let pass = 0; pass < 10; pass++) {
+    line.accepted()
+    await nextPass()
+    counts.push(begun.length)
+  }
+  expect(counts).toEqual([0, 0, 0, 0, 2, 2, 2, 2, 2, 4])
+})

@@ -1,0 +1,29 @@
+/** A simulated agent that renews several keys and directories with one entry. It raises the level first, as a member does for it. */
+import { Level } from '../../src/store/commands/level.ts'
+import { type ClientOdds, DIRS, EXPIRATION_FROM_MS, TTL_KEYS } from './clients.ts'
+import type { World } from './world.ts'
+
+export function startRenewer(world: World, odds: ClientOdds): { stop(): void } {
+  const random = world.random.fork()
+  let isStopped = false
+  const renewal = () => {
+    const ms = random.whole(20, odds.ttlMsMax)
+    const paths = [...TTL_KEYS, ...DIRS].filter(() => random.chance(0.3))
+    return { paths, ttl: { ms, expirationMs: EXPIRATION_FROM_MS + Math.floor(world.nowMs) + ms } }
+  }
+  const think = (): void =>
+    world.timeline.in(random.wait(3 * odds.thinkMs), () => {
+      if (isStopped) return
+      const member = random.pick(world.members)
+      const level = (member.isUp ? member.replica?.store.level : undefined) ?? Level.first
+      if (level === Level.transactions) world.ask(member, { kind: 'raiseLevel', to: Level.access })
+      if (level === Level.access) world.ask(member, { kind: 'renew', renewals: [renewal(), renewal()] })
+      think()
+    })
+  think()
+  return {
+    stop() {
+      isStopped = true
+    },
+  }
+}
