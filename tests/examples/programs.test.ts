@@ -1,5 +1,6 @@
-/** The examples that need nothing but Node.js, as their READMEs say. */
+/** The examples that need nothing but Node.js or Python, as their READMEs say. */
 import { expect, test } from 'vitest'
+import { MusterClient } from '../../src/entry/client.ts'
 import { eventually } from '../support/eventually.ts'
 import { openExample } from '../support/example.ts'
 
@@ -47,4 +48,42 @@ test('node-service: greeters are called as they come and go, and the store may s
   await eventually('more greetings', () => calling.stdout.slice(before).includes(`greetings from ${second}`))
   calling.kill('SIGTERM')
   expect((await calling.exited).code).toBe(0)
+})
+
+test('python-watch: the program registers, follows changes, and reads again after error 401', async () => {
+  const { blocks, start, run, map } = await openExample('python-watch')
+  expect(blocks, 'run the new block here').toHaveLength(3)
+  const [store = '', program = '', add = ''] = blocks
+  const [own, other] = [await map('10.0.0.7:9000'), await map('10.0.0.8:9000')]
+  await start(store).untilOutput(READY)
+  await using client = new MusterClient({ endpoints: [await map('http://127.0.0.1:2379')] })
+  await run("sed -i 's|sleep(ttl / 3)|sleep(0.1)|' watch.py")
+  const python = start(`no_proxy='*' exec ${program}`)
+  const shows = (...addresses: readonly string[]) =>
+    expect
+      .poll(() => python.stdout.split('\n').at(-2) ?? python.stderr)
+      .toBe(`['${addresses.toSorted().join("', '")}']`)
+  await shows(own)
+  const renewed = await eventually('a renewal', async () => {
+    const { node } = await client.get('/services/api/a')
+    return node.modifiedIndex !== node.createdIndex && node
+  })
+  expect(renewed.ttl).toBeGreaterThan(0)
+  await run(add)
+  await shows(own, other)
+  await client.delete('/services/api/b')
+  await shows(own)
+
+  // A watch that waits gets the first of these. The second is gone from the history when the program asks again.
+  python.kill('SIGSTOP')
+  await client.set('/services/api/c', 'c')
+  await client.set('/services/api/d', 'd')
+  await client.advanceIndex(5000)
+  python.kill('SIGCONT')
+  await shows(own, 'c', 'd')
+
+  await client.delete('/services', { recursive: true })
+  await client.set('/services/api/e', 'e')
+  await shows(own, 'e')
+  expect(python.stdout + python.stderr).not.toMatch(/^[^[\n]/m)
 })

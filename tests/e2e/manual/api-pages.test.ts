@@ -10,9 +10,7 @@ import { ROOT } from '../../support/child.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { faultsOf, OPERATIONS, operationOf } from '../../support/openapi.ts'
-import { fileBlocks } from '../../support/page-blocks.ts'
 import { comparable, type Exchange, examplesOf, PageReader } from '../../support/page-requests.ts'
-import { scratchDir, startChild } from '../../support/scratch.ts'
 
 async function member(options?: ServerOptions): Promise<EmbeddedServer> {
   const server = await startServer(options)
@@ -68,41 +66,6 @@ test.each([
   expect(reader.exchanges, 'a curl line was not run').toHaveLength(page.match(/(^|`)curl /gm)?.length ?? 0)
   expect(reader.exchanges.flatMap(faultsOf)).toEqual([])
   expect(notShown(reader.exchanges, (path) => paths.test(path))).toEqual(leftOut)
-})
-
-test('api-v2.md: the Python program registers, follows changes, and reads again after error 401', async () => {
-  const server = await member()
-  const client = server.client()
-  const file = join(await scratchDir(), 'watch.py')
-  const [program] = fileBlocks('docs/api-v2.md')
-  const text = program?.text.replace('http://127.0.0.1:2379', server.url) ?? ''
-  writeFileSync(file, text.replace('sleep(ttl / 3)', 'sleep(0.1)'))
-  const python = startChild('python3', [file], { env: { no_proxy: '*' } })
-  const shows = (...addresses: readonly string[]) =>
-    expect.poll(() => python.stdout.split('\n').at(-2) ?? python.stderr).toBe(`['${addresses.join("', '")}']`)
-  await shows('10.0.0.7:9000')
-  const renewed = await eventually('a renewal', async () => {
-    const { node } = await client.get('/services/api/a')
-    return node.modifiedIndex !== node.createdIndex && node
-  })
-  expect(renewed.ttl).toBeGreaterThan(0)
-  await client.set('/services/api/b', 'b')
-  await shows('10.0.0.7:9000', 'b')
-  await client.delete('/services/api/b')
-  await shows('10.0.0.7:9000')
-
-  // A watch that waits gets the first of these. The second is gone from the history when the program asks again.
-  python.kill('SIGSTOP')
-  await client.set('/services/api/c', 'c')
-  await client.set('/services/api/d', 'd')
-  await client.advanceIndex(5000)
-  python.kill('SIGCONT')
-  await shows('10.0.0.7:9000', 'c', 'd')
-
-  await client.delete('/services', { recursive: true })
-  await client.set('/services/api/e', 'e')
-  await shows('10.0.0.7:9000', 'e')
-  expect(python.stdout + python.stderr).not.toMatch(/^[^[\n]/m)
 })
 
 test("openapi.yaml describes what the pages do not show: Consul's routes, a follower, and refusals", async () => {

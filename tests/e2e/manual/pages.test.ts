@@ -66,6 +66,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'migration.md': 'tests/e2e/manual/migration-page.test.ts',
   'patroni.md': 'tests/clients/patroni-page.test.ts',
   'production.md': 'tests/e2e/manual/production-page.test.ts',
+  'programs.md': 'tests/e2e/manual/programs-page.test.ts',
   'register.md': 'tests/e2e/manual/service-pages.test.ts',
   'registrator.md': 'tests/e2e/manual/service-pages.test.ts',
   'render.md': 'tests/e2e/manual/render-pages.test.ts',
