@@ -30,7 +30,7 @@ import { addRenderOptions, type RenderFlags, type RenderSettings, settingsOf } f
 const STATUS_INTERRUPTED = 130
 
 const HELP = `
-It uses confd's directory, templates and flags unchanged. docs/confd.md lists the differences. COMMAND starts when all files
+It uses confd's directory, templates and flags unchanged. docs/render.md lists the differences. COMMAND starts when all files
 have been written, and is signalled or restarted after each change (not with --onetime).
 If it fails within --settle of a restart, the last good files are put back and it is started again.
 ${GROUP_HELP}

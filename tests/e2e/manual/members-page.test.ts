@@ -8,7 +8,8 @@ const ID = /\b8211f1d0f64f3269\b/
 
 test('the commands of the page, in order', async () => {
   const blocks = commandBlocks('docs/members.md').map(({ commands }) => commands)
-  expect(blocks, 'run the new block here').toHaveLength(5)
+  // pages.test.ts runs the last, with a discovery token.
+  expect(blocks, 'run the new block here').toHaveLength(6)
   const [add = '', begin = '', promote = '', remove = '', alone = ''] = blocks
   const [a, b, c, d] = await startMachines(['a', 'b', 'c', 'd'], ['a', 'b', 'c'])
   if (a === undefined || b === undefined || c === undefined || d === undefined) throw new Error('four were planned')

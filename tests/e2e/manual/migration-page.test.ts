@@ -37,7 +37,8 @@ async function expectAll({ url }: Machine, acknowledged: ReadonlyMap<string, num
 test.skipIf(!isEtcdInstalled() || !existsSync(ETCD_UNIT))(
   "three etcds become musters, etcds and musters again (skipped where Debian's etcd is not installed)",
   async () => {
-    expect(BLOCKS, 'run the new block here').toHaveLength(10)
+    // debian-service.test.ts runs the last.
+    expect(BLOCKS, 'run the new block here').toHaveLength(11)
     const [api3 = '', replace = '', restart = '', look = '', ...later] = BLOCKS
     const [save = '', stop = '', undo = '', bring = '', again = '', clean = ''] = later
     const machines = await startEtcdMachines()

@@ -48,18 +48,15 @@ async function workplace() {
 
 /** Pages whose blocks another test runs, by its path. */
 const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
-  'ambassador.md': 'tests/e2e/manual/service-pages.test.ts',
   'api-muster.md': 'tests/e2e/manual/api-pages.test.ts',
   'api-v2.md': 'tests/e2e/manual/api-pages.test.ts',
   'backup.md': 'tests/e2e/manual/backup-page.test.ts',
-  'confd.md': 'tests/e2e/manual/render-pages.test.ts',
   'configuration.md': 'tests/e2e/manual/render-pages.test.ts',
   'connect.md': 'tests/e2e/manual/connect-page.test.ts',
   'console.md': 'tests/e2e/manual/render-pages.test.ts',
   'dns.md': 'tests/e2e/services/dns.test.ts',
   'env.md': 'tests/e2e/manual/render-pages.test.ts',
   'find-services.md': 'tests/e2e/manual/service-pages.test.ts',
-  'install.md': 'tests/e2e/manual/install-page.test.ts',
   'limits.md': 'tests/e2e/manual/limits-page.test.ts',
   'locks.md': 'tests/e2e/manual/service-pages.test.ts',
   'members.md': 'tests/e2e/manual/members-page.test.ts',
@@ -79,13 +76,13 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
 test('every page whose commands can be run is run', async () => {
   const names = await readdir(join(ROOT, 'docs'))
   const pages = names.filter((name) => name.endsWith('.md') && commandBlocks(`docs/${name}`).length > 0)
-  const here = ['bootstrap.md', 'copying.md', 'proxy.md', 'tls.md']
+  const here = ['copying.md', 'proxy.md', 'tls.md']
   const unknown = pages.filter((name) => !here.includes(name) && RUN_ELSEWHERE[name] === undefined)
   expect(unknown, 'run them here, or say above which test does').toEqual([])
 })
 
-test('bootstrap.md and proxy.md: members find each other by a token that another one hosts, and a proxy finds them', async () => {
-  const [token = ''] = blocksOf('bootstrap.md', 1)
+test('members.md and proxy.md: members find each other by a token that another one hosts, and a proxy finds them', async () => {
+  const token = blocksOf('members.md', 6).at(-1) ?? ''
   const [proxy = ''] = blocksOf('proxy.md', 1)
   const { folder, start } = await workplace()
   const [spec] = await planMembers(['host'], folder)

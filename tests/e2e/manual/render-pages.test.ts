@@ -15,7 +15,7 @@ async function put(path: string, value: string): Promise<void> {
 }
 
 test('render.md: a file once, kept up to date, and with a program', async () => {
-  const { blocks, folder, start, run, map } = await openPage('render.md', 3, member())
+  const { blocks, folder, start, run, map } = await openPage('render.md', 4, member())
   const [once = '', kept = '', beside = ''] = blocks
   expect(await run(once)).toContain(await map('upstream web {\n  server 10.0.0.5:8080;  # 1\n}'))
   const rendering = start(kept)
@@ -31,13 +31,13 @@ test('render.md: a file once, kept up to date, and with a program', async () => 
   expect((await together.exited).code).toBe(143)
 })
 
-test('confd.md: a command line of confd works with the name changed', async () => {
-  const { blocks, folder, start, addFile } = await openPage('confd.md', 1, member())
+test('render.md: a command line of confd works with the name changed', async () => {
+  const { blocks, folder, start, addFile } = await openPage('render.md', 4, member())
   const resource = `[template]\nsrc = "a.tmpl"\ndest = "${folder}/a.conf"\nkeys = ["/confd/a"]\n`
   await addFile('confd/conf.d/a.toml', resource)
   await addFile('confd/templates/a.tmpl', '{{getv "/confd/a"}}')
   await put('/confd/a', 'from the store')
-  start(`${blocks[0]?.replace('/etc/confd', join(folder, 'confd'))}`)
+  start(`${blocks[3]?.replace('/etc/confd', join(folder, 'confd'))}`)
   await eventually('the file', async () =>
     (await readFile(join(folder, 'a.conf'), 'utf8').catch(() => '')).includes('from the store'),
   )

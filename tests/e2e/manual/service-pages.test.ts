@@ -70,7 +70,7 @@ test('registrator.md: a container is announced under the key that the page shows
 test('find-services.md: a list, variables for a shell, and changes', async () => {
   await put('/services/web/host1:web:80', '10.0.0.5:8080')
   await put('/services/db/host1:db:5432', '10.0.0.7:5432')
-  const { blocks, start, run } = await openPage('find-services.md', 3, member())
+  const { blocks, start, run } = await openPage('find-services.md', 5, member())
   const [list = '', variables = '', follow = ''] = blocks
   expect(await run(list)).toMatch(/^ID +ADDRESS +STATUS +TAGS\nhost1:web:80 +10\.0\.0\.5:8080 +passing$/m)
   expect(await run(variables)).toBe('1 instances, the first at 10.0.0.7 port 5432\n')
@@ -82,15 +82,15 @@ test('find-services.md: a list, variables for a shell, and changes', async () =>
   expect((await following.exited).code).toBe(0)
 })
 
-test('ambassador.md: a fixed address leads to an instance', async () => {
+test('find-services.md: a fixed address leads to an instance', async () => {
   const database = createServer((socket) => socket.end('from the instance'))
   await new Promise<void>((done) => database.listen(0, '127.0.0.1', done))
   onTestFinished(() => void database.close())
   const address = database.address()
   if (address === null || typeof address === 'string') throw new Error('it has no port')
   for (const name of ['db', 'web']) await put(`/services/${name}/host1:${name}:1`, `127.0.0.1:${address.port}`)
-  const { blocks, start, map } = await openPage('ambassador.md', 2, member())
-  for (const block of blocks) {
+  const { blocks, start, map } = await openPage('find-services.md', 5, member())
+  for (const block of blocks.slice(3)) {
     const serving = start(block)
     await serving.untilOutput(/listening/)
     const port = (await map('--listen :5432')).split(':')[1]

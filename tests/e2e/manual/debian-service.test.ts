@@ -1,4 +1,4 @@
-/** The commands of `docs/install.md` move Debian's etcd to the service `musterd`, with its data and its name. */
+/** The last commands of `docs/migration.md` move Debian's etcd to the service `musterd`, with its data and its name. */
 import { existsSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { expect, test } from 'vitest'
@@ -10,7 +10,7 @@ import { commandBlocks } from '../../support/page-blocks.ts'
 test.skipIf(!isEtcdInstalled() || !existsSync(ETCD_UNIT))(
   "the service musterd takes over from Debian's etcd (skipped where that is not installed)",
   async () => {
-    const recipe = commandBlocks('docs/install.md').find(({ commands }) => commands.includes('/etc/default/etcd'))
+    const recipe = commandBlocks('docs/migration.md').at(-1)
     const { url, run, log } = await startEtcdMachine()
     const get = async (path: string): Promise<unknown> => (await fetch(`${url}/v2${path}`)).json()
     await eventually('etcd to take a key', async () => (await fetch(`${url}/v2/keys/k?value=1`, { method: 'PUT' })).ok)
