@@ -3,28 +3,24 @@
  */
 import { shownDefault } from '../src/server/config/command-line.ts'
 import { OBSOLETE_FLAGS, type ObsoleteFlag } from '../src/server/config/obsolete.ts'
-import { type Option, variableOf } from '../src/server/config/option.ts'
+import type { Option } from '../src/server/config/option.ts'
 import { OPTION_ROWS } from '../src/server/config/options.ts'
 
 const INTRODUCTION = `# Options of musterd
 
-Each option is a flag, a \`MUSTER_\` variable and an \`ETCD_\` variable:
+Each option is a flag, a \`MUSTER_\` variable and an \`ETCD_\` variable. A variable has the flag's name in upper case, with \`_\` for \`-\`:
 
 \`\`\`text
 musterd --name a --data-dir /var/lib/musterd
 MUSTER_NAME=a MUSTER_DATA_DIR=/var/lib/musterd musterd
 \`\`\`
 
-| Question | Answer |
-|---|---|
-| Which one counts? | The flag, then the \`MUSTER_\` variable, then the \`ETCD_\` variable, then the default. With \`--config-file\`, only what is in that file |
-| How are flags written? | \`--name a\`, \`--name=a\`, or with one dash, as in Go. Of a repeated flag the last value counts, with a warning |
-| How are durations written? | In milliseconds, or with a unit: \`1500\` or \`1.5s\` |
-| An empty variable? | Counts as not set |
-| An unknown variable with one of these prefixes? | Is reported and ignored |
-| An unknown flag, or a value that cannot be read? | musterd ends with status 2; with status 1 if the value came from a variable |
-| A value that breaks a rule? | musterd ends with status 1. In all these cases standard error has one sentence that says why |
-| How large may files be? | A file of options 262,144 characters, with at most 1,000 keys in one map; each file of certificates 16 MiB |
+- A flag wins over a \`MUSTER_\` variable, and that over an \`ETCD_\` variable. With \`--config-file\`, only that file counts.
+- Write \`--name a\` or \`--name=a\`, with two dashes or one. Of a repeated flag the last value counts, with a warning.
+- Durations are in milliseconds, or have a unit: \`1500\` or \`1.5s\`.
+- An empty variable counts as not set. An unknown one with these prefixes is reported and ignored.
+- An unknown flag, or a flag whose value cannot be read, ends musterd with status 2. Any other invalid setting ends it with status 1.
+- A file of options may have 262,144 characters, and 1,000 keys in one map. A file of certificates may have 16 MiB.
 `
 
 const ORIGIN = '<!-- Generated from src/server/config/rows/ and src/server/config/obsolete.ts by `npm run fix`. -->\n'
@@ -45,7 +41,6 @@ function renderOption(option: Option): string {
     '',
     help,
     '',
-    `- Variables: \`${variableOf(flag, 'MUSTER_')}\`, \`${variableOf(flag, 'ETCD_')}\``,
     `- Default: ${shownDefault(option)}`,
   ]
   if (choices !== undefined) lines.push(`- One of: ${choices.join(', ')}`)
@@ -66,11 +61,13 @@ ${obsoleteTable('ignored', 'Accepted with a warning, without effect', 'Why')}
 ${obsoleteTable('refused', 'Refused, because going on would do harm', 'Why')}`
 }
 
+/** Flags with the same note share a row. */
 function obsoleteTable(fate: ObsoleteFlag['fate'], title: string, column: string): string {
   const rows = OBSOLETE_FLAGS.filter((row) => row.fate === fate).sort((a, b) => (a.flag < b.flag ? -1 : 1))
-  const lines = rows.map(({ flag, note }) => {
+  const lines = [...Map.groupBy(rows, ({ note }) => note)].map(([note, alike]) => {
     const text = fate === 'renamed' ? `--${note}` : note
-    return `| \`--${flag}\` | ${text.replace(/--[a-z-]+/g, '`$&`')} |`
+    const flags = alike.map(({ flag }) => `\`--${flag}\``).join(', ')
+    return `| ${flags} | ${text.replace(/--[a-z-]+/g, '`$&`')} |`
   })
   return `### ${title}\n\n| Flag | ${column} |\n|---|---|\n${lines.join('\n')}\n`
 }

@@ -68,7 +68,7 @@ export const CLUSTER_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: 'Keep the cluster open to members of 1.0.0 after an upgrade. While any member runs with this, there are no transactions and no authors. It has no effect once these are in use.',
+    help: 'Keep the cluster open to members of older releases after an upgrade. While any member runs with this, no feature is enabled that they lack. Features in use stay. See upgrade.md.',
   },
   forceNewCluster: {
     flag: 'force-new-cluster',

@@ -38,7 +38,7 @@ export const LIMIT_ROWS = {
     min: -1,
     max: 1_125_899_906_842_624,
     scope: 'member',
-    help: 'How large the database of a member may become. Beyond that, writes that need more space are refused, and everything else keeps working. 0 or -1: no quota, and only the size of the disk counts; etcd takes 0 for 2 GiB, but does not apply its quota to the v2 API. Less than 64 MiB counts as 64 MiB. Set the same on all members. See limits.md.',
+    help: 'How large the database of a member may become, at least 64 MiB. Beyond that, writes that need more space are refused. 0 or -1: no quota. Set the same on all members. See limits.md.',
   },
   memoryLimitBytes: {
     flag: 'memory-limit-bytes',
