@@ -1,7 +1,7 @@
 # Three members, each with a volume of its own: docker compose up --build
 # Programs on this machine reach them at ports 2379, 22379 and 32379 (or MUSTER_PORT_M1 and so on); containers on the same network at
 # http://m1:2379 and so on. MUSTER_ADDRESS=10.0.0.1 in the environment opens the ports to other machines, at that address.
-# The containers are hardened after Docker's CIS benchmark: docs/containers.md has the list.
+# The containers are hardened after Docker's CIS benchmark: tests/containers/benchmark.ts has the list.
 
 x-bounds: &bounds
   image: muster

@@ -50,7 +50,7 @@ export const LIMIT_ROWS = {
     min: 0,
     max: 1_125_899_906_842_624,
     scope: 'member',
-    help: 'How much memory this member may use, at least 128 MiB. It sizes its heap and limits the store to match. 0: the lowest limit of its cgroups, or else all memory of the machine. See capacity.md.',
+    help: 'How much memory this member may use, at least 128 MiB. 0: the lowest limit of its cgroups, or else all memory of the machine. See capacity.md.',
   },
   maxConnections: {
     flag: 'max-connections',
