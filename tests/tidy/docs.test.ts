@@ -70,6 +70,30 @@ function documents(): readonly string[] {
   return names.map((name) => `docs/${name}`)
 }
 
+test('the manual has at most 54,000 words, as `cat docs/*.md | wc -w` counts them', () => {
+  const words = documents().flatMap((page) => read(page).match(/\S+/g) ?? [])
+  expect(words.length, 'say each thing once, and link to it').toBeLessThanOrEqual(54_000)
+})
+
+test('the README lists every page, and each page of its two paths leads to the next', () => {
+  expect(documents().filter((page) => !linksOf('README.md').includes(page))).toEqual([])
+  const paths = read('README.md').match(/(^\d\. \[.*\n)+/gm) ?? []
+  expect(paths).toHaveLength(2)
+  for (const path of paths) {
+    const pages = [...path.matchAll(/^\d\. \[.*?\]\((.*?)\)/gm)].map(([, page = '']) => page)
+    for (const [at, next] of pages.slice(1).entries()) expect(linksOf(pages[at] ?? ''), pages[at]).toContain(next)
+  }
+})
+
+test('each release in the changelog has its groups in order', () => {
+  const groups = ['Security', 'Fixed', 'Added', 'Changed']
+  for (const release of read('CHANGELOG.md').split(/^## /m).slice(1)) {
+    const found = [...release.matchAll(/^### (?!Before you upgrade|What 1\.0 keeps)(.*)/gm)].map(([, name]) => name)
+    expect(found).not.toEqual([])
+    expect(found).toEqual(groups.filter((name) => found.includes(name)))
+  }
+})
+
 test('links between the pages of this repository lead somewhere', () => {
   const pages = ['README.md', 'ARCHITECTURE.md', 'CONTRIBUTING.md', 'CHANGELOG.md', 'COMPATIBILITY.md', ...documents()]
   const broken = pages.flatMap((page) => {
