@@ -1,27 +1,32 @@
 /**
- * `node bench/renewals.ts [seconds]`: what it costs three servers to keep one instance registered, for each renewal.
+ * `node bench/renewals.ts [seconds] [system]`: what it costs three servers to keep one instance registered, for each renewal.
  *
  * Each system gets 10,000 instances on 1,000 agents, which renew every 10 s, without TLS and logins. Each agent has one connection, and
- * they are spread over the servers. Needs `etcd` and `consul` on the PATH.
+ * they are spread over the servers. Consul gets a tenth of them, ten times as often: an agent of its own takes many minutes to register
+ * thousands. Needs `etcd` and `consul` on the PATH.
  */
+
 import { once } from 'node:events'
 import { connect } from 'node:http2'
 import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'
 import { Client } from 'undici'
+import { keysOf, type PlacedKey } from '../src/catalog/layouts/keys.ts'
+import { makeInstance } from '../src/catalog/record.ts'
 import { freePort } from '../tests/support/free-port.ts'
 import { Cluster } from './cluster.ts'
 import { contender } from './contenders.ts'
 import { cpuMicros } from './cpu.ts'
-import { FORM_HEADERS, fillerOf, getText } from './requests.ts'
+import { FORM_HEADERS, getText } from './requests.ts'
 import { signalGroup, Workspace } from './workspace.ts'
 
 const AGENTS = 1000
 const PER_AGENT = 10
-const INTERVAL_MS = 10_000
+/** Between two renewals of any agents. */
+const STEP_MS = 10
+const WARM_UP_MS = 10_000
 /** Longer than registering all of them takes. It changes nothing about the cost of a renewal. */
 const TTL_S = 600
-const RECORD_BYTES = 200
 const LEADER_LOOKS_MAX = 300
 const seconds = Number(process.argv[2] ?? 30)
 const workspace = new Workspace()
@@ -35,16 +40,20 @@ interface Servers {
 /** Registers the instances of one agent. @returns what renews them all. */
 type Register = (url: string, ids: readonly number[]) => Promise<() => Promise<void>>
 
-const keysOf = (id: number): string[] => [`/services/s${id % 100}/_meta/i${id}`, `/services/s${id % 100}/i${id}`]
+function keysAndValues(at: number): readonly PlacedKey[] {
+  const instance = makeInstance({ name: `s${at % 100}`, id: `i${at}`, host: '10.0.0.1', port: at + 1, ttl: TTL_S })
+  return keysOf(instance, ['registrator'], { prefix: '/services', domain: '', exposedPort: instance.port })
+}
 
 /** @param renewAll Whether the agent has muster's request. Otherwise it refreshes each key. */
 const byKeys =
   (renewAll: boolean): Register =>
   async (url, ids) => {
     const send = senderTo(url)
-    const keys = ids.flatMap(keysOf)
-    for (const [at, key] of keys.entries())
-      await send('PUT', `/v2/keys${key}`, `ttl=${TTL_S}&value=${fillerOf(at % 2 === 0 ? RECORD_BYTES : 16)}`)
+    const written = ids.flatMap(keysAndValues)
+    for (const { path, value } of written)
+      await send('PUT', `/v2/keys${path}`, `ttl=${TTL_S}&value=${encodeURIComponent(value)}`)
+    const keys = written.map(({ path }) => path)
     return async () => {
       if (renewAll) return send('POST', '/muster/v1/renew', JSON.stringify({ keys, ttl: TTL_S }))
       for (const key of keys) await send('PUT', `/v2/keys${key}`, `refresh=true&prevExist=true&ttl=${TTL_S}`)
@@ -92,17 +101,18 @@ const byChecks: Register = async (url, ids) => {
   }
 }
 
-const SYSTEMS: Readonly<Record<string, readonly [() => Promise<Servers>, Register]>> = {
+const SYSTEMS: Readonly<Record<string, readonly [() => Promise<Servers>, Register, agents?: number]>> = {
   'muster, one request for each agent': [() => startKeys('muster'), byKeys(true)],
   'etcd v2, a refresh for each of two keys': [() => startKeys('etcd'), byKeys(false)],
   'etcd v3, a lease for each instance': [() => startKeys('etcd'), byLeases],
-  'Consul, a TTL check for each instance': [startConsul, byChecks],
+  'Consul, a TTL check for each instance': [startConsul, byChecks, AGENTS / 10],
 }
 
-for (const [title, [start, register]] of Object.entries(SYSTEMS)) {
+for (const [title, [start, register, agents = AGENTS]] of Object.entries(SYSTEMS)) {
+  if (!title.startsWith(process.argv[3] ?? '')) continue
   const servers = await start()
   const renewers: (() => Promise<void>)[] = []
-  const numbers = Array.from({ length: AGENTS }, (_, at) => at).values()
+  const numbers = Array.from({ length: agents }, (_, at) => at).values()
   const registering = Array.from({ length: 30 }, async () => {
     for (const agent of numbers) {
       const ids = Array.from({ length: PER_AGENT }, (_, at) => agent * PER_AGENT + at)
@@ -110,11 +120,11 @@ for (const [title, [start, register]] of Object.entries(SYSTEMS)) {
     }
   })
   await Promise.all(registering)
-  await renewFor(renewers, 1)
-  const rounds = Math.ceil((seconds * 1000) / INTERVAL_MS)
+  await renewFor(renewers, WARM_UP_MS / (agents * STEP_MS))
+  const rounds = Math.ceil((seconds * 1000) / (agents * STEP_MS))
   const before = cpuMicros(servers.pids)
   await renewFor(renewers, rounds)
-  const micros = (cpuMicros(servers.pids) - before) / (rounds * AGENTS * PER_AGENT)
+  const micros = (cpuMicros(servers.pids) - before) / (rounds * agents * PER_AGENT)
   process.stdout.write(`${title}: ${micros.toFixed(0)} us of CPU\n`)
   await servers.stop()
 }
@@ -124,7 +134,7 @@ async function renewFor(renewers: readonly (() => Promise<void>)[], rounds: numb
   const fromMs = performance.now()
   const running = renewers.map(async (renew, at) => {
     for (let round = 0; round < rounds; round += 1) {
-      await rest(Math.max(0, fromMs + (round + at / renewers.length) * INTERVAL_MS - performance.now()))
+      await rest(Math.max(0, fromMs + (round * renewers.length + at) * STEP_MS - performance.now()))
       await renew()
     }
   })
@@ -148,7 +158,7 @@ async function startKeys(name: string): Promise<Servers> {
 async function startConsul(): Promise<Servers> {
   const ports = await Promise.all([0, 1, 2].map(() => Promise.all([freePort(), freePort(), freePort()])))
   const pids = ports.map(([http, lan, server], at) => {
-    const settings = `ports { http=${http} serf_lan=${lan} server=${server} serf_wan=-1 dns=-1 grpc=-1 grpc_tls=-1 }
+    const settings = `ports { http=${http} serf_lan=${lan} server=${server} serf_wan=-1 dns=-1 grpc=-1 }
       limits { http_max_conns_per_client=${AGENTS} } disable_update_check=true`
     const own = [
       `-node=c${at}`,

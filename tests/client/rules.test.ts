@@ -21,6 +21,7 @@ const CALLS: Readonly<Record<string, Call>> = {
   cas: (client, options) => client.cas('/a', '1', { ...options, prevIndex: 1 }),
   cad: (client, options) => client.cad('/a', { ...options, prevIndex: 1 }),
   refresh: (client, options) => client.refresh('/a', { ...options, ttl: 1 }),
+  renew: (client, options) => client.renew(['/a'], { ...options, ttl: 1 }),
   delete: (client, options) => client.delete('/a', options),
   mkdir: (client, options) => client.mkdir('/a', options),
   setDir: (client, options) => client.setDir('/a', options),

@@ -114,7 +114,7 @@ test('data of a newer format is refused, with both numbers', async () => {
   await level.close()
   await expect(Database.open(directory)).rejects.toMatchObject({
     code: 'MUSTER_DATA_FORMAT_NEWER',
-    message: expect.stringContaining('has format 9, this release knows 3'),
+    message: expect.stringContaining('has format 9, this release knows 4'),
   })
 })
 

@@ -8,7 +8,7 @@ import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { discover } from '../../../src/catalog/discover.ts'
 import { drainDirectory, LOCAL_DRAIN } from '../../../src/catalog/drain.ts'
-import { instancesIn, placeOf } from '../../../src/catalog/instance-list.ts'
+import { instancesIn, placeOf, type ServicePlace } from '../../../src/catalog/instance-list.ts'
 import { formatAddress, instanceId } from '../../../src/catalog/names.ts'
 import { readService, readValues } from '../../../src/catalog/reading.ts'
 import { REASON_CHARS_MAX, type ServiceInstance } from '../../../src/catalog/record.ts'
@@ -157,9 +157,16 @@ async function report(
   const signal = AbortSignal.timeout(Math.ceil(flags.wait))
   for await (const { instances } of discover(client, name, { prefix, healthyOnly: false, signal })) {
     const instance = instances.find((each) => each.id === id)
+    // Addresses and records come over two streams, so an instance that has just lost its address may be missing for a moment.
+    if (instance === undefined && (await isListed(client, placeOf(name, { prefix, healthyOnly: false }), id))) continue
     if (isDone(instance)) return void process.stdout.write(`${printable(id)}: ${instance?.status ?? 'not listed'}\n`)
   }
   throw new Error(
     `${sofar}, but the agent of "${id}" has not followed. It may be down, of release 1.0.0, or without the right to read the service`,
   )
+}
+
+async function isListed(client: Run['client'], place: ServicePlace, id: string): Promise<boolean> {
+  const { addresses, records } = await readService(client, place, { quorum: true })
+  return instancesIn(place, addresses, records).some((each) => each.id === id)
 }

@@ -83,7 +83,8 @@ export class MassExpiry {
       const watched = this.#services.get(directory.key) ?? { renewals: new Renewals() }
       const census = watched.renewals.look(directory, this.#clockMs())
       this.#judge(directory.key, watched, census)
-      if (census.listed + census.expired > 0 || watched.stage !== undefined) services.set(directory.key, watched)
+      const isOfInterest = census.listed + census.expired > 0 || watched.stage !== undefined
+      if (isOfInterest || watched.renewals.hasForeign) services.set(directory.key, watched)
       all.push(census)
       if (performance.now() - sliceFromMs < SLICE_MS) continue
       busyMs += performance.now() - sliceFromMs

@@ -56,9 +56,15 @@ export function isMassExpiry({ listed, overdue, unconfirmed, expired }: RenewalC
 export class Renewals {
   /** By key. Bounded by the keys that the service has, or had within a TTL. */
   readonly #seen = new Map<string, Seen>()
+  /** The values of keys that were no registrations at the last look. Finding that out again would cost an exception for each. */
+  #foreign = new Map<string, string | undefined>()
   #looks = 0
   /** The directory of records, as it was when it had no mark. */
   #unmarked: { readonly meta: Node | undefined; readonly size: number | undefined } | undefined
+
+  get hasForeign(): boolean {
+    return this.#foreign.size > 0
+  }
 
   look(directory: Node, clockMs: number): RenewalCensus {
     this.#looks += 1
@@ -67,13 +73,19 @@ export class Renewals {
     const marks = this.#marksIn(meta)
     const idOf = ({ key }: Node): string => key.slice(directory.key.length + 1)
     const overdue: InstanceKeys[] = []
+    const foreign = new Map<string, string | undefined>()
     let listed = 0
     let unconfirmed = 0
     for (const address of directory.children?.values() ?? []) {
       if (address.deadlineMs === 0 || address.dir) continue
-      const seen =
-        this.#seen.get(address.key) ?? this.#meet(idOf(address), address, records?.get(idOf(address)), clockMs)
-      if (seen === undefined) continue
+      const isForeign = this.hasForeign && this.#foreign.get(address.key) === address.value
+      const seen = isForeign
+        ? undefined
+        : (this.#seen.get(address.key) ?? this.#meet(idOf(address), address, records?.get(idOf(address)), clockMs))
+      if (seen === undefined) {
+        foreign.set(address.key, address.value)
+        continue
+      }
       const mark = marks.size === 0 ? undefined : records?.get(idOf(address) + UNCONFIRMED_SUFFIX)
       // A renewal gives the address a later index than its mark has.
       const isHeld = mark !== undefined && mark.modifiedIndex > address.modifiedIndex
@@ -91,6 +103,7 @@ export class Renewals {
         })
       }
     }
+    this.#foreign = foreign
     const expired = this.#seen.size > listed ? this.#countExpired(clockMs) : 0
     return { listed, overdue, unconfirmed, expired, spentMarks: [...marks] }
   }

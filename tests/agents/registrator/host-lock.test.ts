@@ -112,7 +112,7 @@ test('after a kill -9 the next one has the name, and announces all, before any e
   }
   let isDead = false
   const mortal = new Proxy<KeyStore>(store, {
-    get: (target, name) => (isDead ? () => Promise.reject(AWAY) : Reflect.get(target, name).bind(target)),
+    get: (target, name) => (isDead ? () => Promise.reject(AWAY) : Reflect.get(target, name)?.bind(target)),
   })
   const first = start(mortal)
   await pass(45)

@@ -112,7 +112,7 @@ export class Fleet {
       '--proxy',
       'on',
       '--proxy-refresh-interval',
-      '1s',
+      '1000',
       '--data-dir',
       site.path('proxy'),
       '--listen-client-urls',
