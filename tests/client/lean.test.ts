@@ -1,0 +1,83 @@
+/** What a lean client spares the cluster once its renewals work. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { openAnswer } from '../../src/client/carrier.ts'
+import { EndpointSync } from '../../src/client/endpoint-sync.ts'
+import { Http } from '../../src/client/http.ts'
+import { Members } from '../../src/client/members.ts'
+
+const URLS = ['http://a.test:1', 'http://b.test:1']
+const ROUND_MS = 30_000
+
+/** @param answer is awaited before each answer, and fails it by throwing. */
+async function start(answer = async () => {}) {
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] })
+  const asked = []
+  const text = JSON.stringify({ members: URLS.map((url) => ({ clientURLs: [url] })) })
+  const headers = { 'x-etcd-cluster-id': 'c1', 'content-length': `${text.length}` }
+  const send = (endpoint, { target }) =>
+    openAnswer(endpoint, target, async () => {
+      asked.push(endpoint + target)
+      await answer(endpoint + target)
+      return { status: 200, headers, body: { text: async () => text } }
+    })
+  const options = { endpoints: URLS, order: 'given', lean: true }
+  const http = new Http(options, () => ({ send, isNeverSent: () => false, close: async () => {} }))
+  const sync = new EndpointSync(http, new Members(http), options)
+  onTestFinished(async () => {
+    sync.close()
+    await http.close()
+    vi.useRealTimers()
+  })
+  await vi.advanceTimersByTimeAsync(1000)
+  http.streams.tried(true)
+  http.renewed(URLS[0], 30_000)
+  const during = async (ms) => {
+    asked.length = 0
+    await vi.advanceTimersByTimeAsync(ms)
+    return asked
+  }
+  return { http, during }
+}
+
+const slowly = () => new Promise((done) => setTimeout(done, 3000))
+
+test('while a stream tells of changes, it asks for the members in one round of ten', async () => {
+  const { http, during } = await start()
+  const endStream = http.beginPoll()
+  expect(await during(10 * ROUND_MS)).toHaveLength(1)
+  endStream()
+  expect(await during(10 * ROUND_MS)).toHaveLength(10)
+})
+
+test('after a failure it asks for them at once only if no member is left', async () => {
+  const { http, during } = await start()
+  http.leave(URLS[0], new Error('gone'))
+  expect(await during(2000)).toEqual([])
+  http.leave(URLS[1], new Error('gone'))
+  expect(await during(2000)).toHaveLength(1)
+})
+
+test.for([
+  ['slowly does not take it', slowly, URLS[0]],
+  ['at once takes it', async () => {}, URLS[1]],
+])('a watch that fails %s to another member', async ([, wait, current]) => {
+  const { http, during } = await start(async (url) => {
+    if (url === `${URLS[0]}/watch`) throw (await wait()) ?? new Error('no connection')
+  })
+  const ended = http.open({ method: 'GET', target: '/watch', waits: true }).catch(() => {})
+  await during(4000)
+  expect(http.endpoints.current).toBe(current)
+  await during(ROUND_MS)
+  await ended
+})
+
+test('it does not return to its own member while that is crowded', async () => {
+  let isCrowded = true
+  const { http, during } = await start(async (url) => (isCrowded && url.endsWith('/health') ? slowly() : undefined))
+  http.leave(URLS[0], new Error('gone'))
+  expect(await during(ROUND_MS + 4000)).toContain(`${URLS[0]}/health`)
+  expect(http.endpoints.current).toBe(URLS[1])
+  isCrowded = false
+  await during(ROUND_MS)
+  expect(http.endpoints.current).toBe(URLS[0])
+})
