@@ -39,7 +39,7 @@ async function start(answer = async () => {}) {
   return { http, during }
 }
 
-const slowly = () => new Promise((done) => setTimeout(done, 3000))
+const slowly = async () => void vi.advanceTimersByTime(3000)
 
 test('while a stream tells of changes, it asks for the members in one round of ten', async () => {
   const { http, during } = await start()
