@@ -175,12 +175,12 @@ export class Http {
     return status !== 503
   }
 
-  /** A stream tells this client of changed members, and it has no requests to spare. */
+  /** It is lean, and an open stream tells it when the members change. So it need not ask. */
   get hearsOfMembers(): boolean {
     return this.hasRenewed && this.streams.works && this.#polls > 0
   }
 
-  /** That server has renewed keys for so long. So it has a leader, and the next renewal shows whether it still has. */
+  /** That server has renewed keys, so it has a leader. The next renewal shows whether it still has one. */
   renewed(endpoint: string, ttlMs: number): void {
     if (!this.settings.lean || this.#over.signal.aborted) return
     this.hasRenewed = true

@@ -5,6 +5,7 @@
  */
 
 import type { Duplex } from 'node:stream'
+import { TIMER_MS_MAX } from '../platform/alarm.ts'
 import { readConnection } from './connection-file.ts'
 import { type ClientLogin, type ClientTls, Credentials } from './credentials.ts'
 
@@ -17,8 +18,6 @@ const SYNC_MS_DEFAULT = 30_000
 const CONNECTIONS_DEFAULT = 64
 const REQUESTS_MAX_DEFAULT = 10_000
 const WATCHES_MAX_DEFAULT = 1_000
-/** Timers of Node.js that are longer run out at once. */
-export const TIMER_MS_MAX = 2 ** 31 - 1
 const RETRY_DEFAULT: Retry = { attemptsMax: 6, delayMsMin: 50, delayMsMax: 2_000 }
 
 /**

@@ -4,8 +4,8 @@
  * Owns: one alarm clock for one loop. Leaves to others: what is done on waking.
  */
 
-/** A longer timer would run out at once. A sleep for longer ends after these 24 days. */
-const TIMER_MS_MAX = 2 ** 31 - 1
+/** About 24 days. Timers of Node.js that are longer run out at once. */
+export const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** The alarm clock of one loop. */
 export class Alarm {
@@ -13,7 +13,7 @@ export class Alarm {
   #wake: (() => void) | undefined
   #poked = false
 
-  /** Resolves at that time (`performance.now()`), or when poked, at once when it was since the last sleep. */
+  /** Resolves at that time (`performance.now()`), or when poked, at once when it was since the last sleep. At most `TIMER_MS_MAX`. */
   sleepUntil(atMs: number): Promise<void> {
     if (this.#poked) {
       this.#poked = false

@@ -311,7 +311,7 @@ export class StateMachine {
       case 'transaction':
         return this.#writes().transact(command)
       case 'renew': {
-        const found = renew(this.#tree, command, this.#clockMs)
+        const found = renew(this.#tree, this.#counters, command, this.#clockMs)
         return { ...this.#quietly(), found }
       }
       case 'expire':

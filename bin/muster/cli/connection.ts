@@ -12,7 +12,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type ClientTls, readPassword, readToken } from '../../../src/client/credentials.ts'
-import { type ClientOptions, TIMER_MS_MAX } from '../../../src/client/options.ts'
+import type { ClientOptions } from '../../../src/client/options.ts'
+import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
 import {
   connectionFor,
   type EndpointFlags,

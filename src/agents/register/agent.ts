@@ -25,7 +25,7 @@ import { keyOfInstance, movedService, type Service } from './service.ts'
 export const INSTANCES_MAX = 10_000
 /**
  * Instances that ask the store at a time. Servers take many requests in one turn, so it is cheap to ask side by side, and on a slow
- * network or a busy machine it is the only way to keep hundreds alive: 64 at half a second each are 128 heartbeats a second.
+ * network or a busy machine it is the only way to keep hundreds alive: 64 at half a second each are 128 refreshes a second.
  */
 export const STORE_REQUESTS_MAX = 64
 const CHECKS_MAX = 32

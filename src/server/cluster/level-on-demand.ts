@@ -1,5 +1,5 @@
 /**
- * Raises the level of the cluster to that of tokens (`store/commands/level.ts`) when somebody first needs it.
+ * Raises the level of the cluster to that of tokens and shared renewals (`store/commands/level.ts`) when somebody first needs it.
  *
  * Owns: who is in the way. A cluster that uses none of it can go back to 1.1.0, and take members of that release. A member that is added
  * between the look and the entry is like one that is added later: with too old a release it is kept out by the handshake.

@@ -3,13 +3,20 @@
  *
  * Owns: what is passed over, and the one store index. A fleet does this all day, so it makes no event and no view, and reads no value.
  */
+
 import type { RenewCommand } from '../commands/command.ts'
+import type { Counters } from '../saving/rows.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
 import { type Node, renewed } from '../tree/node.ts'
 import { deadlineOf } from './writes.ts'
 
 /** @returns what stands at each path afterwards. A permanent key stays so: somebody wrote it by hand. */
-export function renew(tree: Keyspace, { renewals }: RenewCommand, clockMs: number): readonly (Node | undefined)[] {
+export function renew(
+  tree: Keyspace,
+  counters: Counters,
+  { renewals }: RenewCommand,
+  clockMs: number,
+): readonly (Node | undefined)[] {
   const found: (Node | undefined)[] = []
   let index = 0
   for (const { ttl, paths } of renewals) {
@@ -19,6 +26,8 @@ export function renew(tree: Keyspace, { renewals }: RenewCommand, clockMs: numbe
       const old = cursor.node
       if (old !== undefined && old.deadlineMs !== 0) {
         index ||= tree.advance()
+        // As the refresh that it replaces, so that graphs of updates still show the agents.
+        counters.updateSuccess += 1
         tree.renew(cursor, renewed(old, index, deadlineMs, ttl.expirationMs))
       }
       found.push(cursor.node)

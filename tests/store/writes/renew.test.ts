@@ -56,3 +56,9 @@ test('renewals do not count toward the next checkpoint by the size of their valu
   expect(rig.store.unsavedBytes).toBe(0)
   expect([...rig.store.cut().changes]).toEqual([])
 })
+
+test('each key that is renewed counts as an update, as its refresh did', () => {
+  const rig = filled()
+  rig.do(command.renew(['/a', '/dir', '/missing', '/permanent'], 5000))
+  expect(rig.store.stats.updateSuccess).toBe(2)
+})
