@@ -8,7 +8,7 @@ export interface LoadSpec {
   readonly method: 'PUT' | 'GET' | 'mixed'
   readonly connections: number
   readonly seconds: number
-  /** Requests go round over so many keys. 0: each names a new one. */
+  /** Requests go to so many keys: at random, or in turn with `operationsMax`. 0: each names a new one. */
   readonly keys: number
   /** `flat`: `/v2/keys/bench/N`. `nested`: `/v2/keys/bulk/N/1000/N`, which only our worker can do. */
   readonly layout: 'flat' | 'nested'

@@ -68,7 +68,7 @@ function mayStart(): boolean {
 
 function pathOf(at: number): string {
   if (spec.keys === 0) return `/v2/keys/bench/${process.pid}-${at}${spec.query}`
-  const key = at % spec.keys
+  const key = spec.operationsMax === undefined ? Math.floor(Math.random() * spec.keys) : at % spec.keys
   const path = spec.layout === 'flat' ? `bench/${key}` : `bulk/${Math.floor(key / KEYS_PER_DIRECTORY)}/${key}`
   return `/v2/keys/${path}${spec.query}`
 }

@@ -1,16 +1,21 @@
 /**
  * Rates and latencies of reads and writes: to the leader with 1, 64 and 256 connections, through a follower, with long values,
- * and reads with and without quorum.
+ * refreshes of a TTL, and reads with and without quorum.
  */
 import type { Cluster } from '../cluster.ts'
 import { cpuMicros, writtenBytes } from '../cpu.ts'
 import { runLoad } from '../load.ts'
 import type { LoadSpec } from '../load-spec.ts'
+import { fillerOf, formOf } from '../requests.ts'
 import type { Goal, Job, JobContext, Measure, Row, Sample } from '../row.ts'
 import type { Workspace } from '../workspace.ts'
 
 const VALUE_BYTES = 256
-const KEYS = 1000
+const KEYS = 10_000
+/** For long values. As many as `KEYS` would hold a third of a gigabyte. */
+const FEW_KEYS = 1000
+/** Longer than any row. */
+const TTL_SECONDS = 3600
 
 interface Work {
   readonly name: string
@@ -19,7 +24,7 @@ interface Work {
   readonly connections: number
   readonly at: 'leader' | 'follower'
   readonly query: string
-  readonly load?: Partial<Pick<LoadSpec, 'valueBytes' | 'keys' | 'closes'>>
+  readonly load?: Partial<Pick<LoadSpec, 'valueBytes' | 'keys' | 'closes' | 'form'>>
   readonly goals: Readonly<Partial<Record<'rate' | 'cpu' | 'p50' | 'p99' | 'written', number>>>
 }
 
@@ -31,7 +36,15 @@ const PUT_64: Work = {
   connections: 64,
   at: 'leader',
   query: '',
-  goals: { rate: 2, p99: 0.8, cpu: HALF },
+  goals: { rate: 2, p99: 1, cpu: HALF },
+}
+const REFRESH_64: Work = {
+  ...PUT_64,
+  name: 'refresh64',
+  title: 'TTL refresh through a follower, 64',
+  at: 'follower',
+  load: { form: `ttl=${TTL_SECONDS}&refresh=true&prevExist=true` },
+  goals: { rate: 2 },
 }
 const WORKS: readonly Work[] = [
   PUT_64,
@@ -62,6 +75,8 @@ const WORKS: readonly Work[] = [
     query: '',
     goals: { rate: 2 },
   },
+  REFRESH_64,
+  { ...REFRESH_64, name: 'refresh1000', title: 'TTL refresh through a follower, 1,000', connections: 1000 },
   {
     name: 'get64',
     title: 'GET, 64 connections',
@@ -111,7 +126,13 @@ const WORKS: readonly Work[] = [
 ]
 
 const LONG_WORKS: readonly Work[] = [
-  { ...PUT_64, name: 'put4k', title: 'PUT of 4 KiB, 64', load: { valueBytes: 4096 }, goals: { rate: 1.5, written: 4 } },
+  {
+    ...PUT_64,
+    name: 'put4k',
+    title: 'PUT of 4 KiB, 64',
+    load: { valueBytes: 4096, keys: FEW_KEYS },
+    goals: { rate: 1.5, p99: 1, written: 4 },
+  },
   {
     ...PUT_64,
     name: 'put4knew',
@@ -124,8 +145,8 @@ const LONG_WORKS: readonly Work[] = [
     name: 'put32k',
     title: 'PUT of 32 KiB, 16',
     connections: 16,
-    load: { valueBytes: 32_768 },
-    goals: { rate: 1 },
+    load: { valueBytes: 32_768, keys: FEW_KEYS },
+    goals: { rate: 1, p99: 2 },
   },
 ]
 
@@ -166,7 +187,7 @@ async function run(work: Work, { cluster, workspace, effort }: JobContext): Prom
   const target = work.at === 'leader' ? leader : (await cluster.followers())[0]
   if (target === undefined) throw new Error('the cluster has no follower')
   const spec = specOf(work, target.clientUrl, effort.seconds)
-  if (work.method !== 'PUT') await runLoad(workspace, { ...spec, method: 'PUT', query: '', operationsMax: KEYS })
+  if (work.method !== 'PUT' || spec.form !== undefined) await fill(workspace, spec)
   await runLoad(workspace, { ...spec, seconds: effort.warmUpSeconds })
   const before = cpuMicros(cluster.pids)
   const leaderBefore = cpuMicros([leader.pid])
@@ -192,6 +213,12 @@ async function run(work: Work, { cluster, workspace, effort }: JobContext): Prom
     },
     errors,
   }
+}
+
+/** Sets every key that a load expects to find. Those that it will refresh get a TTL. */
+async function fill(workspace: Workspace, { url, keys, form }: LoadSpec): Promise<void> {
+  const spec = { ...specOf(PUT_64, url, 0), operationsMax: keys }
+  await runLoad(workspace, form === undefined ? spec : { ...spec, form: formOf(fillerOf(VALUE_BYTES), TTL_SECONDS) })
 }
 
 function measuresOf({ goals, load }: Work): readonly Measure[] {

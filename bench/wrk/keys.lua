@@ -1,4 +1,4 @@
--- Requests for wrk: one method, or nine GETs to a PUT, over a round of keys. Prints one line of JSON at the end.
+-- Requests for wrk: one method, or nine GETs to a PUT, to keys in random order. Prints one line of JSON at the end.
 -- Arguments: method, number of keys, bytes of the value, query string, Authorization header, body of a PUT instead of a value,
 -- Connection header. The last four may be empty. With 0 keys, each request names a new one.
 
@@ -8,7 +8,7 @@ local POOL_BYTES = 1024 * 1024
 -- So that a write never brings the value that its key has.
 local ROUNDS = 2
 
-local requests, count, at = {}, 0, 0
+local requests, uses, keys, at = {}, {}, 0, 0
 local build
 
 local function random_letters(bytes)
@@ -21,7 +21,8 @@ local function random_letters(bytes)
 end
 
 function init(args)
-  local method, keys, bytes, query, form = args[1], tonumber(args[2]), tonumber(args[3]), args[4], args[6]
+  local method, bytes, query, form = args[1], tonumber(args[3]), args[4], args[6]
+  keys = tonumber(args[2])
   if args[5] ~= '' then wrk.headers['Authorization'] = args[5] end
   if args[7] ~= '' then wrk.headers['Connection'] = args[7] end
   local pool = random_letters(POOL_BYTES + bytes)
@@ -35,13 +36,15 @@ function init(args)
     return wrk.format('PUT', path, nil, form ~= '' and form or 'value=' .. pool:sub(from, from + bytes - 1))
   end
   -- Built before the start where they can be, so that wrk takes little of the machine.
-  count = keys * ROUNDS
-  for i = 0, count - 1 do requests[i] = build(i) end
+  for i = 0, keys * ROUNDS - 1 do requests[i] = build(i) end
 end
 
 function request()
   at = at + 1
-  return count > 0 and requests[at % count] or build(at)
+  if keys == 0 then return build(at) end
+  local key = math.random(keys) - 1
+  uses[key] = (uses[key] or 0) + 1
+  return requests[key + keys * (uses[key] % ROUNDS)]
 end
 
 function done(summary, latency)
