@@ -1,18 +1,19 @@
 /**
  * The storage of a real data directory.
  *
- * Owns: putting it together, its sizes, and taking a deleted directory back. Leaves to others: the directory and its lock (`data-directory.ts`), everything else
- * (`storage.ts`).
+ * Owns: putting it together, its sizes, its pace, and taking a deleted directory back. Leaves to others: the directory and its lock
+ * (`data-directory.ts`), everything else (`storage.ts`).
  */
 import { randomInt } from 'node:crypto'
 import { mkdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate as nextPass, setTimeout as wait } from 'node:timers/promises'
 import { syncFolder } from '../platform/sync-folder.ts'
-import type { Facts } from '../replica/disk.ts'
+import type { Checkpoint, Facts, LogWrite } from '../replica/disk.ts'
 import type { Log } from '../replica/ports.ts'
 import { folderOf } from './checkpoint/head.ts'
 import type { ReadOptions } from './checkpoint/read.ts'
+import { Spread } from './checkpoint/spread.ts'
 import { lockDirectory, raiseFormat, STORE_FOLDER } from './data-directory.ts'
 import { isDamage, openFailed } from './errors.ts'
 import type { OldDatabase } from './formats/migration.ts'
@@ -20,6 +21,7 @@ import type { LevelDb } from './leveldb/level-table.ts'
 import { Storage, type StorageParts } from './storage.ts'
 import { systemFiles } from './system-files.ts'
 import { existingPartOf, sizeOf } from './usage.ts'
+import { bytesOfEntries } from './wal/entries.ts'
 import { NO_LOG, type RecoveredLog, recoverLog } from './wal/recover.ts'
 import { WriteHold } from './write-hold.ts'
 
@@ -51,10 +53,12 @@ interface Home {
 export class Database extends Storage {
   readonly hold: WriteHold
   readonly #home: Home
+  readonly #spread = new Spread()
   #lock: LevelDb
 
   private constructor(parts: StorageParts, recovered: RecoveredLog, home: Home, lock: LevelDb) {
-    super({ ...parts, raiseFormat: () => raiseFormat(home.directory, this.#lock) }, recovered)
+    const pause = (): Promise<void> => this.#spread.pause()
+    super({ ...parts, pause, raiseFormat: () => raiseFormat(home.directory, this.#lock) }, recovered)
     this.hold = home.hold
     this.#home = home
     this.#lock = lock
@@ -104,6 +108,15 @@ export class Database extends Storage {
       await lock.close()
       throw error
     }
+  }
+
+  override write(write: LogWrite, sync: boolean): Promise<void> {
+    this.#spread.logged(bytesOfEntries(write.entries ?? []))
+    return super.write(write, sync)
+  }
+
+  override checkpoint(checkpoint: Checkpoint): Promise<boolean> {
+    return this.#spread.over(() => super.checkpoint(checkpoint))
   }
 
   /** Bytes of all its files, and of those of the checkpoint, with the deleted keys that LevelDB still keeps. */

@@ -232,9 +232,8 @@ export class StateMachine {
     const history = this.#history
     const unsaved = this.#unsaved
     const purges = this.#purges
-    const { events, entryIndexes } = unsaved.take()
-    const from = events.findLastIndex(({ index }) => index <= history.clearedTo) + 1
-    const added = this.#eventWindow.add(events.slice(from), entryIndexes.slice(from))
+    const taken = unsaved.take()
+    const added = this.#eventWindow.add(taken, history.clearedTo)
     history.clear(this.#eventWindow.trim(history.clearedTo))
     const { marks, proof } = this.#settled()
     const changed = this.#tree.drainChanged()
@@ -244,7 +243,7 @@ export class StateMachine {
       ...{ marks, proof, isWhole, blocks, purges, keptBounds: this.#keptBounds },
       changes: isWhole ? takeNodes(this.#tree) : changed,
       timed: isWhole ? undefined : timed,
-      passed: withoutPurged(keptBefore(events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1), purges),
+      passed: withoutPurged(keptBefore(taken.events, blocks[0]?.events[0]?.index ?? marks.storeIndex + 1), purges),
       saved: () => {
         history.saved(marks.storeIndex)
         unsaved.saved(marks.storeIndex)

@@ -10,8 +10,8 @@ import { blockOfRow, encodeBlock, keptOf, runsOf, type StoredBlock } from './blo
 import type { HistoryFiles, NewBlock } from './history-files.ts'
 import type { Referrals } from './referrals.ts'
 
-/** Encoded blocks wait until there are so many bytes of them, and then share one sync. */
-const WAITING_BYTES_MAX = 4 * 1024 * 1024
+/** Encoded blocks wait until there are so many bytes of them, and then share one sync. The log's next sync waits behind that one. */
+const WAITING_BYTES_MAX = 1024 * 1024
 
 const writer = new ByteWriter()
 

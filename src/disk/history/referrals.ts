@@ -33,11 +33,13 @@ export class Referrals {
     }
     const found: (readonly [index: number, place: EntryPlace])[] = []
     for (const { events, entryIndexes } of blocks) {
-      for (const [at, { index, node, annex }] of events.entries()) {
+      for (let at = 0; at < entryIndexes.length; at += 1) {
+        // Asked first, since most events have none, and reading each would hold the loop.
+        const place = this.#placeOf(entryIndexes[at] as Index)
+        if (place === undefined) continue
+        const { index, node, annex } = events[at] as Event
         // The entry of a transaction has many values, and would be read whole for each.
-        const isAlone = annex?.transaction === undefined
-        const place = isAlone && isLong(node.value) ? this.#placeOf(entryIndexes[at] ?? 0) : undefined
-        if (place !== undefined) found.push([index, place])
+        if (annex?.transaction === undefined && isLong(node.value)) found.push([index, place])
       }
     }
     for (const ofSegment of Map.groupBy(found, ([, { segment }]) => segment.number).values()) {

@@ -52,6 +52,8 @@ export class WriteAheadLog {
   #written: Promise<void> = DONE
   #underWay = 0
   #writtenBytes = 0
+  /** No later entry is long. */
+  #placedIndexMax: Index = 0
 
   constructor(parts: LogParts, { facts, segments, sequence }: RecoveredLog) {
     this.#parts = parts
@@ -108,6 +110,7 @@ export class WriteAheadLog {
 
   /** Of a long entry that this process has written, while the log needs its segment. */
   placeOf(index: Index): EntryPlace | undefined {
+    if (index > this.#placedIndexMax) return undefined
     return this.#segments.findLast(({ places }) => places.has(index))?.places.get(index)
   }
 
@@ -163,7 +166,7 @@ export class WriteAheadLog {
     this.#underWay -= 1
     this.#writtenBytes += bytes.length
     segment.length += bytes.length
-    noteEntries(segment, entries, position + entriesAt)
+    this.#noteEntries(segment, entries, position + entriesAt)
     if (first !== this.#segments[0]) this.#segments = this.#segments.slice(this.#segments.indexOf(first))
     this.#mark?.note(sequence, performance.now() - beganMs)
     // So the loss of a whole segment shows even after a power cut.
@@ -187,16 +190,18 @@ export class WriteAheadLog {
     this.#tail = file
     this.#segments.push({ ...name, length: 0, indexMax: 0, places: new Map() })
   }
-}
 
-function noteEntries(segment: Needed, entries: readonly Entry[], position: number): void {
-  const name = { number: segment.number, salt: segment.salt }
-  let from = position
-  for (const { index, data, checksum } of entries) {
-    from += ENTRY_HEAD_BYTES
-    if (data.length >= REFERRED_BYTES_MIN)
-      segment.places.set(index, { segment: name, from, length: data.length, checksum })
-    from += data.length
-    if (index > segment.indexMax) segment.indexMax = index
+  #noteEntries(segment: Needed, entries: readonly Entry[], position: number): void {
+    const name = { number: segment.number, salt: segment.salt }
+    let from = position
+    for (const { index, data, checksum } of entries) {
+      from += ENTRY_HEAD_BYTES
+      if (data.length >= REFERRED_BYTES_MIN) {
+        segment.places.set(index, { segment: name, from, length: data.length, checksum })
+        this.#placedIndexMax = Math.max(this.#placedIndexMax, index)
+      }
+      from += data.length
+      if (index > segment.indexMax) segment.indexMax = index
+    }
   }
 }

@@ -6,7 +6,7 @@
  */
 import assert from 'node:assert'
 import { Buffer } from 'node:buffer'
-import { type Event, eventChars } from './event.ts'
+import { countUpTo, type Event, eventChars } from './event.ts'
 import { NumberQueue } from './number-queue.ts'
 
 /** A block ends with the event that reaches this. Encoding or decoding it holds the loop for about a millisecond. */
@@ -23,16 +23,25 @@ export interface EventBlock {
   readonly bytes: number
 }
 
+export interface NewEvents {
+  readonly events: readonly Event[]
+  /** Of the log entry that made each. */
+  readonly entryIndexes: readonly number[]
+  /** The `rowBytes` of each. */
+  readonly sizes: readonly number[]
+}
+
 export function blocksOf(
   events: readonly Event[],
   entryIndexes: readonly number[] = [],
   blockBytes = BLOCK_BYTES,
+  sizes: readonly number[] = events.map(rowBytes),
 ): EventBlock[] {
   const blocks: EventBlock[] = []
   let from = 0
   let bytes = 0
   for (let to = 1; to <= events.length; to += 1) {
-    bytes += rowBytes(events[to - 1] as Event)
+    bytes += sizes[to - 1] as number
     if (bytes < blockBytes && to < events.length) continue
     blocks.push({ events: events.slice(from, to), entryIndexes: entryIndexes.slice(from, to), bytes })
     from = to
@@ -61,9 +70,11 @@ export class EventWindow {
     this.#bytes += bytes
   }
 
-  /** Makes blocks of new events, and notes them. */
-  add(events: readonly Event[], entryIndexes: readonly number[]): readonly EventBlock[] {
-    const blocks = blocksOf(events, entryIndexes, Math.min(BLOCK_BYTES, this.#bytesMax / BLOCKS_IN_WINDOW_MIN))
+  /** Makes blocks of those after `clearedTo`, and notes them. */
+  add({ events, entryIndexes, sizes }: NewEvents, clearedTo: number): readonly EventBlock[] {
+    const from = countUpTo(events, clearedTo)
+    const blockBytes = Math.min(BLOCK_BYTES, this.#bytesMax / BLOCKS_IN_WINDOW_MIN)
+    const blocks = blocksOf(events.slice(from), entryIndexes.slice(from), blockBytes, sizes.slice(from))
     for (const block of blocks) this.note((block.events[0] as Event).index, lastIndexOf(block), block.bytes)
     return blocks
   }

@@ -55,8 +55,14 @@ export function isKept(event: Event): boolean {
   return event.annex !== undefined && (event.annex.transaction?.isLasting ?? isLasting(event))
 }
 
+/** How many of these, which are in order, have at most that index. Only they are read. */
+export function countUpTo(events: readonly Event[], index: number): number {
+  const later = events.findIndex((event) => event.index > index)
+  return later === -1 ? events.length : later
+}
+
 export function keptBefore(events: readonly Event[], index: number): Event[] {
-  return events.filter((event) => event.index < index && isKept(event))
+  return events.slice(0, countUpTo(events, index - 1)).filter(isKept)
 }
 
 /** True for an event that took a whole directory away. */

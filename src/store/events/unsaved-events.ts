@@ -5,29 +5,28 @@
  * replica's to bound.
  */
 import type { Event } from './event.ts'
-
-export interface EventsOfCut {
-  readonly events: readonly Event[]
-  /** Of the log entry that made each. */
-  readonly entryIndexes: readonly number[]
-}
+import { type NewEvents, rowBytes } from './event-blocks.ts'
 
 export class UnsavedEvents {
   #events: Event[] = []
   #entryIndexes: number[] = []
+  /** Taken while an event is in the CPU's cache. Measuring them all at a cut would hold the loop for tens of milliseconds. */
+  #sizes: number[] = []
   #underWay: (readonly Event[])[] = []
 
   add(event: Event, entryIndex: number): void {
     this.#events.push(event)
     this.#entryIndexes.push(entryIndex)
+    this.#sizes.push(rowBytes(event))
   }
 
   /** Those since the last call. They count as unsaved until `saved` covers them. */
-  take(): EventsOfCut {
-    const taken = { events: this.#events, entryIndexes: this.#entryIndexes }
+  take(): NewEvents {
+    const taken = { events: this.#events, entryIndexes: this.#entryIndexes, sizes: this.#sizes }
     if (this.#events.length > 0) this.#underWay.push(this.#events)
     this.#events = []
     this.#entryIndexes = []
+    this.#sizes = []
     return taken
   }
 

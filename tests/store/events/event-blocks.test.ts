@@ -1,7 +1,7 @@
 /** Where a block of events ends, and which blocks the window keeps. */
 import { describe, expect, test } from 'vitest'
 import type { Event } from '../../../src/store/events/event.ts'
-import { blocksOf, EventWindow, lastIndexOf } from '../../../src/store/events/event-blocks.ts'
+import { blocksOf, EventWindow, lastIndexOf, rowBytes } from '../../../src/store/events/event-blocks.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 
 /** Events that count as 100 bytes each. */
@@ -32,12 +32,22 @@ describe('blocks', () => {
 })
 
 describe('the window', () => {
+  const newOf = (events) => ({ events, entryIndexes: [], sizes: events.map(rowBytes) })
+
+  test('makes no block of new events that have left it already', () => {
+    const blocks = new EventWindow(1600).add(newOf(small(7)), 3)
+    expect(blocks.map(({ events }) => events.map(({ index }) => index))).toEqual([
+      [4, 5],
+      [6, 7],
+    ])
+  })
+
   test('that is small makes blocks of an eighth of itself, and loses the oldest whole', () => {
     const window = new EventWindow(1600)
     const events = small(17)
-    expect(window.add(events.slice(0, 16), []).map(lastIndexOf)).toEqual([2, 4, 6, 8, 10, 12, 14, 16])
+    expect(window.add(newOf(events.slice(0, 16)), 0).map(lastIndexOf)).toEqual([2, 4, 6, 8, 10, 12, 14, 16])
     expect(window.trim(0)).toBe(0)
-    window.add(events.slice(16), [])
+    window.add(newOf(events.slice(16)), 0)
     expect(window.trim(0)).toBe(2)
   })
 

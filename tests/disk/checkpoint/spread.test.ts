@@ -1,0 +1,32 @@
+import { expect, test } from 'vitest'
+import { RESTS_MAX, Spread } from '../../../src/disk/checkpoint/spread.ts'
+
+/** How often it rests in a checkpoint that follows `beforeBytes` of log, if each slice meets the bytes in `met`. */
+async function restsOf(beforeBytes, met) {
+  let rests = 0
+  const spread = new Spread(async () => void rests++)
+  spread.logged(beforeBytes)
+  await spread.over(async () => {
+    for (const bytes of met) {
+      spread.logged(bytes)
+      await spread.pause()
+    }
+  })
+  // As a snapshot that is staged afterwards does.
+  spread.logged(1)
+  await spread.pause()
+  return rests
+}
+
+test('a checkpoint rests after each slice that met a write, and after no other', async () => {
+  expect(await restsOf(1000, [1, 0, 0, 1, 1])).toBe(3)
+  expect(await restsOf(1000, [0, 0, 0])).toBe(0)
+})
+
+test('it hurries once the next checkpoint is half due', async () => {
+  expect(await restsOf(1000, Array(20).fill(100))).toBe(4)
+})
+
+test('a long one rests a bounded number of times', async () => {
+  expect(await restsOf(1e9, Array(RESTS_MAX + 50).fill(1))).toBe(RESTS_MAX)
+})
