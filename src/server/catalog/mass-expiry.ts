@@ -8,10 +8,10 @@
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { mayGuest } from '../../auth/access.ts'
 import { AuthRecords } from '../../auth/records.ts'
-import type { FreshnessView } from '../../http/ports.ts'
 import type { Log } from '../../replica/ports.ts'
 import { Level } from '../../store/commands/level.ts'
 import type { Node } from '../../store/tree/node.ts'
+import type { Freshness } from '../health/freshness.ts'
 import type { HoldParts } from './holds.ts'
 import { writeHolds } from './holds.ts'
 import type { RenewalCensus } from './renewals.ts'
@@ -37,7 +37,7 @@ type Stage = keyof typeof WHAT
 
 export interface MassExpiryParts extends HoldParts {
   readonly log: Log
-  readonly freshness: Pick<FreshnessView, 'ageMs'>
+  readonly freshness: Pick<Freshness, 'ageMs' | 'wasConfirmed'>
 }
 
 interface Watched {
@@ -74,7 +74,9 @@ export class MassExpiry {
 
   /** @returns for how many milliseconds it held the loop. */
   async look(): Promise<number> {
-    const { replica, holdMs } = this.#parts
+    const { replica, holdMs, freshness } = this.#parts
+    // A member that catches up after a start lacks the renewals that it missed, and would take every instance for overdue.
+    if (!freshness.wasConfirmed) return 0
     const services = new Map<string, Watched>()
     const all: RenewalCensus[] = []
     let busyMs = 0

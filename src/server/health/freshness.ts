@@ -25,6 +25,8 @@ export interface FreshnessListener {
 
 export class Freshness implements FreshnessView {
   isStale = false
+  /** Until then `ageMs` counts from the start of the process, though the data may be much older. */
+  wasConfirmed = false
   readonly #replica: Pick<Replica, 'quorumRead' | 'alarms' | 'members' | 'store'>
   readonly #clock: Pick<Clock, 'monotonicMs'>
   readonly #staleMs: number
@@ -74,6 +76,7 @@ export class Freshness implements FreshnessView {
 
   #confirmed(atMs: number): void {
     this.#confirmedMs = Math.max(this.#confirmedMs, atMs)
+    this.wasConfirmed = true
     if (this.ageMs > this.#staleMs) return
     this.#oldLooks = 0
     this.isStale = false

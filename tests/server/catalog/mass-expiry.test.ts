@@ -23,8 +23,8 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
     clockNowMs: () => seconds * 1000,
     write: (command, done) => done(apply(command)),
   }
-  const newWatch = () =>
-    new MassExpiry({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness: { ageMs: 0 } })
+  const newWatch = (freshness = { ageMs: 0, wasConfirmed: true }) =>
+    new MassExpiry({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness })
   const names = (path) => [...(store.tree.find(path)?.children.keys() ?? [])].sort()
   const rig = {
     ...{ apply, set, store, replica, newWatch, watch: newWatch(), renewing: ids },
@@ -63,6 +63,18 @@ test('without the option it is told before the first TTL runs out, and until the
   rig.renewing = FIVE
   await rig.pass(10)
   expect(rig.alarm()).toBeUndefined()
+})
+
+test('a member that has just started raises no alarm over renewals that it has not applied yet', async () => {
+  const rig = await fleet(FIVE, { holdMs: 0 })
+  const freshness = { ageMs: 0, wasConfirmed: false }
+  rig.watch = rig.newWatch(freshness)
+  rig.renewing = []
+  await rig.pass(14)
+  expect(rig.alarm()).toBeUndefined()
+  freshness.wasConfirmed = true
+  await rig.pass(1)
+  expect(rig.alarm()).toMatch(/missed a renewal/)
 })
 
 test.each([true, false])('they are held once, whoever leads, and then expire (records: %s)', async (hasRecords) => {

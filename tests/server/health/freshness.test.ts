@@ -26,7 +26,9 @@ test('the age counts from when a read was asked, not from its answer', () => {
   expect([freshness.isStale, reads.length]).toEqual([false, 1])
   vi.advanceTimersByTime(6000)
   expect(sendWaitersAway).toHaveBeenCalledTimes(2)
+  expect(freshness.wasConfirmed).toBe(false)
   reads.pop()()
+  expect(freshness.wasConfirmed).toBe(true)
   expect([freshness.ageMs, freshness.isStale, alarms.list()[0].code]).toEqual([10_500, true, 'MUSTER_STALE'])
   reads.pop()()
   expect([freshness.ageMs, freshness.isStale, alarms.list()]).toEqual([0, false, []])
@@ -35,5 +37,5 @@ test('the age counts from when a read was asked, not from its answer', () => {
 test('a lone member is never behind anybody', () => {
   const { freshness } = member(true)
   vi.advanceTimersByTime(60_000)
-  expect([freshness.ageMs, freshness.isStale]).toEqual([0, false])
+  expect([freshness.ageMs, freshness.isStale, freshness.wasConfirmed]).toEqual([0, false, true])
 })
