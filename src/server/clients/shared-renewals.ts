@@ -8,8 +8,8 @@ import type { RenewAnswer } from '../../http/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Renewal } from '../../store/commands/command.ts'
 
-/** Between two entries. A renewal that finds the member idle goes at once. Milliseconds. */
-const GATHER_MS = 100
+/** A renewal goes this long after the last entry, so one that finds the member idle goes at once. Milliseconds. */
+const GATHER_MS = { min: 100, max: 300, partOfTtl: 1 / 100 } as const
 /** With so many characters of paths an entry goes without waiting, so that applying it holds the loop for some milliseconds only. */
 const ENTRY_CHARS = 64 * 1024
 
@@ -19,6 +19,9 @@ export class SharedRenewals {
   readonly #replica: Pick<Replica, 'write'>
   #waiting: { readonly renewal: Renewal; readonly done: Done }[] = []
   #chars = 0
+  #proposedMs = Number.NEGATIVE_INFINITY
+  /** When the most urgent of those that wait has to go. */
+  #dueMs = Number.POSITIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
   constructor(replica: Pick<Replica, 'write'>) {
@@ -29,7 +32,14 @@ export class SharedRenewals {
   add(renewal: Renewal, done: Done): void {
     this.#waiting.push({ renewal, done })
     for (const path of renewal.paths) this.#chars += path.length
-    if (this.#timer === undefined || this.#chars >= ENTRY_CHARS) this.#propose()
+    const gatherMs = Math.min(GATHER_MS.max, Math.max(GATHER_MS.min, renewal.ttl.ms * GATHER_MS.partOfTtl))
+    const dueMs = this.#proposedMs + gatherMs
+    const waitMs = dueMs - performance.now()
+    if (waitMs <= 0 || this.#chars >= ENTRY_CHARS) return this.#propose()
+    if (dueMs >= this.#dueMs) return
+    this.#dueMs = dueMs
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => this.#propose(), waitMs).unref()
   }
 
   #propose(): void {
@@ -37,8 +47,8 @@ export class SharedRenewals {
     this.#waiting = []
     this.#chars = 0
     clearTimeout(this.#timer)
-    this.#timer = waiting.length === 0 ? undefined : setTimeout(() => this.#propose(), GATHER_MS).unref()
-    if (waiting.length === 0) return
+    this.#proposedMs = performance.now()
+    this.#dueMs = Number.POSITIVE_INFINITY
     this.#replica.write({ kind: 'renew', renewals: waiting.map(({ renewal }) => renewal) }, (answer) => {
       if ('condition' in answer) return waiting.forEach(({ done }) => void done(answer))
       assert(answer.ok && answer.found !== undefined, 'the store refuses no renewal')

@@ -25,7 +25,7 @@ test('the first goes at once, and those behind it together', () => {
   add(['/b', '/none'], 2000)
   add(['/c'], 3000)
   expect(entries).toEqual([1])
-  vi.runAllTimers()
+  vi.advanceTimersByTime(200)
   add(['/a'])
   expect(entries).toEqual([1, 2, 1])
   expect(answers.map(({ found }) => found.map((node) => node?.deadlineMs))).toEqual([
@@ -34,6 +34,22 @@ test('the first goes at once, and those behind it together', () => {
     [3000],
     [1000],
   ])
+})
+
+test.each([
+  { ttlsMs: [1000], waitMs: 100 },
+  { ttlsMs: [20_000], waitMs: 200 },
+  { ttlsMs: [3_600_000], waitMs: 300 },
+  { ttlsMs: [30_000, 1000, 30_000], waitMs: 100 },
+])('TTLs of $ttlsMs ms wait for $waitMs ms', ({ ttlsMs, waitMs }) => {
+  const { entries, add } = start()
+  add(['/a'])
+  for (const ms of ttlsMs) add(['/b'], ms)
+  vi.advanceTimersByTime(waitMs - 1)
+  expect(entries).toEqual([1])
+  vi.advanceTimersByTime(1)
+  expect(entries).toEqual([1, ttlsMs.length])
+  expect(vi.getTimerCount()).toBe(0)
 })
 
 test('an entry that is large enough waits no longer', () => {
