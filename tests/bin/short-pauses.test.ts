@@ -21,10 +21,13 @@ const ALLOCATING = `
   }
   console.log(most / 2 ** 20)`
 
-/** Makes a full collection with a small heap, and then two with a large one. */
+/**
+ * Makes a full collection with a small heap, and then two with a large one. The heap grows in one step, to keep the trace short: V8 drops
+ * what does not fit into the pipe.
+ */
 const GROWING = `
   gc()
-  globalThis.kept = Array.from({ length: 100 }, () => new Array(200_000).fill(0))
+  globalThis.kept = new Array(20_000_000).fill(0)
   const isHeard = new Promise((heard) => {
     new PerformanceObserver((list) => list.getEntries().some((entry) => entry.detail.kind === 4) && heard()).observe({ type: 'gc' })
   })

@@ -11,8 +11,9 @@ test('a request is answered when its time is up, also while the disk hangs', asy
   await expect.poll(() => write('/a')).toMatchObject({ ok: true })
   log.hold()
   expect(await Promise.all([write('/b'), write('/c')])).toMatchObject([{ ok: false }, { ok: false }])
-  const read = new Promise((resolve) => replica.quorumRead(resolve, 100))
-  expect(await read).toMatchObject({ ok: false, condition: 'MUSTER_TIMEOUT' })
+  // Reads go on until the disk has hung for as long, and its write began a moment after the requests.
+  const read = () => new Promise((resolve) => replica.quorumRead(resolve, 100))
+  await expect.poll(read).toMatchObject({ ok: false, condition: 'MUSTER_TIMEOUT' })
 })
 
 /** A member of a lone cluster whose disk was handed a write and says nothing. */
