@@ -8,9 +8,9 @@ import { setImmediate as nextPass, setTimeout as wait } from 'node:timers/promis
 
 /** After a slice of about a millisecond. */
 const REST_MS = 6
-/** Of one checkpoint. A long one goes on without, since other work on the disk waits in line behind it. */
+/** A checkpoint rests at most so often, since other work on the disk waits in line behind it. */
 export const RESTS_MAX = 200
-/** Of what the log grew between the last two checkpoints. Once it has grown by so much again, the next would soon be late. */
+/** It stops resting once the log has grown by this part of what it grew before. Otherwise the next checkpoint would be late. */
 const GROWTH_PART = 1 / 2
 
 export class Spread {

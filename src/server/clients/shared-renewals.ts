@@ -8,7 +8,7 @@ import type { RenewAnswer } from '../../http/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Renewal } from '../../store/commands/command.ts'
 
-/** A renewal goes this long after the last entry, so one that finds the member idle goes at once. Milliseconds. */
+/** A renewal waits for a part of its TTL, within bounds. That counts from the last entry, so at an idle member it goes at once. */
 const GATHER_MS = { min: 100, max: 300, partOfTtl: 1 / 100 } as const
 /** With so many characters of paths an entry goes without waiting, so that applying it holds the loop for some milliseconds only. */
 const ENTRY_CHARS = 64 * 1024
