@@ -153,7 +153,7 @@ describe('one server', () => {
     await expect(starting).rejects.toBe(reason)
 
     const over = new AbortController()
-    const running = await server({ signal: over.signal })
+    const running = await server({ signal: over.signal, port: await freePort() })
     over.abort()
     expect(await running.finished).toBeUndefined()
     await expect(fetch(running.url)).rejects.toThrow()
@@ -163,7 +163,7 @@ describe('one server', () => {
   test('is stopped by leaving the block that holds it', async () => {
     let url: string
     {
-      await using held = await startServer()
+      await using held = await startServer({ port: await freePort() })
       url = held.url
     }
     await expect(fetch(url)).rejects.toThrow()
@@ -203,11 +203,13 @@ test('20 started and stopped in one process leave no handle, no folder, no liste
   const folders: string[] = []
   const urls: string[] = []
   for (let rounds = 0; rounds < 5; rounds += 1) {
-    const started = await Promise.all([startServer(), startServer(), startServer(), startServer()])
+    // Only these ports are dialled later. One that the system chose may belong to another test by then.
+    const ports = { port: await freePort(), peerPort: await freePort() }
+    const started = await Promise.all([startServer(ports), startServer(), startServer(), startServer()])
+    urls.push(started[0].url, ...started[0].peerUrls)
     for (const each of started) {
       await each.client().set('/a', '1')
       folders.push(each.dataDir)
-      urls.push(each.url, ...each.peerUrls)
     }
     await Promise.all(started.map((each) => each.stop()))
   }

@@ -10,7 +10,7 @@ async function open(): Promise<ContractWorld> {
   const live = {} as Record<Name, TestMember>
   const members = {} as Record<Name, ContractMember>
 
-  async function start(name: Name, port: number): Promise<void> {
+  async function start(name: Name, port?: number): Promise<void> {
     const { sink, staged } = collectingSink()
     const source = chunkSource([Buffer.from('some'), Buffer.from('rows')])
     const member = await new TestMember({ id: name, sink, source }).listen(port)
@@ -29,7 +29,7 @@ async function open(): Promise<ContractWorld> {
     }
   }
 
-  await Promise.all((['a', 'b', 'c'] as const).map((name) => start(name, 0)))
+  await Promise.all((['a', 'b', 'c'] as const).map((name) => start(name)))
   return {
     members,
     remotes: (...others) =>

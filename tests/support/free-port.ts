@@ -1,5 +1,5 @@
 /**
- * Ports of loopback for processes that have to come back on the same port.
+ * Ports of loopback for servers that come back on the same port, or are dialled after they have stopped.
  *
  * Owns: finding one that is free now, and keeping other tests off it. They lie below the range from which the system takes the ports of
  * outgoing connections: there, while a member is down, somebody's outgoing connection could take its port, or a redial could connect to itself.

@@ -31,10 +31,11 @@ export function requestText(method: string, target: string, body?: string, heade
 export async function startHttp(
   options: Partial<HttpServerOptions> = {},
   member: FakeMember = new FakeMember(),
+  wantedPort = 0,
 ): Promise<HttpMember> {
   const log = { debug() {}, info() {}, warn() {}, error() {} }
   const server = new HttpServer({ member, log, ownNames: ['a'], ...options })
-  await server.listen([new URL('http://127.0.0.1:0')])
+  await server.listen([new URL(`http://127.0.0.1:${wantedPort}`)])
   const port = Number(server.addresses()[0]?.port)
   const connections: RawConnection[] = []
   return {

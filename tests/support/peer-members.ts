@@ -17,6 +17,7 @@ import type { Entry, MemberId } from '../../src/raft/types.ts'
 import { memberId } from '../../src/raft/types.ts'
 import type { Clock, Log } from '../../src/replica/ports.ts'
 import { NEVER_MS } from './eventually.ts'
+import { freePort } from './free-port.ts'
 
 export const realClock: Clock = { monotonicMs: () => performance.now(), wallMs: () => Date.now() }
 
@@ -170,8 +171,8 @@ export class TestMember {
   }
 
   /** Listens on a free port, or on the one given. */
-  async listen(port = 0): Promise<this> {
-    await this.server.listen([new URL(`${this.#protocol}://127.0.0.1:${port}`)])
+  async listen(port?: number): Promise<this> {
+    await this.server.listen([new URL(`${this.#protocol}://127.0.0.1:${port ?? (await freePort())}`)])
     this.port = Number(this.server.addresses()[0]?.port)
     return this
   }

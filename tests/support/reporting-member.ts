@@ -8,6 +8,7 @@ import { eachFigure, type MemberReport, type ReportPort } from '../../src/peer/r
 import { PeerServer } from '../../src/peer/server.ts'
 import type { VitalsPort } from '../../src/peer/vitals.ts'
 import { memberId } from '../../src/raft/types.ts'
+import { freePort } from './free-port.ts'
 import { collectingSink, QUICK_LIMITS, realClock, TestMember } from './peer-members.ts'
 
 /** What a leader `b` with a follower `a` may say. */
@@ -44,7 +45,7 @@ export async function reportingMember(
     await Promise.all([server.close(), peer.close()])
   }
   onTestFinished(close)
-  await server.listen([new URL('http://127.0.0.1:0')])
+  await server.listen([new URL(`http://127.0.0.1:${await freePort()}`)])
   return { url: server.addresses()[0]?.origin ?? '', close }
 }
 

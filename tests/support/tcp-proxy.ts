@@ -17,7 +17,8 @@ export class TcpProxy {
     this.#server = createServer({ pauseOnConnect: true }, (near) => this.#onConnection(near))
   }
 
-  async listen(port = 0, host = '127.0.0.1'): Promise<this> {
+  async listen(wanted?: number, host = '127.0.0.1'): Promise<this> {
+    const port = wanted ?? (await freePort())
     await new Promise<void>((resolve) => this.#server.listen(port, host, resolve))
     return this
   }

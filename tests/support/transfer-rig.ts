@@ -10,6 +10,7 @@ import { Retry } from '../../src/agents/transfer/retry.ts'
 import { Target } from '../../src/agents/transfer/target.ts'
 import { PathMap, type Tree, type TreeNode } from '../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../src/client/client.ts'
+import { freePort } from './free-port.ts'
 import { type HttpMember, startHttp } from './http-member.ts'
 
 export interface TransferRig {
@@ -24,7 +25,7 @@ export interface TransferRig {
 }
 
 export async function startTransferRig(paths = new PathMap('/', '/')): Promise<TransferRig> {
-  const http = await startHttp()
+  const http = await startHttp({}, undefined, await freePort())
   const url = `http://127.0.0.1:${http.port}`
   const client = new MusterClient({ endpoints: [url] })
   const over = new AbortController()

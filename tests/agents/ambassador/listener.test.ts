@@ -7,6 +7,7 @@ import { type ServingOptions, settleServing } from '../../../src/agents/ambassad
 import { SILENT } from '../../../src/agents/log.ts'
 import { makeInstance, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
 import { deadPort } from '../../support/tcp-proxy.ts'
 
 /** A server whose connections are taken in hand by the test. */
@@ -20,12 +21,13 @@ async function instanceOf(
     socket.on('error', () => {}).on('close', () => sockets.delete(socket))
     serve(socket)
   })
-  await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
+  const port = await freePort()
+  await new Promise<void>((done) => server.listen(port, '127.0.0.1', done))
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy()
     server.close()
   })
-  return { instance: at(id, (server.address() as AddressInfo).port), server }
+  return { instance: at(id, port), server }
 }
 
 function at(id: string, port: number, more: Partial<ServiceInstance> = {}): ServiceInstance {

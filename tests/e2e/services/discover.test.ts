@@ -1,5 +1,5 @@
 /** `muster discover` and `muster ambassador` as people run them, beside `muster register` and a real member. */
-import { type AddressInfo, connect, createServer, type Server } from 'node:net'
+import { connect, createServer, type Server } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/entry/client.ts'
@@ -7,6 +7,7 @@ import { startMuster } from '../../support/agent-process.ts'
 import type { Child } from '../../support/child.ts'
 import { clusterOfFile } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
 import { scratchDir } from '../../support/scratch.ts'
 
 const cluster = clusterOfFile({ members: 1 })
@@ -21,9 +22,10 @@ async function rig() {
 /** A server that says its name to everybody who comes, and ends. */
 async function saying(name: string): Promise<{ readonly server: Server; readonly port: number }> {
   const server = createServer((socket) => socket.on('error', () => {}).end(name))
-  await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
+  const port = await freePort()
+  await new Promise<void>((done) => server.listen(port, '127.0.0.1', done))
   onTestFinished(() => void server.close())
-  return { server, port: (server.address() as AddressInfo).port }
+  return { server, port }
 }
 
 /** What the one behind an address says; undefined: the connection failed. */

@@ -7,13 +7,14 @@ import { HTTP_LIMITS, type HttpLimits } from '../../../src/http/limits.ts'
 import { Metrics } from '../../../src/platform/metrics.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
+import { freePort } from '../../support/free-port.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer, RawConnection } from '../../support/raw-http.ts'
 
 let http: HttpMember
 
 beforeEach(async () => {
-  http = await startHttp()
+  http = await startHttp({}, undefined, await freePort())
 })
 
 afterEach(() => http.close())
