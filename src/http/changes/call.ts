@@ -60,9 +60,11 @@ export class Call {
     return answer
   }
 
-  /** As `answer`, for a body that is no longer than that of its request. */
-  answerShort(index: number, body: string): void {
-    stream(this.reply, (response) => send(response, 200, successPairs(this.member, index), body))
+  /** As `answer`, for a body about as long as that of its request. It waits in line for slices only if making it has to give way. */
+  answerShort(index: number, making: Generator<'', string, void>): void {
+    const { done, value } = making.next()
+    if (done === true) stream(this.reply, (response) => send(response, 200, successPairs(this.member, index), value))
+    else this.answer(index, making)
   }
 
   /** @param index The store index that it speaks of. */

@@ -10,6 +10,15 @@ import { makeTtl } from '../keys/parse.ts'
 import { type Call, pathOf } from './call.ts'
 import type { RenewBody } from './schemas.ts'
 
+/** Of values, between two chances for other requests to have the loop. */
+const UNBROKEN_CHARS_MAX = 128 * 1024
+
+interface Result {
+  readonly key: string
+  readonly isAllowed: boolean
+  readonly node: Node | undefined
+}
+
 export async function serveRenewal(call: Call, { keys, ttl }: RenewBody): Promise<void> {
   const { member, limits, rights } = call
   const paths = keys.map((key, at) => pathOf(key, `keys[${at}]`, limits))
@@ -19,15 +28,39 @@ export async function serveRenewal(call: Call, { keys, ttl }: RenewBody): Promis
   const allowed = paths.filter((_, at) => isAllowed[at])
   const { index, found } = await call.renew({ paths: allowed, ttl: makeTtl(ttl, member.wallNowMs()) })
   const nodes = found.values()
+  const results = paths.map((key, at) => ({
+    key,
+    isAllowed: isAllowed[at] === true,
+    node: isAllowed[at] ? nodes.next().value : undefined,
+  }))
+  call.answerShort(index, answerOf(index, results))
+}
+
+/** A short request can name all values of the store, or the longest one 10,000 times. So each is read once, and not all in one go. */
+function* answerOf(index: number, results: readonly Result[]): Generator<'', string, void> {
+  const byKey = new Map<string, number>()
   const failed: object[] = []
-  const checksums = paths.map((key, at) => {
-    const node = isAllowed[at] ? nodes.next().value : undefined
-    if (node !== undefined && node.deadlineMs !== 0) return checksumOf(node)
-    const errorCode = !isAllowed[at] ? ErrorCode.unauthorized : node ? ErrorCode.compareFailed : ErrorCode.keyNotFound
-    failed.push({ key, errorCode, message: node ? 'The key has no TTL' : ERRORS[errorCode].message })
-    return null
-  })
-  call.answerShort(index, `${JSON.stringify({ index, checksums, failed })}\n`)
+  let chars = 0
+  for (const result of results) {
+    const { key, node } = result
+    if (node === undefined || node.deadlineMs === 0) failed.push(failureOf(result))
+    else if (!byKey.has(key)) {
+      chars += node.value?.length ?? 0
+      if (chars > UNBROKEN_CHARS_MAX) {
+        chars = 0
+        yield ''
+      }
+      byKey.set(key, checksumOf(node))
+    }
+  }
+  const checksums = results.map(({ key }) => byKey.get(key) ?? null)
+  return `${JSON.stringify({ index, checksums, failed })}\n`
+}
+
+function failureOf({ key, isAllowed, node }: Result): object {
+  if (node !== undefined) return { key, errorCode: ErrorCode.compareFailed, message: 'The key has no TTL' }
+  const errorCode = isAllowed ? ErrorCode.keyNotFound : ErrorCode.unauthorized
+  return { key, errorCode, message: ERRORS[errorCode].message }
 }
 
 /** That of a directory is -1, which no value has. */

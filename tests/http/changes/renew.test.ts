@@ -1,12 +1,20 @@
 /** `POST /muster/v1/renew`: its answers, its rights, and what it refuses. */
-import { crc32 } from 'node:zlib'
+import zlib, { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { useCheapHashes } from '../../support/builtins.ts'
+import { replaceBuiltin, useCheapHashes } from '../../support/builtins.ts'
 import { startChanges } from '../../support/changes-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
 
 useCheapHashes()
+
+let onChecksum = (_value) => {}
+replaceBuiltin(zlib, (real) => ({
+  crc32(value, seed) {
+    onChecksum(value)
+    return real.crc32(value, seed)
+  },
+}))
 
 test('each key stands for itself, and the answer says what was found', async () => {
   const { client } = await startChanges()
@@ -24,6 +32,23 @@ test('each key stands for itself, and the answer says what was found', async () 
   })
   const { nodes } = (await app.get('/', { sorted: true })).node
   expect(nodes.map(({ ttl }) => ttl)).toEqual([60, 60, undefined])
+})
+
+test('a long value is read once however often it is named, and others have the loop between two', async () => {
+  const { client } = await startChanges({ limits: { sliceMsMax: 0 } })
+  const values = ['a', 'b', 'c'].map((letter) => letter.repeat(200_000))
+  const sums = values.map((value) => crc32(value))
+  for (const [at, value] of values.entries()) await client.set(`/${at}`, value, { ttl: 50 })
+  let steps = ''
+  onChecksum = (value) => {
+    if (!values.includes(value)) return
+    steps += value[0]
+    setImmediate(() => (steps += '-'))
+  }
+  const named = Array.from({ length: 30 }, (_, at) => at % 3)
+  const keys = named.map((at) => `/${at}`)
+  expect((await client.renew(keys, { ttl: 60 })).checksums).toEqual(named.map((at) => sums[at]))
+  expect(steps).toMatch(/^a-b-c-?$/)
 })
 
 test('no watcher hears of it', async () => {
