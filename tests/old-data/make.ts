@@ -26,6 +26,7 @@ const PATHS = [
   '/v2/auth/users/ann',
   '/v2/auth/roles/reader',
   '/v2/auth/enable',
+  '/muster/v1/tokens',
 ]
 
 type Form = Readonly<Record<string, string>>
@@ -38,12 +39,15 @@ async function ask(member: MemberProcess, method: string, path: string, body?: F
     ...(body === undefined ? {} : { body: isForm ? new URLSearchParams(body as Form) : JSON.stringify(body) }),
   })
   const text = await reply.text()
-  if (!reply.ok && path.startsWith('/v2/auth')) throw new Error(`${method} ${path}: ${reply.status} ${text}`)
+  if (!reply.ok && !isForm) throw new Error(`${method} ${path}: ${reply.status} ${text}`)
   return text === '' ? undefined : JSON.parse(text)
 }
 
 const put = (member: MemberProcess, key: string, form: Form): Promise<unknown> =>
   ask(member, 'PUT', `/v2/keys${key}`, form)
+
+const renew = (member: MemberProcess, ...keys: readonly string[]): Promise<unknown> =>
+  ask(member, 'POST', '/muster/v1/renew', { keys, ttl: 2 * Number(LONG_TTL) })
 
 async function firstKeys(member: MemberProcess): Promise<void> {
   await put(member, '/app/config', { value: 'one' })
@@ -57,6 +61,8 @@ async function firstKeys(member: MemberProcess): Promise<void> {
   await put(member, '/lease/file', { value: 'kept', ttl: LONG_TTL })
   await put(member, '/lease/directory', { dir: 'true', ttl: LONG_TTL })
   await put(member, '/lease/directory/inside', { value: 'in it' })
+  await put(member, '/lease/late', { value: 'renewed in the log', ttl: LONG_TTL })
+  await renew(member, '/lease/file', '/lease/directory')
   for (const value of ['first', 'second', 'third']) await ask(member, 'POST', '/v2/keys/queue', { value })
   await put(member, '/gone/deleted', { value: 'x' })
   await ask(member, 'DELETE', '/v2/keys/gone?recursive=true')
@@ -71,12 +77,14 @@ async function users(member: MemberProcess): Promise<void> {
   })
   await ask(member, 'PUT', '/v2/auth/users/ann', { user: 'ann', password: 'ann-secret', roles: ['reader'] })
   await ask(member, 'PUT', '/v2/auth/enable')
+  await ask(member, 'POST', '/muster/v1/tokens', { user: 'ann', note: 'kept' })
 }
 
 /** What comes last, and is only in the log when the member is killed. */
 async function lastKeys(member: MemberProcess): Promise<void> {
   await put(member, '/app/config?prevValue=two', { value: 'three' })
   await put(member, '/last/one', { value: 'only in the log' })
+  await renew(member, '/lease/late')
   await ask(member, 'DELETE', '/v2/keys/many/key-7')
   await ask(member, 'POST', '/v2/keys/queue', { value: 'fourth' })
 }
