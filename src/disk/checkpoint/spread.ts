@@ -7,7 +7,7 @@
 import { setImmediate as nextPass, setTimeout as wait } from 'node:timers/promises'
 
 /** After a slice of about a millisecond. */
-const REST_MS = 6
+export const REST_MS = 6
 /** A checkpoint rests at most so often, since other work on the disk waits in line behind it. */
 export const RESTS_MAX = 200
 /** It stops resting once the log has grown by this part of what it grew before. Otherwise the next checkpoint would be late. */

@@ -1,5 +1,19 @@
-import { expect, test } from 'vitest'
-import { RESTS_MAX, Spread } from '../../../src/disk/checkpoint/spread.ts'
+import timers from 'node:timers/promises'
+import { expect, onTestFinished, test } from 'vitest'
+import { REST_MS, RESTS_MAX, Spread } from '../../../src/disk/checkpoint/spread.ts'
+import { Database } from '../../../src/disk/database.ts'
+import { replaceBuiltin } from '../../support/builtins.ts'
+import { scratchDir } from '../../support/scratch.ts'
+import { command } from '../../support/store-rig.ts'
+import { DiskRig } from '../disk-rig.ts'
+
+const waitsMs = []
+replaceBuiltin(timers, (real) => ({
+  setTimeout(ms, ...rest) {
+    waitsMs.push(ms)
+    return real.setTimeout(ms, ...rest)
+  },
+}))
 
 /** How often it rests in a checkpoint that follows `beforeBytes` of log, if each slice meets the bytes in `met`. */
 async function restsOf(beforeBytes, met) {
@@ -30,3 +44,15 @@ test('it hurries once the next checkpoint is half due', async () => {
 test('a long one rests a bounded number of times', async () => {
   expect(await restsOf(1e9, Array(RESTS_MAX + 50).fill(1))).toBe(RESTS_MAX)
 })
+
+test.for([0, 1])(
+  'the checkpoint of a data directory rests once for each of %i writes that it meets',
+  async (writes) => {
+    const rig = await DiskRig.on(await Database.open(await scratchDir()))
+    onTestFinished(() => rig.disk.close())
+    await rig.do(...Array.from({ length: 2000 }, (_, at) => command.set(`/${at}`, 'x'.repeat(256))))
+    waitsMs.length = 0
+    await Promise.all([rig.save(), writes > 0 && rig.do(command.set('/meanwhile', 'v'))])
+    expect(waitsMs.filter((ms) => ms === REST_MS)).toHaveLength(writes)
+  },
+)

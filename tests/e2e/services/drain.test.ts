@@ -1,5 +1,7 @@
 /** Seeing and steering instances from another machine: reasons, `muster discover`, `muster drain`. */
-import { expect, test } from 'vitest'
+import { once } from 'node:events'
+import { createServer, request } from 'node:http'
+import { expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../../src/entry/client.ts'
 import { runMuster, startMuster } from '../../support/agent-process.ts'
 import { clusterOfFile } from '../../support/cluster.ts'
@@ -57,6 +59,37 @@ test('a drain from elsewhere has its reason, outlives the agent, and ends from e
     code: 1,
     stderr: expect.stringContaining('muster agent undrain'),
   })
+})
+
+test('a drain that hears of the lost address before the new record waits for the record', async () => {
+  await using client = new MusterClient({ endpoints: cluster().urls })
+  const record = { host: '10.0.0.2', port: 80, ttl: 30 }
+  await client.set('/services/late/_meta/one', JSON.stringify(record))
+  await client.set('/services/late/one', '10.0.0.2:80')
+  const streams = new Map()
+  let onRead = () => {}
+  const proxy = createServer((asked, response) => {
+    const { url, method, headers } = asked
+    const passed = request(cluster().urls[0] + url, { method, headers }, (answer) => {
+      response.writeHead(answer.statusCode, answer.headers).flushHeaders()
+      answer.on('error', () => {}).pipe(response)
+      if (url.includes('/events?')) streams.set(url.includes('_meta') ? 'records' : 'addresses', answer)
+      if (url.startsWith('/v2/keys/')) onRead()
+    })
+    asked.pipe(passed).on('error', () => response.destroy())
+    response.on('close', () => passed.destroy())
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => proxy.close().closeAllConnections())
+
+  const urls = [`http://127.0.0.1:${proxy.address().port}`]
+  const drain = startMuster(await scratchDir(), urls, ['drain', 'late', '--wait', '2m'])
+  await eventually('both streams', () => streams.size === 2)
+  streams.get('records').pause()
+  await client.set('/services/late/_meta/one', JSON.stringify({ ...record, status: 'draining' }))
+  onRead = () => streams.get('records').resume()
+  await client.delete('/services/late/one')
+  expect([(await drain.exited).code, drain.stdout]).toEqual([0, 'one: draining\n'])
 })
 
 test('a drain that nobody would follow is refused, or said to be waiting', async () => {
