@@ -58,7 +58,7 @@ export class Database extends Storage {
 
   private constructor(parts: StorageParts, recovered: RecoveredLog, home: Home, lock: LevelDb) {
     const pause = (): Promise<void> => this.#spread.pause()
-    super({ ...parts, pause, raiseFormat: () => raiseFormat(home.directory, this.#lock) }, recovered)
+    super({ ...parts, pause, raiseFormat: () => this.#raiseFormat() }, recovered)
     this.hold = home.hold
     this.#home = home
     this.#lock = lock
@@ -151,6 +151,18 @@ export class Database extends Storage {
       await super.close()
     } finally {
       await this.#lock.close()
+    }
+  }
+
+  /** `takeBack` closes the lock during a hold. To fail for that would end the process, whose memory may have the last copy. */
+  async #raiseFormat(): Promise<void> {
+    for (;;) {
+      await this.hold.waiting
+      try {
+        return await raiseFormat(this.#home.directory, this.#lock)
+      } catch (error) {
+        if (this.hold.waiting === undefined) throw error
+      }
     }
   }
 }

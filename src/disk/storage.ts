@@ -116,6 +116,8 @@ export class Storage implements Disk, HistoryReader {
     this.#clean()
     // The first write may need the room.
     await this.#jobs
+    // The database that holds the format's number starts at 3 when it is made anew.
+    if (saved?.head.deadlines !== undefined) await this.#parts.raiseFormat?.()
     return saved && { raft: saved.raft, store: saved.store }
   }
 

@@ -1,6 +1,9 @@
 /** Renewed deadlines in a checkpoint: they come back exactly, cost little, and stay bounded. */
+import { mkdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { ClassicLevel } from 'classic-level'
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { mergeRemains } from '../../../src/disk/salvage/merge.ts'
 import { readRemains } from '../../../src/disk/salvage/remains.ts'
@@ -104,4 +107,35 @@ test('a real data directory opens again with them, and a salvage finds them', as
   const again = await DiskRig.on(await Database.open(directory))
   await again.disk.close()
   expect(again.store.digest()).toBe(rig.store.digest())
+})
+
+test('a directory with them still has format 4 after the database of that number was lost', async () => {
+  const directory = await scratchDir()
+  const { rig, paths } = await withKeys(await Database.open(directory), 10)
+  await rig.do(command.renew(paths, 5000))
+  await rig.trim()
+  await rig.disk.close()
+  await rm(join(directory, 'db/CURRENT'))
+  await (await DiskRig.on(await Database.open(directory))).disk.close()
+  await using db = new ClassicLevel(join(directory, 'db'), { valueEncoding: 'hex' })
+  expect(await db.get('f')).toBe('00000004')
+})
+
+test('a checkpoint with them waits while a deleted directory is being taken back', async () => {
+  const directory = await scratchDir()
+  const disk = await Database.open(directory)
+  onTestFinished(() => disk.close())
+  const { rig, paths } = await withKeys(disk, 10)
+  await rig.do(command.renew(paths, 5000))
+  const lock = join(directory, 'db/LOCK')
+  await rm(lock)
+  await mkdir(lock)
+  disk.hold.allow()
+  disk.hold.begin()
+  await expect(disk.takeBack()).rejects.toThrow()
+  const failure = rig.save().catch((error) => error)
+  await rm(lock, { recursive: true })
+  await disk.takeBack()
+  disk.hold.end()
+  expect(await failure).toBeUndefined()
 })

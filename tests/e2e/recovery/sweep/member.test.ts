@@ -3,6 +3,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { readContents } from '../../../../src/disk/backup/contents.ts'
+import { startServer } from '../../../../src/entry/server.ts'
 import { startCluster } from '../../../support/cluster.ts'
 import { MUSTERD } from '../../../support/commands.ts'
 import { valuesOf } from '../../../support/data-damage.ts'
@@ -36,6 +37,22 @@ test('checkpoints, a new segment and a stop', async () => {
     await child.exited
     expect(await keysIn(dataDir)).toMatchObject({ ...keys, ...more })
   }, /^EMFILE openat .*keys.*\.log$/)
+})
+
+test('the first checkpoint with a renewal, which raises the format', async () => {
+  const { dataDir, url, start } = await planLone()
+  await sweep(async (fault) => {
+    const child = await start(fault)
+    await serves(child, fault)
+    await fetch(`${url}/v2/keys/a?value=v&ttl=1000`, { method: 'PUT' })
+    const renewed = await fetch(`${url}/muster/v1/renew`, { method: 'POST', body: '{"keys":["/a"],"ttl":9000}' })
+    expect(renewed.status).toBe(200)
+    fault.arm()
+    child.kill('SIGTERM')
+    await child.exited
+    await using server = await startServer({ dataDir, name: 'm1' })
+    expect((await server.client().get('/a', { quorum: true })).node.ttl).toBeGreaterThan(8000)
+  }, /\/db\/\d+\.log$/)
 })
 
 test('a backup, and the scrub that it starts', async () => {
