@@ -16,6 +16,7 @@ const ONCE_FAILED: readonly (readonly [seed: number, membership: Membership, fou
   [1, 'changing', 'a dropped quorum read was asked for again in the same turn, for ever'],
   [677, 'changing', 'a leader elected again went on from its old clock: keys fell due early'],
   [458, 'small', 'a simulated file moved on after a refused append, and a real one does not'],
+  [528561988, 'changing', 'clients that wait for no answer overloaded a healed cluster'],
 ]
 
 const ONE = process.env['SIM_SEED']

@@ -100,8 +100,10 @@ async function runPlan(world: World, plan: Plan, isUpgraded: boolean, renews: bo
   const nemesis = new Nemesis(world, plan)
   await world.run(plan.faultMs)
   const well = nemesis.heal()
+  // These wait for no answer. Where an append holds one entry, they can ask for more than any healthy cluster commits.
+  for (const client of [...bankers, ...renewers]) client.stop()
   await mustServe(world, well)
-  for (const client of [...clients, ...bankers, ...renewers, ...readers]) client.stop()
+  for (const client of [...clients, ...readers]) client.stop()
   // Who was added joins, who was removed leaves, and who is told to stop has time to.
   const { operator } = nemesis
   if (operator !== undefined)
