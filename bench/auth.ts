@@ -98,6 +98,8 @@ async function measure(): Promise<Shares> {
         query: '',
         ...(isOn ? { authorization: basic(USER) } : {}),
       }
+      // Random PUTs may leave out a key, and a GET of it would fail.
+      if (method === 'PUT' && !isOn) await runLoad(workspace, { ...spec, operationsMax: KEYS })
       await runLoad(workspace, { ...spec, seconds: 1 })
       const before = cpuMicros(cluster.pids)
       const result = await runLoad(workspace, spec)

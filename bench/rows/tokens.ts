@@ -13,7 +13,7 @@ import { MusterClient } from '../../src/entry/client.ts'
 import type { Cluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
 import type { Job } from '../row.ts'
-import { BUSY_CONNECTIONS, cpuOfEach, NONE, putsTo, shareOf } from './transactions.ts'
+import { BUSY_CONNECTIONS, cpuOfEach, NONE, PUTS, putsTo, shareOf } from './transactions.ts'
 
 const CLIENTS = 5000
 const SETTINGS = settleAnnouncing({})
@@ -32,6 +32,8 @@ export const tokenJob: Job = {
   async run({ cluster, workspace, effort }) {
     await using root = await enable(cluster, ['bench'], '/bench/*')
     const authorization = `Bearer ${await tokenOf(root, 'bench')}`
+    // Random PUTs may leave out a key, and a GET of it would fail.
+    await putsTo(cluster, workspace, BUSY_CONNECTIONS, { operationsMax: PUTS.keys }).work(0)
     const shareFor = async (method: 'PUT' | 'GET'): Promise<number> => {
       const sides = [{ method, authorization }, { method }].map((spec) =>
         putsTo(cluster, workspace, BUSY_CONNECTIONS, spec),

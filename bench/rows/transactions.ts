@@ -14,7 +14,7 @@ const SETS = 100
 const CONNECTIONS = 8
 /** As in `put64`. Some twenty PUTs then share a sync, which makes each much cheaper. */
 export const BUSY_CONNECTIONS = 64
-const PUTS = {
+export const PUTS = {
   method: 'PUT',
   keys: 1000,
   layout: 'flat',
