@@ -154,7 +154,7 @@ export class Database extends Storage {
     }
   }
 
-  /** `takeBack` closes the lock during a hold. To fail for that would end the process, whose memory may have the last copy. */
+  /** Waits out a hold, since `takeBack` closes the lock. An error here would end the process, whose memory may have the last copy. */
   async #raiseFormat(): Promise<void> {
     for (;;) {
       await this.hold.waiting

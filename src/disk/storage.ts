@@ -116,7 +116,7 @@ export class Storage implements Disk, HistoryReader {
     this.#clean()
     // The first write may need the room.
     await this.#jobs
-    // The database that holds the format's number starts at 3 when it is made anew.
+    // If the lock's database was damaged and rebuilt, it says format 3 again.
     if (saved?.head.deadlines !== undefined) await this.#parts.raiseFormat?.()
     return saved && { raft: saved.raft, store: saved.store }
   }

@@ -33,7 +33,7 @@ export interface GenerationParts {
   readonly files: Files
   /** Lets others have the loop. */
   readonly pause: () => Promise<void>
-  /** Marks the data as one that older releases cannot read. Called before rows of deadlines are written. */
+  /** Marks the data as one that older releases cannot read. Called before rows of deadlines are written, and when a start finds some. */
   readonly raiseFormat?: () => Promise<void>
 }
 

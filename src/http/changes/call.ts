@@ -60,7 +60,7 @@ export class Call {
     return answer
   }
 
-  /** As `answer`, for a body about as long as that of its request. It waits in line for slices only if making it has to give way. */
+  /** As `answer`, for a body about as long as that of its request. It is sent at once unless `making` yields. */
   answerShort(index: number, making: Generator<'', string, void>): void {
     const { done, value } = making.next()
     if (done === true) stream(this.reply, (response) => send(response, 200, successPairs(this.member, index), value))

@@ -10,7 +10,7 @@ import { makeTtl } from '../keys/parse.ts'
 import { type Call, pathOf } from './call.ts'
 import type { RenewBody } from './schemas.ts'
 
-/** Of values, between two chances for other requests to have the loop. */
+/** Other requests get a turn after this many characters of values were read. */
 const UNBROKEN_CHARS_MAX = 128 * 1024
 
 interface Result {
