@@ -1,4 +1,5 @@
 /** The command line of the benchmark: what may be asked for, and how much effort that means. */
+import { availableParallelism } from 'node:os'
 import { parseArgs } from 'node:util'
 import { isInstalled } from './contenders.ts'
 import type { Effort } from './row.ts'
@@ -15,6 +16,10 @@ export interface BenchOptions {
   readonly jsonFile: string | undefined
 }
 
+export const FLEET_GOAL = 100_000
+/** The agents run beside the members. With many more instances, the two starve each other and the row gives no numbers. */
+const FLEET_PER_CORE = 15_000
+
 /** What a measurement takes. */
 export const FULL_EFFORT: Effort = {
   seconds: 5,
@@ -24,7 +29,7 @@ export const FULL_EFFORT: Effort = {
   watchers: 1000,
   bulkKeys: 100_000,
   ttlKeys: 100,
-  fleetInstances: 100_000,
+  fleetInstances: Math.min(FLEET_GOAL, FLEET_PER_CORE * availableParallelism()),
   fleetSeconds: 600,
   failovers: 2,
 }
@@ -53,7 +58,7 @@ export const HELP = `npm run bench -- [options]
 
   --rounds N        alternations of all contenders; medians are shown (3)
   --seconds S       of load for one measurement (5)
-  --fleet N         thousands of instances in the row fleet (100)
+  --fleet N         thousands of instances in the row fleet (15 for each core, up to 100)
   --fleet-seconds S for which the fleet runs (600)
   --only a,b        only these rows; --list shows their names
   --against NAME    etcd, none, or the folder of another checkout of muster (etcd where it is on PATH, else none)

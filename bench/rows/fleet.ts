@@ -1,5 +1,5 @@
 /**
- * A fleet of 100,000 instances on 10,000 agents, each with a token of its own, over TLS. One instance in a hundred changes each minute,
+ * A fleet of agents, each with ten instances and a token of its own, over TLS. One instance in a hundred changes each minute,
  * while DNS and a blocking query for each service read.
  *
  * The first part of the time is the steady state, in which CPU and latency are measured. Then the leader is killed and started again, and
@@ -16,6 +16,7 @@ import { cpuMicros, peakResidentBytes } from '../cpu.ts'
 import { Readers } from '../fleet/readers.ts'
 import { MEMORY_BYTES, startSecure } from '../fleet/secure-cluster.ts'
 import { type FleetSpec, PER_AGENT, PER_SERVICE, type Report } from '../fleet/spec.ts'
+import { FLEET_GOAL } from '../options.ts'
 import type { Goal, Job, JobContext, Measure, Sample } from '../row.ts'
 import { enable, inBatches, tokenOf } from './tokens.ts'
 
@@ -28,6 +29,12 @@ const SHARE = { settling: 0.05, steady: 0.4, down: 0.02, between: 0.08 } as cons
 const ARRIVE_MS = 2_000
 
 const atMost = (limit: number): { readonly goal: Goal } => ({ goal: { of: 'value', bound: 'max', limit } })
+const SIZE: Measure = {
+  id: 'instances',
+  label: 'instances',
+  digits: 0,
+  goal: { of: 'value', bound: 'min', limit: FLEET_GOAL },
+}
 const STEADY: readonly Measure[] = [
   { id: 'lost', label: 'instances lost', digits: 0, ...atMost(0) },
   { id: 'cores', label: 'cores of all members', digits: 2, ...atMost(1) },
@@ -41,7 +48,7 @@ const RESTARTS: readonly Measure[] = [
 ]
 
 export const fleetJobs: readonly Job[] = [
-  jobOf('fleet', 'a fleet through restarts', Number.POSITIVE_INFINITY, [...STEADY, ...RESTARTS]),
+  jobOf('fleet', 'a fleet through restarts', Number.POSITIVE_INFINITY, [SIZE, ...STEADY, ...RESTARTS]),
   jobOf('fleet10k', '10,000 instances', 10_000, STEADY),
 ]
 
@@ -94,6 +101,7 @@ async function measure(
   await pass(SHARE.steady)
   const cores = (cpuMicros(cluster.pids) - cpuBefore) / 1000 / (performance.now() - fromMs)
   const values: Record<string, number> = {
+    instances,
     cores,
     cpuMicros: (cores * refreshMs * 1000) / instances,
     p99Ms: await p99Of(await reports()),
