@@ -3,7 +3,7 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import fc from 'fast-check'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { mergeRemains } from '../../../src/disk/salvage/merge.ts'
 import { readRemains } from '../../../src/disk/salvage/remains.ts'
@@ -138,4 +138,20 @@ test('a checkpoint with them waits while a deleted directory is being taken back
   await disk.takeBack()
   disk.hold.end()
   expect(await failure).toBeUndefined()
+})
+
+test('it raises the format again if a hold has interrupted that', async () => {
+  const disk = await Database.open(await scratchDir())
+  onTestFinished(() => disk.close())
+  const { rig, paths } = await withKeys(disk, 10)
+  await rig.do(command.renew(paths, 5000))
+  disk.hold.allow()
+  const put = vi.spyOn(ClassicLevel.prototype, 'put').mockImplementationOnce(async () => {
+    disk.hold.begin()
+    setImmediate(() => disk.hold.end())
+    throw new Error('Database is not open')
+  })
+  onTestFinished(() => put.mockRestore())
+  await rig.save()
+  expect(put.mock.calls.map(([key, value]) => `${key} ${value.at(-1)}`)).toEqual(['f 4', 'f 4'])
 })
