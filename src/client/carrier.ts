@@ -49,7 +49,7 @@ export interface Carrier {
   send(endpoint: string, ask: Ask, timeoutMs: number, endpoints: Endpoints): Promise<OpenAnswer>
   /** Whether nothing of the request can have reached a server. @param thrown by `send`. */
   isNeverSent(thrown: unknown): boolean
-  /** Keeps at most one connection for short requests, to that server. Those that are in use close after their answers. */
+  /** Keeps connections for short requests only to that server, and at most one unless it is being asked. No answer is cut off. */
   shed?(endpoint: string): void
   /** Ends what is under way and closes all connections. */
   close(): Promise<void>

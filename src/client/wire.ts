@@ -22,6 +22,8 @@ interface Pool {
   readonly agent: Agent
   /** Connections. */
   readonly open: number
+  /** Requests that wait for their answers. */
+  pending: number
 }
 
 /** Connections to the servers of one cluster. */
@@ -41,7 +43,7 @@ export class Wire implements Carrier {
   constructor({ credentials, connect, connectionsMax, watchesMax }: Settings) {
     const options = { pipelining: 1, keepAliveTimeout: 30_000, connect: connectorOf(credentials, connect) }
     const poolOf = (connections: number): Pool => {
-      const pool = { agent: new Agent({ ...options, connections }), open: 0 }
+      const pool = { agent: new Agent({ ...options, connections }), open: 0, pending: 0 }
       pool.agent.on('connectionError', (_origin, _targets, error) => this.#neverSent.add(error))
       pool.agent.on('connect', () => (pool.open += 1)).on('disconnect', () => (pool.open -= 1))
       return pool
@@ -64,9 +66,14 @@ export class Wire implements Carrier {
     })
   }
 
-  /** undici cannot close single connections of a pool, so one with several goes whole. */
+  /**
+   * undici cannot close single connections of a pool, so one with several goes whole. A busy one stays: the rest of its burst would make
+   * every connection again, and such handshakes can keep a slow server from ever catching up.
+   */
   shed(endpoint: string): void {
-    for (const [origin, { open }] of this.#short) if (open > 1 || origin !== originOf(endpoint)) this.#drop(origin)
+    for (const [origin, { open, pending }] of this.#short) {
+      if (origin !== originOf(endpoint) || (open > 1 && pending === 0)) this.#drop(origin)
+    }
   }
 
   async close(): Promise<void> {
@@ -109,9 +116,11 @@ export class Wire implements Carrier {
       trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization, ...explain } : explain
     const limit = new AbortController()
     const timer = setTimeout(() => limit.abort(new errors.HeadersTimeoutError()), timeoutMs)
+    const pool = this.#poolFor(origin, ask)
+    pool.pending += 1
     try {
       // Not by URL: that would resolve the dots of a key and ask for another path.
-      return await this.#poolFor(origin, ask).agent.request({
+      return await pool.agent.request({
         origin,
         path,
         method: ask.method,
@@ -122,6 +131,7 @@ export class Wire implements Carrier {
         signal: signal === undefined ? limit.signal : AbortSignal.any([signal, limit.signal]),
       })
     } finally {
+      pool.pending -= 1
       clearTimeout(timer)
     }
   }
