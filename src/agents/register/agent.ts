@@ -28,6 +28,11 @@ export const INSTANCES_MAX = 10_000
  * network or a busy machine it is the only way to keep hundreds alive: 64 at half a second each are 128 refreshes a second.
  */
 export const STORE_REQUESTS_MAX = 64
+/**
+ * Until the store answers. Each needs a connection, and a timeout closes it. Where CPU is short, 64 TLS handshakes at once would all time
+ * out, and so would their retries.
+ */
+const STORE_REQUESTS_AT_FIRST = 8
 const CHECKS_MAX = 32
 /** Drains that are remembered for instances that are not there. More: the oldest is forgotten. */
 const DRAINS_MAX = 10_000
@@ -65,7 +70,8 @@ export class Agent {
   #closed = false
 
   constructor({ store, settings, log, follow, shutdownMs, looksFirst = false, takesOver = false }: AgentOptions) {
-    const [storeGate, checkGate] = [new Semaphore(STORE_REQUESTS_MAX), new Semaphore(CHECKS_MAX)]
+    const storeGate = new Semaphore(STORE_REQUESTS_MAX, STORE_REQUESTS_AT_FIRST)
+    const checkGate = new Semaphore(CHECKS_MAX)
     const isAnnounced = (key: string): boolean => this.#wanted.has(key)
     const outages = new OutageLog(log)
     const drains = follow && new DrainWatch(follow, store, settings.refreshMs)
