@@ -90,10 +90,11 @@ stage_programs() {
   wait
 }
 
+# Without the folder $SWEEPS, where that has a stage of its own.
 stage_processes() {
   local -x CLIENT_RESULTS=$reports/clients PATH=$reports/forge/bin:$PATH
   mkdir -p "$CLIENT_RESULTS"
-  vitest --project gate $(ls -d tests/*/ | grep -v tidy)
+  vitest --project gate $(find tests -name '*.test.ts' ! -path 'tests/tidy/*' ! -path "${SWEEPS:-}/*")
   step 'the matrix of clients in COMPATIBILITY.md is what ran' node_modules/.bin/node scripts/clients-matrix.ts check "$CLIENT_RESULTS"
 }
 
