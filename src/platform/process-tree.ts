@@ -180,27 +180,29 @@ function exists(pid: number): boolean {
   }
 }
 
-/** As for a group, it is an error only if none could be signalled. */
+/** As for a group, it is an error only if none could be signalled. One that has just ended must not hide that. */
 function sendToEach(pids: readonly number[], signal: NodeJS.Signals): void {
-  const refusals = pids.flatMap((pid) => trySend(pid, signal) ?? [])
-  if (refusals.length > 0 && refusals.length === pids.length) throw refusals[0]
+  const outcomes = pids.map((pid) => trySend(pid, signal))
+  const refusal = outcomes.find((outcome) => outcome instanceof Error)
+  if (refusal !== undefined && !outcomes.includes('sent')) throw refusal
 }
 
-/** @returns the refusal, if there is one. */
-function trySend(pid: number, signal: NodeJS.Signals): Error | undefined {
+/** As `send`, but returns a refusal. */
+function trySend(pid: number, signal: NodeJS.Signals): 'sent' | 'gone' | Error {
   try {
-    send(pid, signal)
-    return undefined
+    return send(pid, signal)
   } catch (error) {
     return error as Error
   }
 }
 
-function send(pid: number, signal: NodeJS.Signals): void {
+function send(pid: number, signal: NodeJS.Signals): 'sent' | 'gone' {
   try {
     process.kill(pid, signal)
+    return 'sent'
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    if (code !== 'ESRCH') throw new Error(`cannot signal process ${Math.abs(pid)}: ${message}`, { cause: error })
+    if (code === 'ESRCH') return 'gone'
+    throw new Error(`cannot signal process ${Math.abs(pid)}: ${message}`, { cause: error })
   }
 }
