@@ -46,8 +46,7 @@ export default defineConfig({
           name: 'gate',
           include: [`${GATE_FOLDERS}/*.test.ts`],
           exclude: [QUICK, LONG],
-          // One full sweep of file operations takes an hour on a busy machine.
-          testTimeout: sized(300_000, 10_800_000),
+          testTimeout: sized(300_000, 3_600_000),
           // A file may run three members or more. With more of them on two cores, leaders miss their heartbeats.
           maxWorkers: 2,
           sequence: { groupOrder: 1 },

@@ -7,13 +7,16 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
-import { expect } from 'vitest'
+import { expect, vi } from 'vitest'
 import { Child, NODE } from '../../../support/child.ts'
 import { scratchDir } from '../../../support/scratch.ts'
 import { SEED, sized } from '../../../support/search.ts'
 
 const ERRORS = ['EIO', 'ENOSPC', 'EMFILE'] as const
 const GATE_TRIES = 3
+
+// A full sweep starts its program about a thousand times.
+vi.setConfig({ testTimeout: sized(300_000, 10_800_000) })
 
 export interface Fault {
   /** Nothing fails in this run. */
