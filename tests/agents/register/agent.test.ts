@@ -255,3 +255,17 @@ test('counts are served for metrics', async () => {
   expect((await fetch(`http://127.0.0.1:${reports.port}/`)).status).toBe(404)
   await expect(serveAgentStatus('nonsense', agent)).rejects.toMatchObject({ code: 'MUSTER_REGISTER_BAD_SETTINGS' })
 })
+
+test('only eight of many instances ask a store that has not answered yet', async () => {
+  const { store, agent } = rig()
+  const answer = Promise.withResolvers()
+  const read = vi.spyOn(store, 'read').mockReturnValue(answer.promise)
+  agent.replace(Array.from({ length: 100 }, (_, at) => service('web', `${at}`)))
+  await new Promise(setImmediate)
+  const asked = read.mock.calls.length
+  read.mockRestore()
+  answer.resolve(undefined)
+  await agent.settled()
+  expect(asked).toBe(8)
+  expect(store.keys.size).toBe(200)
+})
