@@ -90,7 +90,7 @@ stage_programs() {
   wait
 }
 
-# Without the folder $SWEEPS, where that has a stage of its own.
+# The soak sets SWEEPS to leave that folder to a later stage.
 stage_processes() {
   local -x CLIENT_RESULTS=$reports/clients PATH=$reports/forge/bin:$PATH
   mkdir -p "$CLIENT_RESULTS"

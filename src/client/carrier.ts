@@ -49,7 +49,7 @@ export interface Carrier {
   send(endpoint: string, ask: Ask, timeoutMs: number, endpoints: Endpoints): Promise<OpenAnswer>
   /** Whether nothing of the request can have reached a server. @param thrown by `send`. */
   isNeverSent(thrown: unknown): boolean
-  /** Keeps connections for short requests only to that server, and at most one unless it is being asked. No answer is cut off. */
+  /** Closes spare connections for short requests, after their answers. That server keeps one at most, or all while requests to it are pending. */
   shed?(endpoint: string): void
   /** Ends what is under way and closes all connections. */
   close(): Promise<void>

@@ -124,8 +124,8 @@ export interface ClientOptions {
   /** Connections to each server for everything but watches; further requests wait for one. 64 by default. */
   readonly connectionsMax?: number
   /**
-   * For a client that mostly calls `renew`, as thousands of agents do. After each renewal it closes spare connections. It also returns to
-   * the member that it first chose once that is back, so that such clients stay spread after a rolling restart.
+   * For a client that mostly calls `renew`, as thousands of agents do. After each renewal it closes spare connections, unless it is busy.
+   * It also returns to the member that it first chose once that is back, so that such clients stay spread after a rolling restart.
    */
   readonly lean?: boolean
   /** Calls under way; one more is refused with `MUSTER_CLIENT_BUSY`. 10,000 by default. */

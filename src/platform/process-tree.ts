@@ -180,7 +180,7 @@ function exists(pid: number): boolean {
   }
 }
 
-/** As for a group, it is an error only if none could be signalled. One that has just ended must not hide that. */
+/** As for a group, it is an error only if none could be signalled. A process that has just ended does not count as signalled. */
 function sendToEach(pids: readonly number[], signal: NodeJS.Signals): void {
   const outcomes = pids.map((pid) => trySend(pid, signal))
   const refusal = outcomes.find((outcome) => outcome instanceof Error)

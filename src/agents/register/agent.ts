@@ -29,8 +29,8 @@ export const INSTANCES_MAX = 10_000
  */
 export const STORE_REQUESTS_MAX = 64
 /**
- * Until the store answers. Each needs a connection, and a timeout closes it. Where CPU is short, 64 TLS handshakes at once would all time
- * out, and so would their retries.
+ * The limit until the store answers. Each request needs a connection, and a timeout closes it. With little CPU, 64 TLS handshakes at once
+ * would all time out, and so would their retries.
  */
 const STORE_REQUESTS_AT_FIRST = 8
 const CHECKS_MAX = 32
