@@ -105,7 +105,7 @@ export class Exchange {
     const words = renderFields('check_cmd', resource.checkCommand ?? '', { src: path, dest: resource.dest })
     if (done.has(words)) return
     done.add(words)
-    const result = await runCommand(words, resource.commandMs, this.#kill)
+    const result = await runCommand(words, resource.commandMs, this.#kill, resource.checkCommand)
     if (result.ok) return
     // Under the name of the place it is for: the staged one is another each time.
     const said = result.output === '' ? '' : `: ${result.output.replaceAll(path, resource.dest)}`

@@ -6,6 +6,7 @@
 
 import { spawn } from 'node:child_process'
 import type { Readable } from 'node:stream'
+import { noteStuck, refusalOf } from '../../platform/stuck-commands.ts'
 
 /** Characters of output that are kept; of more, the end. */
 const OUTPUT_CHARS_MAX = 16 * 1024
@@ -24,8 +25,20 @@ export interface CommandResult {
   readonly output: string
 }
 
-/** Runs `sh -c`. Never rejects. @param timeoutMs After it the command and its children are killed. */
-export function runCommand(command: string, timeoutMs: number, signal?: AbortSignal): Promise<CommandResult> {
+/**
+ * Runs `sh -c`. Never rejects.
+ *
+ * @param timeoutMs After it the command and its children are killed.
+ * @param name Under which stuck runs are counted, for a command whose text differs from run to run.
+ */
+export function runCommand(
+  command: string,
+  timeoutMs: number,
+  signal?: AbortSignal,
+  name = command,
+): Promise<CommandResult> {
+  const refusal = refusalOf(name)
+  if (refusal !== undefined) return Promise.resolve({ ok: false, how: refusal, output: '' })
   return new Promise((done) => {
     // A group of its own, so that the whole of it can be killed.
     const child = spawn('/bin/sh', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'], detached: true })
@@ -43,7 +56,10 @@ export function runCommand(command: string, timeoutMs: number, signal?: AbortSig
       if (child.pid === undefined) return
       killGroup(child.pid)
       // It may belong to another user by now, as behind sudo.
-      giveUp ??= setTimeout(() => finish(false, `${why}, and cannot be killed: it runs on`), KILL_MS_MAX)
+      giveUp ??= setTimeout(() => {
+        noteStuck(name, child)
+        finish(false, `${why}, and cannot be killed: it runs on`)
+      }, KILL_MS_MAX)
     }
     const stop = (): void => kill('was interrupted')
     const timer = setTimeout(() => kill(`took longer than ${timeoutMs / 1000} s`), timeoutMs)

@@ -4,6 +4,7 @@
  * Owns: one run in the shell, in a process group of its own, which is killed as a whole when its time is over.
  */
 import { spawn } from 'node:child_process'
+import { noteStuck, refusalOf } from '../../../platform/stuck-commands.ts'
 import type { CheckResult } from './check.ts'
 
 /** Characters of its output that are kept, the last ones; the rest is read and dropped. */
@@ -13,6 +14,8 @@ const KILL_MS_MAX = 2_000
 
 /** Runs once. Never rejects; resolves when the command's own process is gone. */
 export function checkCommand(command: string, signal: AbortSignal): Promise<CheckResult> {
+  const refusal = refusalOf(command)
+  if (refusal !== undefined) return Promise.resolve({ status: 'critical', output: refusal })
   return new Promise((done) => {
     const child = spawn('/bin/sh', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'], detached: true })
     let output = ''
@@ -30,7 +33,10 @@ export function checkCommand(command: string, signal: AbortSignal): Promise<Chec
       } catch {
         // Gone already, or it belongs to another user by now.
       }
-      giveUp = setTimeout(() => finish('critical', 'timed out, and cannot be killed'), KILL_MS_MAX)
+      giveUp = setTimeout(() => {
+        noteStuck(command, child)
+        finish('critical', 'timed out, and cannot be killed')
+      }, KILL_MS_MAX)
     }
     signal.addEventListener('abort', kill, { once: true })
     child.once('error', (error) => finish('critical', error.message))
