@@ -1,11 +1,13 @@
 /**
- * Runs of shell commands that outlived SIGKILL, as they do behind sudo or on a dead NFS mount.
+ * Runs of shell commands whose own process outlived SIGKILL, because it has changed its user or hangs in the kernel.
  *
  * Owns: their count, so that a command that is repeated cannot fill the machine's process table.
+ *
+ * Children that outlive a killed shell are not counted. In a container without an init their zombies stay, and would fail a check for ever.
  */
 import type { ChildProcess } from 'node:child_process'
 
-/** With this many stuck runs, a command fails without being started. One must not be enough, since the next run may well succeed. */
+/** With this many stuck runs, a command fails without being started. A few are tolerated, since the next run may well succeed. */
 export const STUCK_RUNS_MAX = 32
 
 const stuck = new Map<ChildProcess, string>()

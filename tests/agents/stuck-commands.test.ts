@@ -8,10 +8,16 @@ import { eventually } from '../support/eventually.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 const never = new AbortController().signal
+const said = (end) => (end.ok ? end.output : end.how)
+let runs = 0
 
 test.each([
   ['a health check', (command, signal) => checkCommand(command, signal).then(({ output }) => output)],
-  ['a reload', (command, signal) => runCommand(command, 60_000, signal).then((end) => (end.ok ? end.output : end.how))],
+  ['a reload', (command, signal) => runCommand(command, 60_000, signal).then(said)],
+  [
+    'a check_cmd with changing text',
+    (command, signal) => runCommand(`${command} # ${++runs}`, 60_000, signal, command).then(said),
+  ],
 ])('%s is not started while too many of its runs are stuck, and is again when they end', async (_, run) => {
   const hold = `${await scratchDir()}/hold`
   await writeFile(hold, '')

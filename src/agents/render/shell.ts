@@ -29,7 +29,7 @@ export interface CommandResult {
  * Runs `sh -c`. Never rejects.
  *
  * @param timeoutMs After it the command and its children are killed.
- * @param name Under which stuck runs are counted, for a command whose text differs from run to run.
+ * @param name Stuck runs are counted by it. Give one if the command's text differs from run to run.
  */
 export function runCommand(
   command: string,
