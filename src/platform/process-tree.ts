@@ -124,9 +124,8 @@ export class ProcessTree {
   }
 
   #isAnyLeft(): boolean {
-    if (this.#isGroup && !exists(-this.#pid)) return false
-    // A group also exists while only zombies are in it.
-    return (this.#running()?.length ?? Number(this.#isGroup || exists(this.#pid))) > 0
+    if (this.#isGroup) return livingGroups([this.#pid]).length > 0
+    return (this.#running()?.length ?? Number(exists(this.#pid))) > 0
   }
 
   /** Undefined: this system does not say. */
@@ -138,6 +137,14 @@ export class ProcessTree {
     for (const { pid, startedAt } of found) this.#known.set(pid, startedAt)
     return found
   }
+}
+
+/** Those of the process groups in which something still runs. */
+export function livingGroups(groups: readonly number[]): readonly number[] {
+  const existing = groups.filter((group) => exists(-group))
+  // A group also exists while only zombies are in it.
+  const all = existing.length > 0 ? allProcesses() : undefined
+  return existing.filter((group) => all?.some((one) => one.group === group) ?? true)
 }
 
 /** One of another namespace has other ids. */

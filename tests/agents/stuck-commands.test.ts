@@ -1,35 +1,75 @@
 /** Commands that an agent repeats, and may not kill. */
-import { rm, writeFile } from 'node:fs/promises'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { checkCommand } from '../../src/agents/register/checks/command-check.ts'
 import { runCommand } from '../../src/agents/render/shell.ts'
+import { livingGroups } from '../../src/platform/process-tree.ts'
 import { STUCK_RUNS_MAX } from '../../src/platform/stuck-commands.ts'
-import { eventually } from '../support/eventually.ts'
-import { scratchDir } from '../support/scratch.ts'
+import { eventually, NEVER_MS } from '../support/eventually.ts'
+import { startRenderRig } from '../support/render-rig.ts'
+import { scratchDir, startChild } from '../support/scratch.ts'
 
+const REFUSED = /was not started: \d+ earlier runs .* process group \d+/
 const never = new AbortController().signal
-const said = (end) => (end.ok ? end.output : end.how)
-let runs = 0
+const check = (command, signal) => checkCommand(command, signal).then(({ output }) => output)
+const runMany = (run) => Promise.all(Array.from({ length: STUCK_RUNS_MAX }, run))
 
-test.each([
-  ['a health check', (command, signal) => checkCommand(command, signal).then(({ output }) => output)],
-  ['a reload', (command, signal) => runCommand(command, 60_000, signal).then(said)],
-  [
-    'a check_cmd with changing text',
-    (command, signal) => runCommand(`${command} # ${++runs}`, 60_000, signal, command).then(said),
-  ],
-])('%s is not started while too many of its runs are stuck, and is again when they end', async (_, run) => {
+/** A loop that ends when `hold` is removed. A SIGKILL for its group reaches the shell at most. */
+async function unkillable({ shellDies }) {
   const hold = `${await scratchDir()}/hold`
   await writeFile(hold, '')
-  const command = `while [ -e ${hold} ]; do sleep 0.5; done; echo fine`
-  const kill = vi.spyOn(process, 'kill').mockReturnValue(true)
+  const send = process.kill.bind(process)
+  const kill = vi.spyOn(process, 'kill').mockImplementation((pid, signal) => {
+    if (signal !== 'SIGKILL') return send(pid, signal)
+    return shellDies ? send(Math.abs(pid), signal) : true
+  })
   onTestFinished(() => kill.mockRestore())
+  return { hold, loop: `while [ -e ${hold} ]; do sleep 0.5; done` }
+}
 
-  const ends = await Promise.all(Array.from({ length: STUCK_RUNS_MAX }, () => run(command, AbortSignal.abort())))
-  for (const end of ends) expect(end).toMatch(/and cannot be killed/)
-  expect(await run(command, AbortSignal.abort())).toMatch(/was not started: 32 earlier runs .* process \d+/)
-  expect(await run('echo other', never)).toBe('other')
+test('a health check is not started while too many of its shells are stuck, and is again when they end', async () => {
+  const { hold, loop } = await unkillable({ shellDies: false })
+  const command = `${loop}; echo fine`
+  for (const end of await runMany(() => check(command, AbortSignal.abort())))
+    expect(end).toBe('timed out, and cannot be killed')
+  expect(await check(command, AbortSignal.abort())).toMatch(REFUSED)
+  expect(await check('echo other', never)).toBe('other')
 
   await rm(hold)
-  await eventually('it runs again', async () => (await run(command, never)) === 'fine')
+  await eventually('it runs again', async () => (await check(command, never)) === 'fine')
+})
+
+test('so is a check_cmd whose shells die and leave their children, though its text differs each time', async () => {
+  const rig = await startRenderRig()
+  const { hold, loop } = await unkillable({ shellDies: true })
+  const name = 'test -s {{.src}}'
+  const over = new AbortController()
+  const ends = runMany(() =>
+    runCommand(`(echo >>${hold}; ${loop}) & wait`, NEVER_MS, AbortSignal.any([over.signal]), name),
+  )
+  await eventually('all children', async () => (await readFile(hold)).length === STUCK_RUNS_MAX)
+  over.abort()
+  await ends
+  await eventually('the refusal', async () => REFUSED.test((await runCommand(':', NEVER_MS, never, name)).how))
+
+  await rig.client.set('/s/a', '1')
+  await rig.template('web', 'text', `keys = ["/s"]\ncheck_cmd = "${name}"`)
+  rig.follow()
+  await expect.poll(() => rig.agent.jobs[0]?.state.error?.message).toMatch(REFUSED)
+  await rm(hold)
+  await expect.poll(() => rig.read('web')).toBe('text')
+})
+
+test.runIf(process.platform === 'linux')('a group that holds only a zombie does not count', async () => {
+  const folder = await scratchDir()
+  // `sleep` reaps nothing, like the first process of a container without an init.
+  const script = `setsid sh -c 'echo $$; while [ -d ${folder} ]; do sleep 0.5; done' & exec sleep 600`
+  const parent = startChild('sh', ['-c', script], { group: true })
+  await parent.untilOutput(/\d+\n/)
+  const group = Number(parent.stdout)
+  expect(livingGroups([group])).toEqual([group])
+  await expect.poll(() => readFile(`/proc/${parent.pid}/comm`, 'utf8')).toBe('sleep\n')
+  process.kill(-group, 'SIGKILL')
+  await expect.poll(() => livingGroups([group])).toEqual([])
+  expect(process.kill(-group, 0), 'the group still exists').toBe(true)
 })

@@ -98,6 +98,8 @@ test('the client loads nothing of the server, and of packages only undici', asyn
   const platform = ['system-cas', 'node-version', 'backoff', 'alarm', 'coded-error', 'text-file', 'host-names'].map(
     (name) => `platform/${name}.js`,
   )
+  // A registration may have a command as its health check.
+  const commands = ['shell-command', 'stuck-commands', 'process-tree'].map((name) => `platform/${name}.js`)
   const allowed = [
     'api.js',
     'client',
@@ -108,6 +110,7 @@ test('the client loads nothing of the server, and of packages only undici', asyn
     'agents/log.js',
     'agents/outage.js',
     ...platform,
+    ...commands,
   ]
   expect(folders.filter((name) => !allowed.includes(name))).toEqual([])
 })

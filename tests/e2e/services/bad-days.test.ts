@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process'
 import { Resolver } from 'node:dns/promises'
-import { closeSync, constants, openSync, readdirSync, writeSync } from 'node:fs'
+import { closeSync, constants, openSync, readdirSync, rmSync, writeSync } from 'node:fs'
 import process from 'node:process'
 import { expect, onTestFinished, test } from 'vitest'
 import { runMuster, startMuster } from '../../support/agent-process.ts'
@@ -150,6 +150,18 @@ test.runIf(isRoot)('agents end though they may not signal their children', async
   }
   for (const each of [render, checker]) await each.untilOutput(/cannot be killed/)
   for (const each of [render, ...parents]) expect((await each.exited).code).toBe(1)
+})
+
+test.runIf(isRoot)('a check whose children may not be killed is paused until they have ended', async () => {
+  const { env } = await start()
+  const hold = await scratchDir()
+  const foreign = `setpriv --reuid 65534 sh -c 'while [ -e ${hold} ]; do sleep 0.5; done'; true`
+  const check = ['--check', `cmd:${foreign}`, '--check-timeout', '100ms', '--check-interval', '100ms']
+  const words = [NODE, MUSTER, ...REGISTER, '--port', '80', ...check]
+  const sidecar = startChild('setpriv', ['--bounding-set', '-kill', '--inh-caps', '-kill', ...words], { env })
+  await sidecar.untilOutput(/earlier runs cannot be killed/)
+  rmSync(hold, { recursive: true })
+  await sidecar.untilOutput(/passing/)
 })
 
 test.runIf(isRoot)('a sidecar follows the address of its machine, also when the network comes late', async () => {
