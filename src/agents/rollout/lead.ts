@@ -35,7 +35,7 @@ export class Lead {
   readonly #over = new AbortController()
   readonly #running: Promise<void>
   #renewAtMs = 0
-  /** The versions whose settings were all that the store held at the last sweep. */
+  /** The round of the last sweep, and the versions whose settings it kept. */
   #swept = ''
 
   /** @param good The last good settings of this copy. */
@@ -160,7 +160,9 @@ export class Lead {
     const { values } = keysOf(this.#directory)
     const needed = [state.good.id, state.target.id].map(values)
     const isDue = performance.now() >= this.#renewAtMs
-    if (!isDue && needed.join() === this.#swept) return
+    // The versions alone would not do: after a change and its revert they are the same, but the store holds one more.
+    const sweep = [state.round, ...needed].join()
+    if (!isDue && sweep === this.#swept) return
     const listed = await client.get(values(''), { quorum: true, signal }).catch((error: unknown) => {
       if (!isNothingThere(error)) throw error
     })
@@ -170,7 +172,7 @@ export class Lead {
     )
     const { conditions, changes } = isDue ? withState(lane, state) : asSeen(lane, [])
     if (changes.length + own.length > 0) await client.txn({ conditions, changes: [...changes, ...own] }, { signal })
-    this.#swept = needed.join()
+    this.#swept = sweep
     if (isDue) this.#renewAtMs = performance.now() + RENEW_MS
   }
 }

@@ -1,0 +1,29 @@
+/** What a lead leaves in the store. */
+import { expect, onTestFinished, test } from 'vitest'
+import { Lead } from '../../../src/agents/rollout/lead.ts'
+import { settingsOf } from '../../../src/agents/rollout/settings.ts'
+import { keysOf, ROLLOUTS } from '../../../src/rollout/records.ts'
+import { startRenderRig } from '../../support/render-rig.ts'
+
+const LANE = `${ROLLOUTS}/web/lane`
+const version = (value, index) => ({ index, settings: settingsOf(new Map([['/app', [['/app/value', value]]]])) })
+
+test('the values of a change leave the store though it was taken back between two sweeps', async () => {
+  const { client, log } = await startRenderRig()
+  const { values, state } = keysOf(LANE)
+  const stored = async () => (await client.get(values(''))).node.nodes.map(({ key }) => key)
+  let now = version('one', 1)
+  const good = values(now.settings.id)
+  // The lead asks for the newest only during a rollout. So it finds the revert at its first look after the change.
+  const program = { settled: () => now, newest: () => (now = version('one', 3)) }
+  await client.set(values('left-over'), 'shows when the first sweep is done')
+  const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
+  const lead = new Lead(options, LANE, () => undefined)
+  onTestFinished(() => lead.close())
+  await expect.poll(stored).toEqual([good])
+
+  now = version('secret', 2)
+  lead.poke()
+  await expect.poll(async () => JSON.parse((await client.get(state)).value).target.index).toBe(3)
+  await expect.poll(stored).toEqual([good])
+})
