@@ -1,15 +1,9 @@
 /** Long work in slices: what all of it together takes of one pass of the loop. */
 import { setImmediate as nextPass } from 'node:timers/promises'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { Slices } from '../../../src/http/keys/slices.ts'
 
 const SLICE_MS = 5
-
-/** Works until its slice is over. */
-function work(pause: () => boolean): boolean {
-  while (!pause());
-  return true
-}
 
 test('what is added gets one slice a pass, in turns', async () => {
   const slices = new Slices(SLICE_MS)
@@ -31,9 +25,17 @@ test('what is added gets one slice a pass, in turns', async () => {
 })
 
 test('what may begin at once shares one slice with the others of that pass', async () => {
+  // By the real clock, a busy machine may spend the slice on no work at all.
+  let nowMs = 0
+  using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  const work = (pause: () => boolean): boolean => {
+    while (!pause()) nowMs += 1
+    return true
+  }
   const slices = new Slices(SLICE_MS)
-  expect(slices.first(() => true)).toBe(true)
+  expect(slices.first(() => ++nowMs > 0)).toBe(true)
   expect(slices.first(work)).toBe(true)
+  expect(nowMs).toBe(SLICE_MS)
   let begun = false
   const begin = (): boolean => {
     begun = true
