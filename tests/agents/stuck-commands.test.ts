@@ -9,7 +9,7 @@ import { eventually, NEVER_MS } from '../support/eventually.ts'
 import { startRenderRig } from '../support/render-rig.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
-const REFUSED = /was not started: \d+ earlier runs .* process group \d+/
+const REFUSED = /was not started: 32 earlier runs .* process group \d+/
 const never = new AbortController().signal
 const check = (command, signal) => checkCommand(command, signal).then(({ output }) => output)
 const runMany = (run) => Promise.all(Array.from({ length: STUCK_RUNS_MAX }, run))
