@@ -71,7 +71,7 @@ export function runShell(command: string, options: ShellOptions): Promise<{ end:
       }, KILL_MS_MAX).unref()
     }
 
-    /** The first call decides. */
+    /** May be called more than once. The first call gives the result. */
     function finish(end: ShellEnd): void {
       signal.removeEventListener('abort', kill)
       child.unref()

@@ -22,7 +22,7 @@ export function noteIfStuck(name: string, group: number, shell: ChildProcess): v
 
 /** Why the command must not be started now, or undefined if it may. */
 export function refusalOf(name: string): string | undefined {
-  // That reads all of /proc, which is too much for each healthy run.
+  // Only at the limit, because `forgetEnded` may read all of /proc.
   if (groupsOf(name).length >= STUCK_RUNS_MAX) forgetEnded()
   const groups = groupsOf(name)
   if (groups.length < STUCK_RUNS_MAX) return undefined
