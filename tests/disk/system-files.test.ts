@@ -3,6 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { NODE, ROOT } from '../support/child.ts'
+import { MemoryFiles } from '../support/memory-files.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
 test('after an append that the system cuts short, the next one writes at the same place', async () => {
@@ -18,4 +19,15 @@ test('after an append that the system cuts short, the next one writes at the sam
   await child.exited
   expect(child.stdout, child.stderr).toBe('refused\n')
   expect(await readFile(join(folder, 'events'), 'latin1')).toMatch(/^first second-+$/)
+})
+
+test('a simulated file does the same', async () => {
+  const disk = new MemoryFiles()
+  let appends = 0
+  const sync = async (land) => (++appends === 2 ? Promise.reject(new Error('refused')) : land())
+  const file = await disk.port({ sync }).openToAppend('events', 0)
+  await file.append(Buffer.from('first '))
+  await expect(file.append(Buffer.alloc(4096, '-'))).rejects.toThrow('refused')
+  await file.append(Buffer.from('second'))
+  expect(String(disk.files.get('events'))).toMatch(/^first second-*$/)
 })

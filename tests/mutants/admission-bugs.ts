@@ -69,6 +69,14 @@ const BUGS: readonly Bug[] = [
     risks: 'progress',
   },
   {
+    name: 'a member that was away while its leader moved does not find it again',
+    file: 'src/server/cluster/handshakes.ts',
+    find: '    members.mayBeAt(from, peerUrls)\n',
+    put: '',
+    risks: 'progress',
+    test: 'tests/server/cluster/handshakes.test.ts',
+  },
+  {
     name: 'emptied members found a cluster beside a survivor that went on alone',
     file: DECIDE,
     find: "('listing' in answer ? [answer] : [])",

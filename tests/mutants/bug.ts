@@ -4,6 +4,7 @@
  * Owns: what a row of the list says, and that its piece of source is found exactly once. Leaves to others: which bugs there are
  * (`bugs.ts`), and who sees them (`hunt.ts`).
  */
+import type { RunKind } from './seeds.ts'
 
 /** What a bug costs the users of a cluster: keys or answers that are wrong, a cluster that stands still, or less than that. */
 export type Risk = 'data' | 'progress' | 'neither'
@@ -24,6 +25,8 @@ export interface Bug {
   readonly seenToo?: string
   /** It shows only in the runs of `tests/sim/lifecycle/`. */
   readonly needsOperator?: boolean
+  /** For a bug that we really had: a run of the simulator that fails with it. `npm test` replays it, and the gate checks that it is not stale. */
+  readonly regression?: { readonly seed: number; readonly kind: RunKind }
 }
 
 /** Whether the piece of `bug` stands in the text of its file, once. */

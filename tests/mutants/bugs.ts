@@ -4,6 +4,14 @@ import type { Bug } from './bug.ts'
 import { DISK_BUGS } from './disk-bugs.ts'
 import { RAFT_BUGS } from './raft-bugs.ts'
 import { REPLICA_BUGS } from './replica-bugs.ts'
+import { SIMULATOR_BUGS } from './simulator-bugs.ts'
 import { STORE_BUGS } from './store-bugs.ts'
 
-export const BUGS: readonly Bug[] = [...RAFT_BUGS, ...REPLICA_BUGS, ...STORE_BUGS, ...DISK_BUGS, ...ADMISSION_BUGS]
+export const BUGS: readonly Bug[] = [
+  ...RAFT_BUGS,
+  ...REPLICA_BUGS,
+  ...STORE_BUGS,
+  ...DISK_BUGS,
+  ...ADMISSION_BUGS,
+  ...SIMULATOR_BUGS,
+]

@@ -3,7 +3,7 @@
  *
  * Owns: making it, planting one bug at a time, and that nothing is left of it, also when the process is interrupted.
  */
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Bug, fits, plant } from './bug.ts'
@@ -25,13 +25,14 @@ export class Copy {
     for (const name of COPIED) cpSync(join(ROOT, name), join(this.folder, name), { recursive: true })
     symlinkSync(join(ROOT, 'node_modules'), join(this.folder, 'node_modules'))
     // No test that looks for a bug starts a command, so nothing has to be built here.
-    this.#write('tests/support/before-run.ts', 'export function setup() {}')
+    mkdirSync(join(this.folder, 'scripts'))
+    this.#write('scripts/setup.mjs', '')
   }
 
   /** Puts `bugs` in, in place of those before. */
   plant(bugs: readonly Bug[]): void {
     this.heal()
-    const kinds = bugs.flatMap((bug): RunKind[] => (bug.needsOperator === true ? ['lifecycle'] : ['changing', 'small']))
+    const kinds = bugs.flatMap(runsOf)
     this.runs = [...new Set(kinds)]
     for (const bug of bugs) {
       const text = this.#read(bug.file)
@@ -64,6 +65,11 @@ export class Copy {
   #write(path: string, text: string): void {
     writeFileSync(join(this.folder, path), text)
   }
+}
+
+function runsOf({ regression, needsOperator }: Bug): RunKind[] {
+  if (regression !== undefined) return [regression.kind]
+  return needsOperator === true ? ['lifecycle'] : ['changing', 'small']
 }
 
 /** Shares `bugs` out into as few groups as can be planted together: two that change the same piece cannot. */

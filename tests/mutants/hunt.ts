@@ -71,7 +71,7 @@ export async function checkTypes(bugs: readonly Bug[]): Promise<void> {
     extends: './tsconfig.json',
     // What a bug no longer uses is no error here.
     compilerOptions: { noUnusedLocals: false, noUnusedParameters: false },
-    include: ['src/raft', 'src/replica', 'src/store', 'src/disk'],
+    include: ['src/raft', 'src/replica', 'src/store', 'src/disk', 'src/server'],
   }
   writeFileSync(join(copy.folder, 'bugs.json'), JSON.stringify(config))
   const { status, output } = await run(copy, [join('node_modules', 'typescript', 'bin', 'tsc'), '-p', 'bugs.json'])

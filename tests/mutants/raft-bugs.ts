@@ -388,6 +388,7 @@ const READS_AND_CLOCK: readonly Bug[] = [
     find: 'if (stampMs > state.clockMs || state.clockTerm < state.term) state.clockMs = stampMs',
     put: 'if (stampMs > state.clockMs) state.clockMs = stampMs',
     risks: 'data',
+    regression: { seed: 9, kind: 'changing' },
     seenToo: 'tests/raft/follower.test.ts',
   },
   {

@@ -60,6 +60,7 @@ const ANSWERS: readonly Bug[] = [
     find: 'this.#dropped.push(...batch.reads)',
     put: 'this.#unasked.push(...batch.reads)',
     risks: 'progress',
+    regression: { seed: 4, kind: 'changing' },
   },
   {
     name: 'a client is answered with the outcome of somebody else',

@@ -21,7 +21,7 @@ Puts bugs into a copy of the sources, one at a time, and says who sees each.
 
   --only TEXT   only bugs whose name contains it; may be repeated
   --hidden      only bugs that the simulator should see and does not, if the table is right
-  --tenth       always the same tenth of them, each first in the seed that the table names
+  --tenth       all regressions and always the same tenth of the rest, each first in the seed that the table names
   --seeds N     how many seeds the simulator may take for each (2000)
   --workers N   how many to look for at the same time (one for each core)
   --report      print what the simulator says of each failed run
@@ -90,7 +90,7 @@ async function main(): Promise<void> {
   const unseen: Found[] = []
   await share(bugs, async (copy, bug) => {
     const found = await huntFirst(copy, bug, sights.get(bug.name), seedsMax)
-    if (found.by !== undefined || bug.test !== undefined) note(found)
+    if (found.by !== undefined || bug.test !== undefined || (options.tenth && bug.regression)) note(found)
     else if (seedsMax > ALONE_SEEDS) hidden.push(bug)
     else unseen.push(found)
   })
@@ -102,9 +102,19 @@ async function main(): Promise<void> {
   summarize(results)
 }
 
-/** The quick part of a hunt: a test, the seed that the table names, or the first few seeds. */
+/** The quick part of a hunt: a test, the seed that its row or the table names, or the first few seeds. */
 async function huntFirst(copy: Copy, bug: Bug, sight: Sight | undefined, seedsMax: number): Promise<Found> {
   if (bug.test !== undefined) return huntByTest(copy, bug, bug.test)
+  if (bug.regression !== undefined) {
+    const { seed } = bug.regression
+    const found = await huntAlone(copy, bug, seed, seed)
+    if (found.by !== undefined) return found
+    console.error(
+      `STALE: seed ${seed} no longer shows "${bug.name}". Look for a new seed with --only, and put it into the bug's row`,
+    )
+    process.exitCode = 1
+    if (options.tenth) return found
+  }
   if (options.tenth && sight?.by !== undefined) {
     const { seeds } = sight
     const again =

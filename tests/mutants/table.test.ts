@@ -33,3 +33,8 @@ test('the gate takes every tenth bug, by how late it shows', () => {
   const sights = new Map<string, Sight>(bugs.map(({ name }, i) => [name, { by: '*keys*', seeds: i }]))
   expect(tenthOf(bugs, sights).map(({ name }) => name)).toEqual(['bug 37', 'bug 27', 'bug 17', 'bug 7'])
 })
+
+test('the gate takes every regression', () => {
+  const real = { ...bug('real'), regression: { seed: 5, kind: 'small' } }
+  expect(tenthOf([bug('other'), real], new Map())).toEqual([real])
+})

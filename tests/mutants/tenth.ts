@@ -1,5 +1,5 @@
 /**
- * The bugs that the gate looks for: a tenth of them, spread over those that show soon and those that show late.
+ * The bugs that the gate looks for: every regression, and a tenth of the rest, spread over those that show soon and those that show late.
  */
 import type { Bug } from './bug.ts'
 import type { Sight } from './table.ts'
@@ -8,5 +8,6 @@ const GROUPS = 10
 
 export function tenthOf(bugs: readonly Bug[], sights: ReadonlyMap<string, Sight>): readonly Bug[] {
   const cost = ({ name, test }: Bug): number => (test === undefined ? (sights.get(name)?.seeds ?? 0) : 0)
-  return bugs.toSorted((a, b) => cost(b) - cost(a)).filter((_, place) => place % GROUPS === GROUPS - 1)
+  const rest = bugs.filter(({ regression }) => regression === undefined).toSorted((a, b) => cost(b) - cost(a))
+  return [...bugs.filter((bug) => !rest.includes(bug)), ...rest.filter((_, place) => place % GROUPS === GROUPS - 1)]
 }

@@ -1,23 +1,12 @@
 /**
  * Seeds: whole runs drawn from a number each.
  *
- * `SIM_SEED=n` replays one, with SIM_MEMBERS as a failure says; `SIM_SEEDS=n` says how many to run, from `TEST_SEED` on. Seeds that once failed come first, always.
+ * `SIM_SEED=n` replays one, with SIM_MEMBERS as a failure says; `SIM_SEEDS=n` says how many to run, from `TEST_SEED` on.
  */
 
-import { describe, expect, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { SEED } from '../support/search.ts'
 import { type Membership, NOTHING, type RunCounts, runSeed } from './soak.ts'
-
-/**
- * Each finds its fault again when the fix is undone (`npm run mutants` undoes many). What a seed means changes with what is drawn from it
- * (plan.ts, settings.ts); after such a change find new ones, or leave the fault to its scenario.
- */
-const ONCE_FAILED: readonly (readonly [seed: number, membership: Membership, found: string])[] = [
-  [1, 'changing', 'a dropped quorum read was asked for again in the same turn, for ever'],
-  [677, 'changing', 'a leader elected again went on from its old clock: keys fell due early'],
-  [458, 'small', 'a simulated file moved on after a refused append, and a real one does not'],
-  [528561988, 'changing', 'clients that wait for no answer overloaded a healed cluster'],
-]
 
 const ONE = process.env['SIM_SEED']
 const COUNT = Number(process.env['SIM_SEEDS'] ?? 5)
@@ -48,12 +37,6 @@ if (ONE !== undefined) {
     expect(await runSeed(Number(ONE), MEMBERS)).toMatchObject({ simulatedMs: expect.any(Number) })
   })
 } else {
-  describe('seeds that once failed', () => {
-    test.each(ONCE_FAILED)('%i, %s: %s', async (seed, membership) => {
-      await runSeed(seed, membership)
-    })
-  })
-
   test(`${COUNT} seeds from ${SEED} on break nothing, and a healed majority makes progress`, async () => {
     const total = await runSeeds(COUNT, 'changing')
     // Runs that do nothing would pass every check.

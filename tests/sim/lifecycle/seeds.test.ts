@@ -17,14 +17,6 @@ if (ONE !== undefined) {
     expect(await runLifecycle(Number(ONE))).toMatchObject({ acknowledged: expect.any(Number) })
   })
 } else {
-  // What a seed means changes with what is drawn from it. After such a change, find new ones.
-  test.each([[5983, 'a member that was away while its leader moved did not find it again']])(
-    'seed %i once failed: %s',
-    async (seed) => {
-      await runLifecycle(seed)
-    },
-  )
-
   test(`${COUNT} seeds from ${SEED} on lose nothing, and a cluster that lost a minority mends`, async () => {
     const total: Record<string, number> = {}
     for (let seed = SEED; seed < SEED + COUNT; seed++) {

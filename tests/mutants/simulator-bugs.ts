@@ -1,0 +1,21 @@
+/** Bugs that the simulator itself has had. Each made it report a fault that muster does not have. */
+import type { Bug } from './bug.ts'
+
+export const SIMULATOR_BUGS: readonly Bug[] = [
+  {
+    name: 'a simulated file moves on after a refused append',
+    file: 'tests/support/memory-files.ts',
+    find: 'const land = (): void => {\n          end += bytes.length',
+    put: 'end += bytes.length\n        const land = (): void => {',
+    risks: 'neither',
+    test: 'tests/disk/system-files.test.ts',
+  },
+  {
+    name: 'simulated clients that wait for no answer overload a healed cluster',
+    file: 'tests/sim/soak.ts',
+    find: 'for (const client of [...bankers, ...renewers]) client.stop()\n  await mustServe(world, well)',
+    put: 'await mustServe(world, well)\n  for (const client of [...bankers, ...renewers]) client.stop()',
+    risks: 'neither',
+    regression: { seed: 528561988, kind: 'changing' },
+  },
+]

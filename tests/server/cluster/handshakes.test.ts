@@ -1,0 +1,24 @@
+/** What a member learns from the handshake of another. */
+import { expect, test } from 'vitest'
+import { checkGreeting, greetingHeaders } from '../../../src/peer/handshake.ts'
+import { Handshakes } from '../../../src/server/cluster/handshakes.ts'
+import { buildConfig } from '../../../src/server/config/build.ts'
+import { makeReplica } from '../../replica/builders.ts'
+
+test('a member that was away while another moved looks for it at its new address', () => {
+  const { replica } = makeReplica(['a', 'b'])
+  const [[other, listed]] = replica.members.remotes()
+  const { identity, greeted } = new Handshakes(
+    { clusterId: 'c1', memberId: replica.id },
+    buildConfig(new Map()),
+    () => replica,
+  )
+  // The other's list has the update already, so it does not say that it has moved.
+  const headers = greetingHeaders(
+    { ...identity, memberId: other, peerUrls: ['http://new:2380'], movedTo: [] },
+    replica.id,
+  )
+  const verdict = checkGreeting(headers, identity, { isMember: () => true, isRemoved: () => false, greeted })
+  expect(verdict).toMatchObject({ from: other })
+  expect(replica.members.remotes().get(other)).toEqual([...listed, 'http://new:2380'])
+})
