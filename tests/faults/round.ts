@@ -3,7 +3,7 @@
  *
  * Owns: the order of these, and the bounds on progress.
  */
-import { setTimeout as wait } from 'node:timers/promises'
+import { setImmediate, setTimeout as wait } from 'node:timers/promises'
 import type { Prng } from '../sim/prng.ts'
 import { eventually } from '../support/eventually.ts'
 import { ask } from './ask.ts'
@@ -114,6 +114,6 @@ async function untilBusy({ counts }: Workload): Promise<void> {
 
 /** Whether all are done by now. */
 async function isSettled(promises: readonly Promise<void>[]): Promise<boolean> {
-  const notYet = wait(0).then(() => false)
+  const notYet = setImmediate(false)
   return Promise.race([Promise.all(promises).then(() => true), notYet])
 }

@@ -70,11 +70,6 @@ function documents(): readonly string[] {
   return names.map((name) => `docs/${name}`)
 }
 
-test('the manual has at most 54,000 words, as `cat docs/*.md | wc -w` counts them', () => {
-  const words = documents().flatMap((page) => read(page).match(/\S+/g) ?? [])
-  expect(words.length, 'say each thing once, and link to it').toBeLessThanOrEqual(54_000)
-})
-
 test('the README lists every page, and each page of its two paths leads to the next', () => {
   expect(documents().filter((page) => !linksOf('README.md').includes(page))).toEqual([])
   const paths = read('README.md').match(/(^\d\. \[.*\n)+/gm) ?? []

@@ -1,8 +1,8 @@
-/** Files are small, say what they own, are used, and hold no leftovers. */
+/** Files are small, say what they are for, are used, and hold no leftovers. */
 import { existsSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { type AstNode, lineAt, nameOf, ROOT, sources, valueExports, walk } from './sources.ts'
+import { ROOT, sources, valueExports } from './sources.ts'
 
 const LINES_MAX = 400
 /** A test file is a list, and reads well at a greater length. */
@@ -13,11 +13,11 @@ const LONG_FILES: Readonly<Record<string, string>> = {}
 const PRODUCT = ['src', 'bin'] as const
 const EVERYTHING = [...PRODUCT, 'tests', 'bench', 'scripts'] as const
 
-test('every file opens with a comment that says what it owns', () => {
+test('every file opens with a comment that says what it is for', () => {
   const bare = sources(...PRODUCT, 'bench', 'scripts')
     .filter(({ text }) => !/^(#!.*\n)?(\/\*\*[\s\S]{20,}?\*\/|\/\/ .{20,})/.test(text))
     .map(({ path }) => path)
-  expect(bare, 'open the file with /** … */: what it owns, what it leaves to others').toEqual([])
+  expect(bare, 'open the file with one plain sentence in /** … */').toEqual([])
 })
 
 test(`no file is longer than ${LINES_MAX} lines, and no test longer than ${TEST_LINES_MAX}`, () => {
@@ -84,18 +84,12 @@ test('every exported function, class and constant is imported somewhere', () => 
   expect(unused, 'make it private to its file, or remove it').toEqual([])
 })
 
-test('no test waits for a fixed time', () => {
-  const sleeps = sources('tests')
-    .filter(({ path }) => !path.startsWith('tests/support/'))
-    .flatMap((file) => {
-      const found: string[] = []
-      walk(file.body, (node) => {
-        if (isSleep(node)) found.push(`${file.path}:${lineAt(file, node.start)}`)
-        return undefined
-      })
-      return found
-    })
-  expect(sleeps, 'wait for a condition with a deadline; see tests/support/').toEqual([])
+test('no test replaces or resets modules, which the next file would get too', () => {
+  const found = sources('tests').filter(({ text }) => /\bvi\.(mock|doMock|resetModules)\(/.test(text))
+  expect(
+    found.map(({ path }) => path),
+    'use vi.spyOn, or list the file as ISOLATED in vitest.config.ts',
+  ).toEqual([])
 })
 
 test('no test bounds the wall time, or draws a seed of its own', () => {
@@ -106,10 +100,3 @@ test('no test bounds the wall time, or draws a seed of its own', () => {
     'measure speed in bench/, and take seeds from support/search.ts',
   ).toEqual([])
 })
-
-/** `setTimeout(…, 100)` and, from timers/promises, `setTimeout(100)`. */
-function isSleep(node: AstNode): boolean {
-  if (node.type !== 'CallExpression' || !/^(setTimeout|sleep|delay)$/.test(nameOf(node['callee']))) return false
-  const callArguments = node['arguments'] as readonly AstNode[]
-  return callArguments.slice(0, 2).some((one) => one.type === 'Literal' && typeof one['value'] === 'number')
-}

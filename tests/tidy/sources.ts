@@ -56,11 +56,14 @@ export function sources(...folders: readonly string[]): readonly SourceFile[] {
 export function source(path: string): SourceFile {
   const known = cache.get(path)
   if (known !== undefined) return known
-  const text = readFileSync(join(ROOT, path), 'utf8')
-  const body = (parseAst(text, { lang: 'ts', sourceType: 'module' }) as unknown as { body: AstNode[] }).body
-  const file: SourceFile = { path, text, body, imports: importsOf(path, body) }
+  const file = parse(path, readFileSync(join(ROOT, path), 'utf8'))
   cache.set(path, file)
   return file
+}
+
+export function parse(path: string, text: string): SourceFile {
+  const body = (parseAst(text, { lang: 'ts', sourceType: 'module' }) as unknown as { body: AstNode[] }).body
+  return { path, text, body, imports: importsOf(path, body) }
 }
 
 /** Calls `visit` for each node below `node`, parents first; `visit` returns false to skip what is below. */

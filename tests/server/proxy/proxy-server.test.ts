@@ -3,7 +3,6 @@
 import { once } from 'node:events'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { type AddressInfo, createServer as createTcpServer } from 'node:net'
-import { setTimeout as wait } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ProxyServer, type ProxyServerOptions } from '../../../src/server/proxy/proxy-server.ts'
 import { cpuMs } from '../../support/cpu-time.ts'
@@ -394,13 +393,15 @@ describe('members that lead nowhere', () => {
     const answers = await upstream((_, response) => response.end('here'))
     const { url } = await proxyFor([hangs.url, answers.url], { answerMsMax: 100 })
     expect(await ask(`${url}/v2/keys/a`)).toMatchObject({ status: 200, text: 'here' })
-    const watched = await upstream(async (_, response) => {
-      // Ten times as long as any other answer may take.
-      await wait(1000)
-      response.end('event')
-    })
+    const held: ServerResponse[] = []
+    const watched = await upstream((_, response) => held.push(response))
     const other = await proxyFor([watched.url], { answerMsMax: 100 })
     const watches = ['v2/keys/a?wait=true', 'v1/health/service/web?index=7'].map((path) => ask(`${other.url}/${path}`))
+    await eventually('both watches', () => held.length === 2)
+    // A read that began later times out, so the watches have outlasted that limit.
+    const { url: later } = await proxyFor([hangs.url, answers.url], { answerMsMax: 100 })
+    expect(await ask(`${later}/v2/keys/a`)).toMatchObject({ status: 200, text: 'here' })
+    for (const response of held) response.end('event')
     for (const watch of await Promise.all(watches)) expect(watch).toMatchObject({ status: 200, text: 'event' })
   })
 })

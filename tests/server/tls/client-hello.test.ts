@@ -42,6 +42,8 @@ test('what is none is not waited for', () => {
 test('however small its records are, a look at them is cheap: who sends them may ask for thousands', () => {
   const all = records(2720, 1)
   const began = cpuMs()
-  for (let end = 6; end < all.length; end += 6) expect(isFirstMessage(all.subarray(0, end))).toBe(false)
+  const answers = new Set()
+  for (let end = 6; end < all.length; end += 6) answers.add(isFirstMessage(all.subarray(0, end)))
   expect(cpuMs() - began).toBeLessThan(1000)
+  expect([...answers]).toEqual([false])
 })

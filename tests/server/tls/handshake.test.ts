@@ -9,7 +9,7 @@ import type { TlsConfig } from '../../../src/server/config/config.ts'
 import { HandshakeLog } from '../../../src/server/tls/handshake-log.ts'
 import { TLS_LIMITS } from '../../../src/server/tls/settings.ts'
 import { type LeafOptions, TestAuthority, type TestPair, writePair } from '../../support/certificates.ts'
-import { eventually } from '../../support/eventually.ts'
+import { eventually, NEVER_MS } from '../../support/eventually.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { openRig, type Rig, type RigOptions, serve, visit } from '../../support/tls-rig.ts'
 
@@ -443,7 +443,7 @@ describe('bounds', () => {
 
   /** Has clients served that send their first bytes in the same moment. Returns how many were answered in the worst turn. */
   async function worstTurn(clients: number, hasConnected: boolean): Promise<number> {
-    const { side } = await served()
+    const { side } = await served({}, { limits: { handshakeMsMax: NEVER_MS } })
     const server = side.createServer({}, (_request, response) => response.end())
     const hello = await clientHello()
     const accepted: Socket[] = []
@@ -538,14 +538,16 @@ describe('bounds', () => {
   })
 
   test('a server that closes does not wait for handshakes', async () => {
-    const { side } = await served()
+    const { side } = await served({}, { limits: { handshakeMsMax: NEVER_MS } })
     const server = side.createServer({}, (_request, response) => response.end())
     server.listen(0, '127.0.0.1')
     await once(server, 'listening')
     const accepted = once(server, 'connection')
     plainSocket((server.address() as { port: number }).port)
-    await accepted
-    await new Promise((done) => server.close(done))
+    const [socket] = await accepted
+    const closed = once(server.close(), 'close')
+    expect(socket.destroyed).toBe(true)
+    await closed
   })
 
   test('a flood of strangers fills no log', () => {
