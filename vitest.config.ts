@@ -9,14 +9,22 @@ import { sized } from './tests/support/search.ts'
 const GATE_FOLDERS = 'tests/{clients,console,diff,e2e,examples,monitoring,tidy}/**'
 const QUICK = 'tests/**/*.quick.test.ts'
 const LONG = 'tests/**/*.long.test.ts'
+/** The tool's hints depend on how its process has connected so far, so these files share no process. */
+const ISOLATED = 'tests/bin/{connection,tls-failures}.test.ts'
 
 export default defineConfig({
   test: {
     globalSetup: ['tests/support/before-run.ts'],
     setupFiles: ['tests/support/before-file.ts'],
+    runner: 'tests/support/runner.ts',
+    reporters: ['./tests/support/cost-reporter.ts', 'default'],
     // Timeouts end tests that hang. They say nothing about speed, so a busy machine must not reach them.
     expect: { poll: { timeout: 30_000 } },
     hookTimeout: 120_000,
+    // Loading the sources for each file would take longer than most tests.
+    isolate: false,
+    // Three keep two cores busy while one test waits. A fourth only loads and compiles everything once more.
+    maxWorkers: 3,
     coverage: {
       include: ['{src,bin}/**/*.ts'],
       autoAttachSubprocess: true,
@@ -29,17 +37,11 @@ export default defineConfig({
         test: {
           name: 'quick',
           include: ['tests/**/*.test.ts'],
-          exclude: [`${GATE_FOLDERS}/!(*.quick).test.ts`, LONG],
-          // Loading the sources for each file would take longer than most tests.
-          isolate: false,
-          // V8's last compiler costs more CPU than such short tests get back.
-          execArgv: sized(['--max-opt=2'], []),
+          exclude: [`${GATE_FOLDERS}/!(*.quick).test.ts`, LONG, ISOLATED],
           testTimeout: sized(60_000, 600_000),
-          // Many of these wait for a socket or a timer, and few start a process.
-          maxWorkers: 4,
-          sequence: { groupOrder: 0 },
         },
       },
+      { extends: true, test: { name: 'quick-isolated', include: [ISOLATED], isolate: true, testTimeout: 60_000 } },
       {
         extends: true,
         test: {
@@ -47,14 +49,21 @@ export default defineConfig({
           include: [`${GATE_FOLDERS}/*.test.ts`],
           exclude: [QUICK, LONG],
           testTimeout: sized(300_000, 3_600_000),
-          // A file may run three members or more. With more of them on two cores, leaders miss their heartbeats.
-          maxWorkers: 2,
+          // At full size the files compute more than they wait, and leaders would miss their heartbeats.
+          maxWorkers: sized(3, 2),
           sequence: { groupOrder: 1 },
         },
       },
       {
         extends: true,
-        test: { name: 'long', include: [LONG], testTimeout: 1_800_000, maxWorkers: 1, sequence: { groupOrder: 2 } },
+        test: {
+          name: 'long',
+          include: [LONG],
+          isolate: true,
+          testTimeout: 1_800_000,
+          maxWorkers: 1,
+          sequence: { groupOrder: 2 },
+        },
       },
     ],
   },

@@ -3,6 +3,9 @@ import { scryptSync } from 'node:crypto'
 import { expect, test } from 'vitest'
 import { checkPassword, DECOY_HASH, hashPassword } from '../../src/auth/password.ts'
 import { putUser } from '../../src/auth/records.ts'
+import { useRealHashes } from '../support/hashes.ts'
+
+useRealHashes()
 
 const hash = (password: string) =>
   new Promise<string>((done, failed) => {

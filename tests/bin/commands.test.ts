@@ -5,7 +5,6 @@ import { rm } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { useCheapHashes } from '../support/builtins.ts'
 import { type Child, NODE, ROOT } from '../support/child.ts'
 import { MUSTER } from '../support/commands.ts'
 import { eventually } from '../support/eventually.ts'
@@ -13,8 +12,6 @@ import { freePort } from '../support/free-port.ts'
 import { MemberProcess, planMembers } from '../support/member-process.ts'
 import { startOdd } from '../support/odd-server.ts'
 import { makeScratchDir, startChild } from '../support/scratch.ts'
-
-useCheapHashes()
 
 const COMPILE_CACHE = `${ROOT}/node_modules/.cache/compile`
 

@@ -4,13 +4,18 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { NODE, ROOT } from '../support/child.ts'
+import { INHERITED, NODE, ROOT } from '../support/child.ts'
 import { MUSTER } from '../support/commands.ts'
 import { scratchDir } from '../support/scratch.ts'
 
+/** Each of these runs loads every command, so none is repeated. */
+const outputs = new Map<string, string>()
+
 function muster(...words: readonly string[]): string {
-  const env = { PATH: process.env['PATH'], NODE_COMPILE_CACHE: `${ROOT}/node_modules/.cache/compile` }
-  return execFileSync(NODE, [MUSTER, ...words], { encoding: 'utf8', env })
+  const env = { PATH: process.env['PATH'], ...INHERITED }
+  const output = outputs.get(words.join()) ?? execFileSync(NODE, [MUSTER, ...words], { encoding: 'utf8', env })
+  outputs.set(words.join(), output)
+  return output
 }
 
 async function scriptOf(shell: string): Promise<string> {

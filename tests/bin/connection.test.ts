@@ -2,7 +2,7 @@
 import dns from 'node:dns/promises'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { connectionOf, otherConnectionOf } from '../../bin/muster/cli/connection.ts'
 import { durationMs } from '../../bin/muster/cli/go-values.ts'
 import { adviceOn } from '../../bin/muster/cli/hints.ts'
@@ -10,14 +10,8 @@ import { Endpoints } from '../../src/client/endpoints.ts'
 import { startDns } from '../support/dns-server.ts'
 import { scratchDir } from '../support/scratch.ts'
 
-// Hints depend on how this process has connected so far, also in earlier files.
-vi.hoisted(() => vi.resetModules())
-
-beforeEach(() => {
-  for (const name of Object.keys(process.env)) if (/^(MUSTER|ETCD)/.test(name)) vi.stubEnv(name, undefined)
-  return () => {
-    vi.unstubAllEnvs()
-  }
+afterEach(() => {
+  vi.unstubAllEnvs()
 })
 
 async function endpoints(words: Parameters<typeof connectionOf>[0] = {}): Promise<string> {

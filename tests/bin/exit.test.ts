@@ -10,7 +10,7 @@ test.each([
   ['ambassador', 'web=nowhere'],
 ])('muster %s ends with one sentence and its code, or with one line of JSON', async (...words) => {
   const plain = startChild(NODE, [MUSTER, ...words])
-  const json = startChild(NODE, [MUSTER, ...words, '--log-format', 'json'])
+  const json = startChild(NODE, [MUSTER, ...words, '--log-format', 'json']).mayFail()
   expect([(await plain.exited).code, (await json.exited).code]).toEqual([1, 1])
   const [, message, code] = /^muster: (.*) \((MUSTER_[A-Z_]+)\)\n$/.exec(plain.stderr) ?? []
   expect(message, plain.stderr).toBeDefined()

@@ -47,6 +47,8 @@ test.for([[], [`--max-old-space-size-percentage=${HEAP_PERCENT}`]])(
     expect(metrics).toContain(`muster_memory_limit_bytes ${640 * 2 ** 20}`)
     child.kill('SIGTERM')
     await child.exited
-    expect(child.stderr.match(/--max[^"]*/g)).toEqual(['--max-old-space-size=512'])
+    // The log before the report may name other flags, such as --max-connections.
+    const report = child.stderr.trimEnd().split('\n').at(-1)
+    expect(report.match(/--max[^"]*/g)).toEqual(['--max-old-space-size=512'])
   },
 )

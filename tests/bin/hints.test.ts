@@ -4,15 +4,12 @@ import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { adviceOn } from '../../bin/muster/cli/hints.ts'
-import { useCheapHashes } from '../support/builtins.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { type Child, NODE } from '../support/child.ts'
 import { startCluster } from '../support/cluster.ts'
 import { MUSTER } from '../support/commands.ts'
 import { clientOf, errorOf, startOdd, startRig } from '../support/odd-server.ts'
 import { startChild } from '../support/scratch.ts'
-
-useCheapHashes()
 
 /** Generous timeouts: on a busy machine, hashing a password can take longer than the defaults. */
 function start(endpoints: string, line: string): Child {
@@ -23,7 +20,7 @@ function start(endpoints: string, line: string): Child {
     '--timeout=30s',
     '--total-timeout=30s',
     ...line.split(' '),
-  ])
+  ]).mayFail()
 }
 
 async function muster(endpoints: string, line: string) {

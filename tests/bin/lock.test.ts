@@ -85,6 +85,7 @@ describe('muster lock', () => {
       'the inner process',
       async () => Number(await readFile(`${folder}/inner`, 'utf8')) || undefined,
     )
+    running.mayFail()
     wire.stall()
     const next = await client.lock('/job')
     // Nobody else has the lock before the command is gone.

@@ -3,14 +3,13 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { useCheapHashes } from '../support/builtins.ts'
 import { NODE } from '../support/child.ts'
-import { MUSTER } from '../support/commands.ts'
+import { MUSTER, quoted } from '../support/commands.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 import { hasTerminals, Terminal } from '../support/terminal.ts'
 import { startWithUsersOn } from '../support/users-on.ts'
 
-useCheapHashes()
+const TOOL = quoted(NODE, MUSTER)
 
 /** A server, keys in it, and a folder for output. */
 async function rig() {
@@ -18,8 +17,7 @@ async function rig() {
   const root = as('root:r')
   await root.set('/services/web/a', '10.0.0.5:80')
   const folder = await scratchDir()
-  const shell = (words: string): Terminal =>
-    new Terminal(words, { MUSTER_ENDPOINTS: url, M: `${NODE} ${MUSTER}`, OUT: folder })
+  const shell = (words: string): Terminal => new Terminal(words, { MUSTER_ENDPOINTS: url, OUT: folder })
   return { folder, shell, url }
 }
 
@@ -30,7 +28,7 @@ describe.skipIf(!hasTerminals())('on a terminal', () => {
     { words: '-u al discover web -o env', first: /^WEB_COUNT=1$/ },
   ])('the output of $words begins with no prompt', async ({ words, first }) => {
     const { folder, shell } = await rig()
-    const terminal = shell(`$M ${words} >$OUT/said`)
+    const terminal = shell(`${TOOL} ${words} >$OUT/said`)
     await terminal.untilShown(/Password: /)
     terminal.type(words.includes('al') ? 'a\r' : 'r\r')
     expect(await terminal.exited).toBe(0)
@@ -50,7 +48,7 @@ describe.skipIf(!hasTerminals())('on a terminal', () => {
     'status',
   ])('Ctrl-C at the prompt of %s ends it with 130, and the terminal shows again what is typed', async (words) => {
     const { shell } = await rig()
-    const terminal = shell(`$M -u root ${words}; echo status $?; stty -a; ls $OUT`)
+    const terminal = shell(`${TOOL} -u root ${words}; echo status $?; stty -a; ls $OUT`)
     await terminal.untilShown(/Password: /)
     terminal.type('se\x03')
     await terminal.untilShown(/status 130\r\n/)
@@ -62,7 +60,7 @@ describe.skipIf(!hasTerminals())('on a terminal', () => {
 
   test('TERM at the prompt ends it with 143', async () => {
     const { shell } = await rig()
-    const terminal = shell('echo pid $$; exec $M -u root lock a -- true')
+    const terminal = shell(`echo pid $$; exec ${TOOL} -u root lock a -- true`)
     const [, pid] = await terminal.untilShown(/pid (\d+)/)
     await terminal.untilShown(/Password: /)
     process.kill(Number(pid), 'SIGTERM')
@@ -72,7 +70,7 @@ describe.skipIf(!hasTerminals())('on a terminal', () => {
 
 test('a password that comes down a pipe leaves no prompt in the output', async () => {
   const { url } = await rig()
-  const line = `echo a | ${NODE} ${MUSTER} -u al discover web -o env`
+  const line = `echo a | ${TOOL} -u al discover web -o env`
   const child = startChild('sh', ['-c', line], { env: { MUSTER_ENDPOINTS: url } })
   expect(await child.exited).toEqual({ code: 0, signal: null })
   expect(child.stdout).toMatch(/^WEB_COUNT=1\n/)

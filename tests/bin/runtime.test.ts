@@ -9,6 +9,7 @@ import { fetchRelease } from '../../bin/runtime/fetch.ts'
 import { pointAt } from '../../bin/runtime/launchers.ts'
 import { releasesFor } from '../../bin/runtime/releases.ts'
 import { NODE, ROOT } from '../support/child.ts'
+import { quoted } from '../support/commands.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
 test('the Node.js that is fetched first is the one that the tests run on', async () => {
@@ -30,7 +31,7 @@ describe('a command that was pointed at a runtime', () => {
     const [command, runtime] = [join(root, 'command.mjs'), join(root, 'runtime')]
     const says = '[process.pid, process.env.BROUGHT, process.env["a.b-c"], ...process.argv.slice(2)]'
     await writeFile(command, `#!/usr/bin/env node\nimport 'node:fs'\nconsole.log(JSON.stringify(${says}))\n`)
-    await writeFile(runtime, `#!/bin/bash\nBROUGHT=yes exec ${NODE} "$@"\n`, { mode: 0o755 })
+    await writeFile(runtime, `#!/bin/bash\nBROUGHT=yes exec ${quoted(NODE)} "$@"\n`, { mode: 0o755 })
     pointAt(command, runtime)
     return { folder, root, command, runtime }
   }
@@ -111,7 +112,7 @@ describe('the relay', () => {
   })
 
   test('takes its child along when it is killed', async () => {
-    const parent = relay(STAY)
+    const parent = relay(STAY).mayFail()
     await parent.untilOutput(/^pid/)
     process.kill(parent.pid, 'SIGKILL')
     // The child shares the parent's standard output, which closes when both are gone.

@@ -4,16 +4,13 @@ import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { refusalOf } from '../../src/client/tls-failures.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { NODE } from '../support/child.ts'
 import { MUSTER } from '../support/commands.ts'
 import { clientOf, errorOf, startOdd } from '../support/odd-server.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
-
-// Hints depend on how this process has connected so far, also in earlier files.
-vi.hoisted(() => vi.resetModules())
 
 const authority = new TestAuthority()
 

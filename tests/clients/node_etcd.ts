@@ -157,7 +157,8 @@ const CHECKS: Readonly<Record<string, () => Promise<void>>> = {
     watcher.stop()
   },
   async resync() {
-    for (let n = 0; n < 1100; n += 50) {
+    // More than the members of setups.ts keep.
+    for (let n = 0; n < 300; n += 50) {
       const writes = Array.from({ length: 50 }, () => call((done) => etcd.set('/jsresync/other', 'x', {}, done)))
       await Promise.all(writes)
     }

@@ -6,7 +6,7 @@ import { chmod, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { NODE } from '../support/child.ts'
-import { MUSTERD } from '../support/commands.ts'
+import { MUSTERD, quoted } from '../support/commands.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 import { outputOf } from './programs.ts'
 import { noteWhenPassed, SETUPS } from './results.ts'
@@ -38,7 +38,7 @@ describe.skipIf(version === undefined)('python-etcd', () => {
   test.skipIf(!mayBeAlone)('the tests that it comes with', async () => {
     const folder = await scratchDir()
     const etcd = join(folder, 'etcd')
-    await writeFile(etcd, `#!/bin/sh\nexec ${NODE} ${MUSTERD} "$@"\n`)
+    await writeFile(etcd, `#!/bin/sh\nexec ${quoted(NODE, MUSTERD)} "$@"\n`)
     await chmod(etcd, 0o755)
     const [command = '', ...args] = ALONE
     const env = { PATH: `${folder}:${process.env['PATH']}`, TMPDIR: folder }

@@ -16,7 +16,7 @@ import { makeScratchDir } from '../support/scratch.ts'
 import type { Setup } from './results.ts'
 
 /** Events kept: few enough that a client can be sent beyond them. */
-export const HISTORY_EVENTS = 1000
+const HISTORY_EVENTS = 250
 const HISTORY = ['--event-history', `${HISTORY_EVENTS}`]
 
 /** Members that serve, for the running test. */

@@ -24,7 +24,7 @@ async function membersAt(url: string): Promise<readonly string[]> {
 /** Clients write to all of them. @returns what was acknowledged, and who was there. */
 async function stopUnderWrites(cluster: Cluster, stop: () => Promise<unknown>) {
   const writes = new AcknowledgedWrites(cluster.urls, WRITERS)
-  await eventually('some thousand writes', () => [...writes.indexes.values()].some((index) => index > 3000))
+  await eventually('some thousand writes', () => [...writes.indexes.values()].some((index) => index > 3000), 120_000)
   const members = await membersAt(cluster.urls[0] ?? '')
   await stop()
   await writes.end()

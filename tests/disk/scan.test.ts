@@ -10,6 +10,7 @@ import { levelAt } from '../../src/disk/leveldb/level-table.ts'
 import { unsnap } from '../../src/disk/leveldb/snappy.ts'
 import { systemFiles } from '../../src/disk/system-files.ts'
 import type { Row } from '../../src/store/saving/rows.ts'
+import { anyText } from '../support/any-text.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { cases } from '../support/search.ts'
 
@@ -62,7 +63,7 @@ const KEY = fc.oneof(
   { weight: 1, arbitrary: fc.integer({ min: 1, max: 3 }).map((at) => `n${'k'.repeat(40_000 * at)}`) },
 )
 const VALUE = fc.oneof(
-  fc.string({ unit: 'binary', maxLength: 200 }),
+  anyText(200),
   fc.integer({ min: 0, max: 300_000 }).map((length) => 'ab'.repeat(length / 2)),
 )
 const ROW: fc.Arbitrary<Row> = fc.oneof(

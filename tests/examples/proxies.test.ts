@@ -50,6 +50,7 @@ for (const proxy of ['nginx', 'haproxy'] as const) {
       })
 
       const pid = Number(/web-1 (\d+)/.exec(answer)?.[1])
+      one.mayFail()
       process.kill(pid, 'SIGKILL')
       await eventually('its agent to have ended', () => one.exit)
       await answeredBy('web-2')

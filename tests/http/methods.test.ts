@@ -1,6 +1,6 @@
 /** Methods that a path does not serve, with bodies or without: 405, and nothing in the log. */
 import { METHODS } from 'node:http'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type HttpMember, requestText, startHttp } from '../support/http-member.ts'
 import { parseAnswer } from '../support/raw-http.ts'
 
@@ -19,15 +19,14 @@ const PATHS: Readonly<Record<string, readonly string[]>> = {
 }
 
 let http: HttpMember
-let errors: object[]
+const errors: object[] = []
 
-beforeEach(async () => {
-  errors = []
+beforeAll(async () => {
   const log = { debug() {}, info() {}, warn() {}, error: (fields: object) => errors.push(fields) }
   http = await startHttp({ log })
 })
 
-afterEach(() => http.close())
+afterAll(() => http.close())
 
 test.each(Object.entries(PATHS))('%s refuses every method but %j', async (path, served) => {
   const connection = await http.connect()

@@ -6,12 +6,9 @@
 import { readdirSync } from 'node:fs'
 import { fileURLToPath } from 'node:url'
 import { describe, expect, test } from 'vitest'
-import { useCheapHashes } from '../support/builtins.ts'
 import { type HttpMember, requestText, startHttp } from '../support/http-member.ts'
 import { exchange } from '../support/raw-http.ts'
 import { runScript } from '../support/script.ts'
-
-useCheapHashes()
 
 const folder = fileURLToPath(new URL('transcripts/', import.meta.url))
 

@@ -3,7 +3,10 @@ import { cp, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { startServer } from '../../src/entry/server.ts'
+import { useRealHashes } from '../support/hashes.ts'
 import { scratchDir } from '../support/scratch.ts'
+
+useRealHashes()
 
 interface Expected {
   readonly memberId: string

@@ -8,6 +8,7 @@ import { instanceText } from '../../bin/muster/services/instance-text.ts'
 import { createLog } from '../../src/platform/log.ts'
 import { printable, printableLines, printableStack } from '../../src/platform/printable.ts'
 import { loadConfig } from '../../src/server/config/load.ts'
+import { anyText } from '../support/any-text.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 const ESCAPE = '\u001b'
@@ -19,7 +20,7 @@ test('what nobody would see, or what would do something, is shown as in JSON', (
   expect(printable('Grüße, 日本語, שלום, 👩‍💻 "x" \\n')).toBe('Grüße, 日本語, שלום, 👩‍💻 "x" \\n')
   expect(printableLines(`one\n\ttwo${ESCAPE}`)).toBe('one\n\ttwo\\u001b')
   fc.assert(
-    fc.property(fc.string({ unit: 'binary' }), (text) => {
+    fc.property(anyText(), (text) => {
       expect(printable(text)).not.toMatch(/[\p{Cc}\u2028\u2029\u202a-\u202e\u2066-\u2069]/u)
     }),
   )

@@ -24,9 +24,12 @@ class World {
   /** How many copies have begun each round. */
   tried = new Map()
   born = 0
+  /** Parsed once for each state of the keys. */
+  #lane
 
   get lane() {
-    return laneOf(LANE, this.keys.values())
+    this.#lane ??= laneOf(LANE, this.keys.values())
+    return this.#lane
   }
 
   commit({ conditions = [], changes }) {
@@ -46,6 +49,7 @@ class World {
       if (value === undefined) this.keys.delete(key)
       else this.keys.set(key, { path: key, value, modifiedIndex: this.index })
     }
+    this.#lane = undefined
     const { state, reports } = this.lane
     check(state === undefined || state.good.id.startsWith('good'), 'a bad version became the last good one')
     check((state?.target.index ?? 0) >= (before?.target.index ?? 0), 'the target went back in time')
@@ -78,6 +82,7 @@ class World {
   expire(copy) {
     copy.wasCutOff = true
     this.keys.delete(KEYS.report(copy.id))
+    this.#lane = undefined
   }
 
   see(copy) {

@@ -4,10 +4,22 @@ import { globSync, readFileSync, rmSync } from 'node:fs'
 import fc from 'fast-check'
 import { afterAll, vi } from 'vitest'
 import { correctDate } from '../../src/http/response/date.ts'
+import { takeCost } from './cost.ts'
+import { useCheapHashes } from './hashes.ts'
+import { finishFile } from './scratch.ts'
 import { SEED } from './search.ts'
 
 // By itself fast-check takes its seed from the clock.
 fc.configureGlobal({ seed: SEED })
+useCheapHashes()
+
+// Hooks run in reverse order, so the file's own have ended their children by now.
+// biome-ignore lint/correctness/noEmptyPattern: vitest reads the names of fixtures from this pattern
+afterAll(({}, file) => {
+  file.meta.cost = takeCost()
+})
+
+afterAll(finishFile)
 
 // The next file may run in this process.
 afterAll(() => {

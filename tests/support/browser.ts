@@ -4,7 +4,8 @@
  * Owns: the browser's life, and that a page which complains fails its test. Leaves to others: what is done on the page.
  */
 import { type Browser, chromium, type Page } from 'playwright-core'
-import { afterAll, expect, onTestFinished } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
+import { onFileFinished } from './scratch.ts'
 
 /** `CONSOLE_LAG_MS=150` delays requests, answers and timers. A test that looks too early then fails far more often. */
 const LAG_MS = Number(process.env['CONSOLE_LAG_MS'] ?? 0)
@@ -26,7 +27,7 @@ export interface PageOptions {
 
 /** Opens the console of a member at an address such as `#/keys`; one browser for the whole file. */
 export async function openConsole(memberUrl: string, hash = '', options: PageOptions = {}): Promise<Page> {
-  started ??= chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox', NAMES] })
+  started ??= launch()
   const browser = await started
   const context = await browser.newContext({
     viewport: { width: options.width ?? 1280, height: options.height ?? 800 },
@@ -66,6 +67,11 @@ async function slowDown(page: Page): Promise<void> {
   }`)
 }
 
-afterAll(async () => {
-  await (await started)?.close()
-})
+async function launch(): Promise<Browser> {
+  const browser = await chromium.launch({ executablePath: '/usr/bin/chromium', args: ['--no-sandbox', NAMES] })
+  onFileFinished(() => {
+    started = undefined
+    return browser.close()
+  })
+  return browser
+}

@@ -12,11 +12,21 @@ export const ROOT = join(import.meta.dirname, '..', '..')
 /** The Node.js that this repository pins, also where another one runs the tests. */
 export const NODE = realpathSync(join(ROOT, 'node_modules', '.bin', 'node'))
 
-/** Compiled code is kept between starts: half of what starting a member costs is compiling. */
-const COMPILE_CACHE = join(ROOT, 'node_modules', '.cache', 'compile')
+/** What every child gets, beside PATH and HOME. */
+export const INHERITED: NodeJS.ProcessEnv = {
+  // Agents put their sockets there, and must not meet those of the user's own agents.
+  TMPDIR: process.env['TMPDIR'],
+  // Half of what starting a member costs is compiling.
+  NODE_COMPILE_CACHE: join(ROOT, 'node_modules', '.cache', 'compile'),
+}
 
 /** Characters of output kept per stream; of more, the end is kept. */
 const OUTPUT_MAX = 4_000_000
+/** Characters per stream that the report of a death shows. */
+const REPORT_MAX = 6_000
+/** A test that makes its child fail may have a step or two to finish before it asks how the child ended. */
+const NOTICE_MS = 2_000
+const ENDING_SIGNALS = ['SIGINT', 'SIGKILL', 'SIGQUIT', 'SIGTERM']
 
 export interface Exit {
   readonly code: number | null
@@ -25,10 +35,12 @@ export interface Exit {
 
 export interface ChildOptions {
   readonly cwd?: string
-  /** Added to PATH and HOME, which is all that a child inherits: what else is set where the tests run must not matter. */
+  /** Added to PATH, HOME and `INHERITED`, which is all that a child inherits: what else is set where the tests run must not matter. */
   readonly env?: NodeJS.ProcessEnv
   /** In a process group of its own, so that signals reach its children too, as Ctrl-C in a terminal would. */
   readonly group?: boolean
+  /** Its standard input is a pipe that the test writes to. */
+  readonly input?: boolean
 }
 
 const alive = new Set<Child>()
@@ -36,13 +48,21 @@ process.on('exit', () => {
   for (const child of alive) child.kill('SIGKILL')
 })
 
+let failRunningTest: ((error: Error) => void) | undefined
+
+/** Runs a test. Rejects if a child fails meanwhile, unless the test has ended it, asks how it ended, or has called `mayFail`. */
+export function unlessChildDies(test: () => unknown): Promise<void> {
+  const death = Promise.withResolvers<never>()
+  failRunningTest = death.reject
+  return Promise.race([test(), death.promise])
+}
+
 export class Child {
   readonly #process: ChildProcess
   readonly #group: boolean
-  /** Resolves when the process has ended and all its output was read. Rejects when it could not be started. */
-  readonly exited: Promise<Exit>
-  /** How it ended, once it has. */
-  exit: Exit | undefined
+  readonly #exited: Promise<Exit>
+  #exit: Exit | undefined
+  #mayFail = false
   stdout = ''
   stderr = ''
   readonly #watchers = new Set<() => void>()
@@ -54,10 +74,10 @@ export class Child {
       env: {
         PATH: process.env['PATH'],
         HOME: process.env['HOME'],
-        NODE_COMPILE_CACHE: COMPILE_CACHE,
+        ...INHERITED,
         ...options.env,
       },
-      stdio: ['ignore', 'pipe', 'pipe'],
+      stdio: [options.input ? 'pipe' : 'ignore', 'pipe', 'pipe'],
       detached: this.#group,
     })
     alive.add(this)
@@ -69,20 +89,52 @@ export class Child {
       this.stderr = (this.stderr + text).slice(-OUTPUT_MAX)
       this.#changed()
     })
-    this.exited = new Promise((done, failed) => {
+    this.#exited = new Promise((done, failed) => {
       this.#process.once('error', (error) => {
         alive.delete(this)
         failed(error)
+        this.#died(error.message)
       })
       this.#process.once('close', (code, signal) => {
         alive.delete(this)
-        this.exit = { code, signal }
-        done(this.exit)
+        this.#exit = { code, signal }
+        done(this.#exit)
         this.#changed()
       })
     })
+    // Not at 'close': its own children may keep its output open.
+    this.#process.once('exit', (code, signal) => {
+      if (code !== 0) this.#died(signal ?? `status ${code}`)
+    })
     // Whoever waits for its end hears of it; nobody has to wait.
-    this.exited.catch(() => {})
+    this.#exited.catch(() => {})
+  }
+
+  /** Resolves when the process has ended and all its output was read. Rejects when it could not be started. */
+  get exited(): Promise<Exit> {
+    return this.mayFail().#exited
+  }
+
+  /** How it ended, once it has. */
+  get exit(): Exit | undefined {
+    if (this.#exit !== undefined) this.mayFail()
+    return this.#exit
+  }
+
+  /** Unlike a look at `exit`, this does not excuse a failure. */
+  get running(): boolean {
+    return this.#exit === undefined
+  }
+
+  /** Its failure does not fail the test. */
+  mayFail(): this {
+    this.#mayFail = true
+    return this
+  }
+
+  write(text: string): void {
+    if (this.#process.stdin === null) throw new Error('start the child with `input: true`')
+    this.#process.stdin.write(text)
   }
 
   get pid(): number {
@@ -103,7 +155,7 @@ export class Child {
     const looking = setInterval(() => {
       most = Math.max(most, this.#residentBytes() ?? 0)
     }, 100)
-    this.exited.finally(() => clearInterval(looking)).catch(() => {})
+    this.#exited.finally(() => clearInterval(looking)).catch(() => {})
     return () => most
   }
 
@@ -120,8 +172,9 @@ export class Child {
 
   /** Sends a signal, to the whole group where it has its own. Whoever is gone is left alone. */
   kill(signal: NodeJS.Signals): void {
+    if (ENDING_SIGNALS.includes(signal)) this.mayFail()
     const { pid } = this.#process
-    if (pid === undefined || (this.exit !== undefined && !this.#group)) return
+    if (pid === undefined || (this.#exit !== undefined && !this.#group)) return
     try {
       process.kill(this.#group ? -pid : pid, signal)
     } catch (error) {
@@ -132,7 +185,7 @@ export class Child {
   /** Kills it when it still runs; resolves when it is gone. */
   end(): Promise<Exit> {
     this.kill('SIGKILL')
-    return this.exited
+    return this.#exited
   }
 
   /** Waits until standard output or standard error holds the pattern. Rejects when it ends or time runs out before. */
@@ -144,10 +197,14 @@ export class Child {
       }
       const look = (): void => {
         const match = pattern.exec(this.stdout) ?? pattern.exec(this.stderr)
-        if (match === null && this.exit === undefined) return
+        if (match === null && this.#exit === undefined) return
         finish()
         if (match !== null) done(match)
-        else failed(new Error(`ended before it printed ${pattern}:\n${this.stdout}${this.stderr}`))
+        else {
+          // The caller hears of the end now, and may have expected it.
+          this.mayFail()
+          failed(new Error(`ended before it printed ${pattern}:\n${this.stdout}${this.stderr}`))
+        }
       }
       const timer = setTimeout(() => {
         finish()
@@ -156,6 +213,15 @@ export class Child {
       this.#watchers.add(look)
       look()
     })
+  }
+
+  #died(how: string): void {
+    const fail = failRunningTest
+    setTimeout(() => {
+      if (this.#mayFail) return
+      const output = this.stdout.slice(-REPORT_MAX) + this.stderr.slice(-REPORT_MAX)
+      fail?.(new Error(`a child died (${how}): ${this.#process.spawnargs.join(' ')}\n${output}`))
+    }, NOTICE_MS).unref()
   }
 
   #changed(): void {

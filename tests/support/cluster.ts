@@ -147,7 +147,7 @@ export function clusterOfFile(options: ClusterOptions = {}): () => Cluster {
 async function planCluster(folder: string, options: ClusterOptions): Promise<Cluster> {
   const specs = await planMembers(NAMES.slice(0, options.members ?? NAMES.length), folder, options.args)
   return new Cluster(
-    specs.map((spec) => new MemberProcess({ ...spec, nodeArgs: options.nodeArgs ?? [], env: options.env ?? {} })),
+    specs.map((spec) => new MemberProcess({ ...spec, nodeArgs: options.nodeArgs, env: options.env ?? {} })),
     folder,
   )
 }

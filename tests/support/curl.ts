@@ -20,7 +20,7 @@ const SECONDS_MAX = 20
 
 /** Runs curl with these words and gives back what it printed: the body alone. */
 export async function curl(...words: readonly string[]): Promise<string> {
-  const { stdout } = await run('curl', ['-sS', '--max-time', String(SECONDS_MAX), ...words])
+  const { stdout } = await run('curl', ['--disable', '-sS', '--max-time', String(SECONDS_MAX), ...words])
   return stdout
 }
 

@@ -57,7 +57,11 @@ export class AcknowledgedWrites {
       const path = `/writer${writer}/key${at % 50}`
       try {
         const body = new URLSearchParams({ value: `${at}` })
-        const answer = await fetch(`${url}/v2/keys${path}`, { method: 'PUT', body, signal: AbortSignal.timeout(2000) })
+        const answer = await fetch(`${url}/v2/keys${path}`, {
+          method: 'PUT',
+          body,
+          signal: AbortSignal.timeout(10_000),
+        })
         const { node } = (await answer.json()) as { readonly node?: { readonly modifiedIndex: number } }
         if (node === undefined) break
         this.indexes.set(path, node.modifiedIndex)

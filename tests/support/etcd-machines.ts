@@ -9,8 +9,8 @@ import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { onTestFailed, onTestFinished } from 'vitest'
-import { type Child, NODE, ROOT } from './child.ts'
-import { commandFile } from './commands.ts'
+import { type Child, ROOT } from './child.ts'
+import { installCommands } from './commands.ts'
 import { Places } from './page-blocks.ts'
 import { scratchDir, startChild } from './scratch.ts'
 
@@ -118,10 +118,7 @@ async function makeMachine(
     const unit = (await readFile(file, 'utf8')).replaceAll('%H', hostname()).replaceAll('/usr/bin/musterd', 'musterd')
     await writeFile(join(folder, `${service}.service`), await map(unit))
   }
-  for (const program of ['musterd', 'muster']) {
-    await writeFile(join(programs, program), `#!/bin/sh\nexec ${NODE} ${commandFile(program)} "$@"\n`)
-    await chmod(join(programs, program), 0o755)
-  }
+  await installCommands(programs)
   await writeFile(join(programs, 'systemctl'), SYSTEMCTL)
   await chmod(join(programs, 'systemctl'), 0o755)
   const env = { PATH: `${programs}:${process.env['PATH']}` }

@@ -5,10 +5,10 @@
  * blocks. Everything ends with the test. Asserts nothing.
  */
 
-import { chmod, cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { chmod, cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { type Child, NODE, ROOT } from './child.ts'
-import { commandFile } from './commands.ts'
+import { installCommands } from './commands.ts'
 import { freePort } from './free-port.ts'
 import { commandBlocks, Places } from './page-blocks.ts'
 import { scratchDir, startChild } from './scratch.ts'
@@ -43,15 +43,11 @@ export async function openExample(name: string): Promise<Example> {
     if (!entry.isFile()) continue
     const path = join(entry.parentPath, entry.name)
     const text = await readFile(path, 'utf8')
-    const own = text.replace(/ from 'musterd\/client'/g, ` from '${join(ROOT, 'src/entry/client.ts')}'`)
+    const own = text.replace(/ from 'musterd\/client'/g, ` from ${JSON.stringify(join(ROOT, 'src/entry/client.ts'))}`)
     await writeFile(path, await map(own))
   }
   const programs = join(scratch, 'bin')
-  await mkdir(programs)
-  for (const program of ['musterd', 'muster']) {
-    await writeFile(join(programs, program), `#!/bin/sh\nexec ${NODE} ${commandFile(program)} "$@"\n`)
-    await chmod(join(programs, program), 0o755)
-  }
+  await installCommands(programs)
   const folder = join(copy, name)
   const env = {
     PATH: `${programs}:${dirname(NODE)}:${process.env['PATH']}:/usr/sbin`,

@@ -5,9 +5,13 @@
  */
 
 import { join } from 'node:path'
+import { HEAP_PERCENT } from '../../src/platform/supervisor/memory-limit.ts'
 import { Child, type Exit, NODE } from './child.ts'
 import { MUSTERD } from './commands.ts'
 import { freePort } from './free-port.ts'
+
+/** What the packages pass to Node.js. Without it musterd starts Node.js a second time. */
+const LAUNCHER_OPTION = `--max-old-space-size-percentage=${HEAP_PERCENT}`
 
 export interface MemberSpec {
   readonly name: string
@@ -75,7 +79,7 @@ export class MemberProcess {
   }
 
   get running(): boolean {
-    return this.#lives.length > 0 && this.child.exit === undefined
+    return this.#lives.length > 0 && this.child.running
   }
 
   /** Everything that all its processes said, for a failure's report and for looking up log lines. */
@@ -86,11 +90,8 @@ export class MemberProcess {
   /** Starts a process on its data and ports. Returns before it serves; see `untilReady`. */
   spawn(): void {
     if (this.running) throw new Error(`member ${this.name} runs already`)
-    this.#lives.push(
-      new Child(NODE, [...(this.spec.nodeArgs ?? []), this.spec.program ?? MUSTERD, ...memberArgs(this.spec)], {
-        env: this.spec.env ?? {},
-      }),
-    )
+    const { nodeArgs = [LAUNCHER_OPTION], program = MUSTERD, env } = this.spec
+    this.#lives.push(new Child(NODE, [...nodeArgs, program, ...memberArgs(this.spec)], { env }))
   }
 
   /** Waits for the line that says that it serves. */

@@ -5,11 +5,11 @@
  * Owns: the folders that stand for machines, and their ends. Asserts nothing.
  */
 
-import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFailed, onTestFinished } from 'vitest'
-import { type Child, NODE } from './child.ts'
-import { MUSTER, MUSTERD } from './commands.ts'
+import type { Child } from './child.ts'
+import { installCommands } from './commands.ts'
 import { Places } from './page-blocks.ts'
 import { scratchDir, startChild } from './scratch.ts'
 
@@ -95,15 +95,8 @@ async function makeMachine(
   const map = async (text: string): Promise<string> =>
     (await places.map(text)).replaceAll(/(?<![\w.])\/(etc\/default|var\/lib)\/musterd\b/g, `${folder}/$1/musterd`)
   await writeFile(join(folder, 'etc/default/musterd'), await map(settings))
-  const commands = {
-    musterd: `#!/bin/sh\nexec ${NODE} ${MUSTERD} "$@"\n`,
-    muster: `#!/bin/sh\nexec ${NODE} ${MUSTER} "$@"\n`,
-    systemctl: SYSTEMCTL,
-  }
-  for (const [program, text] of Object.entries(commands)) {
-    await writeFile(join(programs, program), text)
-    await chmod(join(programs, program), 0o755)
-  }
+  await installCommands(programs)
+  await writeFile(join(programs, 'systemctl'), SYSTEMCTL, { mode: 0o755 })
   const url = await places.map(address)
   const env = {
     PATH: `${programs}:${process.env['PATH']}`,

@@ -7,8 +7,8 @@
 
 import { chmod, mkdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { type Child, NODE } from './child.ts'
-import { commandFile } from './commands.ts'
+import type { Child } from './child.ts'
+import { installCommands } from './commands.ts'
 import { commandBlocks, fileBlocks, Places } from './page-blocks.ts'
 import { scratchDir, startChild } from './scratch.ts'
 
@@ -33,11 +33,7 @@ export interface PageShell extends Shell {
 export async function openShell(env: NodeJS.ProcessEnv = {}): Promise<Shell> {
   const folder = await scratchDir()
   const programs = join(await scratchDir(), 'bin')
-  await mkdir(programs)
-  for (const name of ['musterd', 'muster']) {
-    const script = `#!/bin/sh\nexec ${NODE} ${commandFile(name)} "$@"\n`
-    await writeFile(join(programs, name), script, { mode: 0o755 })
-  }
+  await installCommands(programs)
   const whole = { PATH: `${programs}:${process.env['PATH']}`, MUSTER_RUNTIME_DIR: join(programs, 'run'), ...env }
   const start = (commands: string): Child => {
     return startChild('bash', ['-e', '-o', 'pipefail', '-c', commands], { cwd: folder, env: whole, group: true })

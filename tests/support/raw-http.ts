@@ -8,18 +8,22 @@ import { createConnection, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
 
 const WAIT_MS_MAX = 10_000
+const TAIL_BYTES = 8
 
 export class RawConnection {
   readonly socket: Socket
   /** Received and not yet taken by `answer`. */
   text = ''
   closed = false
+  /** The last few bytes that came. A look at `text` copies all of it, which is slow while megabytes arrive. */
+  tail = ''
   #wake: (() => void)[] = []
 
   private constructor(socket: Socket) {
     this.socket = socket
     socket.on('data', (chunk: Buffer) => {
       this.text += chunk.toString('latin1')
+      this.tail = (this.tail + chunk.subarray(-TAIL_BYTES).toString('latin1')).slice(-TAIL_BYTES)
       this.#look()
     })
     socket.on('error', () => {})
@@ -65,9 +69,11 @@ export class RawConnection {
 
   /** Waits for the other end to close, and returns what was received. */
   async untilClosed(): Promise<string> {
-    const deadline = setTimeout(() => this.socket.destroy(new Error('not closed')), WAIT_MS_MAX)
+    const late = new Error(`the other end did not close in ${WAIT_MS_MAX} ms`)
+    const deadline = setTimeout(() => this.socket.destroy(late), WAIT_MS_MAX)
     while (!this.closed) await new Promise<void>((resolve) => this.#wake.push(resolve))
     clearTimeout(deadline)
+    if (this.socket.errored === late) throw late
     return this.text
   }
 

@@ -29,3 +29,14 @@ export function startChild(command: string, args: readonly string[], options?: C
   })
   return child
 }
+
+const fileEnds: (() => unknown)[] = []
+
+/** For what the first test that needs it starts, and the rest of its file shares. `afterAll` cannot be called from within a test. */
+export function onFileFinished(end: () => unknown): void {
+  fileEnds.push(end)
+}
+
+export async function finishFile(): Promise<void> {
+  for (const end of fileEnds.splice(0).reverse()) await end()
+}

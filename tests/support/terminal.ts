@@ -3,10 +3,9 @@
  *
  * Owns: one process. Asserts nothing.
  */
-import { type ChildProcessWithoutNullStreams, execFileSync, spawn } from 'node:child_process'
-import { onTestFinished } from 'vitest'
-import { ROOT } from './child.ts'
-import { eventually } from './eventually.ts'
+import { execFileSync } from 'node:child_process'
+import type { Child } from './child.ts'
+import { startChild } from './scratch.ts'
 
 /** Whether there is a program that makes terminals. */
 export function hasTerminals(): boolean {
@@ -18,34 +17,28 @@ export function hasTerminals(): boolean {
 }
 
 export class Terminal {
-  readonly #process: ChildProcessWithoutNullStreams
-  /** The status of what ran. */
-  readonly exited: Promise<number | null>
-  /** Everything that was shown. */
-  shown = ''
+  readonly #child: Child
 
   /** Runs a line of shell; it ends with the test. */
   constructor(line: string, env: NodeJS.ProcessEnv) {
-    const { PATH, HOME } = process.env
-    this.#process = spawn('script', ['-qefc', line, '/dev/null'], {
-      cwd: ROOT,
-      env: { PATH, HOME, SHELL: '/bin/sh', ...env },
-    })
-    this.#process.stdout.setEncoding('utf8').on('data', (text: string) => {
-      this.shown += text
-    })
-    this.exited = new Promise((done) => this.#process.once('close', (code) => done(code)))
-    onTestFinished(async () => {
-      this.#process.kill('SIGKILL')
-      await this.exited
-    })
+    this.#child = startChild('script', ['-qefc', line, '/dev/null'], { env: { SHELL: '/bin/sh', ...env }, input: true })
+  }
+
+  /** The status of what ran. */
+  get exited(): Promise<number | null> {
+    return this.#child.exited.then(({ code }) => code)
+  }
+
+  /** Everything that was shown. */
+  get shown(): string {
+    return this.#child.stdout
   }
 
   type(keys: string): void {
-    this.#process.stdin.write(keys)
+    this.#child.write(keys)
   }
 
-  async untilShown(pattern: RegExp): Promise<RegExpExecArray> {
-    return eventually(`${pattern} on the terminal`, () => pattern.exec(this.shown) ?? undefined)
+  untilShown(pattern: RegExp): Promise<RegExpExecArray> {
+    return this.#child.untilOutput(pattern)
   }
 }

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { apply, compare } from '../../../src/agents/config/apply.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import type { Keys } from '../../../src/client/keys.ts'
+import { anyText } from '../../support/any-text.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
 import { exported, put, wanted } from '../../support/documents.ts'
 import { cases } from '../../support/search.ts'
@@ -125,7 +126,7 @@ test('an export of any keys, in any format, changes nothing when it is applied',
     '"',
     "'''",
   ]
-  const text = fc.oneof(fc.constantFrom(...odd), fc.string({ unit: 'binary', maxLength: 6 }))
+  const text = fc.oneof(fc.constantFrom(...odd), anyText(6))
   const name = text.filter((one) => /^[^_/][^/]*$/.test(one) && !/^\.\.?$/.test(one))
   const key = fc.array(name, { minLength: 1, maxLength: 3 }).map((names) => `/app/${names.join('/')}`)
   const property = fc.asyncProperty(fc.array(fc.tuple(key, fc.option(text)), { maxLength: 5 }), async (keys) => {

@@ -6,12 +6,9 @@ import { settleDns } from '../../../src/agents/dns/settings.ts'
 import { SILENT } from '../../../src/agents/log.ts'
 import type { MusterClient } from '../../../src/client/client.ts'
 import { MusterClient as AnyClient } from '../../../src/entry/client.ts'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { resolverAt } from '../../support/dns-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
-
-useCheapHashes()
 
 test('a user finds the services that it may read; nobody finds none, and is told why', async () => {
   const { url, as } = await startWithUsersOn(['/services*'])

@@ -7,6 +7,7 @@ import { describe, expect, test } from 'vitest'
 import { stageFile } from '../../../src/agents/render/stage.ts'
 import { replaceBuiltin } from '../../support/builtins.ts'
 import { NODE, ROOT } from '../../support/child.ts'
+import { quoted } from '../../support/commands.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
@@ -135,7 +136,7 @@ test.skipIf(!hasNamespaces)(
     for (const name of ['file', 'mounted']) await writeFile(join(folder, name), 'before')
     await chmod(join(folder, 'file'), 0o644)
     const script = `
-      import { stageFile } from '${ROOT}/src/agents/render/stage.ts'
+      import { stageFile } from ${JSON.stringify(`${ROOT}/src/agents/render/stage.ts`)}
       import { statSync } from 'node:fs'
       const dest = '${join(folder, 'mounted')}'
       const rule = { dest, mode: 0o640, uid: undefined, gid: undefined, backup: false }
@@ -146,7 +147,7 @@ test.skipIf(!hasNamespaces)(
         console.log(text, staged.same, (statSync(dest).mode & 0o7777).toString(8))
       }`
     await writeFile(join(folder, 'script.ts'), script)
-    const command = `mount --bind "${folder}/file" "${folder}/mounted" && exec "${NODE}" "${folder}/script.ts"`
+    const command = `mount --bind "${folder}/file" "${folder}/mounted" && exec ${quoted(NODE)} "${folder}/script.ts"`
     const child = startChild('unshare', ['-rnm', 'sh', '-c', command])
     expect(await child.exited, child.stderr).toEqual({ code: 0, signal: null })
     expect(child.stdout).toBe('after false 640\nafter true 640\nx false 640\n')

@@ -1,11 +1,8 @@
 /** Where users are on, locks and elections need no right but the one to the directory beside their path. */
 
 import { expect, test } from 'vitest'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { errorOf } from '../../support/odd-server.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
-
-useCheapHashes()
 
 test('a user of one directory locks and leads in it', async () => {
   const { as } = await startWithUsersOn(['/jobs/*'])

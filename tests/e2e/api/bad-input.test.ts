@@ -11,11 +11,14 @@ import { openFilesMax } from '../../../src/server/start/open-files.ts'
 import { allRoutes } from '../../support/all-routes.ts'
 import { type Cluster, clusterOfFile, startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
+import { useRealHashes } from '../../support/hashes.ts'
 import { INSPECTED, liveBytesOf } from '../../support/live-bytes.ts'
 import type { MemberProcess } from '../../support/member-process.ts'
 import { Nonsense } from '../../support/nonsense.ts'
 import { Probe } from '../../support/probe.ts'
 import { SEED, sized } from '../../support/search.ts'
+
+useRealHashes()
 
 /** The default election timeout: a leader that is away for so long is deposed. `bench/stalls.ts` measures shorter stalls. */
 const STALL_MS_MAX = 1_000

@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { type Child, NODE, ROOT } from '../../support/child.ts'
-import { MUSTERD } from '../../support/commands.ts'
+import { MUSTERD, quoted } from '../../support/commands.ts'
 import { curl } from '../../support/curl.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -135,13 +135,13 @@ describe('--discovery-srv', () => {
           ...['--listen-peer-urls', `http://127.0.0.${at}:2380`, '--listen-client-urls', `http://127.0.0.${at}:2379`],
           ...['--advertise-client-urls', `http://m${at}.example.test:2379`],
         ]
-        return `${NODE} ${MUSTERD} ${words.join(' ')} & m${at}=$!`
+        return `${quoted(NODE, MUSTERD)} ${words.join(' ')} & m${at}=$!`
       }
       const ask = 'curl -sS --retry 40 --retry-delay 1 --retry-connrefused --max-time 40'
       const script = [
         'ip link set lo up',
         `mount --bind ${resolvConf} /etc/resolv.conf`,
-        `${NODE} ${join(ROOT, 'tests/support/dns-process.ts')} '${JSON.stringify(zone)}' & dns=$!`,
+        `${quoted(NODE, join(ROOT, 'tests/support/dns-process.ts'))} '${JSON.stringify(zone)}' & dns=$!`,
         'for i in $(seq 100); do getent hosts m1.example.test >/dev/null && break; sleep 0.1; done',
         member(1),
         member(2),

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { NODE } from '../../support/child.ts'
 import { clusterOfFile, startCluster } from '../../support/cluster.ts'
-import { MUSTER } from '../../support/commands.ts'
+import { MUSTER, quoted } from '../../support/commands.ts'
 import { memberArgs, planMembers } from '../../support/member-process.ts'
 import { releasedServer } from '../../support/release.ts'
 import { startRolloutRig } from '../../support/rollout-rig.ts'
@@ -66,7 +66,7 @@ test('a copy that leads and is killed in its turn counts as a failure, and a ret
   const b = await rig.env('b')
   await rig.set('two')
   await a.untilOutput(/runs two/)
-  process.kill(a.pid, 'SIGKILL')
+  process.kill(a.mayFail().pid, 'SIGKILL')
   rig.crash(a)
   await rig.until({ phase: 'stopped', failure: { copy: 'a' } })
   expect(rig.runs(b)).toBe('one')
@@ -181,7 +181,7 @@ test.skipIf(!hasTerminals())('on a terminal, revert shows the newest change of c
     ['n', 1, 'two'],
     ['y', 0, 'one'],
   ]) {
-    const terminal = new Terminal(`${NODE} ${MUSTER} revert /asked`, { MUSTER_ENDPOINTS: cluster().urls[0] })
+    const terminal = new Terminal(`${quoted(NODE, MUSTER)} revert /asked`, { MUSTER_ENDPOINTS: cluster().urls[0] })
     await terminal.untilShown(/"note".*_value: two -> one.*Make 1 change\? \[y\/N\]/s)
     terminal.type(`${answer}\n`)
     expect([await terminal.exited, (await rig.client.get('/asked/_value')).value]).toEqual([status, value])

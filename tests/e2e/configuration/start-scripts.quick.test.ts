@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { NODE } from '../../support/child.ts'
 import { clusterOfFile } from '../../support/cluster.ts'
-import { MUSTER } from '../../support/commands.ts'
+import { MUSTER, quoted } from '../../support/commands.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
@@ -22,9 +22,13 @@ async function startBehindScript(words: (folder: string) => Promise<readonly str
     process.on('SIGTERM', () => require('child_process').execFile(process.execPath, ['-e', '0'], () => { console.log(isAlive(process.env.AGENT) ? 'ended in order' : 'was left behind'); process.exit() }))
     require('net').createServer().listen(${port}, '127.0.0.1', () => console.log('serves', process.env.COLOUR, process.env.SIZE))`
   await writeFile(join(folder, 'server.cjs'), server)
-  await writeFile(join(folder, 'start.sh'), `#!/bin/sh\nAGENT=$PPID "${NODE}" server.cjs\necho the script goes on\n`, {
-    mode: 0o755,
-  })
+  await writeFile(
+    join(folder, 'start.sh'),
+    `#!/bin/sh\nAGENT=$PPID ${quoted(NODE)} server.cjs\necho the script goes on\n`,
+    {
+      mode: 0o755,
+    },
+  )
   const env = { MUSTER_ENDPOINTS: member(), MUSTER_RUNTIME_DIR: join(folder, 'run') }
   const child = startChild(NODE, [MUSTER, ...(await words(folder)), '--', './start.sh'], {
     cwd: folder,

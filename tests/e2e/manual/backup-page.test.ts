@@ -1,11 +1,11 @@
 /** docs/backup.md is true: its commands run, in order, and both accidents end well. */
 
-import { chmod, mkdir, readdir, writeFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { type Child, NODE } from '../../support/child.ts'
+import type { Child } from '../../support/child.ts'
 import { startCluster } from '../../support/cluster.ts'
-import { commandFile } from '../../support/commands.ts'
+import { installCommands } from '../../support/commands.ts'
 import { eventually } from '../../support/eventually.ts'
 import { commandBlocks, Places } from '../../support/page-blocks.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
@@ -17,12 +17,7 @@ test('save, every hour, a directory that was deleted, and a cluster that is lost
   )
   expect(more, 'run the new block here').toEqual([])
   const folder = await scratchDir()
-  await mkdir(join(folder, 'bin'))
-  for (const name of ['musterd', 'muster']) {
-    const path = join(folder, 'bin', name)
-    await writeFile(path, `#!/bin/sh\nexec ${NODE} ${commandFile(name)} "$@"\n`)
-    await chmod(path, 0o755)
-  }
+  await installCommands(join(folder, 'bin'))
   let endpoints = ''
   const start = (commands: string): Child => {
     const env = { PATH: `${join(folder, 'bin')}:${process.env['PATH']}`, MUSTER_ENDPOINTS: endpoints }

@@ -5,11 +5,11 @@
  * The README has a test of its own.
  */
 
-import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { type Child, NODE, ROOT } from '../../support/child.ts'
-import { commandFile } from '../../support/commands.ts'
+import { type Child, ROOT } from '../../support/child.ts'
+import { installCommands } from '../../support/commands.ts'
 import { eventually } from '../../support/eventually.ts'
 import { MemberProcess, planMembers } from '../../support/member-process.ts'
 import { commandBlocks, Places } from '../../support/page-blocks.ts'
@@ -27,12 +27,7 @@ function blocksOf(page: string, count: number): readonly string[] {
 /** A folder to work in, and a shell in which the commands of this repository are those of its sources. */
 async function workplace() {
   const folder = await scratchDir()
-  await mkdir(join(folder, 'bin'))
-  for (const name of ['musterd', 'muster']) {
-    const path = join(folder, 'bin', name)
-    await writeFile(path, `#!/bin/sh\nexec ${NODE} ${commandFile(name)} "$@"\n`)
-    await chmod(path, 0o755)
-  }
+  await installCommands(join(folder, 'bin'))
   const env = { PATH: `${join(folder, 'bin')}:${process.env['PATH']}` }
   const start = (commands: string): Child => {
     return startChild('bash', ['-e', '-o', 'pipefail', '-c', commands], { cwd: folder, env, group: true })

@@ -9,7 +9,7 @@ import { readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { NODE } from '../../support/child.ts'
-import { MUSTER } from '../../support/commands.ts'
+import { MUSTER, quoted } from '../../support/commands.ts'
 import { curl } from '../../support/curl.ts'
 import { isEtcdInstalled } from '../../support/etcd.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -312,7 +312,7 @@ describe('between members of muster', () => {
     await expectEqualTrees(source.url, target.url, ['/_h'])
 
     await curl('-X', 'DELETE', `${target.url}/v2/keys/full?recursive=true`)
-    const piped = startChild('bash', ['-c', `"${NODE}" "${MUSTER}" import - --to ${target.url} <"${file}"`])
+    const piped = startChild('bash', ['-c', `${quoted(NODE, MUSTER)} import - --to ${target.url} <"${file}"`])
     expect((await piped.exited).code).toBe(0)
     await expectEqualTrees(source.url, target.url, ['/_h'])
   })

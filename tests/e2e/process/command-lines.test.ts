@@ -12,7 +12,7 @@ import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { TestAuthority } from '../../support/certificates.ts'
 import { type Child, NODE } from '../../support/child.ts'
-import { MUSTERD } from '../../support/commands.ts'
+import { MUSTERD, quoted } from '../../support/commands.ts'
 import { curl } from '../../support/curl.ts'
 import { defaultAddresses, environmentOf, Relocation, wordsOf } from '../../support/deployment-texts.ts'
 import { DEPLOYMENTS, type Deployment, type Launch } from '../../support/deployments.ts'
@@ -156,7 +156,7 @@ describe('a public deployment of etcd', () => {
       const ask = 'curl -sS --retry 40 --retry-delay 1 --retry-connrefused --max-time 40'
       const script = [
         'ip link set lo up',
-        `${NODE} ${MUSTERD} -name myetcd & pid=$!`,
+        `${quoted(NODE, MUSTERD)} -name myetcd & pid=$!`,
         `${ask} -L http://127.0.0.1:4001/v2/keys/mykey -XPUT -d value="this is awesome"`,
         `${ask} -L http://127.0.0.1:2379/v2/keys/mykey`,
         'kill $pid; wait $pid',

@@ -5,6 +5,7 @@ import { readdirSync, renameSync, statSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { issue } from '../../../src/server/tls/issue.ts'
 import { NODE } from '../../support/child.ts'
+import { quoted } from '../../support/commands.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { initCluster, seatOf } from '../../support/init-cluster.ts'
@@ -207,7 +208,7 @@ test.runIf(isInstalled('etcdctl'))('etcdctl, clients of Consul and the tool of 1
   const token = (await run('muster service add shop')).trim()
   await run('muster set /config/shop/colour blue; muster set /services/shop/1 10.0.0.1:80')
   const [{ url }, ca] = [seats[0], 'muster-cluster/admin/ca.pem']
-  const old = `${NODE} ${(await releasedServer('1.1.0')).replace('musterd.ts', 'muster.ts')}`
+  const old = `${quoted(NODE)} ${(await releasedServer('1.1.0')).replace('musterd.ts', 'muster.ts')}`
   for (const tool of ['ETCDCTL_API=2 etcdctl', old])
     expect(await run(`${tool} --endpoints ${url} --ca-file ${ca} -u shop:${token} ls -r /config/shop`)).toBe(
       '/config/shop/colour\n',

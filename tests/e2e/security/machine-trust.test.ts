@@ -46,7 +46,7 @@ test('the tool, the library, a health check and discovery trust whom the machine
   expect(await healthy.exited, healthy.stderr).toEqual({ code: 0, signal: null })
 
   const script = `
-    import { MusterClient } from '${join(ROOT, 'src/entry/client.ts')}'
+    import { MusterClient } from ${JSON.stringify(join(ROOT, 'src/entry/client.ts'))}
     await using client = new MusterClient({ endpoints: ['${url}'] })
     console.log((await client.get('${token}/_config/size')).value)`
   const library = start(['--input-type=module', '--eval', script])

@@ -138,7 +138,7 @@ test.runIf(isRoot)('agents end though they may not signal their children', async
   const confdir = await confd('/', 'text', `reload_cmd = "${foreign}"\ncommand_timeout = "500ms"`)
   const run = (...words) =>
     startChild('setpriv', ['--bounding-set', '-kill', '--inh-caps', '-kill', NODE, MUSTER, ...words], { env })
-  const render = run('render', '--onetime', '--confdir', confdir)
+  const render = run('render', '--onetime', '--confdir', confdir).mayFail()
   const checker = run(...REGISTER, '--port', '80', '--check', `cmd:${foreign}`, '--check-timeout', '500ms')
   const parents = [
     run('register', 'other', '--port', '80', '--', 'sh', '-c', foreign),

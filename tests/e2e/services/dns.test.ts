@@ -4,13 +4,13 @@
  * What needs `dig` or namespaces is skipped without them; `.ci/run` has both.
  */
 import { spawnSync } from 'node:child_process'
-import { chmod, mkdir, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { startMuster } from '../../support/agent-process.ts'
 import { NODE } from '../../support/child.ts'
 import { startCluster } from '../../support/cluster.ts'
-import { MUSTER, MUSTERD } from '../../support/commands.ts'
+import { installCommands, MUSTER, MUSTERD, quoted } from '../../support/commands.ts'
 import { askUdp, resolverAt } from '../../support/dns-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -28,10 +28,7 @@ test.skipIf(!hasDig)('the page about names is true (skipped without dig)', async
   expect(more, 'run the new block here').toEqual([])
   if (serve === '' || ask === '') throw new Error('the page has two blocks')
   const folder = await scratchDir()
-  await mkdir(join(folder, 'bin'))
-  const path = join(folder, 'bin', 'muster')
-  await writeFile(path, `#!/bin/sh\nexec ${NODE} ${MUSTER} "$@"\n`)
-  await chmod(path, 0o755)
+  await installCommands(join(folder, 'bin'))
   const { urls } = await startCluster({ members: 1 })
   const env = { PATH: `${join(folder, 'bin')}:${process.env['PATH']}`, MUSTER_ENDPOINTS: urls.join() }
   const port = await freePort()
@@ -86,11 +83,11 @@ test.skipIf(!hasNamespaces)('the C library finds services by it (skipped without
     // Without another address than 127.0.0.1 the library has no use for addresses.
     'ip link set lo up && ip address add 10.9.9.9/32 dev lo',
     `mount --bind ${resolvConf} /etc/resolv.conf`,
-    `${NODE} ${MUSTERD} --data-dir ${folder}/data & member=$!`,
-    `${NODE} ${MUSTER} dns & names=$!`,
-    `until ${NODE} ${MUSTER} set /services/web/a 10.0.0.5:80; do sleep 0.1; done`,
+    `${quoted(NODE, MUSTERD)} --data-dir ${folder}/data & member=$!`,
+    `${quoted(NODE, MUSTER)} dns & names=$!`,
+    `until ${quoted(NODE, MUSTER)} set /services/web/a 10.0.0.5:80; do sleep 0.1; done`,
     // More than UDP carries: it asks again over TCP.
-    `${NODE} -e 'for (let at = 0; at < 100; at += 1) await fetch("http://127.0.0.1:2379/v2/keys/services/crowd/" + at, { method: "PUT", body: new URLSearchParams({ value: "10.1.0." + at + ":80" }) })' --input-type=module`,
+    `${quoted(NODE)} -e 'for (let at = 0; at < 100; at += 1) await fetch("http://127.0.0.1:2379/v2/keys/services/crowd/" + at, { method: "PUT", body: new URLSearchParams({ value: "10.1.0." + at + ":80" }) })' --input-type=module`,
     'for i in $(seq 100); do getent ahostsv4 crowd | grep -qF 10.1.0.99 && break; sleep 0.1; done',
     'getent ahostsv4 web | grep STREAM',
     'getent ahostsv4 crowd.service.muster | grep -c STREAM',

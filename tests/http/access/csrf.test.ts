@@ -1,16 +1,21 @@
 /** Changes that a page of another site asks for in a browser. The headers are those that browsers send. */
-import { expect, onTestFinished, test } from 'vitest'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import type { CorsOption } from '../../../src/http/access/cors.ts'
 import { startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
 
 const CONSOLE = 'X-Muster-Console: 1'
 
+const start = (cors?: CorsOption) => startHttp({ ownNames: ['db1.test'], cors })
+const shared = await start()
+afterAll(() => shared.close())
+let keys = 0
+
 async function statusOf(headers: readonly string[], method = 'POST', cors?: CorsOption): Promise<number> {
-  const http = await startHttp({ ownNames: ['db1.test'], ...(cors === undefined ? {} : { cors }) })
-  onTestFinished(() => http.close())
+  const http = cors === undefined ? shared : await start(cors)
+  if (http !== shared) onTestFinished(() => http.close())
   const lines = [
-    `${method} /v2/keys/a HTTP/1.1`,
+    `${method} /v2/keys/${++keys} HTTP/1.1`,
     'Host: db1.test:2379',
     ...headers,
     'Content-Type: application/x-www-form-urlencoded',

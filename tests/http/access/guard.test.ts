@@ -7,14 +7,11 @@ import { putRole, putUser } from '../../../src/auth/records.ts'
 import { Guard } from '../../../src/http/access/guard.ts'
 import { HTTP_LIMITS } from '../../../src/http/limits.ts'
 import { HttpServer } from '../../../src/http/server.ts'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { TestAuthority } from '../../support/certificates.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { requestText } from '../../support/http-member.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { openRig } from '../../support/tls-rig.ts'
-
-useCheapHashes()
 
 /** Auth is on; al may read /al, guests /open; root and boss may everything; nobody has a password. */
 function makeMember(): FakeMember {

@@ -1,12 +1,10 @@
 /** `POST /muster/v1/renew`: its answers, its rights, and what it refuses. */
 import zlib, { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { replaceBuiltin, useCheapHashes } from '../../support/builtins.ts'
+import { replaceBuiltin } from '../../support/builtins.ts'
 import { startChanges } from '../../support/changes-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
-
-useCheapHashes()
 
 let onChecksum = (_value) => {}
 replaceBuiltin(zlib, (real) => ({

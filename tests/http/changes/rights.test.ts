@@ -1,12 +1,9 @@
 /** Rights are checked for every key of a transaction, a stream, the history and a revert; and the user is the author. */
 
 import { expect, test } from 'vitest'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { sets } from '../../support/changes-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
-
-useCheapHashes()
 
 test('a user of one prefix can do everything there, and nothing elsewhere', async () => {
   const member = await startWithUsersOn(['/app/*'])

@@ -4,15 +4,12 @@ import { expect, onTestFinished, test } from 'vitest'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
 import type { HttpLimits } from '../../../src/http/limits.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { FILTERED, FILTERS } from '../../support/consul-filters.ts'
 import { askConsul, idsOf, instanceKeys, ttlOf } from '../../support/consul-rig.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { startHttp } from '../../support/http-member.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
-
-useCheapHashes()
 
 async function rig(limits: Partial<HttpLimits> = {}) {
   const member = new FakeMember()

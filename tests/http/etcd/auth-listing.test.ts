@@ -2,12 +2,9 @@
 
 import { afterEach, expect, test } from 'vitest'
 import { putRole, putUser } from '../../../src/auth/records.ts'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer } from '../../support/raw-http.ts'
-
-useCheapHashes()
 
 const USERS = 1000
 const PATTERNS = 1000
@@ -35,7 +32,7 @@ test('a long list of users is whole, sorted, and keeps nobody else waiting', asy
   listing.send(requestText('GET', '/v2/auth/users'))
   const other = await http.connect()
   let between = 0
-  while (!listing.text.endsWith('0\r\n\r\n')) {
+  while (!listing.tail.endsWith('0\r\n\r\n')) {
     await other.send(requestText('GET', '/version')).answer()
     between += 1
   }
@@ -66,7 +63,7 @@ test('one user with many roles, and many roles, are made in slices too', async (
     listing.send(requestText('GET', target))
     const other = await http.connect()
     let between = 0
-    while (!listing.text.endsWith('0\r\n\r\n')) {
+    while (!listing.tail.endsWith('0\r\n\r\n')) {
       await other.send(requestText('GET', '/version')).answer()
       between += 1
     }

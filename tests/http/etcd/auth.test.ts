@@ -4,12 +4,10 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { hashPassword } from '../../../src/auth/password.ts'
 import { putRole, putUser } from '../../../src/auth/records.ts'
 import type { AuthPut } from '../../../src/store/commands/command.ts'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { FakeMember } from '../../support/fake-member.ts'
+import { slowDownHashes } from '../../support/hashes.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
-
-const hashing = useCheapHashes()
 
 let http: HttpMember
 let hashes: Readonly<Record<string, string>>
@@ -73,7 +71,7 @@ describe('a watch', () => {
   })
 
   test('whose login is checked while the server begins to end is ended with it', { timeout: 60_000 }, async () => {
-    hashing.slowDown()
+    slowDownHashes()
     const others = await Promise.all(Array.from({ length: 4 }, () => http.connect()))
     for (const [at, other] of others.entries()) {
       other.send(requestText('GET', '/v2/keys/al', undefined, [basic('al', `guess ${at}`)]))
@@ -202,7 +200,7 @@ describe('bounds', () => {
   })
 
   test('a login too many is told so: 300 for keys, 503 for administration', async () => {
-    hashing.slowDown()
+    slowDownHashes()
     await http.close()
     http = await startHttp({ limits: { passwordsWaitingMax: 0 } })
     setUp()

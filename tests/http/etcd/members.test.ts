@@ -1,17 +1,26 @@
 /** Changing the members over HTTP: every status and sentence, as etcd 3.4 was heard to say them. */
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { putUser } from '../../../src/auth/records.ts'
 import type { MemberChangeAnswer } from '../../../src/http/ports.ts'
 import { jsonFault } from '../../../src/http/request/go-json.ts'
+import { FakeMemberChanges } from '../../support/fake-member-changes.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
 
+const shared = await startHttp()
+afterAll(() => shared.close())
 let http: HttpMember
 
-beforeEach(async () => {
-  http = await startHttp()
+beforeEach(() => {
+  http = shared
+  Object.assign(http.member.memberChanges, new FakeMemberChanges())
 })
-afterEach(() => http.close())
+
+/** For a test that leaves users or half-sent requests behind. */
+async function useOwnServer(): Promise<void> {
+  http = await startHttp()
+  onTestFinished(() => http.close())
+}
 
 async function ask(method: string, path: string, body?: string, type = 'application/json') {
   const text = requestText(method, `/v2/members${path}`, body, body === undefined ? [] : [`Content-Type: ${type}`])
@@ -99,6 +108,7 @@ describe('POST', () => {
   })
 
   test('that comes beside too many others is not called too long: it may be sent again', async () => {
+    await useOwnServer()
     const text = requestText('POST', '/v2/members', GOOD.padEnd(1024 * 1024), ['Content-Type: application/json'])
     const answers = Array.from({ length: 5 }, async () => (await http.connect()).send(text.slice(0, -1)).answer())
     const { status, body } = parseAnswer(await Promise.any(answers))
@@ -203,6 +213,7 @@ describe('nesting', () => {
 })
 
 test('an administrator who is none any more when the body has come changes nothing', async () => {
+  await useOwnServer()
   const put = (path: string, body: string) =>
     exchange(http.port, requestText('PUT', path, body, ['Content-Type: application/json']))
   await put('/v2/auth/users/root', '{"user":"root","password":"p"}')
@@ -227,6 +238,7 @@ test('an administrator who is none any more when the body has come changes nothi
 })
 
 test('auth that is turned on while a body comes is asked for what came with it', async () => {
+  await useOwnServer()
   const put = (path: string, body: string) =>
     exchange(http.port, requestText('PUT', path, body, ['Content-Type: application/json']))
   await put('/v2/auth/users/root', '{"user":"root","password":"p"}')

@@ -14,6 +14,7 @@ import type { Pieces } from '../../../src/http/keys/pieces.ts'
 import { makeEvent } from '../../../src/store/events/event.ts'
 import { Children } from '../../../src/store/tree/children.ts'
 import { makeDirectory, makeFile, viewNode, viewRemoved } from '../../../src/store/tree/node.ts'
+import { anyText } from '../../support/any-text.ts'
 
 describe('text', () => {
   test('is escaped where Go escapes it', () => {
@@ -28,7 +29,7 @@ describe('text', () => {
 
   test('is what any reader of JSON gets back', () => {
     fc.assert(
-      fc.property(fc.string({ unit: 'binary' }), (text) => {
+      fc.property(anyText(), (text) => {
         expect(JSON.parse(jsonString(text))).toBe(text)
       }),
     )

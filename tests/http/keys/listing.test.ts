@@ -55,7 +55,7 @@ describe('a large listing', () => {
     listing.send(requestText('GET', '/v2/keys/all?recursive=true&sorted=true'))
     const other = await http.connect()
     let between = 0
-    while (!listing.text.endsWith('0\r\n\r\n')) {
+    while (!listing.tail.endsWith('0\r\n\r\n')) {
       await other.send(requestText('GET', '/v2/keys/all/f1/k1')).answer()
       between += 1
     }

@@ -4,14 +4,11 @@ import { registeredRoutes } from '../../../scripts/routes.ts'
 import { parseBoundedJson } from '../../../src/http/request/bounded-json.ts'
 import { baseApp } from '../../../src/http/routing/base-app.ts'
 import { enforceDeclarations, FOR_ANYONE } from '../../../src/http/routing/declarations.ts'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { startChanges } from '../../support/changes-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
-
-useCheapHashes()
 
 test('a route that leaves out a declaration does not start', () => {
   const app = baseApp()

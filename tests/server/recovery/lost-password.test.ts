@@ -8,11 +8,8 @@ import { REQUEST_FILE, REQUEST_MS_MAX, requestText } from '../../../src/auth/los
 import { checkPassword } from '../../../src/auth/password.ts'
 import { LostPassword } from '../../../src/server/recovery/lost-password.ts'
 import { AuthRig } from '../../support/auth-rig.ts'
-import { useCheapHashes } from '../../support/builtins.ts'
 import { eventually } from '../../support/eventually.ts'
 import { scratchDir } from '../../support/scratch.ts'
-
-useCheapHashes()
 
 const NOW_MS = 1_800_000_000_000
 

@@ -2,24 +2,33 @@
 import { existsSync } from 'node:fs'
 import { cp, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { readContents } from '../../../../src/disk/backup/contents.ts'
 import { startServer } from '../../../../src/entry/server.ts'
 import { NODE, ROOT } from '../../../support/child.ts'
 import { MUSTER } from '../../../support/commands.ts'
 import { valuesOf } from '../../../support/data-damage.ts'
+import { useRealHashes } from '../../../support/hashes.ts'
 import { scratchDir, startChild } from '../../../support/scratch.ts'
+import { sized } from '../../../support/search.ts'
 import { keysIn, planLone, putAll, serves } from './lone.ts'
-import { sweep } from './sweep.ts'
+import { SWEEP_MS_MAX, sweep } from './sweep.ts'
+
+vi.setConfig({ testTimeout: SWEEP_MS_MAX })
+
+useRealHashes()
 
 const login = 'root:root-secret'
 
-test.for([
-  ['a migration from format 1', 'old-data/format-1/alone/data', { login }],
+/** Each rewrites a data directory during a start. The gate sweeps the first, and the search all. */
+const CONVERSIONS = [
   ['a migration from format 2', 'old-data/format-2/alone/data', { login }],
+  ['a migration from format 1', 'old-data/format-1/alone/data', { login }],
   ['a takeover from etcd', 'disk/etcd/etcd-3.4', { login: 'root:secret' }],
   ['--force-new-cluster', 'old-data/format-3/of-three/data', { login, forceNewCluster: true }],
-] as const)('%s', async ([, fixture, options]) => {
+] as const
+
+test.for(sized(CONVERSIONS.slice(0, 1), CONVERSIONS))('%s', async ([, fixture, options]) => {
   const { dataDir, start } = await planLone(options.forceNewCluster ? ['--force-new-cluster'] : [])
   const original = join(ROOT, 'tests', fixture)
   await cp(original, dataDir, { recursive: true })

@@ -1,7 +1,7 @@
 /** Whichever file operation of a member fails, a start without the fault has all acknowledged writes. */
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { readContents } from '../../../../src/disk/backup/contents.ts'
 import { startServer } from '../../../../src/entry/server.ts'
 import { startCluster } from '../../../support/cluster.ts'
@@ -9,10 +9,13 @@ import { MUSTERD } from '../../../support/commands.ts'
 import { valuesOf } from '../../../support/data-damage.ts'
 import { eventually } from '../../../support/eventually.ts'
 import { memberArgs } from '../../../support/member-process.ts'
+import { sized } from '../../../support/search.ts'
 import { keysAt, keysIn, planLone, putAll, SMALL, serves } from './lone.ts'
-import { sweep } from './sweep.ts'
+import { SWEEP_MS_MAX, sweep } from './sweep.ts'
 
-test.for(['first', 'later'])('a %s start', async (which) => {
+vi.setConfig({ testTimeout: SWEEP_MS_MAX })
+
+test.for(sized(['later'], ['first', 'later']))('a %s start', async (which) => {
   const { dataDir, url, start, prepare } = await planLone()
   const { original, keys } = which === 'first' ? {} : await prepare()
   await sweep(async (fault) => {

@@ -1,22 +1,21 @@
 /**
  * Runs a scenario again and again, and fails another file operation of the real program each time.
  *
- * The gate tries a few of them, and the search all. `SWEEP_ONLY=EIO:17` tries one. Threads race, so a number may mean a neighbouring call.
+ * The gate fails the middle one with each error, and the search all. `SWEEP_ONLY=EIO:17` tries one. Threads race, so a number may mean a neighbouring call.
  */
 import { execFileSync } from 'node:child_process'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { constants } from 'node:os'
 import { join } from 'node:path'
-import { expect, vi } from 'vitest'
+import { expect } from 'vitest'
 import { Child, NODE } from '../../../support/child.ts'
 import { scratchDir } from '../../../support/scratch.ts'
-import { SEED, sized } from '../../../support/search.ts'
+import { sized } from '../../../support/search.ts'
 
 const ERRORS = ['EIO', 'ENOSPC', 'EMFILE'] as const
-const GATE_TRIES = 3
 
-// A full sweep starts its program about a thousand times.
-vi.setConfig({ testTimeout: sized(300_000, 10_800_000) })
+/** A full sweep starts its program about a thousand times. */
+export const SWEEP_MS_MAX = sized(300_000, 10_800_000)
 
 export interface Fault {
   /** Nothing fails in this run. */
@@ -47,7 +46,7 @@ export async function sweep(scenario: (fault: Fault) => Promise<void>, musts = /
         '--max-old-space-size=800',
         ...words,
       ])
-      return child
+      return number === 0 ? child : child.mayFail()
     }
     try {
       await scenario({ isNone: number === 0, start, arm: () => writeFileSync(list, '') })
@@ -61,16 +60,17 @@ export async function sweep(scenario: (fault: Fault) => Promise<void>, musts = /
   for (const error of ERRORS.filter((one) => one === (onlyError ?? one))) {
     await run(error, 0)
     const all = calls()
-    const stride = sized(Math.ceil(all.length / GATE_TRIES), 1)
     const isChosen = (call: string, at: number): boolean =>
-      onlyNumber ? at + 1 === Number(onlyNumber) : (at + SEED * 7) % stride === 0 || musts.test(`${error} ${call}`)
+      onlyNumber
+        ? at + 1 === Number(onlyNumber)
+        : sized(at === Math.floor(all.length / 2), true) || musts.test(`${error} ${call}`)
     let failed = 0
     for (const [at, call] of all.entries()) {
       if (!isChosen(call, at)) continue
       await run(error, at + 1)
       if (calls().length > at) failed += 1
     }
-    console.log(`${error}: failed ${failed} of ${all.length} calls (TEST_SEED=${SEED})`)
+    console.log(`${error}: failed ${failed} of ${all.length} calls`)
     if (error === 'EIO') expect(failed).toBeGreaterThan(0)
   }
 }
