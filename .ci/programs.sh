@@ -2,7 +2,7 @@
 # The programs of others that tests need.
 
 install_packages() {
-  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap default-jdk-headless dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish gcc git haproxy iproute2 iptables ldnsutils libatomic1 libc6-dev libfaketime nginx-light openssl patchelf patroni postgresql procps prometheus python3-etcd systemd unbound wrk zsh' policy=
+  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap default-jdk-headless dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish gcc git haproxy iproute2 iptables ldnsutils libatomic1 libc6-dev libfaketime locales nginx-light openssl patchelf patroni postgresql procps prometheus python3-etcd systemd unbound wrk zsh' policy=
   # A machine with Google's tools has it from there, and the two packages do not go together.
   command -v kubectl >/dev/null || wanted="$wanted kubernetes-client"
   # Their services are not wanted, only their programs.

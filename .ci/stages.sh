@@ -17,11 +17,13 @@ fail() {
 }
 
 finish() {
-  pkill --parent $$
+  local stages
+  stages=$(jobs -p | paste -sd,)
+  pkill --parent "$$${stages:+,$stages}"
   local passed failed
   read -r passed failed < <(awk '{ passed += $1; failed += $2 } END { print passed + 0, failed + 0 }' "$reports/counts")
   # The log has thousands of lines, and a CI service may keep only its end.
-  printf '\n=== how long each stage took\n%s\n%5d s  in all\n' "$(cat "$reports/times")" $SECONDS
+  printf '\n=== how long each stage took\n%s\n%5d s  in all\n' "$(awk '{ printf "%5d s  %s (%d CPU-seconds)\n", $1, $4, $2 + $3 }' "$reports/times")" $SECONDS
   [ "$failed" = 0 ] || printf '\n=== what failed, with TEST_SEED=%s\n%s\n' "$TEST_SEED" "$(cat "$reports/failures")"
   umount --lazy "$reports"
   rm -rf "$reports"
@@ -35,9 +37,12 @@ finish() {
 limited() { timeout --kill-after 60 "$STEP_SECONDS_MAX" "$@"; }
 
 # step NAME COMMAND…: counts as one test.
-step() {
+step() { own_step "$1" limited "${@:2}"; }
+
+# The same for a function of these scripts, which has to limit its time itself.
+own_step() {
   local log=$reports/$BASHPID.log
-  if limited "${@:2}" 2>&1 | tee "$log"; then
+  if "${@:2}" 2>&1 | tee "$log"; then
     echo "ok   $1"
     echo 1 0 >>"$reports/counts"
   else
@@ -47,10 +52,11 @@ step() {
 }
 
 # counted COMMAND…: a command that ends in vitest. Everything is installed here, so a skipped test has failed.
+# $report names the file for its results, if it runs as another user.
 counted() {
-  local report=$reports/$BASHPID.json status ok bad
+  local report=${report:-$reports/$BASHPID.json} status ok bad
   rm -f "$report"
-  limited "$@" --reporter=default --reporter=json "--outputFile.json=$report"
+  limited "$@" --reporter=./tests/support/cost-reporter.ts --reporter=default --reporter=json "--outputFile.json=$report"
   status=$?
   read -r ok bad < <(node -e '
     const counts = [0, 0]
@@ -109,11 +115,18 @@ stage_artifacts() {
   wait
 }
 
-# run_stages [NAME…]: those, or all of $STAGES.
+# Call it in a subshell, so that only its own children count as its CPU time.
+run_stage() {
+  local TIMEFORMAT="%0R %0U %0S $1"
+  { time "stage_$1" 2>&3; } 3>&2 2>>"$reports/times"
+  touch "$reports/ended-$1"
+}
+
+# run_stages [NAME…]: those, or all of $STAGES. Stages that are joined by + run side by side.
 run_stages() {
-  local name began
-  for name in "$@"; do
-    [[ " $STAGES " = *" $name "* ]] || { echo "usage: $0 [STAGE…], where the stages are: $STAGES" >&2; exit 2; }
+  local name group
+  for name in ${*//+/ }; do
+    [[ " ${STAGES//+/ } " = *" $name "* ]] || { echo "usage: $0 [STAGE…], where the stages are: $STAGES" >&2; exit 2; }
   done
   reports=$(mktemp -d /tmp/muster-ci.XXXXXX)
   # In memory: it will hold a whole Debian, which a slow disk takes minutes to write and delete.
@@ -121,12 +134,12 @@ run_stages() {
   touch "$reports"/{counts,times,failures}
   trap finish EXIT
   trap 'fail interrupted; exit 1' INT TERM
-  for name in programs ${*:-$STAGES}; do
-    printf '\n=== %s (after %d s, TEST_SEED=%s)\n' "$name" $SECONDS "$TEST_SEED"
-    began=$SECONDS
+  for group in programs ${*:-$STAGES}; do
+    printf '\n=== %s (after %d s, TEST_SEED=%s)\n' "$group" $SECONDS "$TEST_SEED"
     # `npm test` has to show that it sets itself up.
-    [[ $name =~ ^(programs|test)$ ]] || npm run -s setup
-    "stage_$name"
-    printf '%5d s  %s\n' $((SECONDS - began)) "$name" >>"$reports/times"
+    [[ $group =~ ^(programs|test)$ ]] || npm run -s setup
+    for name in ${group//+/ }; do run_stage "$name" & done
+    wait
+    for name in ${group//+/ }; do [ -e "$reports/ended-$name" ] || fail "the stage $name broke off"; done
   done
 }

@@ -54,9 +54,10 @@ serves() { "$tests/serves.sh" '^musterd is ready' "$@" --data-dir "$(mktemp -d)"
 # npm 12 runs no install script. For that case the page asks whoever installed muster to run it once.
 first_run() { [[ $(npm --version) != 12.* ]] || muster --version; }
 
+clone_starts() { rm -rf "$clone" && git clone --quiet "$repository" "$clone" && cd "$clone" && npm start -- --version; }
+
 clone_works() {
-  rm -rf "$clone" && git clone --quiet "$repository" "$clone" && cd "$clone" || return 1
-  npm start -- --version && serves npm start -- && npm test -- tests/raft/election.test.ts &&
+  cd "$clone" && serves npm start -- && npm test -- tests/raft/election.test.ts &&
     npm install --global . && first_run && accepted
 }
 
@@ -215,10 +216,12 @@ debian_package_goes() {
   [ -z "$(find "$root" -xdev -name '*musterd*' -not -path "$root/proc/*" -not -path "$root$TMPDIR/*" -not -name musterd.deb)" ]
 }
 
+# The gate tries each way once. It installs from a clone in readme.test.ts.
 machines=(npm12)
 ! is_full || machines=(npm10 npm11 npm12)
 for machine in "${machines[@]}"; do
-  check "$machine: a fresh clone starts, tests, installs and is accepted" on "$machine" clone_works
+  check "$machine: a fresh clone sets itself up" on "$machine" clone_starts
+  check_in_soak "$machine: it serves, tests, installs and is accepted" on "$machine" clone_works
   check_in_soak "$machine: a clone that was built can be linked as a library" on "$machine" clone_links_library
   check "$machine: the packed file is accepted" on "$machine" packed_file_works
   check "$machine: a git URL is accepted" on "$machine" git_url_works
@@ -226,11 +229,11 @@ for machine in "${machines[@]}"; do
   check_in_soak "$machine: a git URL brings commands and library into a project" on "$machine" git_url_works_in_project
 done
 check 'npm12: the library says how to get a newer Node.js, and runs on it' on npm12 library_works_in_project
-check "npm10: the packed file is accepted on Node.js 20, and serves under the unit's filter" on npm10 unit_filter_allows_old_node
+check_in_soak "npm10: the packed file is accepted on Node.js 20, and serves under the unit's filter" on npm10 unit_filter_allows_old_node
 check_in_soak 'npm install --install-strategy=nested brings a musterd that serves' on npm11 with_new_node nested_command_serves
 check_in_soak 'without install scripts the first command fetches a Node.js that runs here, or says why not' on node18 first_run_brings_node
-check 'pnpm: the packed file is accepted' on others pnpm_works
-check 'Yarn 4: the packed file is accepted' on others yarn_works
+check_in_soak 'pnpm: the packed file is accepted' on others pnpm_works
+check_in_soak 'Yarn 4: the packed file is accepted' on others yarn_works
 check 'npm run dist makes archives and Debian packages' on npm12 makes_releases
 check 'a bare Debian is made' makes_bare_debian
 check 'the archive is accepted there, without Node.js' archive_works
