@@ -44,7 +44,7 @@ walkthrough() {
 
 # What the member has done for clients. Expiry needs none.
 served_so_far() { ip netns exec "$network" curl -sSf --noproxy '*' http://127.0.0.1:2379/v2/stats/store | sed -E 's/"expireCount":[0-9]+//'; }
-has_served_nobody_since() { [ -n "$1" ] && diff <(echo "$1") <(served_so_far); }
+has_served_nobody_since() { [ -n "$1" ] && diff <(echo "$1") - <<<"$(served_so_far)"; }
 
 stage_test() {
   desktop=$(mktemp -d /tmp/muster-desktop.XXXXXX)
