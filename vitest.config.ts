@@ -9,8 +9,13 @@ import { sized } from './tests/support/search.ts'
 const GATE_FOLDERS = 'tests/{clients,console,diff,e2e,examples,monitoring,tidy}/**'
 const QUICK = 'tests/**/*.quick.test.ts'
 const LONG = 'tests/**/*.long.test.ts'
-/** The tool's hints depend on how its process has connected so far, so these files share no process. */
-const ISOLATED = 'tests/bin/{connection,tls-failures}.test.ts'
+/** Quick tests that need a process of their own. */
+const ISOLATED = [
+  // The tool's hints depend on how its process has connected so far.
+  'tests/bin/{connection,tls-failures}.test.ts',
+  // It bounds the CPU time of a loop that takes seven times as long without V8's last compiler.
+  'tests/server/tls/client-hello.test.ts',
+]
 
 export default defineConfig({
   test: {
@@ -23,8 +28,8 @@ export default defineConfig({
     hookTimeout: 120_000,
     // Loading the sources for each file would take longer than most tests.
     isolate: false,
-    // Three keep two cores busy while one test waits. A fourth only loads and compiles everything once more.
-    maxWorkers: 3,
+    // Many quick tests wait for a socket or a timer, and few start a process.
+    maxWorkers: 4,
     coverage: {
       include: ['{src,bin}/**/*.ts'],
       autoAttachSubprocess: true,
@@ -37,11 +42,13 @@ export default defineConfig({
         test: {
           name: 'quick',
           include: ['tests/**/*.test.ts'],
-          exclude: [`${GATE_FOLDERS}/!(*.quick).test.ts`, LONG, ISOLATED],
+          exclude: [`${GATE_FOLDERS}/!(*.quick).test.ts`, LONG, ...ISOLATED],
+          // V8's last compiler costs more CPU than such short tests get back.
+          execArgv: sized(['--max-opt=2'], []),
           testTimeout: sized(60_000, 600_000),
         },
       },
-      { extends: true, test: { name: 'quick-isolated', include: [ISOLATED], isolate: true, testTimeout: 60_000 } },
+      { extends: true, test: { name: 'quick-isolated', include: ISOLATED, isolate: true, testTimeout: 60_000 } },
       {
         extends: true,
         test: {
@@ -49,7 +56,7 @@ export default defineConfig({
           include: [`${GATE_FOLDERS}/*.test.ts`],
           exclude: [QUICK, LONG],
           testTimeout: sized(300_000, 3_600_000),
-          // At full size the files compute more than they wait, and leaders would miss their heartbeats.
+          // These keep two cores busy. With more, leaders miss their heartbeats.
           maxWorkers: sized(3, 2),
           sequence: { groupOrder: 1 },
         },
