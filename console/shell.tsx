@@ -39,15 +39,21 @@ export function Shell() {
   useSignalEffect(() => {
     const entry = PAGES.find(({ name }) => name === page.value) ?? FIRST
     document.title = `${entry.title} · ${cluster.value.name || 'muster'}`
+    // Pages may arrive in another order than they were asked for.
+    let isWanted = true
     entry.load().then(
       (Page) => {
+        if (!isWanted) return
         shown.value = { entry, Page }
         problem.value = ''
       },
       (error: unknown) => {
-        problem.value = `This page could not be loaded: ${messageOf(error)}. Reload to try again.`
+        if (isWanted) problem.value = `This page could not be loaded: ${messageOf(error)}. Reload to try again.`
       },
     )
+    return () => {
+      isWanted = false
+    }
   })
   const current = shown.value
   return (

@@ -49,11 +49,13 @@ export function ValueEditor({ session, path, draft, seen }: ValueEditorProps) {
   const textNow = (): string => view.current?.text() ?? draft.text
   const check = (): void => {
     clearTimeout(checking.current)
-    checking.current = setTimeout(() => {
+    const timer = setTimeout(() => {
       faultIn(textNow(), format.value).then((found) => {
-        fault.value = found
+        // A later check may have overtaken this one while its parser was loading.
+        if (checking.current === timer) fault.value = found
       }, console.error)
     }, CHECK_MS)
+    checking.current = timer
   }
   useEffect(() => {
     check()

@@ -1,0 +1,55 @@
+/** The console loads code on demand. Code that arrives late must not undo what the user has chosen since. */
+import type { Page, Route } from 'playwright-core'
+import { expect, test } from 'vitest'
+import { openConsole } from '../support/browser.ts'
+import { clusterOfFile } from '../support/cluster.ts'
+
+const cluster = clusterOfFile({ members: 1 })
+
+/** Holds back the script that `act` makes the page ask for. @returns what ends the request, and waits until the page has reacted. */
+async function holdScript(page: Page, name: RegExp, act: () => Promise<unknown>) {
+  const asked = Promise.withResolvers<Route>()
+  let isHeld = false
+  await page.route(name, (route) => {
+    if (isHeld) return route.continue()
+    isHeld = true
+    return asked.resolve(route)
+  })
+  await act()
+  const route = await asked.promise
+  return async (end: 'continue' | 'abort') => {
+    await page.evaluate(`void (window.late = import(${JSON.stringify(route.request().url())}).catch(() => {}))`)
+    await route[end]()
+    await page.evaluate('late.then(() => new Promise((done) => requestAnimationFrame(() => setTimeout(done))))')
+  }
+}
+
+test.each([
+  ['arrives', 'continue'],
+  ['fails to load', 'abort'],
+] as const)('a page that %s after the user has left it changes nothing', async (_, end) => {
+  const page = await openConsole(cluster().urls[0] ?? '')
+  const to = (name: string) => page.getByRole('navigation').getByRole('link', { name }).click()
+  await page.locator('main[data-page=cluster]').waitFor()
+  const release = await holdScript(page, /\/parts\/page-/, () => to('Users'))
+  await to('Live')
+  await page.getByRole('heading', { name: 'Live' }).waitFor()
+  await release(end)
+  expect(await page.getByRole('main').getAttribute('data-page')).toBe('live')
+  expect(await page.getByRole('alert').allTextContents()).toEqual([])
+})
+
+test('a YAML parser that arrives after the user has chosen JSON changes nothing', async () => {
+  const { client, urls } = cluster()
+  await client.put(urls[0] ?? '', '/note', { value: 'plain' })
+  const page = await openConsole(urls[0] ?? '', '#/keys/note')
+  await page.getByRole('button', { name: 'Edit' }).click()
+  await page.getByRole('textbox', { name: 'New value' }).waitFor()
+  const format = page.getByLabel('Format')
+  const release = await holdScript(page, /\/parts\/browser-/, () => format.selectOption('yaml'))
+  await format.selectOption('json')
+  const fault = page.getByText('This is not valid JSON')
+  await fault.waitFor()
+  await release('continue')
+  expect(await fault.count()).toBe(1)
+})
