@@ -95,21 +95,23 @@ describe.skipIf(!isEtcdInstalled())('leaving an etcd 3.4 (skipped where it is no
   test('a key that is kept alive by silent refreshes stays alive at the target, and dies when nobody refreshes it', async () => {
     const { url } = await startSource()
     const member = await startMember()
-    await put(url, '/alive', 'value=a', 'ttl=3')
-    await put(url, '/left', 'value=b', 'ttl=3')
+    await put(url, '/alive', 'value=a', 'ttl=5')
+    await put(url, '/left', 'value=b', 'ttl=5')
     const child = muster('import', '--from', url, '--to', member.url, '--json')
-    const refresh = () => put(url, '/alive', 'refresh=true', 'prevExist=true', 'ttl=3')
+    const refresh = () => put(url, '/alive', 'refresh=true', 'prevExist=true', 'ttl=5')
     // The command may take longer to start than the key lives.
     await eventually('the import to follow', async () => {
       await refresh()
       return child.stdout.includes('"phase":"following"')
     })
+    const seen = new Set()
     const fromMs = performance.now()
     await eventually('a refresh beyond three times its life', async () => {
       await refresh()
-      expect((await readTree(member.url)).get('/alive')).toBe('=a+ttl')
-      return performance.now() - fromMs > 9_000
+      seen.add((await readTree(member.url)).get('/alive'))
+      return performance.now() - fromMs > 15_000
     })
+    expect([...seen]).toEqual(['=a+ttl'])
     expect((await readTree(member.url)).has('/left')).toBe(false)
     child.kill('SIGINT')
     expect((await ended(child)).code).toBe(0)
