@@ -9,6 +9,9 @@ providers:
       address: 127.0.0.1:2379
     watch: true
     exposedByDefault: false
+  file:
+    filename: certificate.yaml
+    watch: false
 global:
   checkNewVersion: false
   sendAnonymousUsage: false

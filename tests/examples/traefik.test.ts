@@ -17,7 +17,7 @@ test.skipIf(!hasAll)(
   'no request is lost, and both programs follow (skipped without them, Chromium or a build)',
   async () => {
     const { blocks, start, run, map } = await openExample('traefik')
-    expect(blocks, 'run the new block here').toHaveLength(10)
+    expect(blocks, 'run the new block here').toHaveLength(11)
     const urls = await Promise.all([1, 2, 3].map((at) => map(`http://127.0.0.1:400${at}`)))
     const members = blocks.slice(0, 3).map(start)
     for (const member of members) await member.untilOutput(/^musterd is ready: /m)
@@ -25,8 +25,9 @@ test.skipIf(!hasAll)(
     const [proxy, monitor] = [await map('http://127.0.0.1:2379'), await map('http://127.0.0.1:9090')]
     await eventually('the proxy', async () => (await fetch(`${proxy}/v1/catalog/services`)).ok)
     const agents = blocks.slice(4, 7).map(start)
-    for (const block of blocks.slice(7, 9)) start(block)
-    expect(await eventually('an answer', () => run(blocks[9] ?? ''))).toMatch(/^web-\d \d+\n$/)
+    await run(blocks[7] ?? '')
+    for (const block of blocks.slice(8, 10)) start(block)
+    expect(await eventually('an answer', () => run(blocks[10] ?? ''))).toMatch(/^web-\d \d+\n$/)
 
     const targets = async (): Promise<string> => {
       const { data } = await (await fetch(`${monitor}/api/v1/targets`)).json()
@@ -49,6 +50,7 @@ test.skipIf(!hasAll)(
       await act()
       await Promise.all([answeredBy(names), eventually('Prometheus to hear', async () => (await heard()) > before)])
       await scrapes(names)
+      expect(load.failures, `on the way to ${names}`).toEqual([])
     }
     await answeredBy('web-1,web-2,web-3')
     const stats = await Promise.all(urls.map(async (url) => (await fetch(`${url}/v2/stats/self`)).json()))
@@ -59,11 +61,13 @@ test.skipIf(!hasAll)(
     await scrapes('web-1,web-2,web-3')
 
     // To the agent alone: Ctrl-C would reach the program at the same moment.
-    await follow('web-2,web-3', () => process.kill(agents[0]?.pid ?? 0, 'SIGTERM'))
+    await follow('web-2,web-3', () => {
+      process.kill(agents[0]?.pid ?? 0, 'SIGTERM')
+      return agents[0]?.exited
+    })
     await follow('web-3', () => page.getByRole('button', { name: 'Drain', exact: true }).click())
     await members[leader]?.end()
     await follow('web-2,web-3', () => page.getByRole('button', { name: 'Put back into service' }).click())
-    expect(load.failures).toEqual([])
     expect(await metric('prometheus_sd_consul_rpc_failures_total')).toBe(0)
   },
 )
