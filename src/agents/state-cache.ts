@@ -7,12 +7,12 @@
 
 import { createHash } from 'node:crypto'
 import { closeSync, constants, fstatSync, mkdirSync, openSync, readFileSync, type Stats, statSync } from 'node:fs'
-import { rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { deserialize, serialize } from 'node:v8'
 import { crc32 } from 'node:zlib'
 import { pause } from '../platform/backoff.ts'
+import { replaceFile } from '../platform/replace-file.ts'
 import type { AgentLog } from './log.ts'
 
 /** For so long a start waits for the store before it uses the cache. */
@@ -96,33 +96,29 @@ export class StateCache implements AsyncDisposable {
   }
 
   async #saveWhileChanged(): Promise<void> {
-    const draft = `${this.#file}.${process.pid}`
     while (this.#isChanged) {
       try {
-        await this.#save(draft)
+        await this.#save()
         this.#problem = ''
       } catch (error) {
         const reason = (error as Error).message
         if (reason !== this.#problem) this.#log.warn({ reason }, 'cannot write the cache: trying again')
         this.#problem = reason
         this.#isChanged = !this.#closing.signal.aborted
-        await rm(draft, { force: true }).catch(() => {})
       }
       await pause(this.#restMs, this.#closing.signal)
     }
     this.#saving = undefined
   }
 
-  async #save(draft: string): Promise<void> {
-    await rm(draft, { force: true })
+  async #save(): Promise<void> {
     this.#isChanged = false
     const beganMs = performance.now()
     const body = serialize(this.#entries)
     this.#restMs = Math.max(REST_MS, REST_FACTOR * (performance.now() - beganMs))
     const checksum = Buffer.alloc(CHECKSUM_BYTES)
     checksum.writeUInt32BE(crc32(body))
-    await writeFile(draft, [checksum, body], { flag: 'wx', mode: 0o600, flush: true })
-    await rename(draft, this.#file)
+    await replaceFile(this.#file, [checksum, body], { isInternal: true, draftPath: (file) => `${file}.${process.pid}` })
   }
 }
 

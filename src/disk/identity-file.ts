@@ -5,9 +5,11 @@
  * name the others. That it is there says that there were data once, so a member without any must not begin anew. Never needed while
  * the data are sound, and written again whenever it differs from them.
  */
-import { open, readFile, rename } from 'node:fs/promises'
+
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import { replaceFile } from '../platform/replace-file.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { Past } from '../replica/admission/enroll.ts'
 import type { Roster } from '../replica/membership/roster.ts'
@@ -45,15 +47,8 @@ export async function readNote(directory: string): Promise<ClusterNote | 'unread
 
 /** Writes the note whole or not at all. */
 export async function writeNote(directory: string, note: ClusterNote): Promise<void> {
-  const path = join(directory, FILE)
-  const file = await open(`${path}.new`, 'w', 0o600)
-  try {
-    await file.writeFile(`${JSON.stringify({ sum: crc32(JSON.stringify(note)), note })}\n`)
-    await file.sync()
-  } finally {
-    await file.close()
-  }
-  await rename(`${path}.new`, path)
+  const text = `${JSON.stringify({ sum: crc32(JSON.stringify(note)), note })}\n`
+  await replaceFile(join(directory, FILE), text, { isInternal: true })
 }
 
 export interface IdentityFileParts {

@@ -1,5 +1,6 @@
 /** `muster export --format`: a prefix as a file that `muster apply` reads. */
-import { rename, rm, writeFile } from 'node:fs/promises'
+
+import { writeFile } from 'node:fs/promises'
 import process from 'node:process'
 import type { Command } from 'commander'
 import { demandDirectory } from '../../../src/agents/config/apply.ts'
@@ -9,6 +10,7 @@ import { writeDocument } from '../../../src/agents/config/write.ts'
 import { documentOf, readStored } from '../../../src/client/document.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { walk } from '../../../src/document/node.ts'
+import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { counted, withClient } from './run.ts'
 
@@ -20,21 +22,11 @@ export function exportFile(command: Command, prefix: string, format: Format, out
     const document = documentOf(prefix, stored)
     const text = writeDocument(prefix, document, format)
     if (isStandardOutput(output)) process.stdout.write(text)
-    else await (isStream(output) ? writeFile(output, text) : writeWhole(output, text))
+    else await (isStream(output) ? writeFile(output, text) : replaceFile(output, text))
     const expiring = [...stored.keys.values()].filter(({ expires, value }) => expires && value !== undefined).length
     if (expiring > 0) say(`left out: ${counted(expiring, 'key')} with a TTL`)
     if (format === 'toml' && [...walk(document, prefix)].some(([, { type }]) => type === 'null'))
       say('TOML has no null: such values are written as text')
     return EXIT.done
   })
-}
-
-async function writeWhole(path: string, text: string): Promise<void> {
-  const unfinished = `${path}.part`
-  try {
-    await writeFile(unfinished, text, { mode: 0o600, flush: true })
-    await rename(unfinished, path)
-  } finally {
-    await rm(unfinished, { force: true })
-  }
 }

@@ -4,14 +4,15 @@
  * Owns: their files and modes. There are two CAs. Clients trust one, which signs only servers. Members trust the other, which signs only
  * members, so nothing that a client has opens a peer port. A certificate shares its file with its key, so one rename renews both.
  */
+
 import { randomUUID, X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { hashOf, newToken } from '../../../src/auth/token-text.ts'
 import { connectionText } from '../../../src/client/connection-file.ts'
+import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
-import { writeWhole } from '../../../src/platform/write-whole.ts'
 import { FOLDER_FILE, FOLDER_KEY } from '../../../src/server/config/config-file.ts'
 import { issue, type Pair } from '../../../src/server/tls/issue.ts'
 import { ADMIN, clientUrlOf, listening, peerUrlOf, type Seat } from './seats.ts'
@@ -61,14 +62,14 @@ export class Folders {
         subject: ['commonName', `${name} ${clusterToken.slice(0, 8)}`],
         ...life,
       })
-      await writeWhole(join(admin, `${file}-key.pem`), ca.key, Mode.secret)
-      await writeWhole(join(admin, `${file}.pem`), ca.cert, Mode.public)
+      await replaceFile(join(admin, `${file}-key.pem`), ca.key, { mode: Mode.secret })
+      await replaceFile(join(admin, `${file}.pem`), ca.cert, { mode: Mode.public })
       return ca
     }
     const [client, peer] = [await newCa('ca', 'muster CA'), await newCa('peer-ca', 'muster peer CA')]
     const token = newToken()
     const connection = connectionText({ endpoints: seats.map(clientUrlOf), ca: client.cert, token })
-    await writeWhole(join(admin, CONNECTION_FILE), connection, Mode.secret)
+    await replaceFile(join(admin, CONNECTION_FILE), connection, { mode: Mode.secret })
     const folders = new Folders(directory, { clusterToken, rootTokenHash: hashOf(token), seats }, client, peer)
     await folders.remember(seats)
     return folders
@@ -98,11 +99,9 @@ export class Folders {
 
   remember(seats: readonly Seat[]): Promise<void> {
     this.#record = { ...this.#record, seats }
-    return writeWhole(
-      join(this.pathOf(ADMIN), RECORD_FILE),
-      `${JSON.stringify(this.#record, undefined, 2)}\n`,
-      Mode.secret,
-    )
+    return replaceFile(join(this.pathOf(ADMIN), RECORD_FILE), `${JSON.stringify(this.#record, undefined, 2)}\n`, {
+      mode: Mode.secret,
+    })
   }
 
   /** @param cluster `NAME=PEER_URL` of every member. */
@@ -110,7 +109,7 @@ export class Folders {
     const folder = this.pathOf(seat.name)
     await makeFolder(folder)
     await this.writeCertificates(seat, days)
-    await writeWhole(join(folder, 'peer-ca.pem'), this.#cas.peer.cert, Mode.public)
+    await replaceFile(join(folder, 'peer-ca.pem'), this.#cas.peer.cert, { mode: Mode.public })
     const options = {
       name: seat.name,
       'listen-client-urls': clientUrlOf(listening(seat)),
@@ -135,7 +134,7 @@ export class Folders {
       '# Every option of musterd may stand here. Paths are relative to this folder.',
       ...Object.entries({ [FOLDER_KEY]: true, ...options }).map(([flag, value]) => `${flag}: ${JSON.stringify(value)}`),
     ]
-    await writeWhole(join(folder, FOLDER_FILE), `${lines.join('\n')}\n`, Mode.public)
+    await replaceFile(join(folder, FOLDER_FILE), `${lines.join('\n')}\n`, { mode: Mode.public })
   }
 
   /** With new keys. The folder may have been moved to its machine. @returns when they expire. */
@@ -155,7 +154,7 @@ export class Folders {
       'peer.pem': await issue({ ...common, leaf: { purposes: ['server', 'client'], hosts: [host] } }, peer),
     }
     for (const [file, { cert, key }] of Object.entries(pairs))
-      await writeWhole(join(folder, file), cert + key, Mode.secret)
+      await replaceFile(join(folder, file), cert + key, { mode: Mode.secret })
     return new Date(life.toMs)
   }
 }
@@ -163,5 +162,5 @@ export class Folders {
 async function makeFolder(path: string): Promise<void> {
   await mkdir(path, { mode: Mode.folder })
   // It holds keys, and is often made inside a repository.
-  await writeFile(join(path, '.gitignore'), '*\n')
+  await replaceFile(join(path, '.gitignore'), '*\n')
 }

@@ -11,7 +11,7 @@ import { type Command, Option } from 'commander'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { connectionText, readConnection } from '../../../src/client/connection-file.ts'
 import { ApiError } from '../../../src/client/errors.ts'
-import { writeWhole } from '../../../src/platform/write-whole.ts'
+import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { wholeNumber } from '../cli/connection.ts'
 import { EXIT, failureText, say } from '../cli/exit.ts'
 import { NotYet, retrying } from '../cluster/retry.ts'
@@ -123,10 +123,9 @@ async function add(command: Command, seat: Seat, { dir, days }: InitFlags): Prom
     )
     await folders.remember([...staying, seat])
     const connection = readConnection(file)
-    await writeWhole(
+    await replaceFile(
       file,
       connectionText({ ...connection, endpoints: [...new Set([...connection.endpoints, clientUrlOf(seat)])] }),
-      0o600,
     )
     print([
       `The cluster expects ${seat.name}. Copy its folder to ${seat.host}, and start it there:`,

@@ -4,7 +4,7 @@
  * Owns: its flags, the file that is there only when it is complete, exit status. Leaves to others: the work (`src/agents/transfer/`).
  */
 
-import { open, rename, rm } from 'node:fs/promises'
+import { createWriteStream } from 'node:fs'
 import process from 'node:process'
 import { finished } from 'node:stream/promises'
 import { type Command, Option } from 'commander'
@@ -18,6 +18,7 @@ import { Retry } from '../../../src/agents/transfer/retry.ts'
 import { PathMap, type Tree } from '../../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
+import { Draft } from '../../../src/platform/replace-file.ts'
 import { type ConnectionFlags, connectionOf, keyPath, wholeSeconds } from '../cli/connection.ts'
 import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
 import { group, ProgressDisplay } from '../cli/progress.ts'
@@ -92,7 +93,6 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
   const counts = newCounts()
   const display = new ProgressDisplay(counts, flags.json === true)
   const { signal, end } = interruptible(display, undefined, false)
-  let unfinished: string | undefined
   let client: MusterClient | undefined
   // The disk may say no at any time; nobody would listen between two waits.
   const disk = new AbortController()
@@ -101,10 +101,12 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
     const isLive = flags.fromDataDir === undefined && flags.fromSnapshot === undefined
     if (isLive) client = new MusterClient(await connectionOf(connection))
     // A rename would put a file in the place of a pipe or a device.
-    if (output !== undefined && !isStream(output)) unfinished = `${output}.part`
-    const file = output === undefined ? undefined : await open(unfinished ?? output, 'w', 0o600)
-    const out = file === undefined ? process.stdout : file.createWriteStream()
-    if (file !== undefined) out.on('error', (error) => disk.abort(error))
+    await using draft = output === undefined || isStream(output) ? undefined : await Draft.open(output)
+    const out =
+      output === undefined
+        ? process.stdout
+        : createWriteStream(output, draft && { fd: draft.file.fd, autoClose: false })
+    if (output !== undefined) out.on('error', (error) => disk.abort(error))
     const both = AbortSignal.any([signal, disk.signal])
     const { source, hidden, auth } =
       client === undefined ? await fileOf(flags, display) : await clusterOf(client, flags, display, signal, both)
@@ -112,7 +114,7 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
     if (output !== undefined) {
       out.end()
       await finished(out)
-      if (unfinished !== undefined) await rename(unfinished, output)
+      await draft?.commit()
       display.result(written, [`${output}: ${group(written.nodes)} nodes at index ${written.index}`])
     }
     if (auth) {
@@ -121,7 +123,6 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
     }
     return EXIT.done
   } catch (error) {
-    if (unfinished !== undefined) await rm(unfinished, { force: true })
     return fail(display, disk.signal.aborted ? disk.signal.reason : error, signal, 'No complete export was written.')
   } finally {
     end()

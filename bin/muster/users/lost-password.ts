@@ -4,12 +4,14 @@
  * Owns: writing the request beside the data, and waiting for a member to take it on. Leaves to others: what it says
  * (`src/auth/lost-password.ts`), making the change (the member, through its cluster).
  */
+
 import { existsSync } from 'node:fs'
-import { chown, rename, stat, writeFile } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import { REQUEST_FILE, requestText } from '../../../src/auth/lost-password.ts'
 import { pause } from '../../../src/platform/backoff.ts'
+import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { askPassword } from '../cli/password.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 import { printLine } from '../etcdctl/print.ts'
@@ -44,9 +46,6 @@ export async function replaceLostPassword(user: string, directory: string): Prom
 
 /** Whole or not at all, and readable for the member, whoever runs this. */
 async function writeFor(directory: string, file: string, text: string): Promise<void> {
-  const draft = `${file}.new`
-  await writeFile(draft, text, { mode: 0o600 })
   const { uid, gid } = await stat(directory)
-  if (process.getuid?.() === 0) await chown(draft, uid, gid)
-  await rename(draft, file)
+  await replaceFile(file, text, { isInternal: true, permissions: { mode: 0o600, uid, gid } })
 }

@@ -4,6 +4,7 @@
  * Owns: their flags and output. The token alone goes to standard output, so that a script can take it. Both commands leave the rights
  * of existing users and roles as they are.
  */
+
 import { accessSync, constants, existsSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Command } from 'commander'
@@ -13,7 +14,7 @@ import { connectionText, readConnection } from '../../../src/client/connection-f
 import { withFiles } from '../../../src/client/credentials.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { writeWhole } from '../../../src/platform/write-whole.ts'
+import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { collect } from '../cli/go-values.ts'
@@ -123,7 +124,7 @@ async function addToken(
     note,
   })
   if (out === undefined) print([token])
-  else await writeWhole(out, connectionText({ endpoints, ca: withFiles(tls).ca, token }), 0o600)
+  else await replaceFile(out, connectionText({ endpoints, ca: withFiles(tls).ca, token }))
   const life = expiration === undefined ? '' : `, valid until ${timeText(expiration)},`
   say(`the token ${id} of ${user}${life} ${out === undefined ? 'is shown only this once' : `is in ${out}`}`)
   const { text } = await client.request('GET', '/v2/auth/enable')

@@ -4,7 +4,7 @@
  * Owns: writing it when something changed, at once and whole. It shows what is known, store or no store, and is never emptied
  * because of the store. What counts in seconds is left out, so that the file is written only when something happened.
  */
-import { rename, writeFile } from 'node:fs/promises'
+import { replaceFile } from '../../platform/replace-file.ts'
 import type { AgentLog } from '../log.ts'
 import type { Agent } from './agent.ts'
 
@@ -41,9 +41,7 @@ export class StatusFile {
 
   async #write(text: string): Promise<void> {
     try {
-      const next = `${this.#path}.next`
-      await writeFile(next, text)
-      await rename(next, this.#path)
+      await replaceFile(this.#path, text, { mode: 0o666 })
     } catch (error) {
       this.#log.warn({ err: error, path: this.#path }, 'cannot write the status file')
     }

@@ -6,10 +6,10 @@
 
 import { readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { UNFINISHED } from '../../platform/replace-file.ts'
 import { syncFolder } from '../../platform/sync-folder.ts'
 import { readHead } from './contents.ts'
 import { type EarlierCluster, earlierClusters, type NamedHead } from './earlier-clusters.ts'
-import { UNFINISHED } from './save.ts'
 
 const NAME = /^muster-(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z\.snap$/
 const FORMER = '.former.snap'

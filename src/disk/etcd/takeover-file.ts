@@ -4,9 +4,10 @@
  * Owns: the file `taken-over.json`, and noticing that etcd went on with its data since. Leaves to others: what a member of several has
  * promised the others (`server/start/takeover-cluster.ts`), which is kept here as it is, since it is worth as much as the log that it rests on.
  */
-import { readFile, rename, writeFile } from 'node:fs/promises'
+
+import { readFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
-import { syncFolder } from '../../platform/sync-folder.ts'
+import { replaceFile } from '../../platform/replace-file.ts'
 import { TakeoverError } from './errors.ts'
 import { ETCD_FOLDER, holdsEtcd, usualWalDir } from './etcd-folder.ts'
 import { type EtcdData, readLogEnd } from './read-etcd.ts'
@@ -41,9 +42,7 @@ export async function writeNote(dataDir: string, { index, term, walDir }: LogEnd
   const place = walDir === resolve(usualWalDir(dataDir)) ? {} : { walDir }
   const note: Note = { index, term, ...place, ...newest, pledge: pledge ?? (await readPledge(dataDir)) }
   const path = join(dataDir, FILE)
-  await writeFile(`${path}.new`, Buffer.from(`${JSON.stringify(note)}\n`), { mode: 0o600, flush: true })
-  await rename(`${path}.new`, path)
-  await syncFolder(dataDir)
+  await replaceFile(path, `${JSON.stringify(note)}\n`, { isInternal: true })
 }
 
 /**

@@ -4,9 +4,11 @@
  * Owns: its form, and writing it so that a crash leaves the old one or the new one. Its folder says that the data directory is
  * a proxy's.
  */
+
 import { existsSync } from 'node:fs'
-import { mkdir, open, readFile, rename } from 'node:fs/promises'
+import { mkdir, readFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
+import { replaceFile } from '../../platform/replace-file.ts'
 
 /** Longest file that is read. Bytes. */
 const FILE_BYTES_MAX = 1024 * 1024
@@ -39,12 +41,5 @@ export async function readClusterFile(dataDir: string): Promise<readonly string[
 export async function writeClusterFile(dataDir: string, peerUrls: readonly string[]): Promise<void> {
   const path = clusterFile(dataDir)
   await mkdir(dirname(path), { recursive: true, mode: 0o700 })
-  const file = await open(`${path}.bak`, 'w', 0o600)
-  try {
-    await file.writeFile(JSON.stringify({ PeerURLs: peerUrls }))
-    await file.sync()
-  } finally {
-    await file.close()
-  }
-  await rename(`${path}.bak`, path)
+  await replaceFile(path, JSON.stringify({ PeerURLs: peerUrls }), { isInternal: true })
 }

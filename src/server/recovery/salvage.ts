@@ -5,12 +5,14 @@
  * result is a cluster of its own, as with `--force-new-cluster`: changes may be gone, and whoever followed the old one has to notice.
  * Leaves to others: reading around the damage (`disk/salvage/`), the new cluster (`replica/start/force-new-cluster.ts`).
  */
+
 import { existsSync } from 'node:fs'
-import { rename, rm, writeFile } from 'node:fs/promises'
+import { rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { STORE_FOLDER } from '../../disk/data-directory.ts'
 import { Database } from '../../disk/database.ts'
 import type { ClusterNote } from '../../disk/identity-file.ts'
+import { replaceFile } from '../../platform/replace-file.ts'
 import type { FactChanges, Identity, MemberState, RaftState } from '../../replica/disk.ts'
 import type { Log } from '../../replica/ports.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
@@ -87,7 +89,7 @@ export async function finishSalvage(directory: string): Promise<string | undefin
 async function nameDoubtful(directory: string, keys: readonly string[], log: Log): Promise<void> {
   const file = join(directory, DOUBTFUL)
   if (keys.length === 0) return rm(file, { force: true })
-  await writeFile(file, `${JSON.stringify(keys, undefined, 1)}\n`, { mode: 0o600, flush: true })
+  await replaceFile(file, `${JSON.stringify(keys, undefined, 1)}\n`, { isInternal: true })
   log.warn(
     { keys: keys.slice(0, LOGGED_KEYS_MAX), file },
     'these keys are in doubt: writes to them depended on what is lost, and may have ended differently now. The file lists them all',

@@ -4,10 +4,11 @@
  * Owns: what such a certificate says, its two files and their modes. As in etcd: ECDSA P-521, O=etcd,
  * 365 days, the hosts of the listen URLs, `cert.pem` (0644) and `key.pem` (0600), used again when they are there.
  */
+
 import { X509Certificate } from 'node:crypto'
 import { access, mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { writeWhole } from '../../platform/write-whole.ts'
+import { replaceFile } from '../../platform/replace-file.ts'
 import { issue } from './issue.ts'
 
 const DAY_MS = 86_400_000
@@ -38,8 +39,8 @@ export async function ownPair(folder: string, hosts: readonly string[], nowMs: n
     leaf: { purposes: ['server', 'client'], hosts: withLocalhost(hosts) },
   })
   // The key first: a certificate without its key would be taken for a pair that somebody has damaged.
-  await writeWhole(files.keyFile, key, 0o600)
-  await writeWhole(files.certFile, cert, 0o644)
+  await replaceFile(files.keyFile, key, { isInternal: true })
+  await replaceFile(files.certFile, cert, { mode: 0o644 })
   return files
 }
 

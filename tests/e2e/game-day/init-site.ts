@@ -1,9 +1,10 @@
 /** A site whose members and credentials come from `muster init`, with a token for each kind of agent. */
+
 import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect } from 'vitest'
 import { connectionText, readConnection } from '../../../src/client/connection-file.ts'
-import { writeWhole } from '../../../src/platform/write-whole.ts'
+import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { Site, until } from './site.ts'
 
 /** `reader` renders the file, which needs both the configuration and the services. */
@@ -68,7 +69,7 @@ export class InitSite extends Site {
   async publish() {
     const endpoints = this.members.map(({ host, port }) => `https://${host}:${port}`)
     for (const file of ['root', ...(this.hasAccess ? USERS : [])].map((user) => this.fileOf(user)))
-      await writeWhole(file, connectionText({ ...readConnection(file), endpoints }), 0o600)
+      await replaceFile(file, connectionText({ ...readConnection(file), endpoints }))
   }
 
   /** As docs/users.md says: the new one first. No agent is given time in between. */
