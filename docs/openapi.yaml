@@ -2008,6 +2008,7 @@ components:
         version: { type: string }
         member: { type: object, properties: { id: { $ref: "#/components/schemas/Id" }, name: { type: string } } }
         clusterId: { $ref: "#/components/schemas/Id" }
+        founding: { type: string, description: Tells apart clusters that were founded with the same id. }
         role: { $ref: "#/components/schemas/RaftRole" }
         leader: { type: [string, "null"] }
         learners: { type: array, items: { $ref: "#/components/schemas/Id" } }

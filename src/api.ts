@@ -170,3 +170,6 @@ export interface AccessChangeJson {
   readonly gains: readonly string[]
   readonly losses: readonly string[]
 }
+
+/** Has a key for each member that runs with `--allow-downgrade`, or was removed while it did. */
+export const DOWNGRADE_HOLDS = '/_muster_allow_downgrade'

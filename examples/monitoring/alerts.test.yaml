@@ -364,6 +364,43 @@ tests:
               summary: The peer certificate of m1 expires at 1970-01-08 00:00:00 +0000 UTC
               runbook: docs/monitoring.md#mustercertificateexpires
 
+  - name: a certificate of one day is not due yet, and a CA with a month left is
+    interval: 1m
+    input_series:
+      - series: 'muster_certificate_expiry_timestamp_seconds{job="muster", instance="m1", side="client"}'
+        values: "86400x20"
+      - series: 'muster_certificate_warning_timestamp_seconds{job="muster", instance="m1", side="client"}'
+        values: "69120x20"
+      - series: 'muster_certificate_expiry_timestamp_seconds{job="muster", instance="m1", side="peer"}'
+        values: "2592000x20"
+      - series: 'muster_certificate_warning_timestamp_seconds{job="muster", instance="m1", side="peer"}'
+        values: "1x20"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: MusterCertificateExpires
+        exp_alerts:
+          - exp_labels: { instance: m1, side: peer, job: muster, severity: warning }
+            exp_annotations:
+              summary: The peer certificate of m1 expires at 1970-01-31 00:00:00 +0000 UTC
+              runbook: docs/monitoring.md#mustercertificateexpires
+
+  - name: two tokens are due, and are then replaced
+    interval: 1m
+    input_series:
+      - series: 'muster_tokens_expiring{job="muster", instance="m1"}'
+        values: "2x20 0x20"
+    alert_rule_test:
+      - eval_time: 15m
+        alertname: MusterTokenExpires
+        exp_alerts:
+          - exp_labels: { job: muster, severity: warning }
+            exp_annotations:
+              summary: "Tokens that expire soon: 2"
+              runbook: docs/monitoring.md#mustertokenexpires
+      - eval_time: 30m
+        alertname: MusterTokenExpires
+        exp_alerts: []
+
   - name: a certificate is good for a month
     interval: 1m
     input_series:

@@ -80,6 +80,8 @@ export interface OpenAnswer {
   /** The server says that its data may be old. */
   readonly isStale: boolean
   readonly login: LoginVerdict
+  /** With status 401: why, if the server says so. */
+  readonly denial?: string | undefined
 }
 
 /** An answer as it is on a connection. */
@@ -109,6 +111,7 @@ export async function openAnswer(
         clusterId: String(headers['x-etcd-cluster-id'] ?? ''),
         isStale: 'x-muster-stale-ms' in headers,
         login: LOGIN_VERDICTS.find((verdict) => verdict === headers['x-muster-login']),
+        denial: denialIn(headers['x-muster-denial']),
         endpoint,
         body,
         bytes: Number(headers['content-length'] ?? Number.POSITIVE_INFINITY),
@@ -117,6 +120,15 @@ export async function openAnswer(
     await body.dump()
     origin = location.origin
     path = location.pathname + location.search
+  }
+}
+
+function denialIn(header: string | string[] | undefined): string | undefined {
+  try {
+    return typeof header === 'string' ? decodeURIComponent(header) : undefined
+  } catch {
+    // No member wrote that.
+    return undefined
   }
 }
 

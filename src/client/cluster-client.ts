@@ -31,6 +31,8 @@ export interface RawAnswer {
   readonly text: string
   /** Which server answered. */
   readonly endpoint: string
+  /** With status 401: why, if the server says so. */
+  readonly denial?: string | undefined
 }
 
 /** A client of one cluster, by whichever connections. Close it at the end, or bind it with `await using`. */
@@ -114,8 +116,8 @@ export class ClusterClient extends Keys {
     const { body, ...call } = options
     const anyStatus = call.endpoint !== undefined
     const ask = { ...call, ...encodeJson(body), method, target, anyStatus }
-    const { status, text, endpoint } = await this.#http.ask(ask)
-    return { status, text, endpoint }
+    const { status, text, endpoint, denial } = await this.#http.ask(ask)
+    return { status, text, endpoint, ...(denial !== undefined && { denial }) }
   }
 
   /**

@@ -20,11 +20,15 @@ export interface BadAnswer {
   /** An earlier request of this call failed without saying whether it was applied. */
   readonly earlier: ClientError | undefined
   readonly login?: LoginVerdict
+  readonly denial?: string | undefined
 }
 
 /** The error that an answer with a bad status stands for. */
 export function errorOf(answer: BadAnswer): ApiError {
-  return Object.assign(parseError(answer), { login: answer.login })
+  const error = parseError(answer)
+  error.login = answer.login
+  if (answer.denial !== undefined) error.message += `: ${answer.denial}`
+  return error
 }
 
 function parseError({ status, text, index, reads, earlier }: BadAnswer): ApiError {

@@ -39,6 +39,8 @@ export interface Answer {
   /** An earlier request of this call failed without saying whether it was applied. */
   readonly earlier: ClientError | undefined
   readonly login: LoginVerdict
+  /** With status 401: why, if the server says so. */
+  readonly denial?: string | undefined
 }
 
 /** All requests of one client. */
@@ -79,9 +81,9 @@ export class Http {
     return this.#run(ask, async (endpoint, attempt, earlier) => {
       const open = await this.#send(endpoint, ask, attempt)
       const text = await readAll(open, ask)
-      const { status, index, raftIndex, raftTerm, clusterId, login } = open
+      const { status, index, raftIndex, raftTerm, clusterId, login, denial } = open
       const reads = isRead(ask)
-      const answer = { status, index, raftIndex, raftTerm, clusterId, endpoint, text, reads, earlier, login }
+      const answer = { status, index, raftIndex, raftTerm, clusterId, endpoint, text, reads, earlier, login, denial }
       if (status >= 500 && ask.anyStatus !== true) throw errorOf(answer)
       return answer
     })
@@ -95,8 +97,8 @@ export class Http {
     return this.#run(ask, async (endpoint, attempt) => {
       const answer = await this.#send(endpoint, ask, attempt)
       if (answer.status === 200) return answer
-      const { status, index, login } = answer
-      throw errorOf({ status, text: await readAll(answer, ask), index, reads: true, earlier: undefined, login })
+      const { status, index, login, denial } = answer
+      throw errorOf({ status, text: await readAll(answer, ask), index, reads: true, earlier: undefined, login, denial })
     })
   }
 

@@ -16,6 +16,8 @@ export interface Status {
   readonly member: { readonly id: string; readonly name: string }
   /** Empty when the server does not tell. */
   readonly clusterId: string
+  /** Tells apart clusters that were founded with the same id. Missing when the server does not tell. */
+  readonly founding?: string
   readonly role: 'leader' | 'follower' | 'candidate' | 'preCandidate'
   /** Its id; undefined: none is known. */
   readonly leader: string | undefined
@@ -39,12 +41,13 @@ export async function statusOf(http: Http, options: CallOptions): Promise<Status
   if (answer.status === 404) return etcdStatus(http, { ...options, endpoint: answer.endpoint })
   const body = parsed(answer)
   const member = body['member'] as Partial<Status['member']> | undefined
-  const { leader, learners, dataBytes } = body
+  const { leader, learners, dataBytes, founding } = body
   return {
     server: 'muster',
     version: String(body['version'] ?? ''),
     member: { id: String(member?.id ?? ''), name: String(member?.name ?? '') },
     clusterId: String(body['clusterId'] ?? ''),
+    ...(typeof founding === 'string' && { founding }),
     role: roleOf(body['role']),
     leader: typeof leader === 'string' ? leader : undefined,
     learners: Array.isArray(learners) ? learners.map(String) : [],

@@ -16,7 +16,7 @@ import type { Roster } from '../replica/membership/roster.ts'
 import type { Log } from '../replica/ports.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 
-const FILE = 'cluster.json'
+export const NOTE_FILE = 'cluster.json'
 /** How often a running member looks whether the list has changed, milliseconds. What is missed for so long is a hint less. */
 const LOOK_MS = 1000
 
@@ -32,7 +32,7 @@ export interface ClusterNote extends Past {
 export async function readNote(directory: string): Promise<ClusterNote | 'unreadable' | undefined> {
   let text: string
   try {
-    text = await readFile(join(directory, FILE), 'utf8')
+    text = await readFile(join(directory, NOTE_FILE), 'utf8')
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException
     return ['ENOENT', 'ENOTDIR'].includes(code) ? undefined : 'unreadable'
@@ -48,7 +48,7 @@ export async function readNote(directory: string): Promise<ClusterNote | 'unread
 /** Writes the note whole or not at all. */
 export async function writeNote(directory: string, note: ClusterNote): Promise<void> {
   const text = `${JSON.stringify({ sum: crc32(JSON.stringify(note)), note })}\n`
-  await replaceFile(join(directory, FILE), text, { isInternal: true })
+  await replaceFile(join(directory, NOTE_FILE), text, { isInternal: true })
 }
 
 export interface IdentityFileParts {
@@ -100,7 +100,10 @@ export class IdentityFile {
         if (JSON.stringify(before) !== JSON.stringify(note)) await writeNote(directory, note)
       })
       .catch((error: unknown) => {
-        log.warn({ err: error }, `cannot write ${FILE}: after damage to its data this member may not know the others`)
+        log.warn(
+          { err: error },
+          `cannot write ${NOTE_FILE}: after damage to its data this member may not know the others`,
+        )
       })
   }
 }

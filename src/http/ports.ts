@@ -156,6 +156,8 @@ export interface HoldingBack {
   readonly name: string
   /** False: nobody knows whether it would. */
   readonly isConnected: boolean
+  /** It was removed while it ran with `--allow-downgrade`. */
+  readonly isRemoved?: true
 }
 
 /** How old the data of a member may be. */
@@ -195,6 +197,8 @@ export interface MemberPort {
   renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void
   /** Undefined: transactions may be written. Otherwise the members that are in the way; empty if it is only a matter of moments. */
   holdingBack(): readonly HoldingBack[] | undefined
+  /** The random id of the cluster's founding, if it has one. */
+  readonly founding?: string | undefined
   /** Has the cluster enable the commands `access`, `purge` and `renew`, if it has not yet. */
   reachAccessLevel(done: (answer: LevelAnswer) => void): void
   /** The events below a store index that this member still has, newest first. Read them to the end, or leave the loop. */

@@ -37,6 +37,8 @@ export interface HttpServerOptions extends OptionalResources {
   readonly auditLog?: HttpLog
   /** Whether routes that tell of the member need a login too. */
   readonly requireLogin?: boolean
+  /** Authentication cannot be disabled through this member. */
+  readonly enforceLogin?: boolean
   /** Those not given are `HTTP_LIMITS`. */
   readonly limits?: Partial<HttpLimits>
   /** Origins that browsers may come from: `'*'`, or a list compared as it stands. Undefined: no CORS headers (as etcd 2.3). */
@@ -81,6 +83,7 @@ export class HttpServer {
     const context: RouteContext = {
       audit,
       requireLogin: options.requireLogin ?? false,
+      enforceLogin: options.enforceLogin ?? false,
       member,
       log,
       limits,

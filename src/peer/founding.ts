@@ -74,8 +74,8 @@ export class FoundingServer {
     this.#port = new WaitingPort((request, response) => void this.#answer(request, response), tls)
   }
 
-  listen(url: URL): Promise<void> {
-    return this.#port.listen(url)
+  listen(...urls: readonly URL[]): Promise<void> {
+    return this.#port.listen(...urls)
   }
 
   close(): Promise<void> {

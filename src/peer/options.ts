@@ -79,8 +79,8 @@ export interface PeerTls {
   connectOptions(): Pick<ConnectionOptions, 'secureContext' | 'rejectUnauthorized' | 'checkServerIdentity'>
   /** Why a connection failed, when the reason is TLS. */
   explain(error: Error): string | undefined
-  /** The server behind an https URL, told what `node:http` is told. */
-  createServer(options: ServerOptions, listener: RequestListener): Server
+  /** The server behind an https URL, told what `node:http` is told. @param alsoPlain An http URL has the same address. */
+  createServer(options: ServerOptions, listener: RequestListener, alsoPlain?: boolean): Server
 }
 
 /** Given to both the transport and the server. */

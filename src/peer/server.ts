@@ -5,6 +5,7 @@
  * Owns: the sockets that others opened. Leaves to others: the comparison of a handshake (`handshake.ts`), one stream
  * (`stream.ts`), one snapshot (`snapshot-receive.ts`).
  */
+
 import assert from 'node:assert'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
@@ -37,6 +38,7 @@ import { PLACE_HEADER, REJOIN_PATH, type RejoinAnswer, readWish } from './rejoin
 import { type ReportPort, serveReports } from './report.ts'
 import { rosterHeaders } from './roster-header.ts'
 import { serveSeats } from './seat.ts'
+import { listenersFor } from './shared-port.ts'
 import { SnapshotReceiver } from './snapshot-receive.ts'
 import { Stream } from './stream.ts'
 import { ThrottledLog } from './throttled-log.ts'
@@ -107,8 +109,9 @@ export class PeerServer {
   async listen(urls: readonly URL[]): Promise<void> {
     const listeners: Listener[] = []
     try {
-      for (const { hostname, port, protocol } of urls) {
-        const app = this.#build(protocol === 'https:')
+      for (const { url, alsoPlain } of listenersFor(urls)) {
+        const { hostname, port, protocol } = url
+        const app = this.#build(protocol === 'https:', alsoPlain)
         listeners.push({ app, protocol })
         await app.listen({
           host: hostname.replace(/^\[|\]$/g, ''),
@@ -148,7 +151,7 @@ export class PeerServer {
     clearTimeout(timer)
   }
 
-  #build(isSecure: boolean): FastifyInstance {
+  #build(isSecure: boolean, alsoPlain: boolean): FastifyInstance {
     const { limits, tls, identity } = this.#options
     const http = {
       headersTimeout: limits.requestHeadMs,
@@ -160,7 +163,7 @@ export class PeerServer {
       serverFactory: (handler) => {
         if (!isSecure) return createServer(http, handler)
         assert(tls !== undefined, 'https URLs are listened at only where TLS is configured')
-        return tls.createServer(http, handler)
+        return tls.createServer(http, handler, alsoPlain)
       },
       logger: false,
       bodyLimit: 1,

@@ -3,10 +3,12 @@
  *
  * Owns: the listeners and their limits. Leaves to others: the answers (`applicant.ts`, `founding.ts`).
  */
+
 import assert from 'node:assert'
 import { once } from 'node:events'
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { PeerTls } from './options.ts'
+import { listenersFor } from './shared-port.ts'
 
 /** A request has no body, so it is over soon. Milliseconds. */
 const REQUEST_MS_MAX = 5_000
@@ -23,12 +25,16 @@ export class WaitingPort {
     this.#tls = tls
   }
 
-  async listen({ protocol, hostname, port }: URL): Promise<void> {
+  async listen(...urls: readonly URL[]): Promise<void> {
+    for (const { url, alsoPlain } of listenersFor(urls)) await this.#listenAt(url, alsoPlain)
+  }
+
+  async #listenAt({ protocol, hostname, port }: URL, alsoPlain: boolean): Promise<void> {
     const options = { requestTimeout: REQUEST_MS_MAX }
     const isSecure = protocol === 'https:'
     assert(!isSecure || this.#tls !== undefined, 'https URLs are listened at only where TLS is configured')
     const server = isSecure
-      ? (this.#tls as PeerTls).createServer(options, this.#answer)
+      ? (this.#tls as PeerTls).createServer(options, this.#answer, alsoPlain)
       : createServer(options, this.#answer)
     server.maxConnections = CONNECTIONS_MAX
     const listening = once(server, 'listening')

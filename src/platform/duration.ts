@@ -1,4 +1,4 @@
-/** Durations as Go writes them: `500ms`, `1.5h`, `2h45m`. Every flag, file, label and parameter is read here. */
+/** Durations as Go writes them, and days of 24 hours: `500ms`, `1.5h`, `2h45m`, `30d`. Every flag, file, label and parameter is read here. */
 
 const UNITS_MS: Readonly<Record<string, number>> = {
   ns: 1e-6,
@@ -9,8 +9,9 @@ const UNITS_MS: Readonly<Record<string, number>> = {
   s: 1e3,
   m: 6e4,
   h: 36e5,
+  d: 864e5,
 }
-const PART = /(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|m|h)/gy
+const PART = /(\d+(?:\.\d*)?|\.\d+)([nuµμm]?s|m|h|d)/gy
 
 /** Undefined: it is no duration. @param bareUnit Of a number without one. Missing: only `0` needs none. */
 export function parseDurationMs(text: string, bareUnit?: 's'): number | undefined {

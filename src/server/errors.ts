@@ -21,6 +21,8 @@ export type MemberErrorCode =
   | 'MUSTER_DAMAGED_DATA_KEPT'
   /** A new cluster was to be made of a member that has no data. */
   | 'MUSTER_NOTHING_TO_KEEP'
+  /** The member's folder and its data directory do not belong together. */
+  | 'MUSTER_FOLDER_MISMATCH'
   /** The cluster removed this member. */
   | 'MUSTER_MEMBER_REMOVED'
   /** The connection file of a proxy cannot be used. */

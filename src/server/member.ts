@@ -19,6 +19,7 @@ import { buildPeerServer } from './cluster/peer-server.ts'
 import { Removal } from './cluster/removal.ts'
 import type { Replication } from './cluster/replication.ts'
 import { buildReplication } from './cluster/replication.ts'
+import { Upkeep } from './cluster/upkeep.ts'
 import type { StartParts } from './context.ts'
 import { contextOf } from './context.ts'
 import { CertificateWatch } from './health/certificate-watch.ts'
@@ -68,7 +69,8 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     freshness: health.freshness,
     connect: () => http.connect(),
   })
-  const serving = new Serving(context, { replica, port, http, dns, loading, agreedLevel })
+  const upkeep = new Upkeep(context, replica, data.fit)
+  const serving = new Serving(context, { replica, port, http, dns, loading, agreedLevel, upkeep })
   const removal = new Removal({
     replica,
     log,

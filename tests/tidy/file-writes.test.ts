@@ -12,6 +12,7 @@ const ALLOWED = {
   'src/disk/wal/sync-mark.ts': 'the storage engine',
   'src/disk/backup/folder.ts': 'gives a finished file another name',
   'src/disk/backup/restore.ts': 'moves a folder',
+  'src/disk/unused-data.ts': 'moves a folder',
   'src/server/recovery/quarantine.ts': 'moves a folder',
   'src/server/recovery/salvage.ts': 'moves a folder',
   'src/disk/backup/pipe.ts': 'writes to a pipe',

@@ -21,8 +21,7 @@ import type { PathMap, Tree, TreeListing, TreeNode } from './tree.ts'
  */
 export async function listsHidden(client: MusterClient, options: CallOptions = {}): Promise<boolean> {
   try {
-    const { nodes } = await client.list('/', { ...options, hidden: true })
-    for await (const _ of nodes) break
+    await beginListing(client, '/', options)
     return true
   } catch (error) {
     if (error instanceof ApiError && (error.status === 404 || error.status === 401 || error.status === 403))
@@ -35,9 +34,26 @@ export async function listsHidden(client: MusterClient, options: CallOptions = {
  * Makes sure that there is something at a path that somebody named: a word that was mistyped must not pass for an empty tree.
  * @throws TransferError MUSTER_TRANSFER_NOTHING_THERE when nothing is; ClientError.
  */
-export async function requireThere(client: MusterClient, path: string, options: CallOptions): Promise<void> {
-  if (path !== '/' && (await client.peek(path, options)) === undefined)
-    throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `the source has nothing at ${path}`)
+export async function requireThere(
+  client: MusterClient,
+  path: string,
+  options: CallOptions,
+  byListing = false,
+): Promise<void> {
+  if (path === '/') return
+  const found = byListing ? await beginListing(client, path, options).catch(ifAbsent) : await client.peek(path, options)
+  if (found === undefined) throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `the source has nothing at ${path}`)
+}
+
+async function beginListing(client: MusterClient, path: string, options: CallOptions): Promise<Listing> {
+  const listing = await client.list(path, { ...options, hidden: true })
+  for await (const _ of listing.nodes) break
+  return listing
+}
+
+function ifAbsent(error: unknown): undefined {
+  const code = error instanceof ApiError && error.code
+  if (code !== ErrorCode.keyNotFound && code !== ErrorCode.notDirectory) throw error
 }
 
 export interface LiveTreeOptions {
@@ -97,13 +113,7 @@ export class LiveTree implements Tree {
       const { client, listsHidden: hidden, retry } = this.#options
       return await retry.ask((asked) => client.list(path, { hidden, signal: signal ?? asked }))
     } catch (error) {
-      if (
-        error instanceof ApiError &&
-        (error.code === ErrorCode.keyNotFound || error.code === ErrorCode.notDirectory)
-      ) {
-        return undefined
-      }
-      throw error
+      return ifAbsent(error)
     }
   }
 

@@ -4,11 +4,13 @@
  * Owns: reading a file or a pipe to its end, so that whatever is wrong with it is found; counts, and the digest by which two trees are compared.
  * Needs the memory that a member needs for the same keys. Leaves to others: the file's format (`format.ts`), rows (`store/`).
  */
+
 import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import process from 'node:process'
 import type { Readable } from 'node:stream'
+import { firstReleaseOf } from '../../store/commands/level.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { RowSink } from '../../store/ports.ts'
 import { receiveState } from '../../store/saving/snapshot.ts'
@@ -108,6 +110,11 @@ export async function rebuildContents(
     if (unread !== undefined) throw unread
     throw new BackupError('MUSTER_BACKUP_DAMAGED', `${name} is no whole snapshot: ${error.message}`, error)
   }
+}
+
+/** The oldest release that is known to run a cluster from this snapshot. */
+export function releaseNeeded({ store, head }: Contents): string {
+  return firstReleaseOf(store.level) ?? head.version
 }
 
 /** Counts and digests a state. */

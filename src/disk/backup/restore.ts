@@ -5,17 +5,24 @@
  * of watches), and that a data directory is there whole or not at all. Every member makes its own from the same file and the same
  * options, and all come out equal, so that they can found one cluster when they start (`replica/admission/`).
  */
+
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, rename, rm } from 'node:fs/promises'
+import { lchown, lstat, mkdir, readdir, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import process from 'node:process'
 import { ADVANCED_INDEX_MAX } from '../../api.ts'
 import { syncFolder } from '../../platform/sync-folder.ts'
 import { compareMemberIds, type SnapshotMeta } from '../../raft/types.ts'
 import type { RaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import { clusterId, type InitialMember, initialMemberId } from '../../replica/start/bootstrap.ts'
-import type { Command } from '../../store/commands/command.ts'
+import type { AuthPut, Command } from '../../store/commands/command.ts'
+import { LEVEL_MAX, Level } from '../../store/commands/level.ts'
+import { StoreError } from '../../store/errors.ts'
+import { STORE_FOLDER } from '../data-directory.ts'
 import { Database } from '../database.ts'
+import { NOTE_FILE, readNote } from '../identity-file.ts'
+import { isUnused, setUnusedAside } from '../unused-data.ts'
 import { type Contents, readContents } from './contents.ts'
 import { BackupError } from './errors.ts'
 
@@ -42,6 +49,10 @@ export interface RestoreOptions {
   readonly token: string
   /** How far the index goes on; 0: not at all, and the past of watches is kept. */
   readonly indexAhead: number
+  /** The member's folder from `muster init`. With it, a lone member that holds nothing gives way. */
+  readonly folder?: string | undefined
+  /** Changes to users, roles and tokens. They must come out the same for every member. */
+  readonly secure?: ((contents: Contents) => readonly AuthPut[]) | undefined
 }
 
 export interface Restored {
@@ -56,13 +67,17 @@ export interface Restored {
  * @throws BackupError when the file is damaged or the directory holds anything: then nothing was changed. StoreError when the disk fails.
  */
 export async function restore(options: RestoreOptions): Promise<Restored> {
-  const { dataDir } = options
-  await mkdir(dataDir, { recursive: true, mode: 0o700 })
-  await checkEmpty(dataDir)
+  const { dataDir, folder } = options
+  const isMade = (await mkdir(dataDir, { recursive: true, mode: 0o700 })) !== undefined
+  const givesWay = folder !== undefined && (await holdsNothing(dataDir))
+  await checkEmpty(dataDir, givesWay ? [FINISHED, NOTE_FILE] : [])
   const unfinished = join(dataDir, UNFINISHED)
   if (existsSync(unfinished)) await clearLeftovers(unfinished)
   try {
     const restored = await restoreInto(unfinished, options)
+    if (process.getuid?.() === 0) await handOver(isMade ? dataDir : unfinished, isMade ? (folder ?? dataDir) : dataDir)
+    // A supervisor may have started the member meanwhile.
+    if (givesWay && (await holdsNothing(dataDir))) await setUnusedAside(dataDir)
     // Fails where another one was faster: a folder is never put over one that holds anything.
     await rename(join(unfinished, FINISHED), join(dataDir, FINISHED))
     await syncFolder(dataDir)
@@ -72,8 +87,39 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
   }
 }
 
-async function checkEmpty(dataDir: string): Promise<void> {
-  const found = (await readdir(dataDir)).filter((name) => !HARMLESS.test(name) && name !== UNFINISHED)
+/** Root restores for the user that the member runs as: the owner of `model`. */
+async function handOver(tree: string, model: string): Promise<void> {
+  const { uid, gid } = await stat(model)
+  const give = async (path: string): Promise<void> => {
+    const found = await lstat(path)
+    // Not through a symlink: the member's user could have left one.
+    if (found.isDirectory()) for (const name of await readdir(path)) await give(join(path, name))
+    if (found.uid === 0 && uid !== 0) await lchown(path, uid, gid)
+  }
+  await give(tree)
+}
+
+/** A database without keys: of a lone member, or of one that found no cluster to join. @throws StoreError if its member runs. */
+async function holdsNothing(dataDir: string): Promise<boolean> {
+  const note = await readNote(dataDir)
+  if (!existsSync(join(dataDir, STORE_FOLDER)) || note === 'unreadable' || (note?.members.length ?? 0) > 1) return false
+  try {
+    const disk = await Database.open(dataDir)
+    const state = await disk.load().finally(() => disk.close())
+    return state === undefined || isUnused(state)
+  } catch (error) {
+    if (error instanceof StoreError && error.code === 'MUSTER_DATA_DAMAGED') return false
+    throw error
+  } finally {
+    // LevelDB writes files when it is opened.
+    if (process.getuid?.() === 0) await handOver(join(dataDir, FINISHED), join(dataDir, FINISHED))
+  }
+}
+
+async function checkEmpty(dataDir: string, except: readonly string[]): Promise<void> {
+  const found = (await readdir(dataDir)).filter(
+    (name) => !HARMLESS.test(name) && ![UNFINISHED, ...except].includes(name),
+  )
   if (found.length === 0) return
   const sentence = `${dataDir} holds data already (${found.slice(0, 3).join(', ')}), and nothing is restored over data: name another directory, or move that one away`
   throw new BackupError('MUSTER_RESTORE_OVER_DATA', sentence)
@@ -94,7 +140,11 @@ async function restoreInto(directory: string, options: RestoreOptions): Promise<
     await disk.load()
     const staging = disk.stage(false)
     const contents = await readContents(options.file, staging)
-    const raft = restoredState(contents, options)
+    if (contents.store.level > LEVEL_MAX) {
+      const sentence = `cannot restore ${options.file}: its cluster uses features that this release lacks. Restore it with muster ${contents.head.version} or newer`
+      throw new BackupError('MUSTER_BACKUP_NEWER', sentence)
+    }
+    const raft = restoredState(contents, options, options.secure?.(contents))
     await saveState(disk, { raft, store: contents.store }, { isRestored: true }, staging)
     return { contents, ...raft.identity }
   } finally {
@@ -110,10 +160,11 @@ async function restoreInto(directory: string, options: RestoreOptions): Promise<
 export function restoredState(
   { store, head, fileDigest }: Pick<Contents, 'store' | 'fileDigest'> & { readonly head: { readonly clockMs: number } },
   options: Omit<RestoreOptions, 'file' | 'dataDir'>,
+  puts: readonly AuthPut[] = [],
 ): RaftState {
   const { name, token, indexAhead } = options
-  // Members that count differently would diverge, so they get different clusters. The usual ids stay those of earlier releases.
-  const origin = `${token} ${fileDigest}${indexAhead === INDEX_AHEAD ? '' : ` ${indexAhead}`}`
+  // Members that count differently or have other logins would diverge, so they get different clusters. The usual ids stay those of earlier releases.
+  const origin = `${token} ${fileDigest}${indexAhead === INDEX_AHEAD ? '' : ` ${indexAhead}`}${puts.map(({ value }) => value)}`
   const members = options.members
     .map((member) => ({ ...member, id: initialMemberId(member.peerUrls, origin) }))
     .sort((a, b) => compareMemberIds(a.id, b.id))
@@ -128,6 +179,10 @@ export function restoredState(
   for (const { id } of store.members.list()) apply({ kind: 'removeMember', id })
   for (const { id, peerUrls } of members) {
     apply({ kind: 'putMember', id, peerUrls, name: undefined, clientUrls: undefined })
+  }
+  if (puts.length > 0) {
+    apply({ kind: 'raiseLevel', to: Level.access })
+    apply({ kind: 'access', prevAuthIndex: store.auth.index, puts })
   }
   const index = Math.min(store.storeIndex + indexAhead, ADVANCED_INDEX_MAX)
   if (index > store.storeIndex) apply({ kind: 'advanceIndex', to: index })

@@ -24,6 +24,8 @@ export class Caller {
   readonly identity: Identity
   /** The request has `X-Muster-Login: explain`, as those of our client do. Others are denied exactly as etcd denies them. */
   asksWhy = false
+  /** Why their token was refused. */
+  tokenFault: string | undefined
   readonly socket: Socket
   /** Undefined: they have not logged in with one. */
   readonly token: Token | undefined

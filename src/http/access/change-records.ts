@@ -4,8 +4,10 @@
  * Owns: that its maker has the right at the moment in which it is decided, the audit log, and the level that it needs. Leaves to others:
  * deciding and writing (`auth/`).
  */
+
 import type { FastifyRequest } from 'fastify'
 import type { AccessChangeJson } from '../../api.ts'
+import { DOWNGRADE_HOLDS } from '../../api.ts'
 import type { ChangeRequest, Ended } from '../../auth/administration.ts'
 import { type Change, type Decision, type Refused, refuse } from '../../auth/decision.ts'
 import { differencesOf } from '../../auth/differences.ts'
@@ -61,7 +63,12 @@ export function stepsToAccessLevel(members: readonly HoldingBack[]): string {
   return `this is enabled once every member supports it: ${members.map(stepFor).join('; ')}`
 }
 
-function stepFor({ id, name, isConnected }: HoldingBack): string {
+export function stepForRemoved(id: string): string {
+  return `member ${id} was removed while it ran with --allow-downgrade. To give up downgrades, run: muster rm ${DOWNGRADE_HOLDS}/${id}`
+}
+
+function stepFor({ id, name, isConnected, isRemoved }: HoldingBack): string {
+  if (isRemoved) return stepForRemoved(id)
   const member = name === '' ? `member ${id}` : `member "${name}"`
   return isConnected
     ? `upgrade ${member} to release 1.2.0 or newer, and run it without --allow-downgrade`

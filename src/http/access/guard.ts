@@ -21,6 +21,12 @@ import { Caller } from './caller.ts'
 import { verifiedCommonName } from './client-certificate.ts'
 import { Standings } from './standing.ts'
 
+const TOKEN_FAULTS = {
+  unknown: 'is unknown: it was revoked, is newer than a restored backup, or is for another cluster',
+  expired: 'has expired',
+  'of another user': 'belongs to another user',
+} as const
+
 export interface GuardOptions {
   readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy' | 'write' | 'quorumRead'>
   readonly audit: Pick<Audit, 'failedLogin'>
@@ -125,7 +131,9 @@ export class Guard {
         token: claim.id,
         user: this.records.token(claim.id)?.user,
       })
-      done(new Caller('wrong', socket, this.records))
+      const caller = new Caller('wrong', socket, this.records)
+      caller.tokenFault = `the token ${claim.id} ${TOKEN_FAULTS[found]}`
+      done(caller)
     }
     // It may have been made a moment ago, through another member. So this one catches up before it says no.
     if (this.records.token(claim.id) === undefined) member.healthy(() => void (socket.destroyed || decide()))
@@ -156,7 +164,7 @@ export class Guard {
   }
 
   /** A text says why not. */
-  #byToken(claim: Claim, socket: Socket): Caller | string {
+  #byToken(claim: Claim, socket: Socket): Caller | keyof typeof TOKEN_FAULTS {
     const token = tokenOf(this.records, claim, this.#options.member.wallNowMs())
     if (typeof token === 'string') return token
     const user = this.records.user(token.user)

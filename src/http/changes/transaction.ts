@@ -10,6 +10,7 @@ import { ErrorCode } from '../../api.ts'
 import type { TransactionCommand } from '../../store/commands/command.ts'
 import type { Failure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
+import { stepForRemoved } from '../access/change-records.ts'
 import { Refused } from '../keys/refused.ts'
 import type { HoldingBack } from '../ports.ts'
 import type { Call } from './call.ts'
@@ -52,7 +53,8 @@ async function demandLevel(call: Call): Promise<void> {
 function whatToUpgrade(members: readonly HoldingBack[]): string {
   if (members.length === 0)
     return 'the members support transactions, but have no leader that could enable them; try again'
-  const steps = members.map(({ id, name, isConnected }) => {
+  const steps = members.map(({ id, name, isConnected, isRemoved }) => {
+    if (isRemoved) return stepForRemoved(id)
     const member = name === '' ? `member ${id}` : `member "${name}"`
     return isConnected
       ? `upgrade ${member} to release 1.1.0 or newer, and run it without --allow-downgrade`

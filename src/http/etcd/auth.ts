@@ -55,7 +55,7 @@ export async function authRoutes(app: FastifyInstance, context: RouteContext): P
   answerAsEtcd(app, member.clusterId)
   app.get('/enable', FOR_ANYONE, () => ({ enabled: guard.enabled }))
   app.put('/enable', FOR_ROOT, (_, reply) => change(reply, () => decideEnable(records)))
-  app.delete('/enable', FOR_ROOT, (_, reply) => change(reply, () => decideDisable(records)))
+  app.delete('/enable', FOR_ROOT, (_, reply) => change(reply, () => decideDisable(records, context.enforceLogin)))
 
   for (const slash of ['', '/']) {
     app.get(`/users${slash}`, FOR_ROOT, (_, reply) => list(reply, usersPieces(records)))

@@ -85,7 +85,7 @@ export class KeysHandler {
       withinValueLimit(parseKeysRequest(method, path === '' ? '/' : cleanPath(path), query, body, member), limits)
     if (request.kind === 'invalid') return this.#finish(exchange, errorAnswer(member, request.code, request.cause))
     const question = { key: path, write: method !== 'GET' && method !== 'HEAD', recursive: request.recursive }
-    if (!caller.may(question)) this.#deny(exchange, caller)
+    if (!caller.may(question)) this.#deny(exchange, caller, question)
     else if (request.kind === 'watch') this.#watch(exchange, request, caller, question)
     else if ('decline' in client && this.#willStream(request)) client.decline()
     else if (request.kind === 'write') this.#write(exchange, request, caller.author)
@@ -94,9 +94,9 @@ export class KeysHandler {
   }
 
   /** Only the route knows whether a user asks why. */
-  #deny(exchange: Exchange, caller: Caller): void {
+  #deny(exchange: Exchange, caller: Caller, question: KeyQuestion): void {
     if ('decline' in exchange.client && caller.identity !== 'guest') exchange.client.decline()
-    else this.#finish(exchange, deniedAnswer(this.#context.member, caller))
+    else this.#finish(exchange, deniedAnswer(this.#context.member, caller, question))
   }
 
   /** Long values go in pieces, also where an answer shows what was there before. */

@@ -7,11 +7,13 @@
 
 import type { ServerResponse } from 'node:http'
 import { ERRORS, ErrorCode } from '../../api.ts'
+import type { KeyQuestion } from '../../auth/access.ts'
 import type { Failure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { Caller } from '../access/caller.ts'
 import type { HeaderPairs } from '../access/cors.ts'
+import { denialPairs } from '../access/denial.ts'
 import type { MemberPort, Refusal } from '../ports.ts'
 import { send } from '../response/send.ts'
 import { isShort, renderError, renderEvent, renderNode } from './json.ts'
@@ -78,15 +80,10 @@ export function overloadAnswer(member: MemberPort, limit: string): Answer {
 }
 
 /** To a caller who may not have the key. */
-export function deniedAnswer(member: MemberPort, caller: Caller): Answer {
+export function deniedAnswer(member: MemberPort, caller: Caller, question?: KeyQuestion): Answer {
   if (caller.identity === 'busy') return overloadAnswer(member, 'passwordsWaitingMax')
   const answer = errorAnswer(member, ErrorCode.unauthorized, 'Insufficient credentials')
-  return { ...answer, pairs: [...answer.pairs, ...loginPairs(caller)] }
-}
-
-/** etcd has one error for a wrong password and for a missing right. An agent must keep what it knows after the first, and not the second. */
-export function loginPairs({ identity, asksWhy }: Caller): HeaderPairs {
-  return identity === 'guest' || !asksWhy ? [] : ['X-Muster-Login', identity === 'wrong' ? 'refused' : 'accepted']
+  return { ...answer, pairs: [...answer.pairs, ...denialPairs(caller, question)] }
 }
 
 export function sendAnswer(response: ServerResponse, { status, pairs, body }: Answer): void {

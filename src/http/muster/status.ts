@@ -52,6 +52,7 @@ function statusOf(member: MemberPort, version: string): object {
     version,
     member: { id: member.memberId, name },
     clusterId: member.clusterId,
+    founding: member.founding,
     role: ROLES[state],
     leader: member.leader() ?? null,
     learners: member.learners(),

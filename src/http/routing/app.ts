@@ -1,6 +1,7 @@
 /** The fastify instance of a member: which plugins there are. */
 
 import type { FastifyInstance } from 'fastify'
+import { denialPairs } from '../access/denial.ts'
 import type { EventStreams } from '../changes/event-streams.ts'
 import { changeRoutes } from '../changes/routes.ts'
 import { clientRoutes } from '../clients/routes.ts'
@@ -17,7 +18,7 @@ import { memberRoutes } from '../etcd/members.ts'
 import { statsRoutes } from '../etcd/stats.ts'
 import type { KeysHandler } from '../keys/handler.ts'
 import { Refused } from '../keys/refused.ts'
-import { errorPairs, loginPairs } from '../keys/reply.ts'
+import { errorPairs } from '../keys/reply.ts'
 import { keysRoutes } from '../keys/routes.ts'
 import { accessRoutes } from '../muster/access-routes.ts'
 import { type ClusterPort, clusterReportRoutes } from '../muster/cluster-report.ts'
@@ -62,7 +63,7 @@ export function buildApp(context: RouteContext, resources: Resources): FastifyIn
       if (!(error instanceof Refused)) throw error
       const pairs = [
         ...errorPairs(context.member, error.index),
-        ...(error.status === 401 ? loginPairs(request.caller) : []),
+        ...(error.status === 401 ? denialPairs(request.caller) : []),
       ]
       replyWithError(reply, { status: error.status, pairs, body: error.body })
     })

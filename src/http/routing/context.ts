@@ -16,6 +16,7 @@ export interface RouteContext {
   readonly audit: Audit
   /** See `lockedTo` in `declarations.ts`. */
   readonly requireLogin: boolean
+  readonly enforceLogin: boolean
   readonly log: HttpLog
   readonly limits: HttpLimits
   readonly meter: RequestMeter

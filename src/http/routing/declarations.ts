@@ -2,12 +2,14 @@
 
 import type { FastifyInstance, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify'
 import type { Access, Caller } from '../access/caller.ts'
+import { denialPairs } from '../access/denial.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { LargeWork } from '../keys/large-work.ts'
 import { readBody } from '../request/body.ts'
 import { parseBoundedJson } from '../request/bounded-json.ts'
 import type { RouteContext } from './context.ts'
 import { Rejection } from './errors.ts'
+import { addHeaders } from './reply.ts'
 
 declare module 'fastify' {
   interface FastifyContextConfig {
@@ -51,11 +53,14 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
     }
     if (route.schema?.body !== undefined) append(route, 'preValidation', waitForTurn(large), parseBody)
     if (access === 'anyone') return
-    const admit: onRequestHookHandler = (request, _reply, done) => {
+    const admit: onRequestHookHandler = (request, reply, done) => {
       guard.identify(request.raw, (caller) => {
         caller.asksWhy = request.headers['x-muster-login'] === 'explain'
         request.caller = caller
-        done(access === 'perKey' ? undefined : caller.rejection(access))
+        if (access === 'perKey') return done()
+        const rejection = caller.rejection(access)
+        if (rejection?.reason === 'unauthorized') addHeaders(reply, denialPairs(caller, access))
+        done(rejection)
       })
     }
     if (access !== 'perKey') append(route, 'onRequest', admit)

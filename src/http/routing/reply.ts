@@ -8,8 +8,12 @@ import { hasBody } from '../request/has-body.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { NOT_FOUND, sendEarly, TEXT_PAIRS } from '../response/send.ts'
 
-export function replyWith(reply: FastifyReply, { status, pairs, body }: Answer): void {
+export function addHeaders(reply: FastifyReply, pairs: Answer['pairs']): void {
   for (let at = 0; at < pairs.length; at += 2) reply.header(pairs[at] as string, pairs[at + 1])
+}
+
+export function replyWith(reply: FastifyReply, { status, pairs, body }: Answer): void {
+  addHeaders(reply, pairs)
   reply.code(status).send(body)
 }
 
@@ -17,8 +21,10 @@ export function replyWith(reply: FastifyReply, { status, pairs, body }: Answer):
 export function replyWithError(reply: FastifyReply, answer: Answer): void {
   const isLast = reply.hasHeader('connection') || !reply.raw.shouldKeepAlive
   if (!isLast || !hasBody(reply.request.raw) || reply.request.body !== undefined) return replyWith(reply, answer)
-  const clusterId = reply.getHeader('x-etcd-cluster-id')
-  const pairs = clusterId === undefined ? answer.pairs : [...answer.pairs, 'X-Etcd-Cluster-Id', `${clusterId}`]
+  const kept = ['X-Etcd-Cluster-Id', 'X-Muster-Denial'].filter(
+    (name) => reply.hasHeader(name) && !answer.pairs.includes(name),
+  )
+  const pairs = [...answer.pairs, ...kept.flatMap((name) => [name, `${reply.getHeader(name)}`])]
   stream(reply, (response) => sendEarly(response, answer.status, pairs, answer.body))
 }
 

@@ -35,6 +35,12 @@ export type WarningCode =
   | 'MUSTER_MASS_EXPIRY'
   /** A certificate of this member expires soon, or has expired. */
   | 'MUSTER_CERTIFICATE_EXPIRES'
+  /** Others would refuse the certificate in this member's files. */
+  | 'MUSTER_CERTIFICATE_UNUSABLE'
+  /** The member's folder describes another cluster than its data do. */
+  | 'MUSTER_FOLDER_MISMATCH'
+  /** Its folder demands logins, and guests have all keys. */
+  | 'MUSTER_OPEN_TO_GUESTS'
 
 export interface Alarm {
   readonly code: AlarmCode | WarningCode
@@ -60,6 +66,11 @@ export class Alarms {
   /** The same for what a member lives with. */
   warn(code: WarningCode, text: string): void {
     if (this.#keep({ code, text, isWarning: true })) this.#log.warn({ code }, text)
+  }
+
+  warnOrClear(code: WarningCode, text: string | undefined): void {
+    if (text === undefined) this.clear(code)
+    else this.warn(code, text)
   }
 
   /** What was found is mended. */

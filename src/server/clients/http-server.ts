@@ -32,6 +32,7 @@ export function buildHttpServer(
     // No log level silences the audit log, except in a program that brings its own logger.
     auditLog: home.isEmbedded === true ? log : log.child({}, { level: 'info' }),
     requireLogin: config.requireLogin,
+    enforceLogin: config.enforceLogin,
     setLogLevel: (level) => {
       log.level = level
       // Not as `level`, which is the level of the line itself.

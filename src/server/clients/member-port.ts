@@ -161,13 +161,20 @@ class ReplicaPort implements EndingMemberPort {
     this.#renewals.add(renewal, done)
   }
 
+  get founding(): string | undefined {
+    return this.#replica.members.roster.data.founding || undefined
+  }
+
   holdingBack(): readonly HoldingBack[] | undefined {
     if (this.#replica.store.level >= Level.transactions) return undefined
-    return holdingBack({ replica: this.#replica, agreedLevel: this.#agreedLevel }, Level.transactions)
+    return holdingBack(
+      { replica: this.#replica, agreedLevel: this.#agreedLevel, clusterId: this.clusterId },
+      Level.transactions,
+    )
   }
 
   reachAccessLevel(done: (answer: LevelAnswer) => void): void {
-    reachAccessLevel({ replica: this.#replica, agreedLevel: this.#agreedLevel }, done)
+    reachAccessLevel({ replica: this.#replica, agreedLevel: this.#agreedLevel, clusterId: this.clusterId }, done)
   }
 
   quorumRead(done: (refusal: Refusal | undefined) => void): void {

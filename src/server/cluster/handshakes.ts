@@ -62,7 +62,7 @@ export class Handshakes {
       }
     }
     const { memberId: self, peerUrls = [], movedTo = [] } = this.identity
-    if (movedTo.length === 0) return
+    if (movedTo.length === 0 || this.#config.updatePeerUrls) return
     log.warn(
       {},
       `the cluster lists this member at ${peerUrls.join(',')}, and --initial-advertise-peer-urls says ${movedTo.join(',')}. ` +

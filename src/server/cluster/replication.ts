@@ -9,6 +9,7 @@ import { Driver } from '../../replica/driver.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
 import { Replica } from '../../replica/replica.ts'
+import { Level } from '../../store/commands/level.ts'
 import { StoreError } from '../../store/errors.ts'
 import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
@@ -18,6 +19,7 @@ import type { Telemetry } from '../metrics/telemetry.ts'
 import { timedDisk } from '../metrics/timed-disk.ts'
 import type { MemberData } from '../start/open-data.ts'
 import { replicaSettings, tickMsOf } from '../start/settings.ts'
+import { removedHolders } from './downgrade-holds.ts'
 import { agreedLevelOf, Handshakes } from './handshakes.ts'
 import type { Removal } from './removal.ts'
 
@@ -41,7 +43,7 @@ interface Later {
 
 /** @param onFatal hears of a turn that failed. The member has to end then. */
 export function buildReplication(
-  { config, log, tls, share, id, clock, memoryBytes }: MemberContext,
+  { config, log, tls, share, id, clusterId, clock, memoryBytes }: MemberContext,
   { disk, diskBytes, storeOptions, state: restored }: MemberData,
   telemetry: Pick<Telemetry, 'synced'>,
   later: Later,
@@ -83,7 +85,10 @@ export function buildReplication(
     reached: (other, url) => replica.members.reachedAt(other, url),
   })
   const settings = replicaSettings(config, id, diskBytes, memoryBytes)
-  const agreedLevel: AgreedLevel = (member) => (member === id ? agreedLevelOf(config) : transport.agreedLevelOf(member))
+  const agreedLevel: AgreedLevel = (member) => {
+    if (member !== id) return transport.agreedLevelOf(member)
+    return removedHolders(replica.store, clusterId).length > 0 ? Level.first : agreedLevelOf(config)
+  }
   const replica: Replica = new Replica({
     settings,
     restored: restored.raft,

@@ -4,7 +4,9 @@
  * Owns: which option goes where, and defaults that follow from other options. Leaves to others: reading one value
  * (`settings.ts`), rules (`checks.ts`).
  */
+
 import type { Config, Endpoint, InitialMember, ListenEndpoint, LogLevel, TlsConfig } from './config.ts'
+import { FOLDER_KEY } from './config-file.ts'
 import type { Option } from './option.ts'
 import { OPTIONAL_CLIENT_URL, OPTIONAL_PEER_URL, OPTIONS } from './options.ts'
 import { readSetting, type Settings } from './settings.ts'
@@ -16,7 +18,10 @@ type UrlsOption = Option & { readonly kind: 'urls' }
 export function buildConfig(settings: Settings): Config {
   const name = readSetting(settings, OPTIONS.name)
   const initialAdvertisePeerUrls = readSetting(settings, OPTIONS.initialAdvertisePeerUrls)
+  const folder = settings.get(FOLDER_KEY)?.text
+  const inFolder = folder === undefined ? {} : { folder }
   return {
+    ...inFolder,
     name,
     dataDir: readSetting(settings, OPTIONS.dataDir) || `${name}.etcd`,
     walDir: readSetting(settings, OPTIONS.walDir),
@@ -38,8 +43,9 @@ export function buildConfig(settings: Settings): Config {
     legacyEndpoints: readSetting(settings, OPTIONS.legacyEndpoints),
     initialRootTokenHash: readSetting(settings, OPTIONS.initialRootTokenHash).toLowerCase(),
     requireLogin: readSetting(settings, OPTIONS.requireLogin),
-    clientTls: clientTls(settings),
-    peerTls: peerTls(settings),
+    enforceLogin: readSetting(settings, OPTIONS.enforceLogin),
+    clientTls: { ...clientTls(settings), ...inFolder },
+    peerTls: { ...peerTls(settings), ...inFolder },
     listenPeerUrls: listeners(settings, OPTIONS.listenPeerUrls, OPTIONAL_PEER_URL),
     initialAdvertisePeerUrls,
     initialCluster: initialCluster(settings, name, initialAdvertisePeerUrls),
@@ -47,6 +53,7 @@ export function buildConfig(settings: Settings): Config {
     initialClusterToken: readSetting(settings, OPTIONS.initialClusterToken),
     strictReconfigCheck: readSetting(settings, OPTIONS.strictReconfigCheck),
     allowDowngrade: readSetting(settings, OPTIONS.allowDowngrade),
+    updatePeerUrls: readSetting(settings, OPTIONS.updatePeerUrls),
     forceNewClusterFrom: readSetting(settings, OPTIONS.forceNewClusterFrom),
     forceNewCluster: readSetting(settings, OPTIONS.forceNewCluster),
     discovery: readSetting(settings, OPTIONS.discovery),

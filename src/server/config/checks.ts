@@ -42,7 +42,8 @@ function isGiven(settings: Settings, flag: string): boolean {
   return (settings.get(flag)?.text ?? '') !== ''
 }
 
-function tokenRule({ initialRootTokenHash: hash }: Config): string | undefined {
+function tokenRule({ initialRootTokenHash: hash, enforceLogin }: Config): string | undefined {
+  if (hash === '' && enforceLogin) return '--enforce-login needs --initial-root-token-hash, or nobody could log in'
   if (hash === '' || /^[0-9a-f]{64}$/.test(hash)) return undefined
   return '--initial-root-token-hash takes the SHA-256 of a token, as 64 hex digits, and not the token itself'
 }

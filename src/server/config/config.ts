@@ -39,12 +39,16 @@ export interface TlsConfig {
   readonly auto: boolean
   /** As given, in Go's names. */
   readonly cipherSuites: readonly string[]
+  /** `Config.folder`. It has further files that certificates are checked against. */
+  readonly folder?: string | undefined
 }
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'fatal'
 
 /** Deep-frozen. The names are those of the rows in `options.ts`, which say what each is for. */
 export interface Config {
+  /** The member's folder from `muster init`, if the options come from one. Absolute. */
+  readonly folder?: string | undefined
   readonly name: string
   /** As given: a relative path is relative to the working directory. */
   readonly dataDir: string
@@ -74,6 +78,7 @@ export interface Config {
   /** Empty: not given. */
   readonly initialRootTokenHash: string
   readonly requireLogin: boolean
+  readonly enforceLogin: boolean
   readonly clientTls: TlsConfig
   readonly peerTls: TlsConfig
   readonly listenPeerUrls: readonly ListenEndpoint[]
@@ -84,6 +89,7 @@ export interface Config {
   readonly initialClusterToken: string
   readonly strictReconfigCheck: boolean
   readonly allowDowngrade: boolean
+  readonly updatePeerUrls: boolean
   readonly forceNewCluster: boolean
   readonly forceNewClusterFrom: string
   /** Empty: not given; so are the next four. At most one of this, `discoverySrv` and a given `--initial-cluster` is set. */

@@ -13,7 +13,7 @@ import { buildConfig } from './build.ts'
 import { brokenRule, brokenSettings } from './checks.ts'
 import { parseCommandLine } from './command-line.ts'
 import type { Config } from './config.ts'
-import { FOLDER_FILE, parseConfigFile, parseOldConfigFile } from './config-file.ts'
+import { FOLDER_FILE, FOLDER_KEY, parseConfigFile, parseOldConfigFile } from './config-file.ts'
 import { type Environment, readEnvironment } from './environment.ts'
 import { OPTION_ROWS } from './options.ts'
 import { LoadError, type Setting } from './settings.ts'
@@ -28,6 +28,8 @@ export interface Exit {
 
 /** Hundreds of times what all options need; more would take seconds to parse. */
 const FILE_CHARS_MAX = 256 * 1024
+
+const PACKAGE_DATA = '/var/lib/musterd'
 
 type ReadFile = (path: string) => string
 
@@ -99,13 +101,19 @@ function addFile(settings: Map<string, Setting>, readFile: ReadFile): readonly s
 function addFolder(settings: Map<string, Setting>, ofFile: ReadonlyMap<string, Setting>, folder: string): void {
   const paths = OPTION_ROWS.filter(([, { placeholder }]) => placeholder === 'FILE' || placeholder === 'DIR')
   settings.delete('config-file')
+  settings.set(FOLDER_KEY, { text: resolve(folder), source: folder, fromFlag: false })
   for (const [flag, setting] of ofFile) {
     if (settings.get(flag)?.source.startsWith('ETCD_') === false) continue
     const isPath = paths.some(([, option]) => option.flag === flag)
     settings.set(flag, isPath ? { ...setting, text: resolve(folder, setting.text) } : setting)
   }
-  if (!settings.has('data-dir'))
-    settings.set('data-dir', { text: resolve(folder, 'data'), source: folder, fromFlag: false })
+  if (!settings.has('data-dir')) settings.set('data-dir', { text: dataDirOf(folder), source: folder, fromFlag: false })
+}
+
+/** The unit names the package's data directory in a variable. A restore from a shell lacks that, and must find the same place. */
+function dataDirOf(folder: string): string {
+  const own = resolve(folder, 'data')
+  return own === '/etc/musterd/data' && !isFolder(own) && isFolder(PACKAGE_DATA) ? PACKAGE_DATA : own
 }
 
 function isFolder(path: string): boolean {

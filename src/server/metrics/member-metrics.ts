@@ -19,6 +19,7 @@ import type { ClusterTime } from '../health/cluster-time.ts'
 import type { SpaceWatch } from '../health/disk-space.ts'
 import type { MemoryWatch } from '../health/memory.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
+import { measureCertificates, measureTokens } from './credential-metrics.ts'
 import { type Census, ServiceCounts } from './service-counts.ts'
 
 export interface MetricSources {
@@ -49,17 +50,8 @@ export function registerMetrics(metrics: Metrics, measured: MetricSources): void
     'How far the clock of this member is behind those of most members; negative where it is ahead. 0: less than a second.',
     () => time.aheadMs / 1000,
   )
-  metrics.labelledGauge(
-    'muster_certificate_expiry_timestamp_seconds',
-    'When the client or peer certificate expires. Self-signed certificates of auto TLS are left out.',
-    ['side'],
-    () => {
-      return (['client', 'peer'] as const).flatMap((side) => {
-        const expiresMs = tls[side]?.expiresWallMs
-        return expiresMs === undefined ? [] : [[{ side }, expiresMs / 1000] as const]
-      })
-    },
-  )
+  measureCertificates(metrics, tls)
+  measureTokens(metrics, store.auth)
   metrics.gauge(
     'muster_last_snapshot_timestamp_seconds',
     'When muster snapshot save last saved a snapshot of the cluster. 0: never.',

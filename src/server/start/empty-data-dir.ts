@@ -37,8 +37,9 @@ export async function checkSimilarFolders(directory: string): Promise<void> {
 }
 
 /** The same error, with the folder in which nothing was found, where it comes of that. */
-export function withFolder(error: unknown, directory: string): unknown {
+export function withFolder(error: unknown, directory: string, memberFolder?: string): unknown {
   if (!(error instanceof MemberError) || error.code !== 'MUSTER_JOIN_FAILED') return error
   const sentence = `${error.message}. The cluster was asked because "${directory}" holds no data: if this member has run before, the path of its data directory is wrong`
-  return new MemberError(error.code, sentence, error)
+  const ways = `. If the members have changed, run muster init and copy ${memberFolder} again. If all have lost their data, use muster snapshot restore --config-file`
+  return new MemberError(error.code, memberFolder === undefined ? sentence : sentence + ways, error)
 }

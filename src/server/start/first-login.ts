@@ -1,23 +1,33 @@
 /**
  * `--initial-root-token-hash`: a new cluster has authentication enabled before it serves its first request.
  *
- * Owns: that it happens only where users and roles have never been touched. Every member tries, and all but the first find it done.
+ * With `--enforce-login` so has any cluster that is open to guests. Every member tries, and all but the first find it done.
  */
-import { decideFirstLogin } from '../../auth/flag.ts'
+
+import { decideSecuring, isOpenToGuests } from '../../auth/flag.ts'
+import { AuthRecords } from '../../auth/records.ts'
 import type { Log } from '../../replica/ports.ts'
 import { type LevelParts, reachAccessLevel } from '../cluster/level-on-demand.ts'
+import type { Config } from '../config/config.ts'
 
 /** @returns one attempt, for a member that is caught up. It says whether clients may be served. */
-export function firstLogin(parts: LevelParts, hash: string, log: Log): (done: (isDone: boolean) => void) => void {
+export function firstLogin(
+  parts: LevelParts,
+  { initialRootTokenHash: hash, enforceLogin }: Config,
+  log: Log,
+): (done: (isDone: boolean) => void) => void {
   const { replica } = parts
+  const records = new AuthRecords(() => replica.store.auth)
+  const isDone = (): boolean => hash === '' || (enforceLogin ? !isOpenToGuests(records) : records.index > 0)
   let isSaid = false
   return (done) => {
-    if (hash === '' || replica.store.auth.index > 0) return done(true)
+    if (isDone()) return done(true)
     const write = (): void => {
-      const puts = decideFirstLogin(hash, Date.now())
-      replica.write({ kind: 'access', prevAuthIndex: 0, puts }, ({ ok }) => {
-        if (ok) log.info({}, 'authentication is enabled: root has the initial token, and guests have no rights')
-        done(replica.store.auth.index > 0)
+      if (isDone()) return done(true)
+      const puts = decideSecuring(records, { hash, sinceMs: 0 }, Date.now())
+      replica.write({ kind: 'access', prevAuthIndex: records.index, puts }, ({ ok }) => {
+        if (ok) log.info({}, 'authentication is enabled: root has a token, and guests have no rights')
+        done(isDone())
       })
     }
     // A majority must be enough to start. Whoever comes later has this option too, or is kept out.

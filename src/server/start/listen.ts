@@ -22,7 +22,11 @@ export async function listenAll(
   for (const group of groups.values()) {
     const [url] = group as [ListenEndpoint]
     try {
-      await listen(group.map(({ href }) => new URL(href)))
+      await listen(group.map(({ href }) => new URL(href))).catch((error: NodeJS.ErrnoException) => {
+        // [::] means all addresses, also on a kernel without IPv6.
+        if (url.host !== '::' || error.code !== 'EAFNOSUPPORT') throw error
+        return listen(group.map(({ href }) => new URL(href.replace('[::]', '0.0.0.0'))))
+      })
     } catch (error) {
       if (!url.optional) throw listenError(url, error)
       log.debug({ url: url.href, err: error }, 'not listening at this default address: it is in use or unavailable')

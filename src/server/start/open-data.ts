@@ -15,12 +15,12 @@ import { join, resolve } from 'node:path'
 import { Database } from '../../disk/database.ts'
 import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
 import { type ClusterNote, readNote, writeNote } from '../../disk/identity-file.ts'
+import { setUnusedAside } from '../../disk/unused-data.ts'
 import { existingPartOf, roomOf } from '../../disk/usage.ts'
 import type { PeerTls } from '../../peer/options.ts'
 import { newApplication, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
 import { seek } from '../../replica/admission/seek.ts'
 import type { Application } from '../../replica/admission/seeker.ts'
-import type { MemberState } from '../../replica/disk.ts'
 import type { Log } from '../../replica/ports.ts'
 import { isForced } from '../../replica/start/force-new-cluster.ts'
 import { StoreError } from '../../store/errors.ts'
@@ -32,6 +32,7 @@ import { MemberError } from '../errors.ts'
 import { quarantine } from '../recovery/quarantine.ts'
 import { finishSalvage, salvage } from '../recovery/salvage.ts'
 import { checkSimilarFolders, withFolder } from './empty-data-dir.ts'
+import { type Fit, fitOf } from './folder-check.ts'
 import type { Loading } from './loading.ts'
 import { type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
 import { fileSizesOf, storeSettings } from './settings.ts'
@@ -44,6 +45,7 @@ export interface MemberData {
   readonly diskBytes: number
   readonly storeOptions: StoreOptions
   readonly state: StartState
+  readonly fit: Fit
 }
 
 interface Onlooker extends Pick<Loading, 'read'> {
@@ -78,12 +80,12 @@ export async function openData(
   const lost: Unseated = { holds: 'lost', past }
   const parts = async (): Promise<SearchParts> => ({ config, log, tls: await openTls(), signal: loading?.signal })
   const open = (ifEmpty?: Unseated): Promise<MemberData> =>
-    openWith(config, directory, log, async (...read) => startState(...read, await parts(), ifEmpty), loading)
+    openWith(config, directory, log, { past, ifEmpty, parts }, loading)
   try {
     return await open(noted === undefined ? undefined : lost)
   } catch (error) {
     const loss = lossOf(error)
-    if (loss === undefined) throw withFolder(error, directory)
+    if (loss === undefined) throw withFolder(error, directory, config.folder)
     const isOfSeveral = seekerOf(startFlags(config), lost).otherUrls.length > 0
     const reason = whatIsWrong(loss, directory)
     if (config.damagedData === 'use' && (!isOfSeveral || isForced(config, past?.clusterId, {}))) {
@@ -113,11 +115,17 @@ async function untilReplaceable(directory: string, past: ClusterNote | undefined
   if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
 }
 
+interface Opening {
+  readonly past?: ClusterNote | undefined
+  readonly ifEmpty?: Unseated | undefined
+  parts(): Promise<SearchParts>
+}
+
 async function openWith(
   config: Config,
   directory: string,
   log: Log,
-  stateOf: (disk: Database, saved: MemberState | undefined, options: StoreOptions) => Promise<StartState>,
+  { past, ifEmpty, parts }: Opening,
   loading: Onlooker | undefined,
 ): Promise<MemberData> {
   const progress = (rows: number, share: number): void => loading?.read(rows, share)
@@ -126,11 +134,22 @@ async function openWith(
   try {
     const storeOptions = storeSettings(config, disk, diskBytes)
     const saved = await disk.load(storeOptions, progress)
-    return { disk, diskBytes, storeOptions, state: await stateOf(disk, saved, storeOptions) }
+    const fit = saved === undefined ? 'fits' : await fitOf(config, saved, disk.facts, past)
+    if (fit !== 'unused') {
+      const state = await startState(disk, saved, storeOptions, await parts(), ifEmpty)
+      return { disk, diskBytes, storeOptions, state, fit }
+    }
   } catch (error) {
     await disk.close()
     throw error
   }
+  await disk.close()
+  log.info(
+    { aside: await setUnusedAside(directory) },
+    'the data directory held a lone member without keys, which gives way',
+  )
+  await mkdir(join(directory, 'db'), { mode: 0o700 })
+  return openWith(config, directory, log, { parts }, loading)
 }
 
 /** The error, if it says that data are damaged or gone. */

@@ -109,9 +109,7 @@ export class SeatSearch implements SeekPorts {
       this.#parts.tls,
     )
     this.#port = port
-    const listen = async (urls: readonly URL[]): Promise<void> => {
-      for (const url of urls) await port.listen(url)
-    }
+    const listen = (urls: readonly URL[]): Promise<void> => port.listen(...urls)
     await listenAll(this.#parts.config.listenPeerUrls, listen, this.log)
   }
 

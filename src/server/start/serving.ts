@@ -10,6 +10,7 @@ import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { MemberDns } from '../clients/dns.ts'
 import type { Removal } from '../cluster/removal.ts'
+import type { Upkeep } from '../cluster/upkeep.ts'
 import type { MemberContext } from '../context.ts'
 import { onceCaughtUp, onceVoting, votes } from './catch-up.ts'
 import { firstLogin } from './first-login.ts'
@@ -25,6 +26,7 @@ interface ServingParts {
   readonly http: HttpServer
   readonly dns: MemberDns
   readonly loading: Loading
+  readonly upkeep: Upkeep
   readonly agreedLevel: AgreedLevel
 }
 
@@ -42,7 +44,7 @@ export class Serving {
 
   /** @returns `Member.ready`. */
   async begin(removal: Pick<Removal, 'removed'>): Promise<void> {
-    const { id, log, config } = this.#context
+    const { id, clusterId, log, config } = this.#context
     const { replica, port, http, loading } = this.#parts
     await new Promise<void>((done) => {
       if (replica.store.members.isRemoved(id)) {
@@ -55,7 +57,7 @@ export class Serving {
         done(serving)
         return serving
       }
-      const prepare = firstLogin(this.#parts, config.initialRootTokenHash, log)
+      const prepare = firstLogin({ ...this.#parts, clusterId }, config, log)
       this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http), prepare)
     })
     await this.#published.promise
@@ -70,15 +72,17 @@ export class Serving {
   async end(): Promise<void> {
     await this.cancelCatchUp()
     this.#publishing?.cancel()
+    this.#parts.upkeep.end()
     await this.#parts.loading.close()
   }
 
   async #serve(): Promise<void> {
     const { config, log, share } = this.#context
-    const { replica, http, dns, loading } = this.#parts
+    const { replica, http, dns, loading, upkeep } = this.#parts
     // Not before: a proof of leadership came and went, so the stream to the leader stands and the write cannot be lost on it.
     // A voter is known by its client URLs as early as can be; one that joins gets its vote by them, so its ports come first.
     if (votes(replica)) this.#publish()
+    await upkeep.begin()
     await listenForClients(config, http, await loading.handOver(http), log)
     await dns.open()
     tellShare(share, config, log)

@@ -4,6 +4,7 @@
  * Owns: the choice, and `--force-new-cluster`. Leaves to others: reading the data (`disk/`), founding or joining a cluster
  * (`replica/admission/`).
  */
+
 import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
 import { isMember } from '../../raft/membership.ts'
 import { EntryKind, memberId } from '../../raft/types.ts'
@@ -15,12 +16,14 @@ import { saveState, seatFacts } from '../../replica/saving/save-state.ts'
 import { initialMemberId } from '../../replica/start/bootstrap.ts'
 import { forcedFacts, isForced, refound } from '../../replica/start/force-new-cluster.ts'
 import { joining } from '../../replica/start/joining.ts'
+import { LEVEL_MAX } from '../../store/commands/level.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StoreOptions } from '../../store/options.ts'
 import { resolveInitialCluster } from '../bootstrap/initial-cluster.ts'
 import { systemClock } from '../clock.ts'
 import { checkBootstrap } from '../config/bootstrap.ts'
 import { MemberError } from '../errors.ts'
+import { foundingOnce } from './folder-check.ts'
 import { randomId, type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
 
 const LOST = 'this member has been part of a cluster, and its data are not in its data directory'
@@ -63,6 +66,12 @@ export async function startState(
     log.warn({}, 'discovery is ignored: the data directory says which cluster this member belongs to')
   }
   const { raft, store } = state
+  if (store.level > LEVEL_MAX) {
+    throw new StoreError(
+      'MUSTER_DATA_FORMAT_NEWER',
+      `cannot run on "${config.dataDir}": its cluster uses features of a newer muster. Install that release`,
+    )
+  }
   const isForcing = isForceMeant(disk, state, parts)
   if (store.members.isRemoved(raft.identity.memberId)) {
     // Until the cluster has let it go it may be needed for one more vote (`cluster/removal.ts`).
@@ -83,7 +92,11 @@ async function firstFlags(disk: Disk, { config: given, log }: SearchParts): Prom
   const flags = startFlags(given)
   const discovered = applicationOf(disk)?.discovered
   if (discovered?.token === given.discovery) return { ...flags, ...discovered, isDiscovered: true }
-  const config = await resolveInitialCluster(given, (token) => initialMemberId(flags.peerUrls, token), { log })
+  const config = await resolveInitialCluster(
+    await foundingOnce(given),
+    (token) => initialMemberId(flags.peerUrls, token),
+    { log },
+  )
   checkBootstrap(config)
   return { ...startFlags(config), isDiscovered: given.discovery !== '' && config.initialClusterState === 'new' }
 }

@@ -58,9 +58,7 @@ export async function placeOf(parts: FoundingParts): Promise<Listing | undefined
   const founding = new Founding(parts, (await readPledge(config.dataDir)) as Pledge | undefined)
   const server = new FoundingServer(founding, tls)
   try {
-    const listen = async (urls: readonly URL[]): Promise<void> => {
-      for (const url of urls) await server.listen(url)
-    }
+    const listen = (urls: readonly URL[]): Promise<void> => server.listen(...urls)
     await listenAll(config.listenPeerUrls, listen, log)
     let told = ''
     for (let round = 0; ; round += 1) {

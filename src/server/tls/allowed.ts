@@ -4,11 +4,17 @@
  * Owns: the rules of `--peer-cert-allowed-cn`, `--peer-cert-allowed-hostname` and `--client-cert-allowed-hostname`. Both
  * ends of a connection between members are held to them, as in etcd.
  */
+import { X509Certificate } from 'node:crypto'
 import { checkServerIdentity, type PeerCertificate } from 'node:tls'
 import type { TlsConfig } from '../config/config.ts'
+import type { PeerCheck } from './peer-rules.ts'
 
 /** Why the certificate is not allowed; undefined when it is. */
-export function whyNotAllowed(settings: TlsConfig, certificate: PeerCertificate): string | undefined {
+export function whyNotAllowed(
+  settings: TlsConfig,
+  certificate: PeerCertificate,
+  peerCheck?: PeerCheck,
+): string | undefined {
   const { allowedCn, allowedHostname } = settings
   if (allowedCn !== '') {
     const names = [certificate.subject?.CN ?? []].flat()
@@ -18,5 +24,5 @@ export function whyNotAllowed(settings: TlsConfig, certificate: PeerCertificate)
   if (allowedHostname !== '' && checkServerIdentity(allowedHostname, certificate) !== undefined) {
     return `it is for ${certificate.subjectaltname ?? 'no host'} and has to be for "${allowedHostname}"`
   }
-  return undefined
+  return peerCheck?.(new X509Certificate(certificate.raw))
 }

@@ -7,9 +7,11 @@
  * Files are looked at, once a second; nothing is asked of the system's notification of changes, which is unreliable over
  * links that are swapped, network file systems and folders that are replaced.
  */
+
 import type { TlsConfig } from '../config/config.ts'
 import { filesOf, type Material, readMaterial, stampOf, type TlsFile } from './certificates.ts'
-import { TLS_LIMITS, type TlsError, type TlsLog, type TlsRole } from './settings.ts'
+import { faultsOf } from './faults.ts'
+import { demandsCertificate, TLS_LIMITS, type TlsError, type TlsLog, type TlsRole } from './settings.ts'
 
 export interface CertificateFilesOptions {
   readonly role: TlsRole
@@ -17,6 +19,8 @@ export interface CertificateFilesOptions {
   readonly log: TlsLog
   /** Wall clock, milliseconds: what validity is compared with. */
   readonly nowMs: () => number
+  /** Hosts of the https URLs that the member advertises. */
+  readonly advertised?: readonly string[] | undefined
   /** Called before each look; makes a new pair when the present one of our own has expired. */
   readonly renew?: (present: Material) => Promise<void>
 }
@@ -26,6 +30,7 @@ export class CertificateFiles {
   readonly #options: CertificateFilesOptions
   readonly #files: readonly TlsFile[]
   #material: Material
+  #faults: readonly string[]
   /** Of what `#material` was made. */
   #stamp: string
   /** A state of the files that failed once: it may be one that somebody is about to change. */
@@ -42,6 +47,7 @@ export class CertificateFiles {
     this.#options = options
     this.#files = files
     this.#material = material
+    this.#faults = this.#faultsOf(material)
     this.#stamp = stamp
     this.#tellDoubts()
     this.#tellValidity()
@@ -64,6 +70,12 @@ export class CertificateFiles {
 
   get material(): Material {
     return this.#material
+  }
+
+  /** What the operator has to mend before the next start. Outside a folder, others may have their own ways to check certificates. */
+  get trouble(): string | undefined {
+    if (this.#told !== '') return `the changed certificate files are not used: ${this.#told}`
+    return this.#options.settings.folder === undefined ? undefined : this.#faults[0]
   }
 
   /** `listener` is called after each change of `material`. Returns how to stop that. */
@@ -94,7 +106,7 @@ export class CertificateFiles {
     }
     this.#tellValidity()
     const stamp = await stampOf(this.#files)
-    if (stamp === this.#stamp) return
+    if (stamp === this.#stamp) return this.#use(this.#material, stamp)
     try {
       const material = await readMaterial(role, settings)
       // Somebody writes them this very moment: what was read may be parts of two versions.
@@ -107,12 +119,17 @@ export class CertificateFiles {
     }
   }
 
-  /** An expired certificate does not take the place of one that is valid, nor a damaged file that of a whole one. */
-  #whyWorse({ leaf, doubts }: Material): string | undefined {
-    if (doubts.length > this.#material.doubts.length) return doubts.at(-1)
-    const problem = this.#validityProblem(leaf)
-    if (problem === undefined || this.#validityProblem(this.#material.leaf) !== undefined) return undefined
-    return problem
+  /** Files do not replace those in use if they have a fault that those lack. */
+  #whyWorse(material: Material): string | undefined {
+    if (material.doubts.length > this.#material.doubts.length) return material.doubts.at(-1)
+    if (this.#validityProblem(this.#material) !== undefined) return undefined
+    return this.#validityProblem(material) ?? this.#faultsOf(material).find((fault) => !this.#faults.includes(fault))
+  }
+
+  #faultsOf(material: Material): readonly string[] {
+    const { role, settings, advertised = [] } = this.#options
+    const faults = faultsOf(material, advertised, role === 'peer' && demandsCertificate(settings))
+    return faults.map((fault) => `the certificate in ${settings.certFile} ${fault}`)
   }
 
   #use(material: Material, stamp: string): void {
@@ -121,6 +138,7 @@ export class CertificateFiles {
     this.#told = ''
     if (material.fingerprint === this.#material.fingerprint) return
     this.#material = material
+    this.#faults = this.#faultsOf(material)
     this.#endTold = false
     const { role, log } = this.#options
     const { leaf } = material
@@ -152,26 +170,26 @@ export class CertificateFiles {
   #tellDoubts(): void {
     const { role, log } = this.#options
     for (const reason of this.#material.doubts) log.warn({ tls: role, reason }, 'a file of certificates is damaged')
+    for (const reason of this.#faults)
+      log.warn({ tls: role, reason }, 'others may refuse the certificate that is in use')
   }
 
   #tellValidity(): void {
     if (this.#endTold) return
-    const reason = this.#validityProblem(this.#material.leaf)
+    const reason = this.#validityProblem(this.#material)
     if (reason === undefined) return
     this.#endTold = true
     this.#options.log.warn({ tls: this.#options.role, reason }, 'others will refuse the certificate that is in use')
   }
 
   /** Names the file and the reason. */
-  #validityProblem(leaf: Material['leaf']): string | undefined {
-    if (leaf === undefined) return undefined
+  #validityProblem({ chain }: Material): string | undefined {
     const nowMs = this.#options.nowMs()
-    const { path, flag } = this.#files[0] as TlsFile
-    if (leaf.validToDate.getTime() <= nowMs) {
-      return `the certificate in ${path} (${flag}) has expired at ${leaf.validToDate.toISOString()}`
-    }
-    if (leaf.validFromDate.getTime() > nowMs) {
-      return `the certificate in ${path} (${flag}) is not valid before ${leaf.validFromDate.toISOString()}`
+    for (const [at, { validFromDate, validToDate }] of chain.entries()) {
+      const { path, flag } = this.#files[0] as TlsFile
+      const which = `${at === 0 ? '' : 'a CA of '}the certificate in ${path} (${flag})`
+      if (validToDate.getTime() <= nowMs) return `${which} has expired at ${validToDate.toISOString()}`
+      if (validFromDate.getTime() > nowMs) return `${which} is not valid before ${validFromDate.toISOString()}`
     }
     return undefined
   }

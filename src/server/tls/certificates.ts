@@ -3,13 +3,19 @@
  *
  * Owns: reading, parsing, and whether the parts fit together. Leaves to others: when to read (`certificate-files.ts`).
  */
+
 import { constants, createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
+import { join } from 'node:path'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 import { systemCas } from '../../platform/system-cas.ts'
 import { decodeText } from '../../platform/text-file.ts'
 import type { TlsConfig } from '../config/config.ts'
+import { FolderFile } from '../config/member-folder.ts'
+import { chainOf } from './chain.ts'
 import { opensslCiphers } from './ciphers.ts'
+import { type PeerCheck, peerCheckOf } from './peer-rules.ts'
 import { Revocations } from './revocation.ts'
 import { flagOf, TLS_LIMITS, TlsError, type TlsRole } from './settings.ts'
 
@@ -19,7 +25,7 @@ const PEM_CRL = /-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/g
 /** The tag of an ASN.1 sequence: how a list that is not PEM begins. */
 const DER_SEQUENCE = 0x30
 
-/** One of the four files of a side. */
+/** One of the files of a side. */
 export interface TlsFile {
   /** The flag that named it. */
   readonly flag: string
@@ -34,6 +40,11 @@ export interface Material {
   readonly context: SecureContext
   /** The first certificate of the file; undefined without one, for a side that only dials. */
   readonly leaf: X509Certificate | undefined
+  /** From `leaf` towards its root, as far as the files go. */
+  readonly chain: readonly X509Certificate[]
+  /** The CAs by which others check `leaf`. Empty: they are not known here. */
+  readonly anchors: readonly X509Certificate[]
+  readonly peerCheck: PeerCheck | undefined
   /** Over all contents: equal contents, equal fingerprint. */
   readonly fingerprint: string
   /** The lists, where others than OpenSSL have to look at them. */
@@ -49,8 +60,15 @@ export function filesOf(role: TlsRole, settings: TlsConfig): readonly TlsFile[] 
     { flag: flagOf(role, 'key-file'), path: settings.keyFile },
     { flag: flagOf(role, 'trusted-ca-file'), path: settings.trustedCaFile },
     { flag: flagOf(role, 'crl-file'), path: settings.crlFile },
+    folderFileOf(role, settings),
   ]
   return files.filter(({ path }) => path !== '')
+}
+
+/** Folders of release 1.2.0 lack it. */
+function folderFileOf(role: TlsRole, { folder }: TlsConfig): TlsFile {
+  const name = role === 'client' ? FolderFile.ca : FolderFile.peerRules
+  return { flag: '--config-file', path: folder === undefined ? '' : join(folder, name) }
 }
 
 /**
@@ -86,6 +104,8 @@ export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<
   const key = await readBytes(keyFile)
   const ca = await readBytes(caFile)
   const crl = await readBytes(crlFile)
+  const folderFile = folderFileOf(role, settings)
+  const ofFolder = existsSync(folderFile.path) ? await readBytes(folderFile) : undefined
   const shown = cert === undefined ? NO_CERTIFICATES : certificatesIn(certFile, cert)
   const trusted = ca === undefined ? NO_CERTIFICATES : certificatesIn(caFile, ca)
   const privateKey = key === undefined ? undefined : privateKeyIn(keyFile, key)
@@ -112,9 +132,34 @@ export async function readMaterial(role: TlsRole, settings: TlsConfig): Promise<
   const options = revocations === undefined ? checked : withoutLists(checked)
   const context = revocations === undefined ? wholeContext : createSecureContext(options)
   const hash = createHash('sha256')
-  for (const bytes of [cert, key, ca, crl]) hash.update(`${bytes?.length}:`).update(bytes ?? '')
+  for (const bytes of [cert, key, ca, crl, ofFolder]) hash.update(`${bytes?.length}:`).update(bytes ?? '')
   const doubts = [...shown.doubts, ...trusted.doubts]
-  return { options, context, leaf, fingerprint: hash.digest('base64'), revocations, doubts }
+  const anchors = (role === 'peer' ? trusted : ofFolder && certificatesIn(folderFile, ofFolder))?.certificates ?? []
+  return {
+    ...{ options, context, leaf, anchors, fingerprint: hash.digest('base64'), revocations, doubts },
+    chain: leaf === undefined ? [] : chainOf(leaf, [...anchors, ...trusted.certificates, ...chain]),
+    peerCheck: role === 'peer' ? ofFolder && peerCheckIn(folderFile, ofFolder) : undefined,
+  }
+}
+
+function peerCheckIn(file: TlsFile, bytes: Buffer): PeerCheck {
+  try {
+    return peerCheckOf(JSON.parse(decodeText(bytes)))
+  } catch (error) {
+    throw fileError(file, 'is damaged: run muster init, and copy it again', error)
+  }
+}
+
+/** @throws TlsError */
+export async function readCertificates(file: TlsFile): Promise<readonly X509Certificate[]> {
+  const { certificates, doubts } = certificatesIn(file, (await readBytes(file)) ?? Buffer.alloc(0))
+  if (doubts.length > 0) throw fileError(file, CUT_OFF)
+  return certificates
+}
+
+/** @throws TlsError */
+export async function readPrivateKey(file: TlsFile): Promise<KeyObject> {
+  return privateKeyIn(file, (await readBytes(file)) ?? Buffer.alloc(0))
 }
 
 function pathsOf({ certFile, keyFile, trustedCaFile, crlFile }: TlsConfig): readonly string[] {
@@ -181,17 +226,9 @@ function certificatesIn(file: TlsFile, bytes: Buffer): Certificates {
 
 /** Somebody may have put the CA first: the certificate whose key this is leads, then those who vouch for it, each for the one before. */
 function inOrder(certificates: readonly X509Certificate[], key: KeyObject | undefined): readonly X509Certificate[] {
-  const left = [...certificates]
-  const own = key === undefined ? 0 : left.findIndex((certificate) => certificate.checkPrivateKey(key))
-  const chain = left.splice(Math.max(own, 0), 1)
-  for (let last = chain[0]; last !== undefined; last = chain.at(-1)) {
-    const issuer = left.findIndex(
-      ({ publicKey }, at) => last.checkIssued(left[at] as X509Certificate) && last.verify(publicKey),
-    )
-    if (issuer < 0) break
-    chain.push(...left.splice(issuer, 1))
-  }
-  return [...chain, ...left]
+  const own =
+    certificates.find((certificate) => key !== undefined && certificate.checkPrivateKey(key)) ?? certificates[0]
+  return own === undefined ? [] : [...new Set([...chainOf(own, certificates), ...certificates])]
 }
 
 function privateKeyIn(file: TlsFile, bytes: Buffer): KeyObject {

@@ -13,6 +13,11 @@ const SIGNATURES = {
   'P-256': { digest: 'sha256', algorithm: '1.2.840.10045.4.3.2' },
   'P-521': { digest: 'sha512', algorithm: '1.2.840.10045.4.3.4' },
 } as const
+/** For CAs whose key is not ECDSA. */
+const OTHER_SIGNATURES: Readonly<Record<string, { digest: string | null; algorithm: string; parameters?: null }>> = {
+  rsa: { digest: 'sha256', algorithm: '1.2.840.113549.1.1.11', parameters: null },
+  ed25519: { digest: null, algorithm: '1.3.101.112' },
+}
 const ATTRIBUTES = { organization: '2.5.4.10', commonName: '2.5.4.3' } as const
 const PURPOSES = { server: x509.id_kp_serverAuth, client: x509.id_kp_clientAuth } as const
 const KEY_ID_BYTES = 20
@@ -33,13 +38,16 @@ export interface Wanted {
   readonly leaf?: { readonly purposes: readonly (keyof typeof PURPOSES)[]; readonly hosts: readonly string[] }
 }
 
-/** @param ca with an ECDSA key. Without it the certificate signs itself. */
+/** @param ca Without it the certificate signs itself. @throws RangeError for a kind of key that cannot be used. */
 export async function issue(wanted: Wanted, ca?: Pair): Promise<Pair> {
   const { publicKey, privateKey } = await promisify(generateKeyPair)('ec', { namedCurve: wanted.curve })
-  const { digest, algorithm } = SIGNATURES[wanted.curve]
-  const signatureAlgorithm = new x509.AlgorithmIdentifier({ algorithm })
+  const keyType = ca === undefined ? 'ec' : `${createPublicKey(ca.key).asymmetricKeyType}`
+  const scheme = keyType === 'ec' ? SIGNATURES[wanted.curve] : OTHER_SIGNATURES[keyType]
+  if (scheme === undefined) throw new RangeError(`the key of the CA is of type ${keyType}: use ECDSA, RSA or Ed25519`)
+  const { digest, ...algorithm } = scheme
+  const signatureAlgorithm = new x509.AlgorithmIdentifier(algorithm)
   const subject = nameOf(wanted.subject)
-  const issuer = ca && AsnConvert.parse(new X509Certificate(ca.cert).raw, x509.Certificate).tbsCertificate.subject
+  const issuer = ca && AsnConvert.parse(new X509Certificate(ca.cert).raw, x509.Certificate).tbsCertificate
   const serial = randomBytes(16)
   // A serial number is positive, and its shortest form begins with no zero.
   serial[0] = ((serial[0] as number) & 0x7f) | 0x40
@@ -47,11 +55,11 @@ export async function issue(wanted: Wanted, ca?: Pair): Promise<Pair> {
     version: x509.Version.v3,
     serialNumber: buffered(serial),
     signature: signatureAlgorithm,
-    issuer: issuer ?? subject,
+    issuer: issuer?.subject ?? subject,
     subject,
     validity: new x509.Validity({ notBefore: new Date(wanted.fromMs), notAfter: new Date(wanted.toMs) }),
     subjectPublicKeyInfo: infoOf(publicKey),
-    extensions: new x509.Extensions([...usagesOf(wanted), ...keyIdsOf(publicKey, ca)]),
+    extensions: new x509.Extensions([...usagesOf(wanted), ...keyIdsOf(publicKey, issuer)]),
   })
   const signature = sign(digest, Buffer.from(AsnConvert.serialize(tbsCertificate)), ca?.key ?? privateKey)
   const certificate = new x509.Certificate({ tbsCertificate, signatureAlgorithm, signatureValue: buffered(signature) })
@@ -89,12 +97,13 @@ function usagesOf({ leaf }: Wanted): x509.Extension[] {
 }
 
 /** Python verifies strictly from 3.13 on, and refuses a chain without these. */
-function keyIdsOf(publicKey: KeyObject, ca: Pair | undefined): x509.Extension[] {
-  const idOf = (key: KeyObject): ArrayBuffer =>
-    buffered(hash('sha256', Buffer.from(infoOf(key).subjectPublicKey), 'buffer').subarray(0, KEY_ID_BYTES))
-  const own = extension(x509.id_ce_subjectKeyIdentifier, false, new x509.SubjectKeyIdentifier(idOf(publicKey)))
-  if (ca === undefined) return [own]
-  const keyIdentifier = new x509.KeyIdentifier(idOf(createPublicKey(ca.key)))
+function keyIdsOf(publicKey: KeyObject, issuer: x509.TBSCertificate | undefined): x509.Extension[] {
+  const id = hash('sha256', Buffer.from(infoOf(publicKey).subjectPublicKey), 'buffer').subarray(0, KEY_ID_BYTES)
+  const own = extension(x509.id_ce_subjectKeyIdentifier, false, new x509.SubjectKeyIdentifier(buffered(id)))
+  // Copied, because each program computes it in its own way.
+  const ofIssuer = issuer?.extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier)
+  if (ofIssuer === undefined) return [own]
+  const keyIdentifier = new x509.KeyIdentifier(AsnConvert.parse(ofIssuer.extnValue, x509.SubjectKeyIdentifier).buffer)
   return [own, extension(x509.id_ce_authorityKeyIdentifier, false, new x509.AuthorityKeyIdentifier({ keyIdentifier }))]
 }
 

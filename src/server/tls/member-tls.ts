@@ -34,9 +34,9 @@ export async function openTls(config: Config, log: TlsLog): Promise<MemberTls> {
   if (exposure !== undefined) log.warn({}, exposure)
   // Metrics are served to clients of another kind, with the same certificates.
   const clientUrls = [...config.listenClientUrls, ...config.listenMetricsUrls]
-  const client = await openSide('client', config.clientTls, clientUrls, config.dataDir, log)
+  const client = await openSide('client', config.clientTls, clientUrls, config, log)
   try {
-    const peer = await openSide('peer', config.peerTls, config.listenPeerUrls, config.dataDir, log)
+    const peer = await openSide('peer', config.peerTls, config.listenPeerUrls, config, log)
     return {
       client,
       peer,
@@ -56,7 +56,7 @@ async function openSide(
   role: TlsRole,
   settings: TlsConfig,
   urls: readonly ListenEndpoint[],
-  dataDir: string,
+  { dataDir, advertiseClientUrls, initialAdvertisePeerUrls }: Config,
   log: TlsLog,
 ): Promise<TlsSide | undefined> {
   const hrefs = urls.map(({ href }) => href)
@@ -71,11 +71,13 @@ async function openSide(
   if (!isConfigured(settings) || (role === 'client' && secure === undefined)) return undefined
   // Read from disk only where it is needed: without TLS a start is faster by that.
   const { TlsSide } = await import('./tls-side.ts')
+  const advertised = role === 'client' ? advertiseClientUrls : initialAdvertisePeerUrls
   return TlsSide.open({
     role,
     settings,
     log,
     ownFolder: join(resolve(dataDir), 'fixtures', role),
     hosts: urls.map(({ host }) => host),
+    advertised: advertised.filter(({ protocol }) => protocol === 'https').map(({ host }) => host),
   })
 }

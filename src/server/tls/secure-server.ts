@@ -152,7 +152,7 @@ export class SecureServer extends Server {
     this.#pending.delete(addressOf(socket))
     if (!demandsCertificate(this.#settings)) return
     const revoked = this.#files.material.revocations?.verdict(socket.getPeerCertificate(true), Date.now())
-    const notAllowed = whyNotAllowed(this.#settings, socket.getPeerCertificate())
+    const notAllowed = whyNotAllowed(this.#settings, socket.getPeerCertificate(), this.#files.material.peerCheck)
     if (revoked === undefined && notAllowed === undefined) return
     const reason = revoked === undefined ? `its certificate is not allowed: ${notAllowed}` : verdictReason(revoked)
     this.#log.refused(socket.remoteAddress ?? 'unknown', reason)

@@ -4,13 +4,15 @@
  * Owns: putting the parts of this folder together, and the certificates of our own. Leaves to others: where to listen and
  * whom to dial.
  */
+
 import type { RequestListener } from 'node:http'
 import type { Server, ServerOptions } from 'node:https'
-import { type ConnectionOptions, checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls'
+import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls'
 import { systemCas } from '../../platform/system-cas.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { whyNotAllowed } from './allowed.ts'
 import { CertificateFiles } from './certificate-files.ts'
+import { type Expiry, expiryOf, isAmong } from './chain.ts'
 import { reasonOf, verdictReason } from './handshake-errors.ts'
 import { SecureServer } from './secure-server.ts'
 import {
@@ -32,6 +34,8 @@ export interface TlsSideOptions {
   readonly ownFolder: string
   /** Hosts of the listen URLs: those for which a pair of our own is good. */
   readonly hosts: readonly string[]
+  /** Hosts of the https URLs that the member advertises. */
+  readonly advertised?: readonly string[]
   readonly limits?: Partial<TlsLimits>
   /** Wall clock, milliseconds. */
   readonly nowMs?: () => number
@@ -67,12 +71,12 @@ export class TlsSide {
    * @throws TlsError with one sentence for the user, naming the file and the reason.
    */
   static async open(options: TlsSideOptions): Promise<TlsSide | undefined> {
-    const { role, settings: given, log, ownFolder, hosts } = options
+    const { role, settings: given, log, ownFolder, hosts, advertised } = options
     const nowMs = options.nowMs ?? Date.now
     checkSettings(role, given)
     if (!isConfigured(given)) return undefined
     if (!usesOwnCertificate(given)) {
-      return new TlsSide(options, given, await CertificateFiles.open({ role, settings: given, log, nowMs }))
+      return new TlsSide(options, given, await CertificateFiles.open({ role, settings: given, log, nowMs, advertised }))
     }
     // Half of what this folder costs to load is the library behind it.
     const { ownPair } = await import('./self-signed.ts')
@@ -89,15 +93,20 @@ export class TlsSide {
     return demandsCertificate(this.#settings)
   }
 
-  /** When the certificate that is shown expires, milliseconds since 1970; undefined without one, and for one that is renewed by itself. */
-  get expiresWallMs(): number | undefined {
-    return this.validity?.toMs
+  /** Undefined without a certificate, and for one that is renewed by itself. */
+  get expiry(): Expiry | undefined {
+    return usesOwnCertificate(this.#options.settings) ? undefined : expiryOf(this.#files.material.chain)
   }
 
-  /** The same with its beginning. */
-  get validity(): { readonly fromMs: number; readonly toMs: number } | undefined {
-    const leaf = usesOwnCertificate(this.#options.settings) ? undefined : this.#files.material.leaf
-    return leaf && { fromMs: leaf.validFromDate.getTime(), toMs: leaf.validToDate.getTime() }
+  get trouble(): string | undefined {
+    return this.#files.trouble
+  }
+
+  /** `muster init --replace-ca` takes its next step only when all members have loaded the last one. */
+  get folderCas(): readonly { readonly sha256: string; readonly isInUse: boolean }[] {
+    const { anchors, chain } = this.#files.material
+    if (this.#settings.folder === undefined) return []
+    return anchors.map((ca) => ({ sha256: ca.fingerprint256, isInUse: isAmong(ca, chain) }))
   }
 
   /**
@@ -135,19 +144,24 @@ export class TlsSide {
   }
 
   #makeConnectOptions(): SecureConnectOptions {
-    const { context, options, revocations } = this.#files.material
+    const { context, options, revocations, peerCheck } = this.#files.material
     // Towards clients nobody needs the long list, so it is not in there.
     const secureContext = options.ca === undefined ? createSecureContext({ ...options, ca: [...systemCas()] }) : context
     if (usesOwnCertificate(this.#options.settings)) return { secureContext, rejectUnauthorized: false }
     const settings = this.#settings
-    if (settings.allowedCn === '' && settings.allowedHostname === '' && revocations === undefined) {
+    if (
+      settings.allowedCn === '' &&
+      settings.allowedHostname === '' &&
+      revocations === undefined &&
+      peerCheck === undefined
+    ) {
       return { secureContext }
     }
     return {
       secureContext,
       checkServerIdentity: (host, certificate) =>
         checkServerIdentity(host, certificate) ??
-        notAllowed(settings, certificate) ??
+        notAllowed(whyNotAllowed(settings, certificate, peerCheck)) ??
         notHolding(revocations?.verdict(certificate, Date.now())),
     }
   }
@@ -157,7 +171,6 @@ function notHolding(code: string | undefined): Error | undefined {
   return code === undefined ? undefined : Object.assign(new Error(verdictReason(code)), { code })
 }
 
-function notAllowed(settings: TlsConfig, certificate: PeerCertificate): Error | undefined {
-  const reason = whyNotAllowed(settings, certificate)
+function notAllowed(reason: string | undefined): Error | undefined {
   return reason === undefined ? undefined : Object.assign(new Error(reason), { code: 'CERT_NOT_ALLOWED' })
 }

@@ -22,6 +22,17 @@ export const Level = {
 /** The highest that this release knows. */
 export const LEVEL_MAX: number = Math.max(...Object.values(Level))
 
+const FIRST_RELEASES: Readonly<Record<(typeof Level)[keyof typeof Level], string>> = {
+  1: '1.0.0',
+  2: '1.1.0',
+  3: '1.2.0',
+}
+
+/** The oldest release that can run a cluster of this level. Undefined: one after ours. */
+export function firstReleaseOf(level: number): string | undefined {
+  return FIRST_RELEASES[level as keyof typeof FIRST_RELEASES]
+}
+
 const PATH = '0/level'
 
 export function levelOf(tree: Pick<Keyspace, 'find'>): number {

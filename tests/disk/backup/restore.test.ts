@@ -1,4 +1,5 @@
 /** A data directory made of a snapshot: equal on all members, and never over anything. */
+
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -6,6 +7,7 @@ import { type RestoreOptions, restore } from '../../../src/disk/backup/restore.t
 import { Database } from '../../../src/disk/database.ts'
 import type { MemberState } from '../../../src/replica/disk.ts'
 import { initialMemberId } from '../../../src/replica/start/bootstrap.ts'
+import { LEVEL_MAX } from '../../../src/store/commands/level.ts'
 import { savedSnapshot } from '../../support/saved-snapshot.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { command, type StoreRig, ttl } from '../../support/store-rig.ts'
@@ -107,4 +109,10 @@ test('a restore that was killed keeps a member from starting, and the next one b
   await expect(Database.open(given.dataDir)).rejects.toMatchObject({ code: 'MUSTER_DATA_DIR_FOREIGN' })
   await restore(given)
   expect((await started(given.dataDir)).store.tree.find('/a')?.value).toBe('one')
+})
+
+test('a snapshot of a cluster with newer features is refused, and leaves nothing', async () => {
+  const given = await options((rig) => rig.do({ kind: 'raiseLevel', to: LEVEL_MAX + 1 }))
+  await expect(restore(given)).rejects.toMatchObject({ code: 'MUSTER_BACKUP_NEWER' })
+  expect(await readdir(given.dataDir)).toEqual([])
 })

@@ -62,6 +62,24 @@ test('--allow-downgrade on one member keeps the cluster open to 1.0.0', async ()
   await cluster.untilEqual()
 })
 
+test('the way back stays open when that member is removed, until the operator closes it', async () => {
+  const { members, again, start } = await planThree()
+  const holding = again(members[1], { args: ['--allow-downgrade'] })
+  await start()
+  await holding.child.untilOutput(/now keeps a downgrade possible/)
+  const { member } = await clientOf(holding).status({ endpoint: holding.url })
+  const client = clientOf(members[0])
+  await eventually('the removal', () => client.members.remove(member.id).then(() => true))
+  await holding.child.exited
+  await expect(client.txn(ONE)).rejects.toThrow(`muster rm /_muster_allow_downgrade/${member.id}`)
+  const renew = async () =>
+    (await client.request('POST', '/muster/v1/renew', { body: { keys: ['/a'], ttl: 30 } })).status
+  expect(await renew()).toBe(409)
+  await client.delete('/_muster_allow_downgrade', { recursive: true })
+  await eventually('shared renewals', async () => (await renew()) === 200)
+  await members[2].child.untilOutput(/features of release 1.2.0 are enabled/)
+})
+
 test('rolling one prefix back with import leaves the history of other keys, and a part of another cluster does too', async () => {
   const [here, there] = [await planThree(), await planThree()]
   await Promise.all([here.start(), there.start()])

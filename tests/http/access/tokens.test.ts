@@ -1,6 +1,8 @@
 /** Tokens, declared access and the audit log, through the API of a member whose clock the test moves. */
+
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { decideFirstLogin } from '../../../src/auth/flag.ts'
+import { decideSecuring } from '../../../src/auth/flag.ts'
+import { AuthRecords } from '../../../src/auth/records.ts'
 import { hashOf, idOf, newToken } from '../../../src/auth/token-text.ts'
 import { TOKENS_MAX } from '../../../src/auth/tokens.ts'
 import { AUDIT_LIMITS, Audit } from '../../../src/http/access/audit.ts'
@@ -18,7 +20,11 @@ async function start() {
   const { url, member, http } = await startChanges({ auditLog })
   const root = newToken()
   member.apply({ kind: 'raiseLevel', to: Level.access })
-  member.apply({ kind: 'access', prevAuthIndex: 0, puts: decideFirstLogin(hashOf(root), 0) })
+  member.apply({
+    kind: 'access',
+    prevAuthIndex: 0,
+    puts: decideSecuring(new AuthRecords(() => member.store.auth), { hash: hashOf(root), sinceMs: 0 }, 0),
+  })
   const send = (authorization, method, path, body = undefined) =>
     fetch(url + path, { method, headers: { authorization }, body: body && JSON.stringify(body) })
   const asRoot = async (method, path, body = undefined) => {

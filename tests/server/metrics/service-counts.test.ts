@@ -84,7 +84,11 @@ test('a member tells of its version, disk, history, watches and services, whatev
   put(member, `/services/odd/${'\u0001'.repeat(20_000)}`, '10.0.0.2:80')
   put(member, '/services/odd/"\n', 'nonsense')
   const metrics = new Metrics({ ofProcess: false })
-  const tls = { client: { expiresWallMs: 5000 }, peer: undefined, close: () => {} } as unknown as MemberTls
+  const tls = {
+    client: { expiry: { toMs: 5000, warningMs: 4000 }, folderCas: [] },
+    peer: undefined,
+    close: () => {},
+  } as unknown as MemberTls
   const directory = await scratchDir()
   const data = new DiskUsage(directory)
   registerMetrics(metrics, {

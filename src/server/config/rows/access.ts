@@ -20,4 +20,13 @@ export const ACCESS_ROWS = {
     scope: 'member',
     help: 'While authentication is enabled, require a login for metrics, statistics and the status too, and root for changing the log level. /health, /version and the addresses of the members stay open.',
   },
+  enforceLogin: {
+    flag: 'enforce-login',
+    kind: 'switch',
+    group: 'Access',
+    placeholder: 'BOOL',
+    fallback: 'false',
+    scope: 'member',
+    help: 'Before serving, enable authentication if it is off, and take their rights from guests who have all keys. Refuse to disable it. Needs --initial-root-token-hash; muster init writes both.',
+  },
 } as const satisfies Readonly<Record<string, Option>>

@@ -70,6 +70,15 @@ export const CLUSTER_ROWS = {
     scope: 'member',
     help: 'Keep the cluster open to members of older releases after an upgrade. While any member runs with this, no feature is enabled that they lack. Features in use stay. See upgrade.md.',
   },
+  updatePeerUrls: {
+    flag: 'update-peer-urls',
+    kind: 'switch',
+    group: 'Cluster',
+    placeholder: 'BOOL',
+    fallback: 'false',
+    scope: 'member',
+    help: 'If the cluster lists this member at other URLs than --initial-advertise-peer-urls, update the list, as muster member update does.',
+  },
   forceNewCluster: {
     flag: 'force-new-cluster',
     kind: 'switch',

@@ -1,0 +1,56 @@
+/** Metrics of certificates and tokens, by which alerts and the tool warn before one expires. */
+import type { AuthSource } from '../../auth/ports.ts'
+import { AuthRecords } from '../../auth/records.ts'
+import { isTokenExpiring, type Lifetime } from '../../platform/expiry.ts'
+import type { Metrics } from '../../platform/metrics.ts'
+import type { MemberTls } from '../tls/member-tls.ts'
+
+const SIDES = ['client', 'peer'] as const
+
+export function measureCertificates(metrics: Metrics, tls: MemberTls): void {
+  const bySide = (time: 'toMs' | 'warningMs') => () =>
+    SIDES.flatMap((side) => {
+      const expiry = tls[side]?.expiry
+      return expiry === undefined ? [] : [[{ side }, expiry[time] / 1000] as const]
+    })
+  metrics.labelledGauge(
+    'muster_certificate_expiry_timestamp_seconds',
+    'When the first certificate in the client or peer chain expires. Self-signed certificates of auto TLS are left out.',
+    ['side'],
+    bySide('toMs'),
+  )
+  metrics.labelledGauge(
+    'muster_certificate_warning_timestamp_seconds',
+    'From when that certificate is due for renewal, by its lifetime.',
+    ['side'],
+    bySide('warningMs'),
+  )
+  metrics.labelledGauge(
+    'muster_ca_in_use',
+    'The CAs that a member of muster init has loaded. 1: it is in the chain of its certificate. 0: it is only trusted.',
+    ['side', 'sha256'],
+    () =>
+      SIDES.flatMap(
+        (side) => tls[side]?.folderCas.map(({ sha256, isInUse }) => [{ side, sha256 }, Number(isInUse)] as const) ?? [],
+      ),
+  )
+}
+
+export function measureTokens(metrics: Metrics, auth: AuthSource): void {
+  let readAt = 0
+  // By id. A token never changes, and parsing tens of thousands after each rotation would stall the loop.
+  let lifetimes = new Map<string, Lifetime>()
+  metrics.gauge('muster_tokens_expiring', 'Tokens that are due for replacement, by their lifetime.', () => {
+    if (readAt !== auth.index) {
+      readAt = auth.index
+      const records = new AuthRecords(() => auth)
+      const read = (id: string): Lifetime => {
+        const { createdMs = 0, expiresMs = 0 } = records.token(id) ?? {}
+        return { fromMs: createdMs, toMs: expiresMs }
+      }
+      lifetimes = new Map(auth.names('tokens').map((id) => [id, lifetimes.get(id) ?? read(id)]))
+    }
+    const nowMs = Date.now()
+    return [...lifetimes.values()].filter((life) => isTokenExpiring(life, nowMs)).length
+  })
+}

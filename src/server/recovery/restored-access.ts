@@ -1,0 +1,41 @@
+/** Who may log in after a restore: what a member's folder demands, and what the operator has to know. */
+import { decideSecuring, isOpenToGuests } from '../../auth/flag.ts'
+import { AuthRecords, GUEST } from '../../auth/records.ts'
+import { idOf } from '../../auth/token-text.ts'
+import { hasExpired } from '../../auth/tokens.ts'
+import type { Contents } from '../../disk/backup/contents.ts'
+import type { AuthPut } from '../../store/commands/command.ts'
+import type { RootToken } from '../config/member-folder.ts'
+
+export interface RestoredAccess {
+  readonly puts: readonly AuthPut[]
+  /** Those of the snapshot that still count. Some may have been revoked since. */
+  readonly tokens: readonly { readonly id: string; readonly user: string; readonly note: string | undefined }[]
+  readonly notices: readonly string[]
+}
+
+/** @param admin Undefined: the member demands no logins. */
+export function restoredAccess({ store, head }: Contents, admin: RootToken | undefined): RestoredAccess {
+  const records = new AuthRecords(() => store.auth)
+  const tokens = records
+    .tokens()
+    .filter((token) => !hasExpired(token, Date.now()))
+    .sort((one, other) => one.createdMs - other.createdMs)
+    .map(({ id, user, note }) => ({ id, user, note }))
+  if (admin === undefined) return { puts: [], tokens, notices: [] }
+  const puts = decideSecuring(records, admin, Date.parse(head.takenAt))
+  const id = idOf(admin.hash)
+  const notices: string[] = []
+  if (puts.some(({ key }) => key === `tokens/${id}`)) notices.push(`root was given the administrator's token ${id}`)
+  else if (records.token(id) === undefined) {
+    notices.push(
+      `the folder's token ${id} was not added, since root has a newer one in the snapshot. If you lack that, use muster user passwd root --data-dir`,
+    )
+  }
+  const { read, write } = records.role(GUEST)?.permissions.kv ?? {}
+  const granted = new Set([...(read ?? []), ...(write ?? [])])
+  if (isOpenToGuests(records))
+    notices.push('the snapshot was open to guests. Authentication is now enabled, and guests have no rights')
+  else if (granted.size > 0) notices.push(`guests keep the rights that they were granted on ${[...granted].join(', ')}`)
+  return { puts, tokens, notices }
+}

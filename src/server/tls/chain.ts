@@ -1,0 +1,53 @@
+/** Chains of certificates: who signed whom, and when the first of them ends. */
+import type { X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import { warningFromMs } from '../../platform/expiry.ts'
+
+/** Of the certificate in a chain that ends first. Wall times. */
+export interface Expiry {
+  readonly toMs: number
+  readonly warningMs: number
+  readonly isOfCa: boolean
+}
+
+export function isSignedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey)
+}
+
+export function isRootCa(certificate: X509Certificate): boolean {
+  return certificate.subject === certificate.issuer && certificate.verify(certificate.publicKey)
+}
+
+export function isAmong({ raw }: X509Certificate, others: readonly X509Certificate[]): boolean {
+  return others.some((other) => other.raw.equals(raw))
+}
+
+export function coversHost(certificate: X509Certificate, host: string): boolean {
+  return (isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)) !== undefined
+}
+
+/** From `first` towards its root, as far as the candidates lead. Of a CA that was renewed, the later certificate counts. */
+export function chainOf(first: X509Certificate, candidates: readonly X509Certificate[]): readonly X509Certificate[] {
+  const latestFirst = candidates.toSorted((a, b) => b.validToDate.getTime() - a.validToDate.getTime())
+  const chain = [first]
+  for (let last = first; !isRootCa(last); ) {
+    const issuer = latestFirst.find((one) => !isAmong(one, chain) && isSignedBy(last, one))
+    if (issuer === undefined) break
+    chain.push(issuer)
+    last = issuer
+  }
+  return chain
+}
+
+/** Where a certificate ends together with its CA, the CA counts: a renewal would not help. */
+export function expiryOf(chain: readonly X509Certificate[]): Expiry | undefined {
+  const toMs = Math.min(...chain.map(({ validToDate }) => validToDate.getTime()))
+  const first = chain.findLast(({ validToDate }) => validToDate.getTime() === toMs)
+  return (
+    first && {
+      toMs,
+      warningMs: warningFromMs({ fromMs: first.validFromDate.getTime(), toMs }),
+      isOfCa: first !== chain[0],
+    }
+  )
+}

@@ -1,0 +1,25 @@
+/** `peers.json` of a member's folder: certificates that verify, and still must not open the peer port. */
+import { X509Certificate } from 'node:crypto'
+import type { PeerRules } from '../config/member-folder.ts'
+import { isSignedBy } from './chain.ts'
+
+/** Why a certificate is refused; undefined if it is not. */
+export type PeerCheck = (certificate: X509Certificate) => string | undefined
+
+/**
+ * It goes by names and times, where a CRL would need the serial number of every certificate that a member ever had.
+ *
+ * @throws Error if the rules are malformed.
+ */
+export function peerCheckOf({ revoked, issuers }: PeerRules): PeerCheck {
+  const limits = new Map(Object.entries(revoked).map(([name, time]) => [`CN=${name}`, Date.parse(time)]))
+  if ([...limits.values()].some(Number.isNaN)) throw new RangeError('a time is malformed')
+  const signers = issuers?.map((pem) => new X509Certificate(pem))
+  return (certificate) => {
+    const limitMs = limits.get(certificate.subject)
+    if (limitMs !== undefined && certificate.validFromDate.getTime() <= limitMs)
+      return `it belongs to a removed member (${certificate.subject})`
+    const isForeign = signers?.every((signer) => !isSignedBy(certificate, signer))
+    return isForeign === true ? 'another CA below the same root has signed it' : undefined
+  }
+}
