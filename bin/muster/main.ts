@@ -34,10 +34,12 @@ const FILES: readonly CommandFile[] = [
     add: async (program) => (await import('./users/roles.ts')).addRoleCommands(program),
   },
   {
-    commands: ['token', 'service'],
+    commands: ['token'],
     add: async (program) => (await import('./users/tokens.ts')).addTokenCommands(program),
   },
   { commands: ['access'], add: async (program) => (await import('./users/access.ts')).addAccess(program) },
+  { commands: ['service'], add: async (program) => (await import('./users/services.ts')).addServiceCommands(program) },
+  { commands: ['whoami'], add: async (program) => (await import('./users/whoami.ts')).addWhoami(program) },
   { commands: ['init'], add: async (program) => (await import('./init/init.ts')).addInit(program) },
   { commands: ['purge'], add: async (program) => (await import('./config/purge.ts')).addPurge(program) },
   { commands: ['console'], add: async (program) => (await import('./cluster/console.ts')).addConsole(program) },

@@ -146,7 +146,7 @@ test('durations are read as Go reads them', () => {
   ])
   expect(durationMs('-0s')).toBe(0)
   for (const negative of ['-1s', '-1m30s', '-1ns']) expect(() => durationMs(negative)).toThrow('not negative')
-  for (const wrong of ['', '3', 's', '1 s', '1s2', '-', '1d'])
+  for (const wrong of ['', '3', 's', '1 s', '1s2', '-', '1w'])
     expect(() => durationMs(wrong), wrong).toThrow('parse error')
 })
 

@@ -14,7 +14,7 @@ test('durations are read as Go reads them', () => {
   expect(['0', '1.1h', '1m30s', '.5s', '1500µs'].map((text) => parseDurationMs(text))).toEqual([
     0, 3_960_000, 90_000, 500, 1.5,
   ])
-  for (const text of ['', '5', 's', '1m30', '1 s', '-1s', '1d', '1e3s'])
+  for (const text of ['', '5', 's', '1m30', '1 s', '-1s', '1w', '1e3s'])
     expect(parseDurationMs(text), text).toBeUndefined()
 })
 

@@ -1,10 +1,26 @@
 /** A cluster from `muster init`, on free ports of loopback, in a shell where the tool is its administrator. */
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { onTestFailed, onTestFinished } from 'vitest'
 import { fromConnectionFile, MusterClient } from '../../src/entry/client.ts'
+import { NODE } from './child.ts'
+import { quoted } from './commands.ts'
+import { eventually } from './eventually.ts'
 import { freePort } from './free-port.ts'
 import { openShell } from './page-shell.ts'
+import { releasedServer } from './release.ts'
+
+const DESCRIPTION = 'muster-cluster/admin/cluster.yaml'
+
+/** A command of release 1.2.0, for a shell. */
+export async function released(program) {
+  return `${quoted(NODE)} ${quoted((await releasedServer('1.2.0')).replace('musterd.ts', `${program}.ts`))}`
+}
+
+export async function stop(member) {
+  member.kill('SIGTERM')
+  await member.exited
+}
 
 export async function seatOf(name) {
   const [port, peerPort] = [await freePort(), await freePort()]
@@ -12,12 +28,12 @@ export async function seatOf(name) {
 }
 
 /** No member runs yet. */
-export async function initCluster(names = ['a', 'b', 'c']) {
+export async function initCluster(names = ['a', 'b', 'c'], tool = 'muster') {
   const admin = 'muster-cluster/admin/connection.json'
   const shell = await openShell({ MUSTER_CONNECTION: admin })
   const seats = []
   for (const name of names) seats.push(await seatOf(name))
-  await shell.run(`muster init ${seats.map(({ word }) => word).join(' ')}`)
+  if (names.length > 0) await shell.run(`${tool} init ${seats.map(({ word }) => word).join(' ')}`)
   const path = (...parts) => join(shell.folder, ...parts)
   const spawn = (name, flags = '') => {
     const child = shell.start(`exec musterd --config-file muster-cluster/${name} ${flags}`)
@@ -43,5 +59,13 @@ export async function initCluster(names = ['a', 'b', 'c']) {
     return { code: (await child.exited).code, text: child.stdout + child.stderr }
   }
   const read = (file) => readFileSync(path(file), 'utf8')
-  return { ...shell, seats, path, read, spawn, startMembers, connect, attempt }
+  /** The output of a command that must fail. */
+  const refusal = async (commands) => {
+    const { code, text } = await attempt(commands)
+    if (code === 0) throw new Error(`"${commands}" succeeded: ${text}`)
+    return text.replace(/\s+/g, ' ')
+  }
+  const describe = (from, to) => writeFileSync(path(DESCRIPTION), read(DESCRIPTION).replace(from, to))
+  const healthy = () => eventually('a healthy cluster', () => shell.run('muster status'))
+  return { ...shell, refusal, describe, healthy, seats, path, read, spawn, startMembers, connect, attempt }
 }

@@ -207,10 +207,15 @@ export const IMPORT_EXCEPTIONS: readonly ImportException[] = [
     to: 'src/auth/token-text.ts',
     reason: "muster init makes root's first token before any member runs: both have to hash it alike",
   },
+  ...['issue', 'certificates', 'chain'].map((file) => ({
+    from: 'bin/',
+    to: `src/server/tls/${file}.ts`,
+    reason: 'muster init makes, reads and checks certificates with the code of members',
+  })),
   {
     from: 'bin/',
-    to: 'src/server/tls/issue.ts',
-    reason: 'muster init makes certificates with the code that --auto-tls uses',
+    to: 'src/server/recovery/restored-access.ts',
+    reason: 'a restore secures the data by the rule that a starting member follows',
   },
   {
     from: 'src/http/',

@@ -44,7 +44,7 @@ interface SaveFlags extends ConnectionFlags {
 }
 
 const HELP = `
-Any member can send a snapshot, and keeps serving meanwhile. If authentication is enabled, log in as root. The file gets its
+Any member can send a snapshot, and keeps serving meanwhile. With authentication, use the role muster:backup. The file gets its
 name only when it is complete and verified. In a directory it is named after the time: muster-2026-11-21T17-25-00Z.snap.
 
 With - the snapshot goes to standard output, and the result to standard error. Named pipes and devices are written directly. Their reader
@@ -60,7 +60,7 @@ Examples:
   muster snapshot save backup.snap
   muster snapshot save /backups --every 1h --keep 24
   muster snapshot save - | gpg --encrypt --recipient ops >backup.snap.gpg
-  muster snapshot save --username root:secret --endpoints https://10.0.0.1:2379 backup.snap`
+  muster snapshot save --connection backup.json backup.snap`
 
 /** Adds the command. */
 export function addSave(snapshot: Command): void {
@@ -228,7 +228,8 @@ function sentenceOf(error: Error): string {
   if (error instanceof ApiError && error.status === 404) {
     return 'this server gives no snapshots: it is an etcd, or an older muster. muster export writes its keys'
   }
-  if (error instanceof ApiError && error.status === 401) return 'only root may save a snapshot: give --username root'
+  if (error instanceof ApiError && error.status === 401)
+    return `${error.message}. To get a login for backups: muster token add backup --role muster:backup --out backup.json`
   if (error instanceof ApiError && error.code === RAFT_INTERNAL) {
     return `no leader answers (${error.message}); with --local a member gives what it has, which may lack the latest changes`
   }

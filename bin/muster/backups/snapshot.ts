@@ -4,16 +4,27 @@
  * Owns: the flags of its commands, and what they print. Leaves to others: saving, also on a schedule (`snapshot-save.ts`), the file and
  * the data directory (`src/disk/backup/`).
  */
+
 import process from 'node:process'
 import type { Command } from 'commander'
-import { childrenOf, nodesOf, readContents, type SavedNode, summarize } from '../../../src/disk/backup/contents.ts'
+import {
+  type Contents,
+  childrenOf,
+  nodesOf,
+  readContents,
+  releaseNeeded,
+  type SavedNode,
+  summarize,
+} from '../../../src/disk/backup/contents.ts'
 import type { SnapshotHead } from '../../../src/disk/backup/format.ts'
 import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
+import { noteFounded, rootTokenOf } from '../../../src/server/config/member-folder.ts'
 import { OPTIONS } from '../../../src/server/config/options.ts'
+import { type RestoredAccess, restoredAccess } from '../../../src/server/recovery/restored-access.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { group } from '../cli/progress.ts'
@@ -36,6 +47,7 @@ const FILE_HELP = 'a file or a pipe; - reads standard input'
 
 /** The options of a member that say what it is called and who the others are: those of etcdctl's command, too. */
 const MEMBER_OPTIONS = [
+  ['config-file', 'FOLDER', "the member's folder from muster init, which has all of the following"],
   ['data-dir', 'DIR', 'the data directory to create; must be empty or missing'],
   ['name', 'NAME', 'name of this member'],
   ['initial-cluster', 'NAME=URL,…', 'all members of the new cluster with their peer URLs (default: this one alone)'],
@@ -92,10 +104,12 @@ async function ending(work: () => Promise<void>): Promise<void> {
 }
 
 async function status(file: string, json: boolean): Promise<void> {
-  const { head, store, fileDigest, bytes } = await readContents(file)
+  const contents = await readContents(file)
+  const { head, store, fileDigest, bytes } = contents
+  const needs = releaseNeeded(contents)
   const summary = summarize(store)
   if (json) {
-    print(JSON.stringify({ ...head, ...summary, fileDigest, bytes }))
+    print(JSON.stringify({ ...head, ...summary, fileDigest, bytes, needs }))
     return
   }
   const { keys, directories, withTtl, users, roles, auth, digest } = summary
@@ -106,6 +120,7 @@ async function status(file: string, json: boolean): Promise<void> {
     ['from', `member ${head.member} of cluster ${head.clusterId}`],
     ['keys', `${group(keys)}; directories: ${group(directories)}; with a time to live: ${group(withTtl)}`],
     ['users', `${group(users)}; roles: ${group(roles)}; authentication is ${auth ? 'enabled' : 'disabled'}`],
+    ['needs', `muster ${needs} or newer`],
     ['digest', digest],
   ]
   for (const [name = '', text] of lines) print(`${name.padEnd(8)}${text}`)
@@ -152,6 +167,7 @@ or the same with ETCD_. Run it once for each member, with the same file and the 
 Without --initial-advertise-peer-urls the member is listed at http://localhost:2380, which other machines cannot reach.
 
 Examples:
+  muster snapshot restore backup.snap --config-file /etc/musterd
   muster snapshot restore backup.snap --data-dir /var/lib/musterd
   muster snapshot restore backup.snap --name m1 --data-dir /var/lib/musterd --initial-advertise-peer-urls http://10.0.0.1:2380 \\
     --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380`
@@ -161,24 +177,39 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
   if ('exit' in loaded) throw new RangeError(loaded.exit.stderr?.split('\n', 1)[0]?.replace(/^musterd: /, '') ?? '')
   const { config } = loaded
   checkBootstrap(config)
-  const { name, dataDir, initialClusterToken: token } = config
+  const { name, dataDir, folder, initialClusterToken: token } = config
   const members = config.initialCluster.map((member) => ({
     name: member.name,
     peerUrls: member.peerUrls.map(({ href }) => href),
   }))
-  const restored = await restore({ file, dataDir, members, name, token, indexAhead: flags.indexAhead })
+  const admin =
+    folder !== undefined && config.requireLogin && config.initialRootTokenHash !== ''
+      ? await rootTokenOf(config)
+      : undefined
+  let access: RestoredAccess = { puts: [], tokens: [], notices: [] }
+  const secure = (contents: Contents): RestoredAccess['puts'] => {
+    access = restoredAccess(contents, admin)
+    return access.puts
+  }
+  const restored = await restore({ file, dataDir, members, name, token, folder, secure, indexAhead: flags.indexAhead })
+  // If the member looks for its data elsewhere, it now refuses to start empty.
+  await noteFounded(config)
+  const { tokens, notices } = access
+  for (const notice of notices) say(notice)
   const { clusterId, memberId, contents } = restored
   const { keys, digest } = summarize(contents.store)
   const { storeIndex } = contents.store
   sayIfListedAtDefault(config.initialAdvertisePeerUrls, restored.memberId)
   if (flags.json === true) {
-    print(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex }))
+    print(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex, tokens }))
     return
   }
   print(
     `${dataDir}: ${group(keys)} keys of ${takenText(contents.head)}, for member ${name} of the new cluster ${clusterId}`,
   )
   print(`The index goes on at ${storeIndex}; digest ${digest}`)
+  if (tokens.length > 0) print('These tokens are valid again, even if you revoked them after the snapshot:')
+  for (const { id, user, note = '' } of tokens) print(`  ${id}  ${user}  ${note}`.trimEnd())
   const others = members.filter((member) => member.name !== name).map((member) => member.name)
   if (others.length > 0) print(`Restore the same file for ${others.join(' and ')} too, then start them all.`)
 }

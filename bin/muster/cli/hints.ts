@@ -16,6 +16,8 @@ interface Given {
   readonly usesDefaults: boolean
   /** There is a second cluster, with flags of its own. */
   readonly hasSource: boolean
+  /** Why a member refused the last request. etcdctl's messages have no place for it. */
+  readonly denial?: string | undefined
 }
 
 /** Of hints that were printed, and of servers that have answered. Beyond it, a hint may be repeated or needless. */
@@ -53,8 +55,9 @@ export function hint(advice: string | undefined): void {
 /** What to do about the failure that a message describes, if it is a common one. */
 export function adviceOn(message: string): string | undefined {
   if (/Insufficient credentials|status 401\b|status code 401\b/.test(message)) {
+    if (given.denial !== undefined) return given.denial
     return given.hasLogin && !given.hasSource
-      ? 'check the password or token, and the roles of the user: muster -u root user get USER'
+      ? 'check the password or token, and the roles of the user: muster whoami'
       : `authentication is enabled: log in with ${flagNames('username')}${given.hasSource ? '' : ', --connection or --token-file'}`
   }
   const [, closedAt] = /(http:\/\/\S+): (?:other side closed|socket hang up|read ECONNRESET)/.exec(message) ?? []

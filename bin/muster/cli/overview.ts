@@ -13,7 +13,7 @@ const JOBS: readonly (readonly [string, readonly string[]])[] = [
   ['Manage configuration', ['apply', 'rollout', 'history', 'revert', 'render', 'env', 'exec-watch']],
   ['Operate the cluster', ['init', 'status', 'console', 'member', 'healthcheck', 'cluster-health', 'endpoint']],
   ['Back up and copy', ['snapshot', 'export', 'import', 'backup']],
-  ['Control access', ['service', 'token', 'access', 'user', 'role', 'auth', 'purge']],
+  ['Control access', ['service', 'token', 'whoami', 'access', 'user', 'role', 'auth', 'purge']],
   ['Lock and elect', ['lock', 'elect']],
   ['More on keys and directories', ['mk', 'update', 'mkdir', 'setdir', 'updatedir', 'rmdir']],
   ['Set up the shell', ['completion']],

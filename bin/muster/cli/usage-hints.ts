@@ -102,16 +102,14 @@ export function adviceOnFlag(command: Command, { name, refused }: BadFlag): stri
 function adviceOnValue(name: string, declared: string, value: string): string | undefined {
   const isNumber = /^-?[\d.]+$/.test(value)
   if (declared.includes('<SECONDS>') && !isNumber) {
-    return `--${name} takes whole seconds, bare or with a unit (s, m or h): --${name} ${secondsIn(value) ?? 30}`
+    return `--${name} takes whole seconds, bare or with a unit (s, m, h or d): --${name} ${secondsIn(value) ?? 30}`
   }
   if (!declared.includes('<DURATION>') || value.startsWith('-') || (!isNumber && secondsIn(value) !== undefined))
     return undefined
-  return `--${name} takes a number with a unit (ms, s, m or h): --${name} ${isNumber ? value : 30}s`
+  return `--${name} takes a number with a unit (ms, s, m, h or d): --${name} ${isNumber ? value : 30}s`
 }
 
 function secondsIn(duration: string): number | undefined {
-  const [, days] = /^(\d+)d$/.exec(duration) ?? []
-  if (days !== undefined) return Number(days) * 86_400
   try {
     return Math.ceil(durationMs(duration) / 1000)
   } catch {

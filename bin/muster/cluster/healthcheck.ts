@@ -79,7 +79,10 @@ async function askedFor(flags: HealthcheckFlags): Promise<Asked> {
 async function folderUrls(): Promise<string | undefined> {
   if ((ourVariable('CONFIG_FILE') ?? variable('ETCD_CONFIG_FILE')) === undefined) return undefined
   const loaded = (await import('../../../src/server/config/load.ts')).loadConfig([], process.env)
-  return 'config' in loaded ? loaded.config.listenClientUrls[0]?.href : undefined
+  if ('exit' in loaded) return undefined
+  const url = loaded.config.listenClientUrls[0]?.href
+  // By [::] muster init means both families, and many containers have no ::1.
+  return loaded.config.folder === undefined ? url : url?.replace('[::]', '0.0.0.0')
 }
 
 /** Whether all that are asked are healthy; one that is not does not keep the others from being asked. */

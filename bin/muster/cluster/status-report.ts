@@ -19,6 +19,8 @@ export interface MemberReport {
   readonly memoryBytes: number | undefined
   /** Bytes on disk; undefined: not told. */
   readonly storageBytes: number | undefined
+  /** Of the whole cluster; undefined: not told. */
+  readonly tokensExpiring?: number | undefined
   /** What is wrong with it; empty: nothing. */
   readonly problem: string
   /** Missing: it did not tell, as to anybody but root. */
@@ -36,4 +38,6 @@ export interface ClusterReport {
   readonly members: readonly MemberReport[]
   /** A sentence for everything that is not as it should be. */
   readonly alarms: readonly string[]
+  /** What needs attention, though the cluster is healthy. */
+  readonly warnings?: readonly string[]
 }

@@ -35,6 +35,7 @@ export function renderStatus(report: ClusterReport): string {
   })
   if (report.alarms.length > 0) lines.push('')
   for (const alarm of report.alarms) lines.push(...wrapped(`! ${printable(alarm)}`).map((line) => paint('red', line)))
+  for (const warning of report.warnings ?? []) lines.push('', ...wrapped(`warning: ${warning}`))
   return lines.map((line) => `${line}\n`).join('')
 }
 

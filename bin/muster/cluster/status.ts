@@ -19,6 +19,7 @@ import { failureText, say } from '../cli/exit.ts'
 import { examples } from '../etcdctl/command.ts'
 import { renderClients } from './status-clients.ts'
 import type { ClusterReport, MemberReport } from './status-report.ts'
+import { splitAmong } from './status-split.ts'
 import { NOT_ASKED, renderStatus } from './status-table.ts'
 
 /** A follower that is behind by more is reported: what is under way between asking one member and the next is less. */
@@ -82,6 +83,10 @@ async function run(flags: StatusFlags): Promise<number> {
 async function reportOn(client: ClusterClient, published: PublishedUrls | undefined): Promise<ClusterReport> {
   const given = client.endpoints
   const members = await client.members.list()
+  const split = splitAmong(client, [
+    ...given,
+    ...members.flatMap(({ clientURLs }) => clientURLs).filter((url) => published?.mayAsk(url)),
+  ])
   const first =
     published === undefined
       ? members.map((member) => silent(member, NOT_ASKED))
@@ -97,7 +102,8 @@ async function reportOn(client: ClusterClient, published: PublishedUrls | undefi
   const alive = reports.flatMap(({ status }) => (status === undefined ? [] : [status]))
   const leader = mostCommon(alive.map((status) => status.leader))
   const teller = alive.find(({ member }) => member.id === leader) ?? alive[0]
-  const alarms = alarmsOf(reports, alive, leader)
+  const alarms = alarmsOf(reports, alive, leader, await split)
+  const expiring = Math.max(0, ...reports.map(({ tokensExpiring }) => tokensExpiring ?? 0))
   return {
     healthy: alarms.length === 0,
     clusterId: alive.map(({ clusterId }) => clusterId).find((id) => id !== '') ?? '',
@@ -106,6 +112,7 @@ async function reportOn(client: ClusterClient, published: PublishedUrls | undefi
     storeIndex: Math.max(0, ...alive.map(({ storeIndex }) => storeIndex)),
     members: reports.map((report) => ({ ...report, learner: teller?.learners.includes(report.id) === true })),
     alarms,
+    ...(expiring > 0 && { warnings: [`tokens that expire soon: ${expiring}. muster token list names them`] }),
   }
 }
 
@@ -167,13 +174,13 @@ async function lookAt(
   status: Status,
 ): Promise<Asked> {
   const { endpoint } = status
-  const [healthy, sizes, clients] = await Promise.all([
+  const [healthy, figures, clients] = await Promise.all([
     isHealthy(client, endpoint),
-    sizesOf(client, endpoint),
+    figuresOf(client, endpoint),
     clientsOf(client, endpoint),
   ])
-  const storageBytes = status.dataBytes ?? sizes.storageBytes
-  const own = { id, name, peerURLs, clientURLs, status, healthy, ...sizes, storageBytes, clients }
+  const storageBytes = status.dataBytes ?? figures.storageBytes
+  const own = { id, name, peerURLs, clientURLs, status, healthy, ...figures, storageBytes, clients }
   return { ...own, problem: problemOf(status, healthy) }
 }
 
@@ -198,14 +205,18 @@ async function isHealthy(client: ClusterClient, endpoint: string): Promise<boole
   }
 }
 
-async function sizesOf(
+async function figuresOf(
   client: ClusterClient,
   endpoint: string,
-): Promise<{ readonly memoryBytes: number | undefined; readonly storageBytes: number | undefined }> {
+): Promise<Pick<MemberReport, 'memoryBytes' | 'storageBytes' | 'tokensExpiring'>> {
   try {
     const { text } = await client.request('GET', '/metrics', { endpoint })
     const memoryBytes = metric(text, 'process_resident_memory_bytes')
-    return { memoryBytes, storageBytes: metric(text, 'etcd_mvcc_db_total_size_in_bytes') }
+    return {
+      memoryBytes,
+      storageBytes: metric(text, 'etcd_mvcc_db_total_size_in_bytes'),
+      tokensExpiring: metric(text, 'muster_tokens_expiring'),
+    }
   } catch (error) {
     if (error instanceof ClientError) return { memoryBytes: undefined, storageBytes: undefined }
     throw error
@@ -227,7 +238,12 @@ function metric(text: string, name: string): number | undefined {
   return value === undefined || value.toLowerCase() === 'nan' ? undefined : Number(value)
 }
 
-function alarmsOf(all: readonly Asked[], alive: readonly Status[], leader: string | undefined): readonly string[] {
+function alarmsOf(
+  all: readonly Asked[],
+  alive: readonly Status[],
+  leader: string | undefined,
+  split: readonly string[],
+): readonly string[] {
   const members = all.filter(({ problem }) => problem !== NOT_ASKED)
   const alarms = members
     .filter(({ problem }) => problem !== '')
@@ -247,7 +263,7 @@ function alarmsOf(all: readonly Asked[], alive: readonly Status[], leader: strin
   }
   if (new Set(alive.map(({ clusterId }) => clusterId).filter((id) => id !== '')).size > 1) {
     alarms.push('members of different clusters answer: look at their URLs')
-  }
+  } else alarms.unshift(...split)
   if (new Set(alive.map(({ version }) => version)).size > 1) alarms.push('members run different versions')
   return alarms
 }

@@ -7,6 +7,7 @@
  * Unlike etcdctl it never sends a write to a second server when the first may have got it; and where the members publish URLs
  * that cannot be reached from here, those that were given are asked in the end.
  */
+
 import process from 'node:process'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { Http } from '../../../src/client/http.ts'
@@ -15,7 +16,7 @@ import { ShortWire } from '../../../src/client/short-wire.ts'
 import { isPlain, isUnknownCa, refusalOf, tlsSentence } from '../../../src/client/tls-failures.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { PublishedUrls } from '../cli/endpoints.ts'
-import { hintLine, httpsAdvice } from '../cli/hints.ts'
+import { hintLine, httpsAdvice, noteConnection } from '../cli/hints.ts'
 import { NotYet } from '../cluster/retry.ts'
 import { AskFailed, ClusterFailed, CommandFailed, INVALID_JSON, reported, STATUS } from './failures.ts'
 
@@ -44,6 +45,7 @@ export interface Reply {
   /** `X-Etcd-Index`. */
   readonly index: number
   readonly text: string
+  readonly denial?: string | undefined
 }
 
 /** A member as `/v2/members` shows it. */
@@ -154,6 +156,7 @@ export class Cluster {
       try {
         const reply = await this.#askOne(endpoint, question, total)
         this.#pin(endpoint)
+        if (reply.status === 401) noteConnection({ denial: reply.denial })
         return reply
       } catch (error) {
         if (total?.aborted === true) throw new AskFailed('context deadline exceeded', true)

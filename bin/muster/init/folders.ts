@@ -1,166 +1,187 @@
-/**
- * The folders that `muster init` writes.
- *
- * Owns: their files and modes. There are two CAs. Clients trust one, which signs only servers. Members trust the other, which signs only
- * members, so nothing that a client has opens a peer port. A certificate shares its file with its key, so one rename renews both.
- */
+/** Works out the files that make the members' folders and the connection files agree with the description, and what to copy where. */
 
-import { randomUUID, X509Certificate } from 'node:crypto'
-import { existsSync } from 'node:fs'
-import { mkdir } from 'node:fs/promises'
-import { join } from 'node:path'
-import { hashOf, newToken } from '../../../src/auth/token-text.ts'
-import { connectionText } from '../../../src/client/connection-file.ts'
-import { replaceFile } from '../../../src/platform/replace-file.ts'
+import { X509Certificate } from 'node:crypto'
+import { readdir } from 'node:fs/promises'
+import { basename, join } from 'node:path'
+import { readConnection } from '../../../src/client/connection-file.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
-import { FOLDER_FILE, FOLDER_KEY } from '../../../src/server/config/config-file.ts'
-import { issue, type Pair } from '../../../src/server/tls/issue.ts'
-import { ADMIN, clientUrlOf, listening, peerUrlOf, type Seat } from './seats.ts'
+import { FolderFile, type PeerRules } from '../../../src/server/config/member-folder.ts'
+import { failureText, say } from '../cli/exit.ts'
+import { hint } from '../cli/hints.ts'
+import { type AdminFolder, CONNECTION_FILE, RECORD_FILE } from './admin-folder.ts'
+import { type Authority, BACKDATED_MS } from './authority.ts'
+import { Changes, Mode, textAt } from './changes.ts'
+import type { CaName } from './description.ts'
+import { advertisedPeerUrl, optionsFor, updateOptions } from './member-options.ts'
+import { clientUrlOf, type Options, type Seat } from './seats.ts'
 
-export const CONNECTION_FILE = 'connection.json'
-const RECORD_FILE = 'cluster.json'
-const DAY_MS = 86_400_000
-const CA_DAYS = 3650
-/** For machines whose clocks are behind. */
-const BACKDATED_MS = 3_600_000
-const Mode = { folder: 0o700, secret: 0o600, public: 0o644 } as const
+/** Certificates have whole seconds. */
+const SECOND_MS = 1000
 
-/** What the administrator's folder remembers. */
-interface ClusterRecord {
-  readonly clusterToken: string
-  readonly rootTokenHash: string
-  readonly seats: readonly Seat[]
+export interface Plan {
+  readonly changes: Changes
+  /** What the operator has to do once they are written. */
+  readonly steps: readonly string[]
 }
 
-export class Folders {
-  readonly #directory: string
-  readonly #cas: { readonly client: Pair; readonly peer: Pair }
-  #record: ClusterRecord
+export interface PlanOptions {
+  readonly days?: number | undefined
+  /** Default: all that are described. */
+  readonly seats?: readonly Seat[]
+  /** The `initial-cluster` of a member that has yet to join. It must match the running cluster. */
+  readonly clusterToJoin?: (seat: Seat) => readonly string[] | undefined
+  /** Where members serve now, which may not have moved yet. */
+  readonly servingUrls?: readonly string[]
+}
 
-  private constructor(directory: string, record: ClusterRecord, client: Pair, peer: Pair) {
-    this.#directory = directory
-    this.#record = record
-    this.#cas = { client, peer }
-  }
-
-  /** Writes the administrator's folder. @throws RangeError if any folder of this cluster is there already. */
-  static async found(directory: string, seats: readonly Seat[]): Promise<Folders> {
-    const admin = join(directory, ADMIN)
-    const taken = [admin, ...seats.map(({ name }) => join(directory, name))].find((path) => existsSync(path))
-    if (taken !== undefined)
-      throw new RangeError(
-        `${taken} exists, and is left as it is: use --add or --renew, or another --dir for another cluster`,
+/** Brings the record up to date too. `AdminFolder.save` writes both. */
+export async function planFolders(admin: AdminFolder, given: PlanOptions): Promise<Plan> {
+  const { description } = admin
+  const { seats = description.seats, servingUrls = [] } = given
+  const [changes, cas, rootToken] = [new Changes(), await authoritiesOf(admin), admin.noteRootToken()]
+  for (const { name } of admin.record.seats) if (!seats.some((seat) => seat.name === name)) revoke(admin, name)
+  const cluster = seats.map((seat) => `${seat.name}=${advertisedPeerUrl(seat, description.isPlain)}`)
+  const options: Record<string, Options> = {}
+  const steps: string[] = []
+  for (const seat of seats) {
+    const folder = admin.folderOf(seat)
+    const wanted = optionsFor(admin, seat, given.clusterToJoin?.(seat) ?? cluster)
+    options[seat.name] = wanted
+    await updateCertificates(admin, seat, cas, changes, given)
+    await changes.setJson(join(folder, FolderFile.rootToken), rootToken)
+    const restarts = await updateOptions(admin, seat, wanted, changes)
+    const files = changes.pathsIn(folder).map((path) => basename(path))
+    if (!admin.record.seats.some(({ name }) => name === seat.name)) {
+      const expected =
+        given.clusterToJoin?.(seat) === undefined ? `${seat.name} is new` : `The cluster expects ${seat.name}`
+      steps.push(
+        `${expected}. Copy its folder to ${seat.host}, and start it there:`,
+        `  musterd --config-file ${folder}`,
       )
-    await mkdir(directory, { recursive: true, mode: Mode.folder })
-    // Of two that run at once, one fails here.
-    await makeFolder(admin)
-    const clusterToken = randomUUID()
-    const newCa = async (file: string, name: string): Promise<Pair> => {
-      const life = { fromMs: Date.now() - BACKDATED_MS, toMs: Date.now() + CA_DAYS * DAY_MS }
-      const ca = await issue({
-        curve: 'P-256',
-        subject: ['commonName', `${name} ${clusterToken.slice(0, 8)}`],
-        ...life,
-      })
-      await replaceFile(join(admin, `${file}-key.pem`), ca.key, { mode: Mode.secret })
-      await replaceFile(join(admin, `${file}.pem`), ca.cert, { mode: Mode.public })
-      return ca
-    }
-    const [client, peer] = [await newCa('ca', 'muster CA'), await newCa('peer-ca', 'muster peer CA')]
-    const token = newToken()
-    const connection = connectionText({ endpoints: seats.map(clientUrlOf), ca: client.cert, token })
-    await replaceFile(join(admin, CONNECTION_FILE), connection, { mode: Mode.secret })
-    const folders = new Folders(directory, { clusterToken, rootTokenHash: hashOf(token), seats }, client, peer)
-    await folders.remember(seats)
-    return folders
-  }
-
-  /** @throws RangeError */
-  static open(directory: string): Folders {
-    const read = (file: string): string => readTextFile(join(directory, ADMIN, file))
-    const pair = (file: string): Pair => ({ cert: read(`${file}.pem`), key: read(`${file}-key.pem`) })
-    try {
-      return new Folders(directory, JSON.parse(read(RECORD_FILE)), pair('ca'), pair('peer-ca'))
-    } catch (error) {
-      throw new RangeError(
-        `${directory} is not a folder of muster init: name the right one with --dir (${(error as Error).message})`,
-      )
+    } else if (files.length > 0) {
+      const then = restarts ? 'and restart the member when all others are healthy' : 'which needs no restart'
+      steps.push(`Copy ${folder} to ${seat.host}, ${then}. Changed: ${files.join(', ')}`)
     }
   }
+  const endpoints = description.endpoints ?? [...new Set([...seats.map(clientUrlOf), ...servingUrls])]
+  steps.push(...(await updateConnections(admin, endpoints, cas[0], changes)))
+  admin.note({ seats, options, endpoints, isPlain: description.isPlain })
+  return { changes, steps }
+}
 
-  get seats(): readonly Seat[] {
-    return this.#record.seats
+/** New certificates, and no options: a folder may have been moved to its machine, and edited there. */
+export async function planRenewal(admin: AdminFolder, days: number | undefined): Promise<Plan> {
+  const [changes, cas] = [new Changes(), await authoritiesOf(admin)]
+  const steps: string[] = []
+  const further = new Set<string>()
+  for (const seat of admin.record.seats) {
+    const folder = admin.folderOf(seat)
+    const end = new Date(await updateCertificates(admin, seat, cas, changes, { days, renews: true }))
+    steps.push(`${folder} has a new server.pem and peer.pem, valid until ${end.toISOString().slice(0, 10)}.`)
+    for (const path of changes.pathsIn(folder))
+      if (!/^(server|peer)\.pem$/.test(basename(path))) further.add(basename(path))
   }
+  steps.push(
+    "Copy both files into each member's folder on its machine. Members take them up within seconds, without a restart.",
+  )
+  if (further.size > 0) steps.push(`Before that, copy these to all members: ${[...further].join(', ')}`)
+  steps.push(...(await updateConnections(admin, undefined, cas[0], changes)))
+  return { changes, steps }
+}
 
-  /** Of a member, or of the administrator. */
-  pathOf(name: string): string {
-    return join(this.#directory, name)
-  }
+/** Forgets a member, and revokes all certificates that it has had. */
+export function revoke(admin: AdminFolder, name: string): void {
+  const { revoked, seats } = admin.record
+  const limitMs = Math.max(earliestMs(admin, name), Math.floor((Date.now() - BACKDATED_MS) / SECOND_MS) * SECOND_MS)
+  admin.note({
+    revoked: { ...revoked, [name]: new Date(limitMs).toISOString() },
+    seats: seats.filter((seat) => seat.name !== name),
+  })
+}
 
-  remember(seats: readonly Seat[]): Promise<void> {
-    this.#record = { ...this.#record, seats }
-    return replaceFile(join(this.pathOf(ADMIN), RECORD_FILE), `${JSON.stringify(this.#record, undefined, 2)}\n`, {
-      mode: Mode.secret,
-    })
-  }
+function earliestMs({ record }: AdminFolder, name: string): number {
+  return Date.parse(record.revoked?.[name] ?? '') + SECOND_MS || 0
+}
 
-  /** @param cluster `NAME=PEER_URL` of every member. */
-  async writeMember(seat: Seat, days: number, cluster: readonly string[], state: 'new' | 'existing'): Promise<void> {
-    const folder = this.pathOf(seat.name)
-    await makeFolder(folder)
-    await this.writeCertificates(seat, days)
-    await replaceFile(join(folder, 'peer-ca.pem'), this.#cas.peer.cert, { mode: Mode.public })
-    const options = {
+export function hostsFor(
+  { description }: AdminFolder,
+  { host, peerHost = host, names = [] }: Seat,
+  ca: CaName,
+): readonly string[] {
+  return ca === 'ca' ? [host, ...names, ...description.names] : [peerHost]
+}
+
+type Authorities = readonly [client: Authority, peer: Authority]
+
+async function authoritiesOf(admin: AdminFolder): Promise<Authorities> {
+  const [client, peer] = [await admin.authority('ca'), await admin.authority('peer-ca')]
+  if (client.key === peer.key)
+    say('ca and peer-ca are the same, so a client with a certificate of that CA can pose as a member')
+  return [client, peer]
+}
+
+/** @returns when the first of the two expires. */
+async function updateCertificates(
+  admin: AdminFolder,
+  seat: Seat,
+  [client, peer]: Authorities,
+  changes: Changes,
+  { days = admin.description.days, renews = false }: { readonly days?: number | undefined; readonly renews?: boolean },
+): Promise<number> {
+  const folder = admin.folderOf(seat)
+  const rules: PeerRules = { revoked: admin.record.revoked ?? {}, issuers: peer.issuers }
+  await changes.setJson(join(folder, FolderFile.peerRules), rules)
+  let endMs = Number.POSITIVE_INFINITY
+  for (const ca of [client, peer]) {
+    const file = ca === client ? 'server.pem' : 'peer.pem'
+    const caPath = join(folder, `${ca.name}.pem`)
+    if ((await textAt(caPath))?.includes(String(ca.signer)) === false)
+      hint(
+        `members do not know this ${ca.name} yet. If they run, new connections fail until all files are copied; --replace-ca trust avoids that`,
+      )
+    await changes.set(caPath, ca.trusted.join(''))
+    const order = {
       name: seat.name,
-      'listen-client-urls': clientUrlOf(listening(seat)),
-      'advertise-client-urls': clientUrlOf(seat),
-      'listen-peer-urls': peerUrlOf(listening(seat)),
-      'initial-advertise-peer-urls': peerUrlOf(seat),
-      'initial-cluster': cluster.join(','),
-      'initial-cluster-state': state,
-      'initial-cluster-token': this.#record.clusterToken,
-      'initial-root-token-hash': this.#record.rootTokenHash,
-      'require-login': true,
-      'hold-mass-expiry': true,
-      'cert-file': 'server.pem',
-      'key-file': 'server.pem',
-      'peer-cert-file': 'peer.pem',
-      'peer-key-file': 'peer.pem',
-      'peer-trusted-ca-file': 'peer-ca.pem',
-      'peer-client-cert-auth': true,
+      hosts: hostsFor(admin, seat, ca.name),
+      days,
+      earliestMs: earliestMs(admin, seat.name),
     }
-    const lines = [
-      '# Start this member with: musterd --config-file THIS-FOLDER',
-      '# Every option of musterd may stand here. Paths are relative to this folder.',
-      ...Object.entries({ [FOLDER_KEY]: true, ...options }).map(([flag, value]) => `${flag}: ${JSON.stringify(value)}`),
-    ]
-    await replaceFile(join(folder, FOLDER_FILE), `${lines.join('\n')}\n`, { mode: Mode.public })
+    const present = (await textAt(join(folder, file))) ?? ''
+    const pem = !renews && ca.fulfils(present, order) ? present : await ca.issue(order)
+    await changes.set(join(folder, file), pem, Mode.secret)
+    endMs = Math.min(endMs, new X509Certificate(pem).validToDate.getTime())
   }
-
-  /** With new keys. The folder may have been moved to its machine. @returns when they expire. */
-  async writeCertificates({ name, host }: Seat, days: number): Promise<Date> {
-    const folder = this.pathOf(name)
-    if (!existsSync(folder)) await makeFolder(folder)
-    const { client, peer } = this.#cas
-    const caEndMs = Math.min(...[client, peer].map(({ cert }) => new X509Certificate(cert).validToDate.getTime()))
-    if (caEndMs <= Date.now()) throw new RangeError('the CAs have expired: docs/tls.md says how to replace them')
-    // No longer than the CAs, so the warning of a member covers those too.
-    const life = { fromMs: Date.now() - BACKDATED_MS, toMs: Math.min(caEndMs, Date.now() + days * DAY_MS) }
-    const common = { curve: 'P-256', subject: ['commonName', name], ...life } as const
-    // Loopback is for health checks, and for ports that a container publishes.
-    const hosts = [...new Set([host, 'localhost', '127.0.0.1'])]
-    const pairs = {
-      'server.pem': await issue({ ...common, leaf: { purposes: ['server'], hosts } }, client),
-      'peer.pem': await issue({ ...common, leaf: { purposes: ['server', 'client'], hosts: [host] } }, peer),
-    }
-    for (const [file, { cert, key }] of Object.entries(pairs))
-      await replaceFile(join(folder, file), cert + key, { mode: Mode.secret })
-    return new Date(life.toMs)
-  }
+  return endMs
 }
 
-async function makeFolder(path: string): Promise<void> {
-  await mkdir(path, { mode: Mode.folder })
-  // It holds keys, and is often made inside a repository.
-  await replaceFile(join(path, '.gitignore'), '*\n')
+/** Those in the administrator's folder. Endpoints that were entered by hand stay. */
+async function updateConnections(
+  admin: AdminFolder,
+  wanted: readonly string[] | undefined,
+  client: Authority,
+  changes: Changes,
+): Promise<readonly string[]> {
+  const earlier = admin.record.endpoints
+  const steps: string[] = []
+  for (const name of (await readdir(admin.path)).filter((one) => one.endsWith('.json') && one !== RECORD_FILE)) {
+    const file = admin.file(name)
+    try {
+      const present = readConnection(file)
+      const own = present.endpoints.filter((url) => !earlier.includes(url))
+      const endpoints =
+        wanted === undefined || own.length === present.endpoints.length
+          ? present.endpoints
+          : [...new Set([...wanted, ...own])]
+      const fields = { ...JSON.parse(readTextFile(file)), endpoints, ca: present.ca && client.trusted.join('') }
+      if (!(await changes.setJson(file, fields, Mode.secret))) continue
+      steps.push(
+        name === CONNECTION_FILE
+          ? `The endpoints or the CA have changed. Keep connection files in ${admin.path}, and muster init updates them.`
+          : `Copy ${file} to the machines that use it.`,
+      )
+    } catch (error) {
+      say(`not updated: ${failureText(error as Error)}`)
+    }
+  }
+  return steps
 }

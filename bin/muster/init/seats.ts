@@ -2,17 +2,27 @@
 import { isIP } from 'node:net'
 import { InvalidArgumentError } from 'commander'
 
+/** Options of musterd, by flag. */
+export type Options = Readonly<Record<string, string>>
+
 export interface Seat {
   readonly name: string
   /** An IPv6 address without its brackets. */
   readonly host: string
   readonly clientPort: number
   readonly peerPort: number
+  /** Where other members reach it, if not at `host`. */
+  readonly peerHost?: string | undefined
+  /** The addresses that it binds, if not those by which it is reached. */
+  readonly listen?: readonly string[] | undefined
+  /** Further hosts by which clients reach it. */
+  readonly names?: readonly string[] | undefined
+  readonly options?: Options
 }
 
 /** The folder of the administrator, beside those of the members. */
 export const ADMIN = 'admin'
-const CLIENT_PORT = 2379
+export const CLIENT_PORT = 2379
 const NAME = /^[A-Za-z0-9][\w.-]{0,62}$/
 const HOST_NAME = /^(?![\d.]+$)(?=.{1,253}$)[a-z0-9_]([\w-]*[a-z0-9])?(\.[a-z0-9_]([\w-]*[a-z0-9])?)*$/
 
@@ -20,14 +30,27 @@ const HOST_NAME = /^(?![\d.]+$)(?=.{1,253}$)[a-z0-9_]([\w-]*[a-z0-9])?(\.[a-z0-9
 export function oneMoreSeat(text: string, earlier: readonly Seat[] = []): readonly Seat[] {
   const [, name = '', address, client, peer] = /^([^=]*)=(\[.*\]|[^:]+)(?::(\d{1,5}))?(?::(\d{1,5}))?$/.exec(text) ?? []
   if (address === undefined) throw new InvalidArgumentError('Expected NAME=HOST, or NAME=HOST:CLIENT_PORT:PEER_PORT.')
-  if (!NAME.test(name) || name.toLowerCase() === ADMIN)
-    throw new InvalidArgumentError(`A name has up to 63 letters, digits, dots and dashes, and is not "${ADMIN}".`)
-  const host = address.replace(/^\[|\]$/g, '').toLowerCase()
-  if (isIP(host) === 0 ? !HOST_NAME.test(host) : /^[0.:]+$|%/.test(host))
-    throw new InvalidArgumentError('Expected the address or host name at which others reach this member.')
   const clientPort = Number(client ?? CLIENT_PORT)
-  const seat = { name, host, clientPort, peerPort: Number(peer ?? clientPort + 1) }
-  if (portsOf(seat).some((port) => port < 1 || port > 65_535) || seat.clientPort === seat.peerPort)
+  return withSeat(earlier, { name, host: hostOf(address), clientPort, peerPort: Number(peer ?? clientPort + 1) })
+}
+
+/** @param isToListen `0.0.0.0` and `::` will do. @throws InvalidArgumentError */
+export function hostOf(address: string, isToListen = false): string {
+  const host = address.replace(/^\[|\]$/g, '').toLowerCase()
+  const isWrong =
+    isIP(host) === 0 ? !HOST_NAME.test(host) : host.includes('%') || (!isToListen && /^[0.:]+$/.test(host))
+  if (isWrong) throw new InvalidArgumentError('Expected the address or host name at which others reach this member.')
+  return host
+}
+
+/** @throws InvalidArgumentError if the seat is malformed, or clashes with an earlier one. */
+export function withSeat(earlier: readonly Seat[], seat: Seat): readonly Seat[] {
+  if (!NAME.test(seat.name) || seat.name.toLowerCase() === ADMIN)
+    throw new InvalidArgumentError(`A name has up to 63 letters, digits, dots and dashes, and is not "${ADMIN}".`)
+  if (
+    portsOf(seat).some((port) => !Number.isInteger(port) || port < 1 || port > 65_535) ||
+    seat.clientPort === seat.peerPort
+  )
     throw new InvalidArgumentError('Expected two different ports from 1 to 65535.')
   const clash = earlier.find((other) => isSameName(other, seat) || sharesPort(other, seat))
   if (clash === undefined) return [...earlier, seat]
@@ -45,16 +68,15 @@ export function clientUrlOf({ host, clientPort }: Seat): string {
   return urlOf(host, clientPort)
 }
 
-export function peerUrlOf({ host, peerPort }: Seat): string {
-  return urlOf(host, peerPort)
+export function peerUrlOf({ host, peerHost = host, peerPort }: Seat): string {
+  return urlOf(peerHost, peerPort)
 }
 
-/** A name may stand for another address inside a container than outside, so its member listens on all. */
-export function listening(seat: Seat): Seat {
-  return isIP(seat.host) !== 0 || seat.host === 'localhost' ? seat : { ...seat, host: '0.0.0.0' }
+export function withoutTls(url: string): string {
+  return url.replace('https:', 'http:')
 }
 
-function urlOf(host: string, port: number): string {
+export function urlOf(host: string, port: number): string {
   return `https://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 

@@ -147,9 +147,10 @@ async function clusterOf(
   both: AbortSignal,
 ): Promise<Source> {
   const { prefix } = flags
-  await client.position({ signal })
-  await requireThere(client, prefix, { signal })
   const hidden = await listsHidden(client, { signal })
+  // The role for backups may list everything, but read no single key.
+  if (!hidden) await client.position({ signal })
+  await requireThere(client, prefix, { signal }, hidden)
   const retry = new Retry('source', (flags.patience ?? flags.retryTimeout) * 1000, signal, (error) =>
     display.note('waiting', error.message),
   )

@@ -15,20 +15,29 @@ export interface AccessRequest extends AccessJson {
   readonly prevIndex?: number
 }
 
+export interface RoleAnswer {
+  readonly role: string
+  readonly permissions: { readonly kv: Readonly<Record<'read' | 'write', readonly string[] | null>> }
+}
+
 const SIGNS = { added: '+', changed: '~', removed: '-' } as const
 
-/** @param path Below `/muster/v1/`. @throws ApiError; RangeError for a server that lacks the path. */
+/** @param path Absolute, or below `/muster/v1/`. @throws ApiError; RangeError for a server that lacks the path. */
 export async function ask<T>(
   client: ClusterClient,
   method: 'GET' | 'POST' | 'DELETE',
   path: string,
   body?: object,
 ): Promise<T> {
-  const { status, text, endpoint } = await client.request(method, `/muster/v1/${path}`, body && { body })
-  if (status < 300) return JSON.parse(text) as T
+  const { status, text, endpoint, denial } = await client.request(
+    method,
+    path.startsWith('/') ? path : `/muster/v1/${path}`,
+    body && { body },
+  )
+  if (status < 300) return JSON.parse(text || '{}') as T
   if (status === 404 && !text.startsWith('{'))
     throw new RangeError(`${endpoint} cannot do this: it needs a muster after release 1.1.0`)
-  throw errorOf({ status, text, index: 0, reads: method === 'GET', earlier: undefined })
+  throw errorOf({ status, text, denial, index: 0, reads: method === 'GET', earlier: undefined })
 }
 
 export function askForAccess(client: ClusterClient, request: AccessRequest): Promise<AccessAnswer> {

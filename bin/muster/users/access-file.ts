@@ -7,19 +7,25 @@ import type { AccessJson } from '../../../src/api.ts'
 import { readYaml } from '../../../src/platform/yaml-text.ts'
 import { patternsFor } from '../../../src/rollout/records.ts'
 
-const SERVICE_NAME = /^[A-Za-z0-9][\w.-]{0,99}$/
+const SERVICE_NAME = /^(?=.{1,100}$)[A-Za-z0-9][\w.-]*(\/[A-Za-z0-9][\w.-]*)*$/
 const SECRET = /passw|token|secret/i
+
+/** Also the name of its rollout group. Neither may have a slash. */
+export function serviceUser(name: string): string {
+  return name.replaceAll('/', '.')
+}
 
 /** To register as itself, find others, read its own configuration and join its rollout. @throws RangeError */
 export function serviceAccess(name: string, moreRoles: readonly string[] = []): AccessJson {
   if (!SERVICE_NAME.test(name) || name === 'root')
     throw new RangeError(
-      `cannot name a service "${name}": expected up to 100 letters, digits, dots, dashes and _, and not root`,
+      `cannot name a service "${name}": expected up to 100 letters, digits, dots, dashes, _ and slashes, and not root`,
     )
-  const role = `service:${name}`
-  const read = [...patternsOf('/services'), ...patternsOf(`/config/${name}`), ...patternsFor(name)]
-  const write = [...patternsOf(`/services/${name}`), ...patternsFor(name)]
-  return { users: [{ user: name, roles: [role, ...moreRoles] }], roles: [{ role, read, write }] }
+  const user = serviceUser(name)
+  const role = `service:${user}`
+  const read = [...patternsOf('/services'), ...patternsOf(`/config/${name}`), ...patternsFor(user)]
+  const write = [...patternsOf(`/services/${name}`), ...patternsFor(user)]
+  return { users: [{ user, roles: [role, ...moreRoles] }], roles: [{ role, read, write }] }
 }
 
 /** @throws Error with one sentence, which goes behind the name of the file. */

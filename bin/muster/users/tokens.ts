@@ -1,28 +1,27 @@
 /**
- * `muster token` and `muster service add`: credentials for programs.
+ * `muster token`: credentials for programs.
  *
- * Owns: their flags and output. The token alone goes to standard output, so that a script can take it. Both commands leave the rights
+ * Owns: its flags and output. The token alone goes to standard output, so that a script can take it. It leaves the rights
  * of existing users and roles as they are.
  */
 
-import { accessSync, constants, existsSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import type { AccessJson, TokenJson } from '../../../src/api.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { connectionText, readConnection } from '../../../src/client/connection-file.ts'
 import { withFiles } from '../../../src/client/credentials.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
+import { isTokenExpiring } from '../../../src/platform/expiry.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { replaceFile } from '../../../src/platform/replace-file.ts'
+import { Draft, replaceFile } from '../../../src/platform/replace-file.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { collect } from '../cli/go-values.ts'
 import { print, timeText, withClient } from '../config/run.ts'
 import { ask, askForAccess } from './access-api.ts'
-import { serviceAccess } from './access-file.ts'
 
-interface TokenFlags {
+export interface TokenFlags {
   readonly ttl?: number
   readonly note?: string
   readonly out?: string
@@ -40,15 +39,7 @@ Examples:
   muster token add prometheus --role muster:monitor > prometheus.token
   muster token add ann --ttl 8h`
 
-const SERVICE_HELP = `
-The user NAME may register below /services/NAME, find all services, read /config/NAME and join the rollout group NAME.
-Run it again to get another token.
-
-Examples:
-  muster service add shop --out shop.json
-  muster --connection shop.json register shop --port 8080 -- ./shop`
-
-/** Adds both commands. */
+/** Adds the command. */
 export function addTokenCommands(program: Command): void {
   const token = program.command('token').description('make, list and revoke tokens')
   const add = withTokenOptions(token.command('add'))
@@ -85,29 +76,20 @@ export function addTokenCommands(program: Command): void {
         return EXIT.done
       }),
     )
-  const service = withTokenOptions(
-    program.command('service').description('give a service the access that it needs').command('add'),
-  )
-    .description('add a user, a role and a token for a service')
-    .argument('<NAME>', 'the name under which it registers')
-    .addHelpText('after', SERVICE_HELP)
-    .action((name: string, flags: TokenFlags) =>
-      withClient(service, (client, options) => addToken(client, options, name, flags, serviceAccess(name))),
-    )
 }
 
-function withTokenOptions(command: Command): Command {
+export function withTokenOptions(command: Command): Command {
   return command
     .option('--out <FILE>', 'write a connection file with the token, instead of printing it')
     .option(
       '--ttl <DURATION>',
-      'how long the token is valid, such as 720h (default: until it is revoked)',
+      'how long the token is valid, such as 30d (default: until it is revoked)',
       wholeSeconds(1, TTL_SECONDS_MAX),
     )
     .option('--note <TEXT>', 'what it is for')
 }
 
-async function addToken(
+export async function addToken(
   client: ClusterClient,
   { endpoints, tls = {} }: ClientOptions,
   user: string,
@@ -116,7 +98,7 @@ async function addToken(
 ): Promise<number> {
   // First: a token that cannot be saved is lost.
   if (out !== undefined && existsSync(out)) readConnection(out)
-  if (out !== undefined) accessSync(dirname(out), constants.W_OK)
+  if (out !== undefined) await (await Draft.open(out))[Symbol.asyncDispose]()
   if (access !== undefined) await addIfMissing(client, user, access)
   const { token, id, expiration } = await ask<TokenJson & { token: string }>(client, 'POST', 'tokens', {
     user,
@@ -127,6 +109,7 @@ async function addToken(
   else await replaceFile(out, connectionText({ endpoints, ca: withFiles(tls).ca, token }))
   const life = expiration === undefined ? '' : `, valid until ${timeText(expiration)},`
   say(`the token ${id} of ${user}${life} ${out === undefined ? 'is shown only this once' : `is in ${out}`}`)
+  if (user === 'root' && out !== undefined) await (await import('../init/root-token.ts')).passOnRootToken(out)
   const { text } = await client.request('GET', '/v2/auth/enable')
   if (text.includes('false')) say('authentication is disabled, so everybody may do everything: see muster auth enable')
   return EXIT.done
@@ -163,6 +146,10 @@ async function show(client: ClusterClient, user: string | undefined, isJson = fa
         line(token.id, token.user, timeText(token.created), endOf(token.expiration), token.note),
       ),
     ])
+    for (const { id, user, created, expiration = '' } of tokens) {
+      if (isTokenExpiring({ fromMs: Date.parse(created), toMs: Date.parse(expiration) }, Date.now()))
+        say(`the token ${id} of ${user} expires soon: add another, and then revoke this one`)
+    }
   }
   return EXIT.done
 }

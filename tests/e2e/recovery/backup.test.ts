@@ -78,5 +78,5 @@ test('three members are restored from one file, and start as one cluster with th
 
   const refused = startChild(NODE, [MUSTER, 'snapshot', 'save', `${file}3`, '--endpoints', url])
   expect((await refused.exited).code).toBe(1)
-  expect(refused.stderr).toContain('only root may save a snapshot')
+  expect(refused.stderr).toContain('--role muster:backup')
 })

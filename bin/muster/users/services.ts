@@ -1,0 +1,87 @@
+/** `muster service`: the user, the role and the tokens of a service, managed together. */
+import type { Command } from 'commander'
+import type { TokenJson } from '../../../src/api.ts'
+import type { ClusterClient } from '../../../src/client/cluster-client.ts'
+import { ApiError } from '../../../src/client/errors.ts'
+import { printable } from '../../../src/platform/printable.ts'
+import { EXIT } from '../cli/exit.ts'
+import { counted, print, withClient } from '../config/run.ts'
+import { examples } from '../etcdctl/command.ts'
+import { ask, type RoleAnswer } from './access-api.ts'
+import { serviceAccess, serviceUser } from './access-file.ts'
+import { addToken, type TokenFlags, withTokenOptions } from './tokens.ts'
+
+interface Service {
+  readonly name: string
+  readonly user: string
+  readonly role: string
+  readonly tokens: number
+}
+
+const ADD_HELP = `
+The user NAME may register below /services/NAME, find all services, read /config/NAME and join the rollout group NAME.
+The user and the group of production/api are called production.api. Run it again to get another token.
+
+Examples:
+  muster service add shop --out shop.json
+  muster --connection shop.json register shop --port 8080 -- ./shop`
+
+export function addServiceCommands(program: Command): void {
+  const service = program.command('service').description('give a service the access that it needs')
+  const add = withTokenOptions(service.command('add'))
+    .description('add a user, a role and a token for a service')
+    .argument('<NAME>', 'the name under which it registers')
+    .addHelpText('after', ADD_HELP)
+    .action((name: string, flags: TokenFlags) =>
+      withClient(add, (client, options) => addToken(client, options, serviceUser(name), flags, serviceAccess(name))),
+    )
+  const list = service
+    .command('list')
+    .description('list the services that have access')
+    .option('--json', 'print one line of JSON for each service')
+    .addHelpText('after', examples('service list'))
+    .action(({ json }: { json?: boolean }) => withClient(list, (client) => show(client, json)))
+  const remove = service
+    .command('remove')
+    .description('remove the user, the role and the tokens of a service; its keys stay')
+    .argument('<NAME>', 'as muster service list shows it')
+    .addHelpText('after', examples('service remove shop'))
+    .action((name: string) => withClient(remove, (client) => removeService(client, name)))
+}
+
+async function servicesOf(client: ClusterClient): Promise<readonly Service[]> {
+  // First, because the member catches up for it.
+  const { tokens } = await ask<{ tokens: readonly TokenJson[] }>(client, 'GET', 'tokens')
+  const { roles } = await ask<{ roles: readonly RoleAnswer[] }>(client, 'GET', '/v2/auth/roles')
+  const tokensByUser = Map.groupBy(tokens, ({ user }) => user)
+  return roles.flatMap(({ role, permissions }) => {
+    const [, user] = /^service:(.+)/.exec(role) ?? []
+    if (user === undefined) return []
+    const names = permissions.kv.write?.map((path) => path.replace('/services/', ''))
+    const name = names?.find((one) => serviceUser(one) === user) ?? user
+    return { name, user, role, tokens: tokensByUser.get(user)?.length ?? 0 }
+  })
+}
+
+async function show(client: ClusterClient, isJson = false): Promise<number> {
+  const services = await servicesOf(client)
+  const rows = [{ name: 'SERVICE', user: 'USER', tokens: 'TOKENS' }, ...services]
+  const width = Math.max(...rows.map(({ name }) => name.length))
+  if (isJson) print(services.map((service) => JSON.stringify(service)))
+  else print(rows.map(({ name, user, tokens }) => printable(`${name.padEnd(width)}  ${user.padEnd(width)}  ${tokens}`)))
+  return EXIT.done
+}
+
+/** The role goes last, so that a removal that was interrupted can be repeated. */
+async function removeService(client: ClusterClient, name: string): Promise<number> {
+  const service = (await servicesOf(client)).find((one) => one.name === name)
+  if (service === undefined) throw new RangeError(`there is no service "${name}": see muster service list`)
+  await ask(client, 'DELETE', `/v2/auth/users/${encodeURIComponent(service.user)}`).catch((error: unknown) => {
+    if (!(error instanceof ApiError) || error.status !== 404) throw error
+  })
+  await ask(client, 'DELETE', `/v2/auth/roles/${encodeURIComponent(service.role)}`)
+  print([
+    printable(`Removed the user and the role of ${name}, and ${counted(service.tokens, 'token')}. Its keys stay.`),
+  ])
+  return EXIT.done
+}

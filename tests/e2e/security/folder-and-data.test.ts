@@ -1,0 +1,121 @@
+import { expect, test } from 'vitest'
+import { initCluster, released, seatOf, stop } from '../../support/init-cluster.ts'
+
+const READY = /^musterd is ready/m
+
+/** Leaves the data of a lone member, as the Debian package starts one. It is killed, so its writes are only in its log. */
+async function loneData({ start, run }, directory, commands = 'true') {
+  const { port, peerPort } = await seatOf('')
+  const url = `http://127.0.0.1:${port}`
+  const member = start(
+    `exec musterd --data-dir ${directory} --listen-client-urls ${url} --advertise-client-urls ${url} --listen-peer-urls http://127.0.0.1:${peerPort}`,
+  )
+  await member.untilOutput(READY)
+  await run(`export MUSTER_CONNECTION= MUSTER_ENDPOINTS=${url}; ${commands}`)
+  member.kill('SIGKILL')
+  await member.exited
+}
+
+test('an empty lone member gives way, and one with a key is neither started nor restored over', async () => {
+  const site = await initCluster()
+  const { run, refusal, startMembers } = site
+  await loneData(site, 'muster-cluster/a/data')
+  await loneData(site, 'muster-cluster/c/data', 'muster snapshot save empty.snap; muster set /precious 1')
+  const [a] = await startMembers(['a', 'b'])
+  expect(await run('muster member list | wc -l')).toBe('3\n')
+  expect(await refusal('musterd --config-file muster-cluster/c')).toMatch(/snapshot save.*MUSTER_FOLDER_MISMATCH/)
+  expect(await refusal('muster snapshot restore empty.snap --config-file muster-cluster/c')).toContain(
+    'MUSTER_RESTORE_OVER_DATA',
+  )
+  await loneData(site, 'muster-cluster/c/data', 'muster get /precious')
+  await stop(a)
+  expect(await refusal('musterd --config-file muster-cluster/c --data-dir muster-cluster/a/data')).toContain(
+    'MUSTER_FOLDER_MISMATCH',
+  )
+})
+
+test('members that 1.2.0 has split are reported, still start, and become one by the manual', async () => {
+  const site = await initCluster(['a', 'b'], await released('muster'))
+  const { run, start, refusal, startMembers, healthy, seats } = site
+  const old = []
+  for (const { name, url } of seats) {
+    await loneData(site, `muster-cluster/${name}/data`)
+    old.push(start(`exec ${await released('musterd')} --config-file muster-cluster/${name}`))
+    await old.at(-1).untilOutput(READY)
+    await run(
+      `muster --no-sync --endpoints ${url} set /${name}/k 1; muster snapshot save --no-sync --endpoints ${url} ${name}.snap`,
+    )
+  }
+  expect(await refusal('muster status')).toContain('are different clusters')
+  await Promise.all(old.map(stop))
+  const members = await startMembers()
+  expect(await refusal('muster status')).toMatch(/are different clusters.*shares no keys or locks/)
+  await Promise.all(members.map(stop))
+  await run(
+    'muster init; for m in a b; do mv muster-cluster/$m/data $m; muster snapshot restore a.snap --config-file muster-cluster/$m; done',
+  )
+  await startMembers()
+  await healthy()
+  expect(await run('muster import b.snap --prefix /b >&2; muster ls --sort --quorum /')).toBe('/a\n/b\n')
+})
+
+test('a cluster that grew from one is founded once, and restored as one with the present token', async () => {
+  const { run, refusal, startMembers, healthy } = await initCluster(['a'])
+  const members = await startMembers()
+  await run(
+    `cp -a muster-cluster/a outdated; rm -r outdated/data; muster set /k v; muster init --add ${(await seatOf('b')).word}`,
+  )
+  members.push(...(await startMembers(['b'])))
+  const { id } = JSON.parse(await run('muster whoami --json')).token
+  await run(
+    `muster snapshot save before.snap; muster token add root --out $MUSTER_CONNECTION; muster token revoke ${id}; muster snapshot save after.snap`,
+  )
+  await Promise.all(members.map(stop))
+  await run('rm -r muster-cluster/?/data')
+  for (const folder of ['outdated', 'muster-cluster/a'])
+    expect(await refusal(`musterd --config-file ${folder} --damaged-data rejoin`)).toContain(
+      'snapshot restore --config-file',
+    )
+  expect(await run('muster snapshot restore after.snap --config-file outdated 2>&1')).toContain(`${id} was not added`)
+  for (const name of ['a', 'b'])
+    expect(await run(`muster snapshot restore before.snap --config-file muster-cluster/${name}`)).toContain(
+      `${id}  root`,
+    )
+  await startMembers(['a', 'b'])
+  await healthy()
+  expect(await run('muster get /k')).toBe('v\n')
+})
+
+test.for([
+  ['with users, by a restore', 'muster service add shop', true],
+  ['whose guests kept their rights, by a restore', 'muster user add root:pw; muster auth enable', true],
+  ['with users, on its own data', 'muster service add shop', false],
+])('a plain cluster %s, is closed to guests', async ([, commands, isRestored]) => {
+  const site = await initCluster(['a'])
+  const { run, refusal, startMembers, connect } = site
+  await loneData(
+    site,
+    isRestored ? 'plain' : 'muster-cluster/a/data',
+    `muster set /k v; ${commands}; muster -u root:pw snapshot save plain.snap`,
+  )
+  if (isRestored)
+    expect(await run('muster snapshot restore plain.snap --config-file muster-cluster/a 2>&1')).toContain(
+      'guests have no rights',
+    )
+  await startMembers()
+  expect(await refusal('muster auth disable')).toContain('--enforce-login')
+  await expect(connect(undefined, { auth: undefined }).get('/k')).rejects.toMatchObject({ status: 401 })
+  expect(await run('muster get /k')).toBe('v\n')
+})
+
+test('a cluster of 1.2.0 keeps its edited options and its guests, and says that it is open', async () => {
+  const { run, read, refusal, startMembers } = await initCluster(['a'], await released('muster'))
+  const file = 'muster-cluster/a/musterd.yaml'
+  await run(`sed -i 's/hold-mass-expiry: true/hold-mass-expiry: false # ours/; $a max-watchers: 77' ${file}`)
+  const [member] = await startMembers()
+  await run('muster auth disable; muster init')
+  expect(read(file)).toMatch(/hold-mass-expiry: false # ours\n.*max-watchers: 77\n/s)
+  await stop(member)
+  await startMembers()
+  expect(await refusal('muster status')).toContain('guests have all keys')
+})
