@@ -52,6 +52,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'dns.md': 'tests/e2e/services/dns.test.ts',
   'env.md': 'tests/e2e/manual/render-pages.test.ts',
   'find-services.md': 'tests/e2e/manual/service-pages.test.ts',
+  'init.md': 'tests/containers/story.sh',
   'limits.md': 'tests/e2e/manual/limits-page.test.ts',
   'locks.md': 'tests/e2e/manual/service-pages.test.ts',
   'members.md': 'tests/e2e/manual/members-page.test.ts',
@@ -118,6 +119,8 @@ test('tls.md: a cluster of three is secured from nothing, with the certificates 
   const { start, run } = await workplace()
   const places = new Places()
   await run(make)
+  // As Python verifies from 3.13 on.
+  await run('openssl verify -x509_strict -purpose sslserver -CAfile ca.pem m1.pem')
   const startThree = async (words = ''): Promise<readonly Child[]> => {
     const members: Child[] = []
     for (const at of [1, 2, 3]) {

@@ -52,13 +52,21 @@ test.runIf(isInstalled('traefik') && hasPrometheusForConsul())('its commands do 
   for (const child of members) await child.untilOutput(/^musterd is ready/m)
   const status = await run([login, service, forTraefik, forBackup, forMonitor, 'muster status'].join('\n'))
   expect(status).toMatch(/, healthy$/m)
+  await run('cp muster-cluster/admin/{shop,traefik,backup}.json .')
   const shop = stay(register)
   await stay(proxy).untilOutput(/is ready/)
   stay(traefik)
   const site = await map('http://10.0.0.8:8000/')
-  await eventually('the shop behind Traefik', async () =>
-    (await (await fetch(site)).text()).includes('Directory listing'),
+  const visit = (name, path = '') => run(`curl -s --noproxy '*' -H 'Host: ${name}.example.com' ${site}${path}`)
+  await eventually('the shop behind Traefik', async () => (await visit('shop')).includes('Directory listing'))
+  expect(await visit('shop', 'shop.json')).toContain('File not found')
+  const other = `muster --connection other.json register other --once --ttl 300 --host 127.0.0.1 --tag public --port`
+  const theft = "--tag 'traefik.http.routers.x.rule=PathPrefix(`/`)' --tag traefik.http.routers.x.priority=999"
+  await run(
+    `${login}; muster service add other --out other.json; ${other} ${await freePort()} ${theft}; ${other} ${await freePort()}`,
   )
+  await eventually('Traefik to know the other service', async () => (await visit('other')).includes('Bad Gateway'))
+  expect(await visit('shop')).toContain('Directory listing')
 
   stay(backup)
   const file = await eventually('a backup', () =>

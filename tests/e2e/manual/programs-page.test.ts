@@ -82,6 +82,10 @@ test('all three work on a cluster from muster init, with the rights of a service
   await start(`${asRoot}${secure}\n${python} &\n${java}`).untilOutput(/^hello\nhello$/m, START_MS_MAX)
   for (const id of ['\\S+:shop:\\d+', 'py1', 'java1']) await isFound(id, asRoot)
 
-  const guest = start(`SSL_CERT_FILE=muster-cluster/admin/ca.pem ${python}`)
+  const casIn = async (store) =>
+    Number(await run(`keytool -list ${store} -storepass changeit | grep -c trustedCertEntry`))
+  expect(await casIn('-keystore truststore')).toBe((await casIn('-cacerts')) + 1)
+
+  const guest = start(`STORE_CA=muster-cluster/admin/ca.pem ${python}`)
   expect([(await guest.exited).code, guest.stderr]).toEqual([1, expect.stringContaining('HTTP Error 401')])
 })
