@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the last commit in every way that docs/install.md names, and gives each result to acceptance.sh. run.sh does that for the image.
-# Needs root, Chromium, debootstrap, and what `npm run dist` asks for. Leaves nothing behind, and ends with `N passed, N failed`.
+# Needs root, Chromium, debootstrap, systemd-nspawn, and what `npm run dist` asks for. Leaves nothing behind, and ends with `N passed, N failed`.
 set -uo pipefail
 cd "$(dirname "$0")/../.."
 umask 022
@@ -25,6 +25,7 @@ declare -A MACHINES=(
   [npm12]="node-linux-$arch@22.24.0 npm@12.2.3"
   [others]="node-linux-$arch@26.10.0 pnpm@12.31.0 @yarnpkg/cli-dist@4.19.0"
 )
+LAST_RELEASE=820ee64
 AS_NOBODY=(setpriv --reuid nobody --regid nogroup --clear-groups)
 
 # on MACHINE COMMAND…: runs it in an empty project, with that machine's programs and no global package.
@@ -190,23 +191,21 @@ debian_package_serves() {
   cp "$clone"/release/musterd_*_"$(dpkg --print-architecture)".deb "$root/musterd.deb" && chroot "$root" dpkg --install /musterd.deb || return 1
   [ "$(chroot "$root" stat --format '%U %a' /var/lib/musterd)" = 'musterd 700' ] || return 1
   echo 'MUSTER_NAME=renamed' >>"$root/etc/default/musterd"
-  with_new_node "$tests/serves.sh" '^ready$' node "$tests/run-unit.ts" "$root" musterd && [ -d "$root/var/lib/musterd/db" ] &&
+  "$tests/serves.sh" '^musterd is ready' chroot --userspec=musterd:musterd "$root" musterd --data-dir /var/lib/musterd && [ -d "$root/var/lib/musterd/db" ] &&
     chroot "$root" muster --version
 }
 
-# As the table in docs/production.md says, in a network of its own. The unit's data directory counts, since /etc is read-only for it.
-debian_package_serves_folder() {
-  local status
-  chroot "$root" sh -ec 'muster init --dir /cluster a=127.0.0.1; mv /cluster/a /etc/musterd; chown -R musterd /etc/musterd
-    mv /var/lib/musterd /cluster/data; install --directory --mode=0700 --owner=musterd /var/lib/musterd
-    cp /etc/default/musterd /cluster/settings; echo MUSTER_CONFIG_FILE=/etc/musterd >/etc/default/musterd' || return 1
-  # shellcheck disable=SC2016
-  with_new_node unshare --net bash -c 'ip link set lo up; node "$1" "$0" musterd & trap "kill $!; wait" EXIT
-    for _ in $(seq 60); do chroot "$0" muster --connection /cluster/admin/connection.json status && exit; sleep 0.5; done; exit 1' \
-    "$root" "$tests/run-unit.ts" && [ -d "$root/var/lib/musterd/db" ]
-  status=$?
-  chroot "$root" sh -ec 'rm -r /etc/musterd /var/lib/musterd; mv /cluster/data /var/lib/musterd; cp /cluster/settings /etc/default/musterd; rm -r /cluster'
-  return $status
+cluster_lives_its_story() {
+  local name old=$work/last-release
+  name="musterd_*_$(dpkg --print-architecture).deb"
+  # shellcheck disable=SC2206
+  local packages=("$clone"/release/$name)
+  if is_full; then
+    git clone --quiet "$repository" "$old" && (cd "$old" && git checkout --quiet $LAST_RELEASE && npm run dist -- --arch "$arch") || return 1
+    # shellcheck disable=SC2206
+    packages+=("$old"/release/$name)
+  fi
+  "$tests/story.sh" "${packages[@]}"
 }
 
 debian_package_goes() {
@@ -237,7 +236,7 @@ check_in_soak 'Yarn 4: the packed file is accepted' on others yarn_works
 check 'npm run dist makes archives and Debian packages' on npm12 makes_releases
 check 'a bare Debian is made' makes_bare_debian
 check 'the archive is accepted there, without Node.js' archive_works
-check 'the Debian package installs and serves as its unit says' debian_package_serves
-check 'its unit starts a member from a folder of muster init' debian_package_serves_folder
+check 'the Debian package installs and serves' debian_package_serves
+check 'three machines with systemd live through docs/init.md' cluster_lives_its_story
 check 'the Debian package is accepted' accepted_in_debian musterd:musterd /usr/bin
 check 'its removal keeps data and settings, and a purge leaves nothing' debian_package_goes
