@@ -24,6 +24,8 @@ const EMPTY: readonly { readonly matches: RegExp; readonly reason: string }[] = 
 
 /** A member has these only with an alarm, or while it starts. */
 const NOT_WHILE_WELL = ['muster_alarm', 'muster_loading_ratio']
+/** Only members of `muster init` have it. production-page.test.ts asks Prometheus for it. */
+const OF_FOLDERS = 'muster_ca_in_use'
 
 /** What etcd's own alert rules and dashboard ask for, but for gRPC, which muster does not speak. */
 const ASKED_BY_ETCD = [
@@ -161,7 +163,13 @@ test('every panel shows something, and every alert looks at something', async ()
   const page = readFileSync(join(ROOT, 'docs', 'monitoring.md'), 'utf8')
   const unknown = [...page.matchAll(/`((?:etcd|muster|nodejs|process)_\w+)`/g)]
     .map(([, name = '']) => name)
-    .filter((name) => !NOT_WHILE_WELL.includes(name) && !names.includes(name) && !names.includes(`${name}_bucket`))
+    .filter(
+      (name) =>
+        name !== OF_FOLDERS &&
+        !NOT_WHILE_WELL.includes(name) &&
+        !names.includes(name) &&
+        !names.includes(`${name}_bucket`),
+    )
   expect(unknown, 'metrics that the page names and no member has').toEqual([])
 
   // The others are at least understood.

@@ -60,12 +60,10 @@ test.runIf(isInstalled('traefik') && hasPrometheusForConsul())('its commands do 
   const visit = (name, path = '') => run(`curl -s --noproxy '*' -H 'Host: ${name}.example.com' ${site}${path}`)
   await eventually('the shop behind Traefik', async () => (await visit('shop')).includes('Directory listing'))
   expect(await visit('shop', 'shop.json')).toContain('File not found')
-  const other = `muster --connection other.json register other --once --ttl 300 --host 127.0.0.1 --tag public --port`
+  const instance = `--once --ttl 300 --host 127.0.0.1 --tag public --port ${await freePort()}`
   const theft = "--tag 'traefik.http.routers.x.rule=PathPrefix(`/`)' --tag traefik.http.routers.x.priority=999"
-  await run(
-    `${login}; muster service add other --out other.json; ${other} ${await freePort()} ${theft}; ${other} ${await freePort()}`,
-  )
-  await eventually('Traefik to know the other service', async () => (await visit('other')).includes('Bad Gateway'))
+  await run(`${login}; muster register thief ${instance} ${theft}; muster register later ${instance}`)
+  await eventually('Traefik to know both', async () => (await visit('later')).includes('Bad Gateway'))
   expect(await visit('shop')).toContain('Directory listing')
 
   stay(backup)
@@ -86,6 +84,7 @@ test.runIf(isInstalled('traefik') && hasPrometheusForConsul())('its commands do 
       90_000,
     )
   await holds('sum(muster_service_instances{service="shop",status="passing"}) == 3')
+  await holds('sum(muster_ca_in_use) == 6')
   await holds('max(muster_last_snapshot_timestamp_seconds) > 0')
   expect(await (await fetch(`${api}/rules`)).text()).toContain('MusterCertificateExpires')
   shop.kill('SIGTERM')
