@@ -21,7 +21,9 @@ const MAP_KEYS_MAX = 1_000
 const LIST_ITEMS_MAX = 10_000
 
 /** Parses one document. @throws Error with one sentence, which goes behind the name of the file. */
-export function readYaml(text: string, options: ParseOptions & DocumentOptions & SchemaOptions = {}): Document {
+export function readYaml(source: string, options: ParseOptions & DocumentOptions & SchemaOptions = {}): Document {
+  // YAML counts a lone CR as the end of a line, and the library does not.
+  const text = source.includes('\n') ? source : source.replaceAll('\r', '\n')
   refuseCrowded(text)
   const lineCounter = new LineCounter()
   const document = parseDocument(text, { ...options, lineCounter, prettyErrors: false, uniqueKeys: false })

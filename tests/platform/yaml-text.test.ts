@@ -14,6 +14,7 @@ const many = (count: number, line: (at: number) => string): string =>
 
 test.each([
   ['a: 1\nb: 2\na: 3\n', 'line 3: "a" is there twice'],
+  ['a: 1\rb: 2\ra: 3\r', 'line 3: "a" is there twice'],
   ['a: 1\nb: [\n', /^line \d: /],
   [`a: ${'['.repeat(20_000)}`, 'line 1: lists or maps are nested too deeply'],
   [`a:\n${many(1_001, (at) => `  k${at}: v\n`)}`, 'line 1002: a map has more than 1000 keys; is it the right file?'],
