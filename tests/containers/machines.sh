@@ -39,18 +39,20 @@ boot() {
     ip -n "$1" link set lo up && ip -n "$1" link set eth0 up && set_address "$1" "$2" || return 1
   (
     # Machines that share a cgroup would stop each other's services.
-    mkdir -p "$(cgroup_of "$1")" && echo 0 >"$(cgroup_of "$1")/cgroup.procs" &&
-      exec systemd-nspawn --boot --directory "$work/$1" --network-namespace-path "/run/netns/$1" --register=no --keep-unit --link-journal=no
+    for cgroup in $(cgroups_of "$1"); do mkdir -p "$cgroup" && echo 0 >"$cgroup/cgroup.procs" || exit 1; done
+    exec systemd-nspawn --boot --directory "$work/$1" --network-namespace-path "/run/netns/$1" --register=no --keep-unit --link-journal=no
   ) >"$work/$1.log" 2>&1 &
   containers[$1]=$!
   eventually has_booted "$1" || { cat "$work/$1.log"; return 1; }
 }
 
-# Below our own. With cgroups v1, systemd has a hierarchy of its own.
-cgroup_of() {
-  local top=/sys/fs/cgroup hierarchy=
-  [ -e $top/cgroup.procs ] || top=$top/systemd hierarchy=name=systemd
-  echo "$top$(sed -n "s/^[0-9]*:$hierarchy://p" /proc/$$/cgroup)/${work##*/}-$1"
+# Below our own. With cgroups v1, systemd has a hierarchy of its own, and uses that of v2 too if it is mounted.
+cgroups_of() {
+  local pair top
+  for pair in : /unified: /systemd:name=systemd; do
+    top=/sys/fs/cgroup${pair%:*}
+    [ ! -e "$top/cgroup.procs" ] || echo "$top$(sed -n "s/^[0-9]*:${pair#*:}://p" /proc/$$/cgroup)/${work##*/}-$1"
+  done
 }
 
 end_machines() {
