@@ -1,4 +1,5 @@
 /** All bugs that `npm run mutants` puts in, one at a time, in the order of the table. */
+
 import { ADMISSION_BUGS } from './admission-bugs.ts'
 import type { Bug } from './bug.ts'
 import { DISK_BUGS } from './disk-bugs.ts'
@@ -6,6 +7,7 @@ import { RAFT_BUGS } from './raft-bugs.ts'
 import { REPLICA_BUGS } from './replica-bugs.ts'
 import { SIMULATOR_BUGS } from './simulator-bugs.ts'
 import { STORE_BUGS } from './store-bugs.ts'
+import { SUPERVISOR_BUGS } from './supervisor-bugs.ts'
 
 export const BUGS: readonly Bug[] = [
   ...RAFT_BUGS,
@@ -14,4 +16,5 @@ export const BUGS: readonly Bug[] = [
   ...DISK_BUGS,
   ...ADMISSION_BUGS,
   ...SIMULATOR_BUGS,
+  ...SUPERVISOR_BUGS,
 ]

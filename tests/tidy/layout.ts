@@ -53,6 +53,14 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'rollout/ imports nothing: it only decides',
   },
   {
+    folder: 'src/lifecycle/',
+    values: [],
+    types: [],
+    node: [],
+    packages: [],
+    says: 'lifecycle/ imports nothing: it only decides',
+  },
+  {
     folder: 'src/raft/',
     values: [],
     types: [],
@@ -126,11 +134,19 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/agents/',
-    values: ['src/api.ts', 'src/platform/', 'src/client/', 'src/catalog/', 'src/document/', 'src/rollout/'],
+    values: [
+      'src/api.ts',
+      'src/platform/',
+      'src/client/',
+      'src/catalog/',
+      'src/document/',
+      'src/rollout/',
+      'src/lifecycle/',
+    ],
     types: [],
     node: 'any',
     packages: ['dns-packet', 'dotenv', 'prom-client', 'smol-toml', 'toml-eslint-parser', 'undici', 'yaml'],
-    says: 'agents/ imports client/, catalog/, document/ and rollout/, and never the server',
+    says: 'agents/ imports client/, catalog/, document/, rollout/ and lifecycle/, and never the server',
   },
   {
     folder: 'src/server/',
@@ -269,6 +285,7 @@ export const PURE_FOLDERS: readonly string[] = [
   'src/replica/',
   'src/document/',
   'src/rollout/',
+  'src/lifecycle/',
 ]
 
 /** Files in pure folders that wait for a port, and why. The import table holds for them too, so none can open a file or a socket. */

@@ -1,0 +1,216 @@
+/**
+ * The life of one supervised program, as a state machine without I/O.
+ *
+ * An input only records a fact. Each step then derives what is due from all facts, so no order of inputs needs a case of its own.
+ */
+import { Traffic } from './traffic.ts'
+import { Trial } from './trial.ts'
+import {
+  type Health,
+  type Input,
+  type LifecycleSettings,
+  NEVER,
+  type Output,
+  type Presence,
+  type StopRequest,
+} from './types.ts'
+
+/** A reload signal kills a program that has no handler yet. Without a check, nothing shows when it has one. */
+const RELOAD_GRACE_MS = 1_000
+const STATUS_ABANDONED = 1
+
+/** `down`: it has exited. `abandoned`: it should stop, and we may not signal it. `ended`: nothing more will happen. */
+type Phase = 'new' | 'running' | 'stopping' | 'down' | 'abandoned' | 'ended'
+
+export class Lifecycle {
+  readonly #settings: LifecycleSettings
+  readonly #traffic: Traffic
+  #phase: Phase = 'new'
+  /** Running: when it can be reloaded. Stopping: when it is killed. Abandoned: when we leave. */
+  #dueMs = NEVER
+  #hasNewVersion = false
+  #isHeld = false
+  #stop: (StopRequest & { readonly crash?: string }) | undefined
+  #forced: NodeJS.Signals | undefined
+  #status = 0
+  #trial: Trial | undefined
+  #checksStarted = 0
+  /** Undefined: no checks run. */
+  #checkId: number | undefined
+  #health: Health | undefined
+
+  constructor(settings: LifecycleSettings) {
+    this.#settings = settings
+    this.#traffic = new Traffic(settings)
+  }
+
+  get phase(): Phase {
+    return this.#phase
+  }
+
+  get traffic(): Traffic['phase'] {
+    return this.#traffic.phase
+  }
+
+  get isStartPending(): boolean {
+    return this.#hasNewVersion && this.#stop === undefined
+  }
+
+  get isEnding(): boolean {
+    return this.#stop !== undefined
+  }
+
+  get isTooYoungToReload(): boolean {
+    return this.#phase === 'running' && this.#dueMs !== NEVER
+  }
+
+  /** When the next `tick` is needed. */
+  get dueMs(): number {
+    return this.#phase === 'ended' ? NEVER : Math.min(this.#dueMs, this.#traffic.dueMs, this.#trial?.dueMs ?? NEVER)
+  }
+
+  /** @returns what to do, in order. */
+  step(input: Input, nowMs: number): readonly Output[] {
+    if (this.#phase === 'ended' || (input.kind === 'checked' && input.id !== this.#checkId)) return []
+    this.#record(input, nowMs)
+    if (this.#stop !== undefined) this.#trial = undefined
+    return [
+      ...this.#startIfDue(nowMs),
+      ...this.#judge(nowMs, input.kind === 'checked' ? input.health : undefined),
+      ...this.#traffic.show(this.#presence(), nowMs),
+      ...this.#stopIfDue(nowMs),
+      ...this.#arrangeChecks(),
+      ...this.#expire(nowMs),
+      ...this.#endIfDue(),
+    ]
+  }
+
+  #record(input: Input, nowMs: number): void {
+    switch (input.kind) {
+      case 'version':
+        this.#hasNewVersion = true
+        this.#trial &&= new Trial(this.#settings, this.#trial.settleMs)
+        break
+      case 'trial':
+        this.#trial = new Trial(this.#settings, input.settleMs)
+        break
+      case 'cancel trial':
+        this.#trial = undefined
+        break
+      case 'checked':
+        this.#health = input.health
+        if (input.health.isGood && this.#settings.check === 'always') this.#dueMs = NEVER
+        break
+      case 'exited':
+        this.#recordExit(input.status, input.mayRecover)
+        break
+      case 'unlisted':
+        this.#traffic.confirm(input.id, nowMs)
+        break
+      case 'hold':
+        this.#isHeld = input.isHeld
+        break
+      case 'stop':
+        this.#stop ??= input
+        if (input.isDelivered === true && this.#phase === 'running')
+          this.#enter('stopping', nowMs + this.#settings.killMs)
+        break
+      case 'force':
+        this.#stop ??= {}
+        this.#forced = input.signal
+        break
+      case 'signal refused':
+        this.#hasNewVersion = false
+        if (this.#stop === undefined) this.#enter('running', NEVER)
+        else this.#enter('abandoned', nowMs + this.#settings.abandonMs)
+        break
+      case 'tick':
+        break
+    }
+  }
+
+  #recordExit(status: number, mayRecover: boolean): void {
+    this.#status = status
+    this.#enter('down', NEVER)
+    const failsTrial = this.#trial !== undefined && status !== 0
+    if (!this.#hasNewVersion && !failsTrial && !mayRecover) this.#stop ??= status === 0 ? {} : { crash: this.#exitText }
+  }
+
+  get #exitText(): string {
+    return `the program exited with status ${this.#status}`
+  }
+
+  get #hasProcess(): boolean {
+    return this.#phase !== 'new' && this.#phase !== 'down'
+  }
+
+  #startIfDue(nowMs: number): readonly Output[] {
+    if (!this.isStartPending || this.#hasProcess) return []
+    const { check, startMs } = this.#settings
+    this.#hasNewVersion = false
+    this.#enter('running', nowMs + (check === 'always' ? startMs : RELOAD_GRACE_MS))
+    return [{ kind: 'start' }]
+  }
+
+  #judge(nowMs: number, health: Health | undefined): readonly Output[] {
+    if (this.#trial === undefined || this.#hasNewVersion) return []
+    const output: Output | undefined =
+      this.#phase === 'down' ? { kind: 'verdict', failure: this.#exitText } : this.#trial.advance(nowMs, health)
+    if (output?.kind === 'verdict') this.#trial = undefined
+    return output === undefined ? [] : [output]
+  }
+
+  #presence(): Presence {
+    const starting = { kind: 'unlist', status: 'critical', reason: 'starting' } as const
+    if (this.#stop !== undefined) return { kind: 'deregister', crash: this.#stop.crash }
+    if (this.#phase === 'new') return starting
+    if (this.#phase === 'down') return { kind: 'unlist', status: 'critical', reason: this.#exitText }
+    if (this.#hasNewVersion) return { kind: 'unlist', status: 'draining', reason: 'restarting' }
+    if (this.#isHeld) return { kind: 'unlist', status: 'draining', reason: 'restarting or stopping' }
+    if (this.#settings.check !== 'always') return { kind: 'list' }
+    if (this.#health === undefined) return starting
+    const { status, output } = this.#health
+    if (status === 'critical') return { kind: 'unlist', status, reason: output, isByCheck: true }
+    return status === 'warning' ? { kind: 'list', warning: output } : { kind: 'list' }
+  }
+
+  #stopIfDue(nowMs: number): readonly Output[] {
+    this.#traffic.advance(nowMs)
+    const isPlanned = this.#phase === 'running' && (this.#stop !== undefined || this.#hasNewVersion)
+    const isForced = this.#forced !== undefined && this.#hasProcess && this.traffic !== 'unlisting'
+    if (!isForced && !(isPlanned && this.traffic === 'none')) return []
+    const signal = this.#forced ?? this.#stop?.signal ?? this.#settings.stopSignal
+    this.#forced = undefined
+    this.#enter('stopping', nowMs + this.#settings.killMs)
+    return [{ kind: 'signal', signal }]
+  }
+
+  /** Checks end as soon as the program may be replaced, so that no result of one program counts for the next. */
+  #arrangeChecks(): readonly Output[] {
+    const { check } = this.#settings
+    const isSteady = this.#phase === 'running' && this.#stop === undefined && !this.#hasNewVersion && !this.#isHeld
+    const isWanted = isSteady && (check === 'always' || (check === 'on trial' && this.#trial !== undefined))
+    if (isWanted === (this.#checkId !== undefined)) return []
+    this.#health = undefined
+    this.#checkId = isWanted ? ++this.#checksStarted : undefined
+    return [this.#checkId === undefined ? { kind: 'stop checks' } : { kind: 'start checks', id: this.#checkId }]
+  }
+
+  #expire(nowMs: number): readonly Output[] {
+    if (nowMs < this.#dueMs) return []
+    this.#dueMs = NEVER
+    if (this.#phase === 'abandoned') this.#recordExit(STATUS_ABANDONED, false)
+    return this.#phase === 'stopping' ? [{ kind: 'signal', signal: 'SIGKILL' }] : []
+  }
+
+  #endIfDue(): readonly Output[] {
+    if (this.#stop === undefined || this.#hasProcess) return []
+    this.#enter('ended', NEVER)
+    return [{ kind: 'end', status: this.#status }]
+  }
+
+  #enter(phase: Phase, dueMs: number): void {
+    this.#phase = phase
+    this.#dueMs = dueMs
+  }
+}
