@@ -9,6 +9,7 @@ import { fleetJobs } from './rows/fleet.ts'
 import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
 import { rolloutJob } from './rows/rollout.ts'
 import { startJob } from './rows/start.ts'
+import { supervisorJob } from './rows/supervisor.ts'
 import { tokenJob, tokenRestartJob } from './rows/tokens.ts'
 import { authorsJob, transactionJob } from './rows/transactions.ts'
 import { ttlJob } from './rows/ttl.ts'
@@ -22,6 +23,7 @@ export const JOBS: readonly Job[] = [
   ...longValueJobs,
   freshJob,
   startJob,
+  supervisorJob,
   bulkJob,
   transactionJob,
   rolloutJob,

@@ -6,7 +6,7 @@
  */
 import type { SecureContext, TLSSocket } from 'node:tls'
 import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
-import { type Beaten, Heartbeat } from '../../src/agents/register/heartbeat.ts'
+import { Heartbeat, type Renewable } from '../../src/agents/register/heartbeat.ts'
 import type { KeyStore } from '../../src/agents/register/ports.ts'
 import { drainDirectory } from '../../src/catalog/drain.ts'
 import { keysOf, type PlacedKey } from '../../src/catalog/layouts/keys.ts'
@@ -30,7 +30,7 @@ const SETTINGS = settleAnnouncing({})
 const NEVER = new AbortController().signal
 const ATTEMPTS_MAX = 20
 
-class Instance implements Beaten {
+class Instance implements Renewable {
   readonly ttl = SETTINGS.ttl
   readonly service: number
   aliveKeys: readonly PlacedKey[]
@@ -65,7 +65,7 @@ class Instance implements Beaten {
 
   missed(): void {}
 
-  beatAlone(): void {
+  refreshAlone(): void {
     if (nowMs() > this.doubtedUntilMs) this.lost += 1
   }
 }

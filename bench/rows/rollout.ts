@@ -1,4 +1,5 @@
 /** What one rollout costs for each copy, with few copies and with four times as many. The copies are the real ones, in one process, without programs. */
+
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Socket } from 'node:net'
 import process from 'node:process'
@@ -7,6 +8,7 @@ import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import { Follower } from '../../src/agents/render/follower.ts'
 import { Group } from '../../src/agents/rollout/group.ts'
 import { awaitOutcome } from '../../src/agents/rollout/progress.ts'
+import { Supervisor } from '../../src/agents/supervisor/supervisor.ts'
 import { MusterClient } from '../../src/client/client.ts'
 import type { Cluster } from '../cluster.ts'
 import { cpuMicros } from '../cpu.ts'
@@ -69,11 +71,11 @@ async function costOf(cluster: Cluster, count: number): Promise<{ cpu: number; o
   for (let at = 0; at < count; at += 1) {
     const own = stack.use(new MusterClient({ endpoints, syncMs: 0 }))
     const follower = stack.adopt(new Follower(new DocumentSource(own, LOG), LOG), (one) => one.close())
-    const times = { settleMs: 0, startMs: 0, ttlSeconds: 15, wait: { minMs: 20, maxMs: 1000 } }
+    const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 20, maxMs: 1000 } }
     const options = { ...times, client: own, group, name: `copy${at}`, share: 0.25, live: [], log: LOG }
     await follower.follow(new Set([prefix]))
     stack
-      .adopt(new Group({ ...options, command: undefined, check: undefined }), (one) => one.close())
+      .adopt(new Group({ ...options, supervisor: new Supervisor() }), (one) => one.close())
       .stage(follower, [prefix], user)
     while (uses < at - 50) await rest(10, undefined, { signal })
   }

@@ -56,7 +56,7 @@ const FILES: readonly CommandFile[] = [
   },
   { commands: ['rollout'], add: async (program) => (await import('./config/rollout.ts')).addRollout(program) },
   { commands: ['render'], add: async (program) => (await import('./render/render.ts')).addRender(program) },
-  { commands: ['env'], add: async (program) => (await import('./render/env.ts')).addEnv(program) },
+  { commands: ['env'], add: async (program) => (await import('./programs/env.ts')).addEnv(program) },
   { commands: ['snapshot'], add: async (program) => (await import('./backups/snapshot.ts')).addSnapshot(program) },
   { commands: ['export'], add: async (program) => (await import('./transfer/export.ts')).addExport(program) },
   { commands: ['register'], add: async (program) => (await import('./services/register.ts')).addRegister(program) },
@@ -76,6 +76,11 @@ const FILES: readonly CommandFile[] = [
   { commands: ['expire'], add: async (program) => (await import('./services/expire.ts')).addExpire(program) },
   { commands: ['dns'], add: async (program) => (await import('./services/dns.ts')).addDns(program) },
   { commands: ['agent'], add: async (program) => (await import('./services/agent.ts')).addAgent(program) },
+  { commands: ['run'], add: async (program) => (await import('./programs/run.ts')).addRun(program) },
+  {
+    commands: ['deregister'],
+    add: async (program) => (await import('./services/deregister.ts')).addDeregister(program),
+  },
   { commands: ['lock'], add: async (program) => (await import('./locks/lock.ts')).addLock(program) },
   { commands: ['elect'], add: async (program) => (await import('./locks/elect.ts')).addElect(program) },
   {

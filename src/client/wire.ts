@@ -4,6 +4,7 @@
  * Owns: connections, TLS, headers. Leaves to others: redirects (carrier), what a failure means and what comes next (http).
  */
 
+import { addAbortListener } from 'node:events'
 import type { Socket } from 'node:net'
 import { Agent, buildConnector, type Dispatcher, errors } from 'undici'
 import { hostNames } from '../platform/host-names.ts'
@@ -38,9 +39,12 @@ export class Wire implements Carrier {
   readonly #credentials: Credentials
   /** What came while a connection was made, before anything could be sent on it. */
   readonly #neverSent = new WeakSet<object>()
+  /** Then a request may wait behind one that hangs, and has to give up without undici. */
+  readonly #hasOneConnection: boolean
   #isClosed = false
 
-  constructor({ credentials, connect, connectionsMax, watchesMax }: Settings) {
+  constructor({ credentials, connect, connectionsMax, watchesMax, lean }: Settings) {
+    this.#hasOneConnection = lean && connectionsMax === 1
     const options = { pipelining: 1, keepAliveTimeout: 30_000, connect: connectorOf(credentials, connect) }
     const poolOf = (connections: number): Pool => {
       const pool = { agent: new Agent({ ...options, connections }), open: 0, pending: 0 }
@@ -116,11 +120,12 @@ export class Wire implements Carrier {
       trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization, ...explain } : explain
     const limit = new AbortController()
     const timer = setTimeout(() => limit.abort(new errors.HeadersTimeoutError()), timeoutMs)
+    const over = signal === undefined ? limit.signal : AbortSignal.any([signal, limit.signal])
     const pool = this.#poolFor(origin, ask)
     pool.pending += 1
     try {
       // Not by URL: that would resolve the dots of a key and ask for another path.
-      return await pool.agent.request({
+      const answer = pool.agent.request({
         origin,
         path,
         method: ask.method,
@@ -128,13 +133,20 @@ export class Wire implements Carrier {
         bodyTimeout: ask.bodyTimeoutMs ?? timeoutMs,
         headers: form === undefined ? own : { ...own, 'content-type': contentType },
         body: form ?? null,
-        signal: signal === undefined ? limit.signal : AbortSignal.any([signal, limit.signal]),
+        signal: over,
       })
+      return await (this.#hasOneConnection ? unlessAborted(answer, over) : answer)
     } finally {
       pool.pending -= 1
       clearTimeout(timer)
     }
   }
+}
+
+async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  const aborted = Promise.withResolvers<never>()
+  using _listener = addAbortListener(signal, () => aborted.reject(signal.reason))
+  return await Promise.race([work, aborted.promise])
 }
 
 /** Makes connections as the client's own way tells, else over TCP. */

@@ -4,8 +4,10 @@
  * Owns: whom a signal goes to, and waiting until all are gone. The command stays in our process group, so that it keeps the terminal and
  * dies with us when that group is killed. Its descendants are looked up in /proc. Without /proc only a group of its own can be reached.
  */
+
 import { readdirSync, readFileSync } from 'node:fs'
 import { constants } from 'node:os'
+import { basename } from 'node:path'
 import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'
 import { isatty } from 'node:tty'
@@ -38,9 +40,14 @@ export class ProcessTree {
   readonly #isGroup: boolean
   /** Descendants that were found at any time: once their parent has ended, nothing leads to them. */
   readonly #known = new Map<number, string>()
+  readonly #trustsHandlers: boolean
   #isEnding = false
+  /** The last stop signal, while some processes are left to a parent that got it. */
+  #delegated: { readonly signal: NodeJS.Signals; readonly parents: Map<number, number> } | undefined
 
-  constructor(pid: number, isGroup: boolean) {
+  /** @param trustsHandlers Any process that handles a stop signal stops its own children. Otherwise only muster is trusted with that. */
+  constructor(pid: number, isGroup: boolean, trustsHandlers = false) {
+    this.#trustsHandlers = trustsHandlers
     this.#pid = pid
     this.#isGroup = isGroup
     const first = isGroup ? undefined : describe(String(pid))
@@ -58,10 +65,15 @@ export class ProcessTree {
     else this.tell(signal)
   }
 
-  /** Sends a signal to all of it. @throws Error when we may not. */
+  /** Somebody else has told it to end. */
+  expectEnd(): void {
+    this.#isEnding = true
+  }
+
+  /** Sees to it that all of it gets the signal once. @throws Error when we may not. */
   end(signal: NodeJS.Signals): void {
     this.#isEnding = true
-    if (this.#isGroup) {
+    if (this.#isGroup && this.#delegate(this.#running() ?? [], signal).size === 0) {
       send(-this.#pid, signal)
       return
     }
@@ -73,16 +85,41 @@ export class ProcessTree {
     }
   }
 
-  /** Stops those that the signal will end at once: what they start between our look and their end could not be found again. @returns all. */
+  /** Stops those that the signal will end at once: what they start between our look and their end could not be found again. @returns whom to signal. */
   #holdStill(signal: NodeJS.Signals, held: Set<number>): readonly number[] {
     for (let looks = 1; ; looks += 1) {
-      const pids = this.#running()?.map(({ pid }) => pid)
+      const all = this.#running()
+      const delegated = this.#delegate(all ?? [], signal)
+      const pids = all?.map(({ pid }) => pid).filter((pid) => !delegated.has(pid))
       const moving = pids?.filter((pid) => !held.has(pid) && !handles(pid, signal)) ?? []
       if (moving.length === 0 || looks === LOOKS_MAX) return pids ?? [this.#pid]
       for (const pid of moving) {
         held.add(pid)
         trySend(pid, 'SIGSTOP')
       }
+    }
+  }
+
+  /** A second signal makes many servers drop their requests. @returns those that will get it from an ancestor, each with its parent. */
+  #delegate(all: readonly Running[], signal: NodeJS.Signals): ReadonlyMap<number, number> {
+    const parents = new Map<number, number>()
+    const trusted = new Set(all.filter(({ pid }) => handles(pid, signal) && (this.#trustsHandlers || isMuster(pid))))
+    for (const { pid } of trusted) {
+      for (const child of all.filter(({ parent }) => parent === pid)) {
+        parents.set(child.pid, pid)
+        trusted.add(child)
+      }
+    }
+    this.#delegated = { signal, parents }
+    return parents
+  }
+
+  /** A script with a trap may end without stopping its server. */
+  #signalOrphans(): void {
+    if (this.#delegated === undefined || this.#delegated.parents.size === 0) return
+    const { signal, parents } = this.#delegated
+    for (const { pid, parent } of this.#running() ?? []) {
+      if (parents.get(pid) !== parent && parents.delete(pid)) trySend(pid, signal)
     }
   }
 
@@ -118,6 +155,7 @@ export class ProcessTree {
     const untilMs = performance.now() + ms
     while (this.#isAnyLeft()) {
       if (performance.now() >= untilMs) return false
+      this.#signalOrphans()
       await rest(LOOK_MS)
     }
     return true
@@ -169,6 +207,12 @@ function describe(name: string): Running | undefined {
 function handles(pid: number, signal: NodeJS.Signals): boolean {
   const mask = /^SigCgt:\s*([0-9a-f]+)$/m.exec(readProc(String(pid), 'status'))?.[1] ?? '0'
   return ((BigInt(`0x${mask}`) >> BigInt(constants.signals[signal] - 1)) & 1n) === 1n
+}
+
+function isMuster(pid: number): boolean {
+  const [runtime = '', ...args] = readProc(String(pid), 'cmdline').split('\0')
+  const script = args.find((arg) => !arg.startsWith('-')) ?? ''
+  return basename(runtime).startsWith('node') && /^muster(\.[jt]s)?$/.test(basename(script))
 }
 
 function readProc(name: string, file: string): string {

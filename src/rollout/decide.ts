@@ -4,6 +4,7 @@
  * That knowledge may be old, and two copies may both believe that they lead. So each decision is a transaction that holds only while the
  * state is the one that was seen, and every decision of a lead writes the state.
  */
+import { expendable, hasGap } from './capacity.ts'
 import {
   type Failure,
   KEPT_SECONDS,
@@ -69,10 +70,13 @@ export function leadStep(lane: Lane, share: number): Decision | undefined {
     return state.good.id === state.target.id ? undefined : withState(lane, { ...state, good: state.target })
   const count =
     waiting.length === started.length ? 1 : Math.min(Math.max(1, Math.floor(share * started.length)), TURNS_MAX)
-  const offers = waiting
+  const copies = started.map(([, report]) => report)
+  const offers = expendable(waiting, copies)
     .slice(0, count)
-    .map(([id, { name }]) => put(keys.turn(id), { round: state.round, name, isTaken: false }))
-  return withState(lane, state, offers)
+    .map(([id, { name }]) =>
+      put(keys.turn(id), { round: state.round, name, isTaken: false, ...(hasGap(copies) && { hasGap: true }) }),
+    )
+  return offers.length === 0 ? undefined : withState(lane, state, offers)
 }
 
 /** Also one that no lead has written down yet. */
@@ -88,13 +92,19 @@ export type CopyStep =
   /** The round of its trial is over. Go back. */
   | { readonly kind: 'abort' }
   /** Write the decision and the report together. If that succeeds and there is a version, try it. */
-  | { readonly kind: 'write'; readonly decision: Decision; readonly report: Report; readonly version?: string }
+  | {
+      readonly kind: 'write'
+      readonly decision: Decision
+      readonly report: Report
+      readonly version?: string
+      readonly hasGap?: true | undefined
+    }
 
 /** A copy needs to see only the state and its own turn. @param report What it knows of itself, which may be more than the store does. */
 export function copyStep(lane: Lane, id: string, report: Report): CopyStep | undefined {
   const { state } = lane
   if (state === undefined) return undefined
-  const { name, runs, trying, refused } = report
+  const { name, runs, trying, refused, traffic } = report
   if (runs === undefined) return { kind: 'start', version: state.good.id }
   if (refused !== undefined && isOpen(state, refused.round))
     return {
@@ -108,7 +118,13 @@ export function copyStep(lane: Lane, id: string, report: Report): CopyStep | und
   const key = keysOf(lane.directory).turn(id)
   if (runs === state.target.id) return { kind: 'write', report, decision: asSeen(lane, [{ action: 'delete', key }]) }
   const decision = asSeen(lane, [{ ...put(key, { ...turn, isTaken: true }), prevExist: true }])
-  return { kind: 'write', decision, report: { name, runs, trying: turn.round }, version: state.target.id }
+  return {
+    kind: 'write',
+    decision,
+    report: { name, runs, trying: turn.round, traffic },
+    version: state.target.id,
+    hasGap: turn.hasGap,
+  }
 }
 
 export function withState(lane: Lane, state: State, more: readonly Write[] = []): Decision {

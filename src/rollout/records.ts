@@ -57,6 +57,17 @@ export interface Report {
   readonly refused?: { readonly round: number; readonly version: string; readonly reason: string } | undefined
   /** What is wrong with the version that it runs. */
   readonly problem?: string | undefined
+  /** Only copies of `muster run` say. */
+  readonly traffic?: CopyTraffic | undefined
+}
+
+interface CopyTraffic {
+  /** It is healthy, and not drained. */
+  readonly isServing: boolean
+  /** How many copies have to keep serving. Below 1 it is a share of all. */
+  readonly minHealthy: number
+  /** False: it takes changes by a reload. */
+  readonly restarts: boolean
 }
 
 export interface Turn {
@@ -65,6 +76,8 @@ export interface Turn {
   readonly name: string
   /** The copy has begun. */
   readonly isTaken: boolean
+  /** No other copy serves while this one restarts. */
+  readonly hasGap?: true
 }
 
 /** The keys of one lane at one moment. A lane holds those copies of a group that follow the same paths. */

@@ -1,4 +1,5 @@
 /** A lane as people see it, in `muster rollout status` and in the console. */
+import { expendable, GAP, hasGap, isServing, servingNeeded } from './capacity.ts'
 import { byName, failureIn } from './decide.ts'
 import type { Failure, Lane, Report, State, Version } from './records.ts'
 
@@ -22,6 +23,8 @@ export interface RolloutStatus {
   /** How many copies run the target. */
   readonly updated: number
   readonly copies: readonly CopyStatus[]
+  /** Why it waits, or that it interrupts the service. */
+  readonly warning?: string
 }
 
 /** Undefined: the lane has no state. */
@@ -31,6 +34,7 @@ export function statusOf(lane: Lane): RolloutStatus | undefined {
   const { paths, target, good, failure } = state
   const copies = [...lane.reports.values()].map((report) => copyStatus(report, state)).sort(byName)
   const isDone = good.id === target.id && !copies.some(({ state }) => state === 'waiting' || state === 'trying')
+  const warning = failure === undefined ? warningOn(lane, state) : undefined
   return {
     group: lane.directory.split('/')[2] ?? '',
     paths,
@@ -40,6 +44,7 @@ export function statusOf(lane: Lane): RolloutStatus | undefined {
     failure,
     updated: copies.filter(({ state }) => state === 'up to date').length,
     copies,
+    ...(warning !== undefined && { warning }),
   }
 }
 
@@ -54,8 +59,19 @@ export function shortId(id: string): string {
   return id.slice(0, SHOWN_ID_CHARS)
 }
 
-export function progressText({ updated, copies, target }: RolloutStatus): string {
-  return `version ${shortId(target.id)} runs on ${updated} of ${copies.length} ${copies.length === 1 ? 'copy' : 'copies'}`
+export function progressText({ updated, copies, target, warning }: RolloutStatus): string {
+  const text = `version ${shortId(target.id)} runs on ${updated} of ${copies.length} ${copies.length === 1 ? 'copy' : 'copies'}`
+  return warning === undefined ? text : `${text}; ${warning}`
+}
+
+function warningOn({ reports }: Lane, { target }: State): string | undefined {
+  const started = [...reports].filter(([, { runs }]) => runs !== undefined)
+  const copies = started.map(([, report]) => report)
+  const waiting = started.filter(([, { runs }]) => runs !== target.id)
+  if (waiting.length === 0) return undefined
+  if (hasGap(copies)) return GAP
+  if (expendable(waiting, copies).length > 0 || copies.some(({ trying }) => trying !== undefined)) return undefined
+  return `waiting for more healthy copies: ${copies.filter(isServing).length} serving, and --min-healthy keeps ${servingNeeded(copies)}`
 }
 
 function copyStatus({ name, runs: version, trying, refused, problem }: Report, state: State): CopyStatus {

@@ -1,9 +1,11 @@
 /** An agent that fails leaves nobody behind whom it has started. */
+
+import { existsSync, readFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { type ChildCommand, startChildCommand } from '../../bin/muster/cli/child-command.ts'
 import { runAgent } from '../../bin/muster/services/agent-run.ts'
 import { settleAnnouncing } from '../../src/catalog/settings.ts'
+import { eventually } from '../support/eventually.ts'
 import { LogBook } from '../support/render-rig.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
@@ -11,13 +13,7 @@ import { deadPort } from '../support/tcp-proxy.ts'
 async function rig() {
   vi.stubEnv('MUSTER_RUNTIME_DIR', await scratchDir())
   onTestFinished(() => void vi.unstubAllEnvs())
-  const started: ChildCommand[] = []
-  const beside = (): ChildCommand => {
-    const command = startChildCommand(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], {})
-    onTestFinished(() => command.kill('SIGKILL'))
-    started.push(command)
-    return command
-  }
+  const started = `${await scratchDir()}/pid`
   const run = async (metricsAddr: string | undefined, begin: () => Promise<void>) => {
     const words = { resync: 60, shutdownTimeout: 100, deregisterOnExit: true, logFormat: 'json' }
     return runAgent({
@@ -26,8 +22,7 @@ async function rig() {
       settings: settleAnnouncing({}),
       connection: { endpoints: [`http://127.0.0.1:${await deadPort()}`] },
       feed: () => ({ begin, reload: undefined, resync: () => {}, end: async () => {}, release: async () => {} }),
-      beside,
-      lingerMs: 0,
+      program: { argv: ['sh', '-c', 'echo $$ >"$0"; exec sleep 60', started], instances: [], lingerMs: 0 },
     })
   }
   return { started, run }
@@ -41,12 +36,13 @@ test('what cannot be listened at is told before the command starts', async () =>
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
   const { port } = server.address() as AddressInfo
   await expect(run(`127.0.0.1:${port}`, async () => {})).rejects.toMatchObject({ code: 'EADDRINUSE' })
-  expect(started).toEqual([])
+  expect(existsSync(started)).toBe(false)
 })
 
 test('a failure after the command has started ends it', async () => {
   const { started, run } = await rig()
-  await expect(run(undefined, () => Promise.reject(new Error('it fails')))).rejects.toThrow('it fails')
-  expect(started).toHaveLength(1)
-  expect(await started[0]?.exited).toBe(128 + 15)
+  const pid = () => Number(readFileSync(started, 'utf8')) || undefined
+  const begin = () => eventually('its start', pid).then(() => Promise.reject(new Error('it fails')))
+  await expect(run(undefined, begin)).rejects.toThrow('it fails')
+  expect(() => process.kill(pid(), 0)).toThrow('ESRCH')
 })

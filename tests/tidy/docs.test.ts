@@ -6,13 +6,14 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { renderOpenApi } from '../../scripts/openapi.ts'
 import { renderOptionsPage } from '../../scripts/options-markdown.ts'
+import { AGENT_VARIABLE } from '../../src/agents/supervisor/outer-listing.ts'
 import { listFiles, nameOf, ROOT, sources, walk } from './sources.ts'
 
 function read(path: string): string {
   return readFileSync(join(ROOT, path), 'utf8')
 }
 
-/** Our error codes in string literals and in types. Variables of the environment are made from flags and never written out. */
+/** Our error codes in string literals and in types. Variables of the environment are made from flags and not written out, except for one. */
 function codesInSources(): ReadonlySet<string> {
   const codes = new Set<string>()
   for (const file of sources('src', 'bin')) {
@@ -22,6 +23,7 @@ function codesInSources(): ReadonlySet<string> {
       return undefined
     })
   }
+  codes.delete(AGENT_VARIABLE)
   return codes
 }
 

@@ -76,16 +76,20 @@ test('no files import each other in a circle, not even for types', () => {
   expect(circles, 'move what both need into a file of its own').toEqual([])
 })
 
-test('no agent imports another, except that the registrator and rollouts build on others', () => {
+test('agents import each other only where one is built on another', () => {
   const agentOf = (path = '') => /^src\/agents\/([^/]+)\//.exec(path)?.[1]
   const pairs = sources('src/agents').flatMap(({ path, imports }) => {
     const others = imports.flatMap(({ target }) => agentOf(target) ?? []).filter((other) => other !== agentOf(path))
     return others.map((other) => `${agentOf(path)} → ${other}`)
   })
-  expect([...new Set(pairs)], 'what agents share belongs in catalog/ or platform/').toEqual([
+  expect([...new Set(pairs)].sort(), 'what agents share belongs in catalog/ or platform/').toEqual([
+    'env → render',
     'registrator → register',
+    'render → supervisor',
     'rollout → render',
-    'rollout → register',
+    'rollout → supervisor',
+    ...['env', 'register', 'render', 'rollout', 'supervisor'].map((part) => `run → ${part}`),
+    'supervisor → register',
   ])
 })
 

@@ -48,7 +48,8 @@ export async function dispatch(
   // Whoever reads a part of the output and goes, as `head` does, ends this.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? READER_GONE : 1))
   let program = makeProgram()
-  const asked = files.find(({ commands }) => argv.some((word) => commands.includes(word)))
+  // The first such word: later ones may belong to a program, as in `muster run shop -- env ./shop`.
+  const [asked] = argv.flatMap((word) => files.filter(({ commands }) => commands.includes(word)))
   await asked?.add(program)
   let reading = readArguments(program, argv)
   const isAboutAll = (reading.kind === 'help' || reading.kind === 'wrong') && reading.command === program

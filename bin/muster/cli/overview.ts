@@ -9,7 +9,10 @@ import type { Command } from 'commander'
 const JOBS: readonly (readonly [string, readonly string[]])[] = [
   ['Read and write keys', ['get', 'set', 'ls', 'rm', 'watch']],
   ['Find services', ['discover', 'dns', 'ambassador']],
-  ['Register services', ['register', 'registrator', 'drain', 'undrain', 'expire', 'agent']],
+  [
+    'Run and register services',
+    ['run', 'register', 'deregister', 'registrator', 'drain', 'undrain', 'expire', 'agent'],
+  ],
   ['Manage configuration', ['apply', 'rollout', 'history', 'revert', 'render', 'env', 'exec-watch']],
   ['Operate the cluster', ['init', 'status', 'console', 'member', 'healthcheck', 'cluster-health', 'endpoint']],
   ['Back up and copy', ['snapshot', 'export', 'import', 'backup']],

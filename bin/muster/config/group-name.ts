@@ -1,9 +1,23 @@
 /** The name of a group on a command line. It becomes a directory that listings have to show. */
 import { InvalidArgumentError } from 'commander'
 
+const GROUP_NAME = /^[A-Za-z0-9][\w.-]{0,99}$/
+
 export function groupName(text: string): string {
-  if (/^[A-Za-z0-9][\w.-]{0,99}$/.test(text)) return text
+  if (GROUP_NAME.test(text)) return text
   throw new InvalidArgumentError(
     'expected up to 100 letters, digits, dots, dashes and _, beginning with a letter or digit',
   )
+}
+
+/** The one that `muster service add` allows. */
+export function groupOfService(name: string): string {
+  const group = serviceUser(name)
+  if (GROUP_NAME.test(group)) return group
+  throw new Error(`"${name}" cannot be the name of a rollout group: give one with --group`)
+}
+
+/** The name of a service's user and of its rollout group. Neither may have a slash. */
+export function serviceUser(name: string): string {
+  return name.replaceAll('/', '.')
 }

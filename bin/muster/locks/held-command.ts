@@ -2,15 +2,15 @@
  * A command that runs for as long as something is held, a lock or a leadership, and is ended when that is lost.
  *
  * Owns: its end: TERM, then KILL while nobody else can hold it yet; passing our own signals on; what all such commands say. Leaves
- * to others: holding (lock, elect), starting (`cli/child-command.ts`).
+ * to others: holding (lock, elect), starting (`supervisor/program.ts`).
  */
 import { constants } from 'node:os'
 import process from 'node:process'
 import { isatty } from 'node:tty'
+import { Program, passSignal } from '../../../src/agents/supervisor/program.ts'
 import { marginMs } from '../../../src/client/coordination/kept-key.ts'
 import { queueDirectory } from '../../../src/client/coordination/queue.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
-import { startChildCommand } from '../cli/child-command.ts'
 import { failureText, say } from '../cli/exit.ts'
 
 /** Exit statuses of our own, where commands rarely have theirs. */
@@ -76,26 +76,25 @@ export class Waiting {
    * @returns its exit status, or that of a loss.
    */
   async run({ signal, ttl, command, env }: Held): Promise<number> {
-    const [program = '', ...args] = command
-    const running = startChildCommand(program, args, env, !isatty(0))
+    const { tree, exited } = new Program({ argv: command, hasOwnGroup: !isatty(0) }, { ...process.env, ...env })
     // Ctrl-C on a terminal has reached the command already.
     this.#pass = (passed) => {
-      if (!running.sharesTerminal || passed !== 'SIGINT') running.kill(passed)
+      if (!isatty(0) || passed !== 'SIGINT') passSignal(tree, passed)
     }
     let killTimer: NodeJS.Timeout | undefined
     const end = (): void => {
-      running.kill('SIGTERM')
+      passSignal(tree, 'SIGTERM')
       // The other half of the margin is for a machine that is slow to do it.
-      killTimer = setTimeout(() => running.kill('SIGKILL'), marginMs(ttl) / 2)
+      killTimer = setTimeout(() => passSignal(tree, 'SIGKILL'), marginMs(ttl) / 2)
     }
     if (signal.aborted) end()
     else signal.addEventListener('abort', end, { once: true })
-    const status = await running.exited
+    const status = await exited
     this.#pass = undefined
     clearTimeout(killTimer)
     signal.removeEventListener('abort', end)
     if (!signal.aborted) return status
-    running.kill('SIGKILL')
+    passSignal(tree, 'SIGKILL')
     // Whoever was told to end does not begin again.
     if (this.#told !== undefined) this.#over.abort(new Interrupted(this.#told))
     return HELD_EXIT.lost

@@ -10,9 +10,8 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseListen } from '../../../src/agents/ambassador/settings.ts'
-import { DURATION_MAX, DURATION_MS_MAX, parseWait, type Wait } from '../../../src/agents/render/duration.ts'
+import type { Wait } from '../../../src/agents/render/duration.ts'
 import { reasonOf } from '../../../src/agents/render/errors.ts'
-import { parseSignal } from '../../../src/agents/render/fields.ts'
 import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
 import type { HostPort } from '../../../src/catalog/names.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
@@ -20,7 +19,8 @@ import { cacheOption } from '../cli/cache-flag.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { ourVariable } from '../cli/endpoints.ts'
-import { collect, timeMs } from '../cli/go-values.ts'
+import { collect } from '../cli/go-values.ts'
+import { type KillFlags, killOptions, signalOf, waitOf } from '../programs/program-flags.ts'
 
 const CONFDIR_DEFAULT = '/etc/confd'
 const CONFIG_FILE_DEFAULT = '/etc/confd/confd.toml'
@@ -38,7 +38,7 @@ const MEANINGLESS = [
 ]
 
 /** What commander makes of the flags. */
-export interface RenderFlags extends ConnectionFlags, CacheFlags {
+export interface RenderFlags extends ConnectionFlags, CacheFlags, KillFlags {
   readonly backend?: string
   readonly confdir?: string
   readonly configFile?: string
@@ -67,8 +67,6 @@ export interface RenderFlags extends ConnectionFlags, CacheFlags {
   readonly statusAddr?: HostPort
   readonly reloadSignal?: NodeJS.Signals
   readonly restart?: boolean
-  readonly killSignal: NodeJS.Signals
-  readonly killTimeout: number
 }
 
 /** Everything decided. */
@@ -140,22 +138,6 @@ export function addRenderOptions(command: Command): Command {
   return command
 }
 
-/** How a command that lives with its files or keys is ended. */
-export function killOptions(): readonly Option[] {
-  return [
-    new Option('--kill-signal <SIGNAL>', 'signal that stops COMMAND').argParser(signalOf).default('SIGTERM', 'TERM'),
-    new Option('--kill-timeout <DURATION>', 'when to kill COMMAND if it does not stop')
-      .argParser(durationOf)
-      .default(10_000, '10s'),
-  ]
-}
-
-export function durationOf(text: string): number {
-  const ms = timeMs(text)
-  if (ms <= DURATION_MS_MAX) return ms
-  throw new InvalidArgumentError(`expected a duration from 0 to ${DURATION_MAX}`)
-}
-
 /** By the rule of all the tool's addresses: without a host it is for this machine only. */
 function addressOf(text: string): HostPort {
   try {
@@ -163,19 +145,6 @@ function addressOf(text: string): HostPort {
   } catch (error) {
     throw new InvalidArgumentError(reasonOf(error))
   }
-}
-
-export function waitOf(text: string): Wait {
-  const wait = parseWait(text)
-  if (wait === undefined)
-    throw new InvalidArgumentError(`expected a duration, or two like 2s:10s, up to ${DURATION_MAX}`)
-  return wait
-}
-
-export function signalOf(text: string): NodeJS.Signals {
-  const signal = parseSignal(text)
-  if (signal === undefined) throw new InvalidArgumentError('expected a signal like HUP')
-  return signal
 }
 
 /** Decides: flags first, then the file, then variables. @throws RenderError; Error when flags make no sense. */

@@ -11,20 +11,22 @@ import type { Command } from 'commander'
 import { Agent } from '../../../src/agents/render/agent.ts'
 import { KEYS_MAX, readDirectory } from '../../../src/agents/render/directory.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
+import { GoodFiles } from '../../../src/agents/render/good-files.ts'
 import { SYSTEM_NAMES } from '../../../src/agents/render/names.ts'
 import { WAIT_DEFAULT } from '../../../src/agents/render/resource.ts'
-import { RestartTrial } from '../../../src/agents/render/restart-trial.ts'
 import { renderPages } from '../../../src/agents/render/status-pages.ts'
-import { Supervised } from '../../../src/agents/render/supervised.ts'
 import type { JobSettings, RenderLog } from '../../../src/agents/render/template-job.ts'
 import { serveStatus } from '../../../src/agents/status-server.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
+import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import { cacheOf } from '../cli/cache-flag.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { withLog } from '../cli/log.ts'
-import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf, SETTLE_MS_DEFAULT } from './group-flags.ts'
+import { supervisorOf } from '../programs/configured-program.ts'
+import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf, SETTLE_MS_DEFAULT } from '../programs/group-flags.ts'
+import { Signals } from '../programs/signals.ts'
 import { addRenderOptions, type RenderFlags, type RenderSettings, settingsOf } from './render-flags.ts'
 
 const STATUS_INTERRUPTED = 130
@@ -73,7 +75,8 @@ async function run(
 ): Promise<number> {
   for (const warning of settings.warnings) log.warn({}, warning)
   const store = new StoreHealth(log)
-  const child = childOf(flags, argv)
+  const supervisor = supervisorOf(flags, argv, log)
+  const child = argv.length === 0 ? undefined : supervisor
   if (child === undefined && (flags.reloadSignal !== undefined || flags.restart === true))
     throw new Error('--reload-signal and --restart need a COMMAND after --')
   if (flags.group !== undefined && (settings.mode !== 'follow' || settings.noop))
@@ -81,7 +84,9 @@ async function run(
   const isOnTrial = flags.group === undefined && flags.restart === true
   if (flags.settle !== undefined && flags.group === undefined && !isOnTrial)
     throw new Error('--settle needs --group or --restart')
-  const trial = isOnTrial ? new RestartTrial(flags.settle ?? SETTLE_MS_DEFAULT) : undefined
+  const goodFiles = isOnTrial
+    ? new GoodFiles(supervisor, flags.settle ?? SETTLE_MS_DEFAULT, () => agent.restore())
+    : undefined
   const { confdir: directory, prefix } = settings
   const connection = await connectionOf(settings.connection)
   await using client = new MusterClient({
@@ -94,126 +99,59 @@ async function run(
   // Where nobody is told of anything, nobody need be named.
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
   await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log)
-  const group = groupOf(flags, { client, command: child, wait: flags.wait ?? WAIT_DEFAULT, log })
-  const agent = new Agent({
+  const group = groupOf(flags, { client, supervisor, wait: flags.wait ?? WAIT_DEFAULT, log })
+  const agent: Agent = new Agent({
     stager: group,
     cache,
     source: new DocumentSource(client, log),
     load: () => readDirectory({ directory, prefix, wait: flags.wait, hasCommand }),
-    settings: workSettings(flags, settings, child, trial, log),
+    settings: workSettings(flags, settings, child, goodFiles, log),
     log,
   })
-  if (child !== undefined && trial !== undefined) restoreAfterFailure(agent, child, trial)
-  const over = new AbortController()
-  over.signal.addEventListener('abort', () => void group?.close())
   const { mode } = settings
-  const stop = (): void => {
+  const { ending } = supervisor
+  using signals = new Signals()
+  signals.stop(supervisor, () => {
     // Asked twice, it does not wait for anybody.
-    if (over.signal.aborted) {
-      try {
-        child?.signal('SIGKILL')
-      } finally {
-        process.exit(STATUS_INTERRUPTED)
-      }
-    }
-    over.abort()
-  }
-  const reread = (): void => void agent.reread(mode === 'every' ? 'every' : 'follow', over.signal)
-  process.on('SIGINT', stop).on('SIGTERM', stop)
-  if (mode !== 'once') process.on('SIGHUP', reread)
+    supervisor.pass('SIGKILL')
+    process.exit(STATUS_INTERRUPTED)
+  })
+  if (mode !== 'once') signals.on(['SIGHUP'], () => void agent.reread(mode, ending))
   const status =
     flags.statusAddr === undefined ? undefined : await serveStatus(flags.statusAddr, renderPages(agent, store))
   if (status !== undefined) log.info({ port: status.port }, 'serving the status')
   try {
-    if (mode === 'once') return await once(agent, child, over.signal)
-    const looking = mode === 'every' ? agent.every(settings.intervalMs, over.signal) : agent.follow(over.signal)
-    if (child === undefined) {
-      await looking
-      return 0
+    if (mode === 'once') {
+      if (!(await agent.once(ending))) return 1
+      await child?.start()
+    } else {
+      void agent.ready.then(() => (goodFiles ?? supervisor).start())
+      await (mode === 'every' ? agent.every(settings.intervalMs, ending) : agent.follow(ending))
     }
-    return await together(looking, agent, child, over)
+    return (await child?.done) ?? 0
   } finally {
-    process.off('SIGINT', stop).off('SIGTERM', stop).off('SIGHUP', reread)
+    await supervisor.stop()
     await group?.close()
     await status?.close()
   }
 }
 
-function restoreAfterFailure(agent: Agent, child: Supervised, trial: RestartTrial): void {
-  void agent.ready.then(() => trial.started())
-  child.survive((status) => {
-    if (!trial.blames(status)) return false
-    void agent.restore().then(() => {
-      trial.started()
-      child.revive()
-    })
-    return true
-  })
-}
-
-/** All files, then the command, which lives with these. */
-async function once(agent: Agent, child: Supervised | undefined, signal: AbortSignal): Promise<number> {
-  if (!(await agent.once(signal))) return 1
-  if (child === undefined) return 0
-  if (!signal.aborted) child.start(process.env)
-  await Promise.race([child.done, aborted(signal)])
-  await child.end()
-  return child.done
-}
-
-function aborted(signal: AbortSignal): Promise<'aborted'> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve('aborted')
-    else signal.addEventListener('abort', () => resolve('aborted'), { once: true })
-  })
-}
-
-/** The command is started when the files are there; when either ends, so does the other. */
-async function together(
-  looking: Promise<void>,
-  agent: Agent,
-  child: Supervised,
-  over: AbortController,
-): Promise<number> {
-  const stopped = aborted(over.signal)
-  // A directory that cannot be read ends it before there is anything to wait for.
-  const first = await Promise.race([
-    agent.ready.then(() => 'ready' as const),
-    looking.then(() => 'aborted' as const),
-    stopped,
-  ])
-  if (first === 'ready') {
-    child.start(process.env)
-    await Promise.race([child.done, stopped])
-  }
-  over.abort()
-  await child.end()
-  await looking
-  return child.done
-}
-
-function childOf(flags: RenderFlags, [command, ...args]: readonly string[]): Supervised | undefined {
-  if (command === undefined) return undefined
-  return new Supervised({ command, args, killSignal: flags.killSignal, killMs: flags.killTimeout })
-}
-
 function workSettings(
   flags: RenderFlags & GroupFlags,
   settings: RenderSettings,
-  child: Supervised | undefined,
-  restartTrial: RestartTrial | undefined,
+  child: Supervisor | undefined,
+  goodFiles: GoodFiles | undefined,
   log: RenderLog,
 ): JobSettings {
   const tellChild = async (signal: NodeJS.Signals | undefined): Promise<boolean> => {
     // Before it is started it has nothing to be told: it will read the new file.
-    if (child === undefined || !child.running) return false
-    if (flags.restart !== true) return child.tell(signal ?? flags.reloadSignal ?? 'SIGHUP')
-    restartTrial?.restarting()
-    await child.restart(process.env).finally(() => restartTrial?.restarted())
+    if (child === undefined || !child.isRunning) return false
+    if (flags.restart !== true) return child.reload(signal ?? flags.reloadSignal ?? 'SIGHUP')
+    await (goodFiles?.restart() ?? child.start())
     return true
   }
   return {
-    restartTrial,
+    goodFiles,
     isInGroup: flags.group !== undefined,
     noop: settings.noop,
     syncOnly: settings.syncOnly,

@@ -41,6 +41,14 @@ export interface AgentFlags extends ConnectionFlags {
 
 /** Adds them. @param seconds reads times that somebody else settles */
 export function addAgentOptions(command: Command, seconds?: (text: string) => number): Command {
+  return addListingOptions(command, seconds)
+    .option('--no-deregister-on-exit', 'on exit, leave the keys to their TTL, so that a new agent can take over')
+    .option('--once', 'register once and exit; the TTL removes the keys')
+    .option('--dry-run', 'print the keys instead of writing them')
+}
+
+/** Adds those that `muster run` has too. */
+export function addListingOptions(command: Command, seconds?: (text: string) => number): Command {
   return command
     .option(
       '--ttl <SECONDS>',
@@ -72,12 +80,9 @@ export function addAgentOptions(command: Command, seconds?: (text: string) => nu
         .argParser(spanMs)
         .default(SHUTDOWN_MS_DEFAULT, '5s'),
     )
-    .option('--no-deregister-on-exit', 'on exit, leave the keys to their TTL, so that a new agent can take over')
     .option('--status-file <FILE>', 'write the status to this file, as JSON')
     .option('--metrics-addr <ADDR>', 'serve /metrics and /status at this address, for example :9180')
     .option('--log-format <FORMAT>', 'pretty or json')
-    .option('--once', 'register once and exit; the TTL removes the keys')
-    .option('--dry-run', 'print the keys instead of writing them')
 }
 
 /** @param layouts instead of the default one. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */

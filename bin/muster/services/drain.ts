@@ -4,27 +4,25 @@
  * Owns: their flags, finding the instance that is meant, and waiting until its agent has followed. Leaves to others: the key
  * (`src/catalog/drain.ts`).
  */
+
 import process from 'node:process'
 import { type Command, Option } from 'commander'
+import { isCrashed } from '../../../src/catalog/crash.ts'
 import { discover } from '../../../src/catalog/discover.ts'
 import { drainDirectory, LOCAL_DRAIN } from '../../../src/catalog/drain.ts'
 import { instancesIn, placeOf, type ServicePlace } from '../../../src/catalog/instance-list.ts'
-import { formatAddress, instanceId } from '../../../src/catalog/names.ts'
+import { instanceId } from '../../../src/catalog/names.ts'
 import { readService, readValues } from '../../../src/catalog/reading.ts'
 import { REASON_CHARS_MAX, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { settleAnnouncing } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
+import { exitStatusOf, isNamed, namedInstance, onlyOne } from './named-instance.ts'
 
-/** Exit statuses; 4 as of `muster discover`. */
-const EXIT = { done: 0, failed: 1, nobody: 4 } as const
 /** Longer than the time between two readings of an agent that has no stream. Milliseconds. */
 const WAIT_MS_DEFAULT = 15_000
-/** Ids that a message lists. */
-const NAMED_MAX = 10
 
 interface DrainFlags extends ConnectionFlags {
   readonly reason?: string
@@ -43,8 +41,6 @@ interface Run {
   /** Clean path of the service's drains. */
   readonly directory: string
 }
-
-class NoInstance extends Error {}
 
 const HELP = `
 It works from any machine. The drain is kept in the store until muster undrain, even if the agent or its machine restarts.
@@ -71,7 +67,7 @@ export function addDrainCommands(program: Command): void {
       )
       .addHelpText('after', HELP)
       .action(async (name: string, id: string | undefined, _options: object, self: Command) => {
-        process.exitCode = await run(name, self.optsWithGlobals(), (each) => work(each, id))
+        process.exitCode = await exitStatusOf(() => run(name, self.optsWithGlobals(), (each) => work(each, id)))
       })
   add('drain', 'take an instance out of service without stopping it', drain).option(
     '--reason <TEXT>',
@@ -80,35 +76,23 @@ export function addDrainCommands(program: Command): void {
   add('undrain', 'put a drained instance back into service', undrain)
 }
 
-async function run(given: string, flags: DrainFlags, work: (run: Run) => Promise<void>): Promise<number> {
-  try {
-    const { prefix } = settleAnnouncing(flags.prefix === undefined ? {} : { prefix: flags.prefix })
-    const place = placeOf(given, { prefix, healthyOnly: false })
-    await using client = new MusterClient(await connectionOf(flags))
-    const { addresses, records } = await readService(client, place, { quorum: true })
-    const { name } = place
-    const instances = instancesIn(place, addresses, records)
-    await work({ client, name, prefix, flags, instances, directory: drainDirectory(prefix, name) })
-    return EXIT.done
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    say(failureText(error))
-    return error instanceof NoInstance ? EXIT.nobody : EXIT.failed
-  }
+async function run(given: string, flags: DrainFlags, work: (run: Run) => Promise<void>): Promise<void> {
+  const { prefix } = settleAnnouncing(flags.prefix === undefined ? {} : { prefix: flags.prefix })
+  const place = placeOf(given, { prefix, healthyOnly: false })
+  await using client = new MusterClient(await connectionOf(flags))
+  const { addresses, records } = await readService(client, place, { quorum: true })
+  const { name } = place
+  const instances = instancesIn(place, addresses, records).filter((one) => !isCrashed(one))
+  await work({ client, name, prefix, flags, instances, directory: drainDirectory(prefix, name) })
 }
 
 async function drain(run: Run, given: string | undefined): Promise<void> {
   const { client, name, instances, directory, flags } = run
   const { reason = '' } = flags
   if (reason.length > REASON_CHARS_MAX) throw new Error(`--reason has more than ${REASON_CHARS_MAX} characters`)
-  const meant = instances.filter((instance) => given === undefined || isNamed(instance, given))
-  const id = onlyOne(
-    meant.map((instance) => instance.id),
-    `instance${given === undefined ? '' : ` "${given}"`} of "${name}"`,
-    `"muster discover ${name} --all" lists them`,
-  )
+  const { id, ttl } = namedInstance(instances, name, given)
   // Only muster's agents write a TTL into the record.
-  if (meant[0]?.ttl === 0) throw new Error(`no agent of muster announces "${id}", so nobody would follow a drain`)
+  if (ttl === 0) throw new Error(`no agent of muster announces "${id}", so nobody would follow a drain`)
   await client.set(`${directory}/${instanceId(id, { asWritten: true })}`, reason)
   const isDone = (instance: ServiceInstance | undefined): boolean =>
     instance === undefined || (instance.status === 'draining' && (instance.reason ?? '') === reason)
@@ -132,18 +116,6 @@ async function undrain(run: Run, given: string | undefined): Promise<void> {
     throw new Error(`"${id}" was ${LOCAL_DRAIN}: run "muster agent undrain ${name}" there`)
   }
   await report(run, id, isDone, 'the drain is gone from the store')
-}
-
-function isNamed(instance: ServiceInstance, text: string): boolean {
-  return instance.id === text || formatAddress(instance) === text
-}
-
-function onlyOne(ids: readonly string[], what: string, hint: string): string {
-  const [only] = ids
-  if (only === undefined) throw new NoInstance(`there is no ${what}: ${hint}`)
-  if (ids.length === 1) return only
-  const named = ids.slice(0, NAMED_MAX).join(', ') + (ids.length > NAMED_MAX ? ', …' : '')
-  throw new Error(`there is more than one ${what}: add the id, one of ${named}`)
 }
 
 /** Prints the instance's status once it is what was asked for. @param sofar What holds if the agent does not follow. */

@@ -144,8 +144,6 @@ async function run(registryText: string | undefined, given: RegistratorFlags, lo
     settings,
     connection: await connectionTo(registry, flags),
     feed: (parts) => engineFeed(parts, { engine, rules, flags, settings, services, read, notes }),
-    beside: undefined,
-    lingerMs: 0,
     takesOver: true,
   })
 }

@@ -3,17 +3,14 @@
  *
  * Owns: the format, and what a service may do. A message names places and never values, since somebody may have put a secret there.
  */
+
 import type { AccessJson } from '../../../src/api.ts'
 import { readYaml } from '../../../src/platform/yaml-text.ts'
 import { patternsFor } from '../../../src/rollout/records.ts'
+import { serviceUser } from '../config/group-name.ts'
 
 const SERVICE_NAME = /^(?=.{1,100}$)[A-Za-z0-9][\w.-]*(\/[A-Za-z0-9][\w.-]*)*$/
 const SECRET = /passw|token|secret/i
-
-/** Also the name of its rollout group. Neither may have a slash. */
-export function serviceUser(name: string): string {
-  return name.replaceAll('/', '.')
-}
 
 /** To register as itself, find others, read its own configuration and join its rollout. @throws RangeError */
 export function serviceAccess(name: string, moreRoles: readonly string[] = []): AccessJson {

@@ -5,10 +5,11 @@ import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { EXIT } from '../cli/exit.ts'
+import { serviceUser } from '../config/group-name.ts'
 import { counted, print, withClient } from '../config/run.ts'
 import { examples } from '../etcdctl/command.ts'
 import { ask, type RoleAnswer } from './access-api.ts'
-import { serviceAccess, serviceUser } from './access-file.ts'
+import { serviceAccess } from './access-file.ts'
 import { addToken, type TokenFlags, withTokenOptions } from './tokens.ts'
 
 interface Service {
@@ -24,7 +25,7 @@ The user and the group of production/api are called production.api. Run it again
 
 Examples:
   muster service add shop --out shop.json
-  muster --connection shop.json register shop --port 8080 -- ./shop`
+  muster --connection shop.json run shop --port 8080 -- ./shop`
 
 export function addServiceCommands(program: Command): void {
   const service = program.command('service').description('give a service the access that it needs')

@@ -10,7 +10,7 @@ import { formatAddress } from '../../catalog/names.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { RegistrationSettings } from '../../catalog/settings.ts'
 import type { AgentLog } from '../log.ts'
-import { Announcement, type AnnouncementStatus } from './announcement.ts'
+import { Announcement, type AnnouncementStatus, type StatusOverride } from './announcement.ts'
 import type { CheckResult } from './checks/check.ts'
 import type { AgentContext } from './context.ts'
 import { DrainWatch, type FollowDirectories } from './drain-watch.ts'
@@ -52,6 +52,8 @@ export interface AgentOptions {
 }
 
 export class Agent {
+  /** As in `AgentContext`. */
+  onStatus: () => void = () => {}
   readonly #around: AgentContext
   readonly #shutdownMs: number
   readonly #wanted = new Map<string, Service>()
@@ -67,6 +69,7 @@ export class Agent {
       if (moved !== undefined) this.add(moved)
     }
   })
+  #override: StatusOverride | undefined
   #closed = false
 
   constructor({ store, settings, log, follow, shutdownMs, looksFirst = false, takesOver = false }: AgentOptions) {
@@ -77,7 +80,7 @@ export class Agent {
     const drains = follow && new DrainWatch(follow, store, settings.refreshMs)
     const heartbeat = new Heartbeat(store, settings.refreshMs)
     const shared = { store, settings, log, heartbeat, storeGate, checkGate, outages, drains }
-    this.#around = { ...shared, looksFirst, takesOver, isAnnounced }
+    this.#around = { ...shared, looksFirst, takesOver, isAnnounced, onStatus: () => this.onStatus() }
     this.#shutdownMs = shutdownMs
   }
 
@@ -128,9 +131,14 @@ export class Agent {
     return [...this.#live.values()].map(({ status }) => status)
   }
 
+  /** Somebody waits for its addresses to go. */
+  get isUnlisting(): boolean {
+    return this.#closed || this.#override?.status === 'draining'
+  }
+
   get undrained(): readonly ServiceInstance[] {
     return [...this.#live.values()].flatMap(({ service, status }) =>
-      status.status === 'draining' ? [] : [service.instance],
+      status.status === 'draining' ? [] : [{ ...service.instance, id: status.id }],
     )
   }
 
@@ -144,6 +152,12 @@ export class Agent {
     return found.status
   }
 
+  /** What the supervisor of the program says of all instances. Undefined: their own checks decide. */
+  override(override: StatusOverride | undefined): void {
+    this.#override = override
+    for (const announcement of this.#live.values()) announcement.override(override)
+  }
+
   /** Compares all with the store now. */
   resync(): void {
     for (const announcement of this.#live.values()) announcement.resync()
@@ -154,8 +168,8 @@ export class Agent {
     await Promise.all([...this.#live.values()].map((announcement) => announcement.settled()))
   }
 
-  /** Ends everything; resolves within the time for it, true when nothing of ours is left in the store. */
-  async close(deregister: boolean): Promise<boolean> {
+  /** Ends everything; resolves within the time for it, true when nothing of ours is left in the store. @param crash see `Announcement.close` */
+  async close(deregister: boolean, crash?: string): Promise<boolean> {
     this.#closed = true
     this.#stopWatching()
     this.#wanted.clear()
@@ -163,7 +177,7 @@ export class Agent {
     this.#live.clear()
     const done = await Promise.all([
       ...this.#closing.values(),
-      ...live.map((announcement) => announcement.close(deregister, this.#shutdownMs)),
+      ...live.map((announcement) => announcement.close(deregister, this.#shutdownMs, crash)),
     ])
     return done.every((each) => each)
   }
@@ -177,7 +191,7 @@ export class Agent {
   }
 
   #find(name: string, id: string | undefined): Announcement {
-    const found = [...this.#live.values()].filter(({ service: { instance } }) => {
+    const found = [...this.#live.values()].filter(({ status: instance }) => {
       return instance.name === name && (id === undefined || instance.id === id || formatAddress(instance) === id)
     })
     const [only] = found
@@ -203,7 +217,10 @@ export class Agent {
         this.#follow(key)
       })
     } else if (live === undefined) {
-      this.#live.set(key, new Announcement(service, this.#around, this.#drained.has(key), this.#told.get(key)))
+      this.#live.set(
+        key,
+        new Announcement(service, this.#around, this.#drained.has(key), this.#told.get(key), this.#override),
+      )
       this.#told.delete(key)
     } else if (JSON.stringify(live.service) !== JSON.stringify(service)) live.change(service)
   }

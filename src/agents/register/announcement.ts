@@ -4,6 +4,7 @@
  * Owns: the status that follows from checks and drains, why and since when, and taking out what was critical for too long. Leaves to
  * others: the store (registration), looking (checks).
  */
+import { CRASH_SECONDS, crashed } from '../../catalog/crash.ts'
 import { LOCAL_DRAIN } from '../../catalog/drain.ts'
 import { keysOf } from '../../catalog/layouts/keys.ts'
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
@@ -37,12 +38,18 @@ export interface AnnouncementStatus {
   readonly error: string
 }
 
+/** A status that counts instead of the instance's own health. */
+export type StatusOverride = Pick<ServiceInstance, 'status' | 'reason' | 'check'>
+
 export class Announcement {
   readonly #around: AgentContext
-  readonly #registration: Registration
+  #registration: Registration
   readonly #legacyKeys: LegacyKeys | undefined
-  readonly #storedDrain: StoredDrain
+  #storedDrain: StoredDrain
   #service: Service
+  /** The service's, or its fallback id. */
+  #id: string
+  #override: StatusOverride | undefined
   #checker: Checker | undefined
   #health: CheckResult['status']
   #reason = ''
@@ -67,14 +74,17 @@ export class Announcement {
    * @param drained whether new connections are kept away from the beginning
    * @param told its health, where somebody else has found that already
    */
-  constructor(service: Service, around: AgentContext, drained = false, told?: CheckResult) {
+  constructor(service: Service, around: AgentContext, drained = false, told?: CheckResult, override?: StatusOverride) {
+    this.#override = override
     this.#around = around
     this.#service = service
+    this.#id = service.instance.id
     this.#health = told?.status ?? service.initialStatus
     this.#reason = told?.output ?? ''
     this.#drained = drained
-    this.#status = drained ? 'draining' : this.#health
-    this.#registration = new Registration(around)
+    this.#status = drained ? 'draining' : (override?.status ?? this.#health)
+    const collision = { looksFirst: service.replacesOtherAddress !== true, move: () => this.#useFallbackId() }
+    this.#registration = new Registration(around, service.fallbackId === undefined ? undefined : collision)
     this.#storedDrain = new StoredDrain(service.instance, around, () => this.#update())
     // Who registers once leaves nothing that could be taken back.
     this.#legacyKeys = around.looksFirst === true ? undefined : LegacyKeys.of(service, around)
@@ -94,12 +104,16 @@ export class Announcement {
     return this.#service
   }
 
+  get #instance(): ServiceInstance {
+    return { ...this.#service.instance, id: this.#id }
+  }
+
   get status(): AnnouncementStatus {
-    const { name, id, host, port, tags } = this.#service.instance
+    const { name, id, host, port, tags } = this.#instance
     const { agreedMsAgo, error = this.#storedDrain.error } = this.#registration
     const { state } = this.#registration
     const store = state === 'pending' && error !== undefined ? 'away' : state
-    const reason = this.#storedDrain.reason ?? this.#reason
+    const reason = this.#storedDrain.reason ?? this.#override?.reason ?? this.#reason
     return {
       ...{ name, id, host, port, status: this.#status, since: this.#since, tags, reason, store },
       agreedSecondsAgo: agreedMsAgo === undefined ? null : Math.floor(agreedMsAgo / 1000),
@@ -117,7 +131,26 @@ export class Announcement {
     await this.#looking
     if (!this.#storedDrain.isKnown) await this.#storedDrain.settled()
     if (this.#told === undefined) throw new Error('the registration was closed')
-    return this.#registration.settled()
+    const registration = this.#registration
+    await registration.settled().catch((error: unknown) => {
+      if (registration === this.#registration) throw error
+    })
+    if (registration !== this.#registration) await this.settled()
+  }
+
+  /** When an override ends, another process may serve the address. So the check has to pass anew. */
+  override(override: StatusOverride | undefined): void {
+    const { name, id } = this.#instance
+    if (override === this.#override || this.#closed) return
+    this.#override = override
+    void this.#checker?.close()
+    if (this.#service.check !== undefined) {
+      this.#health = 'critical'
+      this.#reason = ''
+      if (override === undefined) this.#startChecker()
+    }
+    this.#update()
+    this.#around.log.info({ name, id, status: this.#status, reason: override?.reason }, 'the status has changed')
   }
 
   /** No new connections from now on; resolves when the store says so. */
@@ -138,7 +171,7 @@ export class Announcement {
   /** Health as somebody else found it; for services that are checked elsewhere. */
   tell(result: CheckResult): void {
     if (this.#closed) return
-    const { name, id } = this.#service.instance
+    const { name, id } = this.#instance
     const fields = { name, id, status: result.status, reason: result.output }
     if (result.status !== this.#health) this.#around.log.info(fields, 'health has changed')
     else if (result.status !== 'passing' && result.output !== this.#reason) {
@@ -180,13 +213,15 @@ export class Announcement {
   /**
    * Ends checks and heartbeats and, unless told otherwise, takes the instance out of the store. Resolves within the time; true when
    * nothing of it is left there. The first call counts.
+   * @param crash Why its program has ended. A record says so for a while.
    */
-  close(deregister: boolean, timeoutMs: number): Promise<boolean> {
-    this.#closing ??= this.#end(deregister, timeoutMs)
+  close(deregister: boolean, timeoutMs: number, crash?: string): Promise<boolean> {
+    this.#closing ??= this.#end(deregister, timeoutMs, crash)
     return this.#closing
   }
 
-  async #end(deregister: boolean, timeoutMs: number): Promise<boolean> {
+  async #end(deregister: boolean, timeoutMs: number, crash?: string): Promise<boolean> {
+    const deadlineMs = performance.now() + timeoutMs
     this.#closed = true
     this.#over.abort()
     clearTimeout(this.#timer)
@@ -198,11 +233,37 @@ export class Announcement {
       this.#legacyKeys?.close(deregister, timeoutMs),
     ])
     if (hasYielded) return done
-    const { instance } = this.#service
-    if (deregister && done) this.#around.log.info({}, `deregistered ${describeInstance(instance)}`)
+    const instance = this.#instance
+    if (crash !== undefined) this.#around.log.warn({}, `${describeInstance(instance)} has crashed: ${crash}`)
+    if (deregister && done && crash !== undefined) await this.#recordCrash(crash, deadlineMs)
+    else if (deregister && done) this.#around.log.info({}, `deregistered ${describeInstance(instance)}`)
     else if (deregister)
       this.#around.log.warn({}, `could not deregister ${describeInstance(instance)}: its TTL will remove it`)
     return done
+  }
+
+  /** Only where no successor has registered meanwhile. */
+  async #recordCrash(reason: string, deadlineMs: number): Promise<void> {
+    const { store, settings, log } = this.#around
+    const instance = crashed(this.#instance, reason, nowText())
+    const signal = AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))
+    const layouts = settings.layouts.filter((layout) => layout === 'registrator')
+    for (const { path, value } of keysOf(instance, layouts, { ...settings, exposedPort: instance.port })) {
+      await store
+        .claim(path, value, CRASH_SECONDS, signal)
+        .catch(({ message }: Error) => log.warn({ reason: message }, 'cannot record the crash in the store'))
+    }
+  }
+
+  #useFallbackId(): void {
+    if (this.#closed) return
+    void this.#registration.close(false, 0)
+    void this.#storedDrain.close()
+    this.#id = this.#service.fallbackId ?? this.#id
+    this.#around.log.info({}, `another address has the default id: announcing ${describeInstance(this.#instance)}`)
+    this.#told = undefined
+    this.#registration = new Registration(this.#around)
+    this.#storedDrain = new StoredDrain(this.#instance, this.#around, () => this.#update())
   }
 
   async #takeOver(): Promise<void> {
@@ -213,34 +274,39 @@ export class Announcement {
       ...keysOf(instance, settings.layouts, { ...settings, exposedPort }),
       ...(this.#legacyKeys?.keys ?? []),
     ]
-    const wasWell = await storeGate
+    const wasHealthy = await storeGate
       .run(() => wasHealthyBefore(store, instance, keys, this.#over.signal))
       .catch(() => undefined)
-    this.#mayBeListed = wasWell === undefined
+    this.#mayBeListed = wasHealthy === undefined
     this.#isTakingOver = false
     this.#looking = undefined
     if (this.#closed) return
-    this.#health = wasWell ? 'passing' : this.#service.initialStatus
+    this.#health = wasHealthy ? 'passing' : this.#service.initialStatus
     this.#begin()
     this.#update()
   }
 
   #begin(): void {
-    const { check, instance } = this.#service
-    this.#around.log.info({ status: this.#health }, `announcing ${describeInstance(instance)}`)
+    const { check } = this.#service
+    const status = this.#override?.status ?? this.#health
+    this.#around.log.info({ status }, `announcing ${describeInstance(this.#instance)}`)
     if (check?.target.kind === 'http' && check.target.url.includes('#')) {
       this.#around.log.warn({}, 'the URL of the check has a "#", and what follows it is not sent: write %23 to send it')
     }
-    if (check !== undefined) {
-      const initialStatus = this.#health === 'critical' ? 'critical' : 'passing'
-      this.#checker = new Checker({ ...check, initialStatus }, this.#around.checkGate, (result) => this.tell(result))
-    }
+    if (this.#override === undefined) this.#startChecker()
     this.#watchTime()
+  }
+
+  #startChecker(): void {
+    const { check } = this.#service
+    if (check === undefined) return
+    const initialStatus = this.#health === 'critical' ? 'critical' : 'passing'
+    this.#checker = new Checker({ ...check, initialStatus }, this.#around.checkGate, (result) => this.tell(result))
   }
 
   #update(): void {
     if (this.#closed || this.#isTakingOver) return
-    const status = this.#drained || this.#storedDrain.reason !== undefined ? 'draining' : this.#health
+    const status = this.#drainReason === undefined ? (this.#override?.status ?? this.#health) : 'draining'
     if (this.#health !== 'critical') this.#outOfTime = false
     // Also while it drains, and its status stays the same.
     this.#watchTime()
@@ -259,7 +325,7 @@ export class Announcement {
       this.#timer ??= setTimeout(() => {
         this.#timer = undefined
         this.#outOfTime = true
-        this.#around.log.warn({}, `${describeInstance(this.#service.instance)} was critical for too long: removing it`)
+        this.#around.log.warn({}, `${describeInstance(this.#instance)} was critical for too long: removing it`)
         this.#tellStore()
       }, afterMs)
   }
@@ -268,18 +334,24 @@ export class Announcement {
   #tellStore(): void {
     if (this.#looking !== undefined || !this.#storedDrain.isKnown) return
     if (this.#mayBeListed && this.#told === undefined && this.#status === 'critical' && this.#reason === '') return
-    const { instance, exposedPort } = this.#service
-    const shown: ServiceInstance = { ...instance, status: this.#status, since: this.#since, ...this.#why() }
+    const { exposedPort } = this.#service
+    const shown: ServiceInstance = { ...this.#instance, status: this.#status, since: this.#since, ...this.#why() }
     const wanted = this.#outOfTime ? undefined : shown
     const text = JSON.stringify([wanted, exposedPort])
     if (text === this.#told) return
     this.#told = text
     this.#registration.want(wanted, exposedPort)
     this.#legacyKeys?.want(wanted, exposedPort)
+    this.#around.onStatus?.()
+  }
+
+  get #drainReason(): string | undefined {
+    return this.#storedDrain.reason ?? (this.#drained ? LOCAL_DRAIN : undefined)
   }
 
   #why(): Pick<ServiceInstance, 'reason' | 'check'> {
-    if (this.#status === 'draining') return { reason: this.#storedDrain.reason ?? LOCAL_DRAIN }
+    if (this.#drainReason !== undefined) return { reason: this.#drainReason }
+    if (this.#override !== undefined) return this.#override
     if (this.#status === 'passing' || this.#reason === '') return {}
     const { check } = this.#service
     return { reason: this.#reason, ...(check === undefined ? {} : { check: checkName(check.target) }) }

@@ -28,8 +28,12 @@ export function requestTimeoutMs(refreshMs: number): number {
 }
 
 /** @param timeoutMs for one request */
-export function clientStore(client: KeysClient, timeoutMs: number): KeyStore {
-  const call = (signal: AbortSignal): CallOptions => ({ signal, timeoutMs, attemptsMax: ATTEMPTS_MAX })
+export function clientStore(client: KeysClient, timeoutMs: number | (() => number)): KeyStore {
+  const call = (signal: AbortSignal): CallOptions => ({
+    signal,
+    timeoutMs: typeof timeoutMs === 'number' ? timeoutMs : timeoutMs(),
+    attemptsMax: ATTEMPTS_MAX,
+  })
 
   async function read(path: string, signal: AbortSignal): Promise<StoredKey | undefined> {
     try {

@@ -19,6 +19,8 @@ export interface AgentContext {
   /** Checks at a time. */
   readonly checkGate: Semaphore
   readonly log: AgentLog
+  /** Called when an instance has a new status, before the store has it. */
+  readonly onStatus?: () => void
   /** Missing: a drain in the store is read at the start, and not followed. */
   readonly drains?: DrainWatch | undefined
   /** Nothing is registered before its check has looked once. */

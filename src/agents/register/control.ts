@@ -1,14 +1,14 @@
 /**
  * The agent's ear: a socket of this machine through which it is told to drain, to compare, and asked what it knows.
  *
- * Owns: the socket file, its folder's safety, the four requests. Leaves to others: asking (`control-client.ts`), the work (agent).
+ * Owns: the socket file, its folder's safety, the requests. Leaves to others: asking (`control-client.ts`), the work (agent).
  *
  * A socket and not a key in the store: it works while the store is away, needs no rights on anybody's keys, and can say when
  * the work is done. Only this user can reach it.
  */
 import { lstat, mkdir, unlink } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
-import { join } from 'node:path'
+import { resolve } from 'node:path'
 import process from 'node:process'
 import { RegisterError } from '../../catalog/errors.ts'
 import type { AgentLog } from '../log.ts'
@@ -28,6 +28,8 @@ export interface AgentReport {
 export const SOCKET_NAME = /^agent-(\d+)\.sock$/
 
 export class Control {
+  /** As `Supervisor.hold`, for a supervisor that runs below this agent. */
+  hold: ((release: AbortSignal) => Promise<void>) | undefined
   readonly #agent: Agent
   readonly #path: string
   readonly #server: Server
@@ -51,7 +53,7 @@ export class Control {
     log: AgentLog,
     waitMs: number = DRAIN_WAIT_MS,
   ): Promise<Control | undefined> {
-    const path = join(folder, `agent-${process.pid}.sock`)
+    const path = resolve(folder, `agent-${process.pid}.sock`)
     try {
       await mkdir(folder, { recursive: true, mode: 0o700 })
       await checkPrivate(folder)
@@ -94,6 +96,8 @@ export class Control {
           return await this.#drain(response, name, id, true)
         case 'POST /undrain':
           return await this.#drain(response, name, id, false)
+        case 'POST /hold':
+          return await this.#hold(response)
         default:
           return send(response, 404, { message: `no such request: ${request.method} ${url.pathname}` })
       }
@@ -101,6 +105,13 @@ export class Control {
       if (!(error instanceof Error)) throw error
       send(response, error instanceof RegisterError ? 409 : 500, { message: error.message })
     }
+  }
+
+  async #hold(response: ServerResponse): Promise<void> {
+    const release = new AbortController()
+    response.once('close', () => release.abort())
+    await this.hold?.(release.signal)
+    response.flushHeaders()
   }
 
   async #drain(response: ServerResponse, name: string, id: string | undefined, drained: boolean): Promise<void> {

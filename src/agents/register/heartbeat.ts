@@ -18,7 +18,7 @@ const BACK_OFF_MS_MAX = 5_000
 const PROBE_MS_MAX = 60_000
 
 /** A registration, as the heartbeat sees it. */
-export interface Beaten {
+export interface Renewable {
   /** Whole seconds. */
   readonly ttl: number
   /** Those that stand in the store, and need renewing. */
@@ -27,7 +27,7 @@ export interface Beaten {
   /** The store could not be asked. The heartbeat tries again. */
   missed(error: ClientError): void
   /** It has to refresh its keys itself: now, and for as long as the heartbeat is not shared. */
-  beatAlone(): void
+  refreshAlone(): void
 }
 
 export class Heartbeat {
@@ -37,7 +37,7 @@ export class Heartbeat {
   isFailing = false
   readonly #store: KeyStore
   readonly #refreshMs: number
-  readonly #joined = new Set<Beaten>()
+  readonly #joined = new Set<Renewable>()
   #over: AbortController | undefined
   #hasWorked = false
 
@@ -48,14 +48,14 @@ export class Heartbeat {
   }
 
   /** @returns what ends it. With the last registration nothing runs any more. */
-  join(beaten: Beaten): () => void {
-    this.#joined.add(beaten)
+  join(registration: Renewable): () => void {
+    this.#joined.add(registration)
     if (this.#over === undefined && this.#store.renew !== undefined) {
       this.#over = new AbortController()
       void this.#run(this.#over.signal)
     }
     return () => {
-      if (!this.#joined.delete(beaten) || this.#joined.size > 0) return
+      if (!this.#joined.delete(registration) || this.#joined.size > 0) return
       this.#over?.abort()
       this.#over = undefined
       this.isFailing = false
@@ -91,27 +91,27 @@ export class Heartbeat {
       const checksums = (await this.#store.renew?.(paths, ttl, signal))?.values()
       this.#hasWorked = true
       this.isShared = true
-      for (const [beaten, keys] of keysOf) {
+      for (const [registration, keys] of keysOf) {
         const unlike = keys.filter((key) => !isAsWritten(key, checksums?.next().value ?? null))
-        if (unlike.length === 0) beaten.renewed()
-        else beaten.beatAlone()
+        if (unlike.length === 0) registration.renewed()
+        else registration.refreshAlone()
       }
     }
   }
 
   /** One, unless there are too many keys for that. */
-  *#requests(): Generator<{ readonly ttl: number; readonly keysOf: ReadonlyMap<Beaten, readonly PlacedKey[]> }> {
-    for (const [ttl, all] of Map.groupBy(this.#joined, (beaten) => beaten.ttl)) {
-      let keysOf = new Map<Beaten, readonly PlacedKey[]>()
+  *#requests(): Generator<{ readonly ttl: number; readonly keysOf: ReadonlyMap<Renewable, readonly PlacedKey[]> }> {
+    for (const [ttl, all] of Map.groupBy(this.#joined, (registration) => registration.ttl)) {
+      let keysOf = new Map<Renewable, readonly PlacedKey[]>()
       let count = 0
-      for (const beaten of all) {
-        const keys = beaten.aliveKeys
+      for (const registration of all) {
+        const keys = registration.aliveKeys
         if (count + keys.length > RENEWED_KEYS_MAX) {
           yield { ttl, keysOf }
           keysOf = new Map()
           count = 0
         }
-        if (keys.length > 0) keysOf.set(beaten, keys)
+        if (keys.length > 0) keysOf.set(registration, keys)
         count += keys.length
       }
       if (count > 0) yield { ttl, keysOf }
@@ -123,12 +123,12 @@ export class Heartbeat {
     // A cluster in trouble must not get twenty requests in place of each. But only one that has taken the request is known to have it.
     this.isFailing = this.isShared && this.#hasWorked && error.retriable
     if (this.isFailing) {
-      for (const beaten of this.#joined) if (beaten.aliveKeys.length > 0) beaten.missed(error)
+      for (const registration of this.#joined) if (registration.aliveKeys.length > 0) registration.missed(error)
       return backoffMs(failures, Math.min(BACK_OFF_MS_MAX, this.#refreshMs / 2))
     }
     if (this.isShared) {
       this.isShared = false
-      for (const beaten of this.#joined) beaten.beatAlone()
+      for (const registration of this.#joined) registration.refreshAlone()
     }
     return doubledMs(failures, PROBE_MS_MAX, this.#refreshMs)
   }

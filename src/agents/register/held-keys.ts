@@ -37,13 +37,16 @@ export class HeldKeys extends Map<string, Held> {
     return held?.sure !== true || held.key.value !== value
   }
 
+  /** Call it before a write is sent: if the answer is lost, the value counts as perhaps there. */
+  expect(key: PlacedKey): void {
+    const others = this.get(key.path)?.values.filter((other) => other !== key.value) ?? []
+    this.set(key.path, { key, sure: false, values: [key.value, ...others].slice(0, CANDIDATES_MAX) })
+  }
+
   /** @param ttl whole seconds. @throws ClientError; the signal's reason. */
   async write(key: PlacedKey, ttl: number, signal: AbortSignal): Promise<void> {
     const { path, value, kind } = key
-    const before = this.get(path)?.values ?? []
-    const values = [value, ...before.filter((other) => other !== value)].slice(0, CANDIDATES_MAX)
-    // Noted before it is sent: if the answer is lost, it counts as perhaps there.
-    this.set(path, { key, sure: false, values })
+    this.expect(key)
     if (kind === 'shared') await this.#store.add(path, value, signal)
     else if (kind === 'directory') await this.#store.makeDirectory(path, ttl, signal)
     else await this.#store.write(path, value, kind === 'inside' ? undefined : ttl, signal)

@@ -6,9 +6,12 @@
  * Leaves to others: giving way (registration).
  */
 
+import { isCrashed } from '../../catalog/crash.ts'
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import type { LayoutName } from '../../catalog/layouts/layout.ts'
+import { formatAddress } from '../../catalog/names.ts'
 import { parseRecord } from '../../catalog/record.ts'
+import type { HeldKeys } from './held-keys.ts'
 import { isRefusal } from './outage-log.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
 
@@ -54,6 +57,7 @@ export class KeyOwner {
   anotherAt(key: PlacedKey, { value, directory, permanent }: StoredKey): OtherOwner | undefined {
     if (!this.tells(key) || isByHand(key, permanent)) return undefined
     if (!directory && (value === '' || this.#isWritten(key.path, value))) return undefined
+    if (isCrash(value)) return undefined
     const since = sinceOf(value)
     return since !== '' && since < this.#since ? undefined : { path: key.path, value }
   }
@@ -72,6 +76,30 @@ export class KeyOwner {
       }
     }
     return undefined
+  }
+
+  /** Before the first write: finds a registration of another address. Of two that start at once, only one can create the record. @throws as `findAnother`. */
+  async claim(
+    keys: readonly PlacedKey[],
+    ttl: number,
+    held: HeldKeys,
+    signal: AbortSignal,
+  ): Promise<OtherOwner | undefined> {
+    const key = keys.find((each) => this.tells(each))
+    if (key === undefined) return undefined
+    const { path, value, layout } = key
+    try {
+      if (layout === 'registrator') {
+        this.note(key)
+        held.expect(key)
+        if (await this.#store.claim(path, value, ttl, signal)) return undefined
+      }
+      const found = { path, value: (await this.#store.read(path, signal))?.value ?? '' }
+      return isElsewhere(found, keys) ? found : undefined
+    } catch (error) {
+      if (!isRefusal(error)) throw error
+      return undefined
+    }
   }
 
   /** Whether no living registration stands at those of the keys that tell. @throws ClientError; the signal's reason. */
@@ -95,6 +123,7 @@ export class KeyOwner {
 
   /** Agents renew three times in a TTL. It is measured on the cluster's clock, which stands still while nobody can renew. */
   #isRenewed({ value, renewal }: StoredKey): boolean {
+    if (isCrash(value)) return false
     if (renewal === undefined) return true
     if (this.#renewal?.index !== renewal.index) this.#renewal = renewal
     const ttl = parseRecord('', '', value)?.ttl || this.#renewal.ttl
@@ -104,6 +133,19 @@ export class KeyOwner {
   #isWritten(path: string, value: string): boolean {
     return this.#written.get(path)?.includes(value) === true
   }
+}
+
+/** Whether the other registration is of another address than these keys. */
+export function isElsewhere({ path, value }: OtherOwner, keys: readonly PlacedKey[]): boolean {
+  const addressIn = (text = ''): string => {
+    const record = parseRecord('', '', text)
+    return record === undefined ? text : formatAddress(record)
+  }
+  return value !== '' && !isCrash(value) && addressIn(value) !== addressIn(keys.find((key) => key.path === path)?.value)
+}
+
+function isCrash(value: string): boolean {
+  return isCrashed(parseRecord('', '', value))
 }
 
 /** What stands inside a directory of an agent lives with that, without a TTL of its own. */

@@ -23,7 +23,7 @@ export interface StoredKey {
 }
 
 /** A key as a heartbeat finds it. */
-export interface BeatenKey extends StoredKey {
+export interface RefreshedKey extends StoredKey {
   /** The heartbeat itself took the value away: an etcd before 2.3, to which it is a write of nothing. */
   readonly isEmptied: boolean
 }
@@ -39,7 +39,7 @@ export interface KeyStore {
   /** Makes a directory with a TTL, or gives that TTL to the one that is there. */
   makeDirectory(path: string, ttl: number, signal: AbortSignal): Promise<void>
   /** Begins the TTL anew and wakes no watcher. What stands there; undefined: nothing does. */
-  refresh(path: string, ttl: number, signal: AbortSignal): Promise<BeatenKey | undefined>
+  refresh(path: string, ttl: number, signal: AbortSignal): Promise<RefreshedKey | undefined>
   /**
    * Begins many TTLs anew. For each path the CRC-32 of its value; null: it was not renewed. Where the store has no such request, this is
    * missing or rejects.

@@ -8,7 +8,7 @@ import type { AgentLog } from '../log.ts'
 import type { Held, HeldKeys } from './held-keys.ts'
 import type { KeyOwner, OtherOwner } from './key-owner.ts'
 import { isRefusal } from './outage-log.ts'
-import type { BeatenKey, KeyStore } from './ports.ts'
+import type { KeyStore, RefreshedKey } from './ports.ts'
 
 export class Refresher {
   readonly #store: KeyStore
@@ -48,12 +48,12 @@ export class Refresher {
     return undefined
   }
 
-  async #refreshOne({ path, kind }: PlacedKey, ttl: number, signal: AbortSignal): Promise<BeatenKey | undefined> {
+  async #refreshOne({ path, kind }: PlacedKey, ttl: number, signal: AbortSignal): Promise<RefreshedKey | undefined> {
     if (this.#refreshes || kind !== 'own') return this.#store.refresh(path, ttl, signal)
     return { value: '', directory: false, permanent: false, isEmptied: true }
   }
 
-  #note(key: PlacedKey, found: BeatenKey | undefined): void {
+  #note(key: PlacedKey, found: RefreshedKey | undefined): void {
     const { path, kind, value } = key
     if (found === undefined) {
       this.#log.warn({ path }, 'the registration was removed: registering again')

@@ -18,9 +18,9 @@ import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
 import type { AgentContext } from './context.ts'
-import { type Beaten, type Heartbeat, spreadMs } from './heartbeat.ts'
+import { type Heartbeat, type Renewable, spreadMs } from './heartbeat.ts'
 import { HeldKeys } from './held-keys.ts'
-import { KeyOwner, type OtherOwner } from './key-owner.ts'
+import { isElsewhere, KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
 import type { KeyStore, StoreState } from './ports.ts'
 import { isJudged, isLeftBehind } from './previous-registration.ts'
@@ -33,7 +33,14 @@ const BACK_OFF_MS_MAX = 5_000
 
 type RegistrationParts = Pick<AgentContext, 'store' | 'settings' | 'storeGate' | 'heartbeat' | 'outages' | 'log'>
 
-export class Registration implements Beaten {
+/** What happens when another address has the id. */
+interface Collision {
+  /** Otherwise the first write replaces whatever is there. */
+  readonly looksFirst: boolean
+  move(): void
+}
+
+export class Registration implements Renewable {
   readonly #heartbeat: Heartbeat
   readonly #store: KeyStore
   readonly #settings: RegistrationSettings
@@ -41,6 +48,7 @@ export class Registration implements Beaten {
   readonly #outages: OutageLog
   readonly #keyOwner: KeyOwner
   readonly #log: AgentLog
+  readonly #collision: Collision | undefined
   readonly #alarm = new Alarm()
   readonly #over = new AbortController()
   readonly #held: HeldKeys
@@ -48,8 +56,8 @@ export class Registration implements Beaten {
   #instance: ServiceInstance | undefined
   #exposedPort = 0
   #wanted: readonly PlacedKey[] = []
-  #wishes = 0
-  #granted = 0
+  #wantedVersion = 0
+  #storedVersion = 0
   #settling: PromiseWithResolvers<void> | undefined
   #stopped = false
   /** Whether the id has been ours: whoever stands there from then on came later. */
@@ -66,7 +74,9 @@ export class Registration implements Beaten {
   #resyncAtMs = 0
   #running: Promise<void> | undefined
 
-  constructor({ store, settings, storeGate, heartbeat, outages, log }: RegistrationParts) {
+  /** @param collision Missing: the later registration wins. */
+  constructor({ store, settings, storeGate, heartbeat, outages, log }: RegistrationParts, collision?: Collision) {
+    this.#collision = collision
     this.#heartbeat = heartbeat
     this.#store = store
     this.#held = new HeldKeys(store)
@@ -102,14 +112,14 @@ export class Registration implements Beaten {
 
   renewed(): void {
     // Otherwise the loop is at work, and knows better.
-    if (this.#failures === 0 && this.#granted === this.#wishes && !this.#stopped) this.#agreed()
+    if (this.#failures === 0 && this.#storedVersion === this.#wantedVersion && !this.#stopped) this.#agreed()
   }
 
   missed(error: ClientError): void {
     this.#noteFailure(error)
   }
 
-  beatAlone(): void {
+  refreshAlone(): void {
     this.#beatAtMs = 0
     this.#alarm.poke()
   }
@@ -122,7 +132,7 @@ export class Registration implements Beaten {
     this.#instance = instance ?? this.#instance
     this.#exposedPort = exposedPort ?? this.#exposedPort
     this.#wanted = instance === undefined ? [] : this.#keysOf(instance)
-    this.#wishes++
+    this.#wantedVersion++
     this.#running ??= this.#run()
     // An earlier agent may have left its address.
     if (instance !== undefined && !this.#wasJudged && isJudged(instance)) {
@@ -137,7 +147,7 @@ export class Registration implements Beaten {
    * Rejects when closed before.
    */
   settled(): Promise<void> {
-    if (this.#granted === this.#wishes) return Promise.resolve()
+    if (this.#storedVersion === this.#wantedVersion) return Promise.resolve()
     if (this.#stopped) return Promise.reject(new Error('the registration is closed'))
     if (this.#settling === undefined) {
       this.#settling = Promise.withResolvers()
@@ -205,9 +215,9 @@ export class Registration implements Beaten {
   async #step(): Promise<void> {
     if (this.#stopped) return
     const { signal } = this.#over
-    const wish = this.#wishes
+    const version = this.#wantedVersion
     const nowMs = performance.now()
-    // Also while a wish cannot be granted: what stands there has to live on.
+    // Also while a change cannot be written: what stands there has to live on.
     if (nowMs >= this.#beatAtMs) {
       const { refreshMs } = this.#settings
       const nextMs = nowMs + (this.#beatAtMs === 0 ? spreadMs(refreshMs) : refreshMs)
@@ -226,8 +236,8 @@ export class Registration implements Beaten {
     this.#failures = 0
     // This step may have asked the store nothing.
     if (!this.#heartbeat.isFailing || this.aliveKeys.length === 0) this.#agreed()
-    if (wish !== this.#wishes) return
-    this.#granted = wish
+    if (version !== this.#wantedVersion) return
+    this.#storedVersion = version
     this.#settling?.resolve()
     this.#settling = undefined
   }
@@ -242,14 +252,10 @@ export class Registration implements Beaten {
     const surplus = [...this.#held.values()].reverse().filter(({ key }) => !paths.has(key.path))
     const isMissing = (key: PlacedKey): boolean => this.#held.lacks(key)
     if (this.#hasYielded || (surplus.length === 0 && !wanted.some(isMissing))) return []
-    if (this.#wasOurs) {
-      const keys = [...[...this.#held.values()].map(({ key }) => key), ...wanted]
-      const byPath = new Map(keys.map((key) => [key.path, key]))
-      const another = await this.#keyOwner.findAnother(byPath.values(), signal)
-      if (another !== undefined) {
-        this.#yield(another)
-        return []
-      }
+    const another = await this.#findAnother(wanted, signal)
+    if (another !== undefined) {
+      this.#yield(another)
+      return []
     }
     const failures = new Map<LayoutName, ClientError>()
     if (surplus.length > 0) await this.#sayWhyFirst(wanted, signal)
@@ -258,11 +264,18 @@ export class Registration implements Beaten {
       await this.#attempt(held.key, failures, () => this.#held.remove(held, isWithin, signal))
     }
     for (const key of wanted) {
-      // A wish that came meanwhile may be to take this very address away.
+      // A change that came meanwhile may be to take this very address away.
       if (wanted !== this.#wanted) break
       if (isMissing(key)) await this.#attempt(key, failures, () => this.#write(key, signal))
     }
     return [...failures.values()]
+  }
+
+  async #findAnother(wanted: readonly PlacedKey[], signal: AbortSignal): Promise<OtherOwner | undefined> {
+    if (!this.#wasOurs)
+      return this.#collision?.looksFirst ? this.#keyOwner.claim(wanted, this.ttl, this.#held, signal) : undefined
+    const keys = [...[...this.#held.values()].map(({ key }) => key), ...wanted]
+    return this.#keyOwner.findAnother(new Map(keys.map((key) => [key.path, key])).values(), signal)
   }
 
   async #attempt({ path, layout }: PlacedKey, failures: Map<LayoutName, ClientError>, work: () => Promise<void>) {
@@ -301,7 +314,7 @@ export class Registration implements Beaten {
   async #compare(isAskedFor: boolean, signal: AbortSignal): Promise<void> {
     // The shared heartbeat compares these each time.
     const known = new Set(this.#heartbeat.isShared && !isAskedFor ? this.aliveKeys.map(({ path }) => path) : [])
-    for (const key of this.#keysWhenWell().filter(({ path }) => !known.has(path))) {
+    for (const key of this.#keysWhenHealthy().filter(({ path }) => !known.has(path))) {
       try {
         await this.#compareOne(key, signal)
       } catch (error) {
@@ -338,23 +351,24 @@ export class Registration implements Beaten {
     this.#held.clear()
     this.#hasYielded = true
     this.#beatAtMs = Math.min(this.#beatAtMs, performance.now() + this.#settings.refreshMs)
-    this.#log.warn(another, 'a later registration has this id: leaving it alone until it is gone')
+    if (this.#collision !== undefined && isElsewhere(another, this.#keysWhenHealthy())) this.#collision.move()
+    else this.#log.warn(another, 'a later registration has this id: leaving it alone until it is gone')
   }
 
   async #lookWhetherGone(signal: AbortSignal): Promise<void> {
-    if (!(await this.#keyOwner.isFree(this.#keysWhenWell(), signal))) return
+    if (!(await this.#keyOwner.isFree(this.#keysWhenHealthy(), signal))) return
     this.#hasYielded = false
     this.#wasOurs = false
-    this.#log.warn({ path: this.#keysWhenWell()[0]?.path }, 'the later registration is gone: registering again')
+    this.#log.warn({ path: this.#keysWhenHealthy()[0]?.path }, 'the later registration is gone: registering again')
   }
 
   #isWithin({ path, layout }: PlacedKey, signal: AbortSignal): Promise<boolean | undefined> {
-    const inside = this.#keysWhenWell().find((each) => each.tells === true && each.layout === layout)
+    const inside = this.#keysWhenHealthy().find((each) => each.tells === true && each.layout === layout)
     return this.#keyOwner.isWithin(path, inside, signal)
   }
 
   /** All the keys that the instance may have. */
-  #keysWhenWell(): readonly PlacedKey[] {
+  #keysWhenHealthy(): readonly PlacedKey[] {
     return this.#keysOf({ ...(this.#instance as ServiceInstance), status: 'passing' })
   }
 

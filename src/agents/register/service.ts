@@ -52,6 +52,10 @@ export interface ServiceOptions {
 export interface Service {
   /** With the status `passing` and without a date. */
   readonly instance: ServiceInstance
+  /** Used if another address has the id. Only for a default id. */
+  readonly fallbackId?: string
+  /** Another address under its id is taken for this machine's former one, and replaced. If that has a living agent, it moves. */
+  readonly replacesOtherAddress?: boolean
   readonly exposedPort: number
   readonly check: Check | undefined
   readonly checkedElsewhere: boolean
@@ -66,7 +70,7 @@ export interface Service {
 /**
  * Settles a description.
  *
- * @param ttl whole seconds
+ * @param ttl whole seconds. 0: it is permanent, and its id names its own host, since it belongs to no machine of ours
  * @param hostName stands in ids; this machine's unless told otherwise
  * @throws RegisterError `MUSTER_REGISTER_BAD_INSTANCE`, `MUSTER_REGISTER_BAD_SETTINGS`
  */
@@ -84,7 +88,7 @@ export function settleService(options: ServiceOptions, ttl: number, hostName = h
   const { proto = 'tcp', tags = [], attrs = {}, agent = '', weight, priority, text } = options
   // A name with slashes makes directories; one of an id would hide the instance from who lists its service.
   const idOf = (name: string): string =>
-    `${hostName}:${name.replaceAll('/', '-')}:${port}${proto === 'udp' ? ':udp' : ''}`
+    `${ttl === 0 ? host : hostName}:${name.replaceAll('/', '-')}:${ttl === 0 ? (whole?.port ?? port) : port}${proto === 'udp' ? ':udp' : ''}`
   const id = instanceId(options.id ?? idOf(name), options)
   const formerName = tidyName(options.formerName ?? options.name)
   const instance = makeInstance({
@@ -95,8 +99,11 @@ export function settleService(options: ServiceOptions, ttl: number, hostName = h
   })
   const checkOptions = typeof check === 'string' ? checkOptionsOf(check) : check
   const settled = checkOptions === undefined ? undefined : settleCheck(checkOptions, instance)
+  const mayCollide = options.id === undefined && ttl > 0
   return {
     instance,
+    replacesOtherAddress: options.host === undefined && !isChosen(options),
+    ...(mayCollide && { fallbackId: `${id}:${host}${instance.port === port ? '' : `:${instance.port}`}` }),
     exposedPort,
     check: settled,
     checkedElsewhere,

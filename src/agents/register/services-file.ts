@@ -15,7 +15,7 @@
 import { parse as parseToml, TomlError } from 'smol-toml'
 import { type Document, isScalar, type Node, type Pair, Scalar, visit } from 'yaml'
 import { RegisterError } from '../../catalog/errors.ts'
-import { parseAddress } from '../../catalog/names.ts'
+import { formatAddress, parseAddress } from '../../catalog/names.ts'
 import { parseSeconds } from '../../platform/duration.ts'
 import { readTextFile } from '../../platform/text-file.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
@@ -54,13 +54,7 @@ export async function readServices(
         hostName,
       )
     })
-    const keys = new Set<string>()
-    for (const { instance } of services) {
-      const key = keyOfInstance(instance)
-      if (keys.has(key)) throw new Error(`"${key}" is listed twice: give one of them another id`)
-      keys.add(key)
-    }
-    return services
+    return withDistinctIds(services)
   } catch (error) {
     if (!(error instanceof Error)) throw error
     throw new RegisterError(
@@ -287,4 +281,21 @@ function given<T extends object>(fields: T): { [Name in keyof T]?: Exclude<T[Nam
 
 function isFields(value: unknown): value is Fields {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+function withDistinctIds(services: readonly Service[]): readonly Service[] {
+  const byKey = new Map<string, Service>()
+  for (const given of services) {
+    const { fallbackId: id, ...rest } = given
+    const first = byKey.get(keyOfInstance(given.instance))
+    const collides =
+      id !== undefined && first !== undefined && formatAddress(first.instance) !== formatAddress(given.instance)
+    const service = collides
+      ? { ...rest, instance: { ...rest.instance, id }, legacyNames: { ...rest.legacyNames, id } }
+      : given
+    const key = keyOfInstance(service.instance)
+    if (byKey.has(key)) throw new Error(`"${key}" is listed twice: give one of them another id`)
+    byKey.set(key, service)
+  }
+  return [...byKey.values()]
 }

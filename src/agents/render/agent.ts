@@ -30,6 +30,8 @@ export interface AgentOptions {
   readonly log: RenderLog
   readonly cache?: StateCache | undefined
   readonly stager?: Stager | undefined
+  /** Followed and staged together with the keys of the templates. */
+  readonly morePaths?: readonly string[]
 }
 
 export class Agent implements KeysUser {
@@ -89,7 +91,7 @@ export class Agent implements KeysUser {
     }
   }
 
-  /** Puts the files back with which the command last ran. See `RestartTrial`. */
+  /** Puts the files back with which the command last ran. See `GoodFiles`. */
   async restore(): Promise<void> {
     this.lastGood.doubt()
     await this.#rereading
@@ -194,7 +196,7 @@ export class Agent implements KeysUser {
   }
 
   async #followAll(resources: readonly TemplateResource[]): Promise<void> {
-    const paths = resources.flatMap(({ keys }) => keys)
+    const paths = [...resources.flatMap(({ keys }) => keys), ...(this.#options.morePaths ?? [])]
     await this.#follower.follow(new Set(paths))
     this.#arrange(
       resources,

@@ -10,10 +10,10 @@ import { Debounce } from './debounce.ts'
 import type { Wait } from './duration.ts'
 import { type Draft, Exchange } from './exchange.ts'
 import type { Snapshot } from './feed.ts'
+import type { GoodFiles } from './good-files.ts'
 import { FollowedKeys, type Keys } from './keys.ts'
 import { LastGood } from './last-good.ts'
 import { meansChild } from './reload.ts'
-import type { RestartTrial } from './restart-trial.ts'
 import type { JobSettings, TemplateJob } from './template-job.ts'
 
 /** How long a check or reload that is under way may still take when all ends: half a reload is worse than none. */
@@ -52,7 +52,7 @@ export class FileGroup {
   readonly #due = new Set<TemplateJob>()
   #running: Promise<boolean> | undefined
   /** Where the command that is restarted reads these files. */
-  readonly #trial: RestartTrial | undefined
+  readonly #goodFiles: GoodFiles | undefined
   #changed = false
   #retryTimer: NodeJS.Timeout | undefined
 
@@ -68,7 +68,7 @@ export class FileGroup {
     this.#keys = keys
     this.#settings = settings
     this.#hooks = hooks
-    this.#trial = jobs.some(({ resource }) => meansChild(resource.reload)) ? settings.restartTrial : undefined
+    this.#goodFiles = jobs.some(({ resource }) => meansChild(resource.reload)) ? settings.goodFiles : undefined
     const longest = (field: keyof Wait): number => Math.max(...jobs.map(({ resource }) => resource.wait[field]))
     this.wait = { minMs: longest('minMs'), maxMs: longest('maxMs') }
     this.#debounce = new Debounce(this.wait, () => void this.#begin())
@@ -99,26 +99,26 @@ export class FileGroup {
 
   /** Puts the last good files of the command back, from memory: the store may be away. Never rejects. */
   async restore(): Promise<void> {
-    const trial = this.#trial
-    if (trial === undefined) return
+    const goodFiles = this.#goodFiles
+    if (goodFiles === undefined) return
     while (this.#running !== undefined) await this.#running
     if (this.#over.signal.aborted) return
-    const jobs = this.jobs.filter(({ resource }) => trial.good.has(resource.dest))
-    this.#running = this.#place(new Map(jobs.map((job) => [job, trial.good.get(job.resource.dest) as string]))).then(
-      (failure) => {
-        this.#running = undefined
-        for (const job of jobs) {
-          job.failed(failure?.error ?? trial.error, {
-            standing:
-              failure === undefined ? 'the last good file is back in place' : 'cannot put the last good file back',
-          })
-          this.#due.add(job)
-        }
-        // A change may have come since the command ended.
-        if (this.#keys instanceof FollowedKeys && !this.#over.signal.aborted) this.#debounce.change()
-        return false
-      },
-    )
+    const jobs = this.jobs.filter(({ resource }) => goodFiles.good.has(resource.dest))
+    this.#running = this.#place(
+      new Map(jobs.map((job) => [job, goodFiles.good.get(job.resource.dest) as string])),
+    ).then((failure) => {
+      this.#running = undefined
+      for (const job of jobs) {
+        job.failed(failure?.error ?? goodFiles.error, {
+          standing:
+            failure === undefined ? 'the last good file is back in place' : 'cannot put the last good file back',
+        })
+        this.#due.add(job)
+      }
+      // A change may have come since the command ended.
+      if (this.#keys instanceof FollowedKeys && !this.#over.signal.aborted) this.#debounce.change()
+      return false
+    })
     await this.#running
   }
 
@@ -176,7 +176,7 @@ export class FileGroup {
       if (failure === undefined) {
         job.succeeded(snapshots)
         if (!this.#settings.noop)
-          this.#lastGood.keep(job.resource.dest, job.resource.keys, snapshots, this.#trial?.settleMs)
+          this.#lastGood.keep(job.resource.dest, job.resource.keys, snapshots, this.#goodFiles?.settleMs)
       } else {
         const { error, blamed, standings } = failure
         job.failed(error, { snapshots, standing: standings.get(job), culprit: blamed === job ? undefined : blamed })
@@ -226,7 +226,7 @@ export class FileGroup {
     const texts = new Map<TemplateJob, string>()
     try {
       for (const [job, snapshots] of works) texts.set(job, await job.render(snapshots))
-      if (this.#trial?.isFatal(byDest(texts)) === true) throw this.#trial.error
+      if (this.#goodFiles?.isFatal(byDest(texts)) === true) throw this.#goodFiles.error
     } catch (error) {
       return { error, blamed: works[texts.size]?.[0], standings: new Map() }
     }
@@ -240,7 +240,7 @@ export class FileGroup {
     try {
       for (const [job, text] of texts) drafts.push({ job, staged: await job.stage(text) })
       const run = (): Promise<void> => exchange.run(drafts)
-      if (!noop) await (this.#trial?.placing(byDest(texts), run) ?? run())
+      if (!noop) await (this.#goodFiles?.placing(byDest(texts), run) ?? run())
       return undefined
     } catch (error) {
       return { error, blamed: [...texts.keys()][drafts.length] ?? exchange.blamed, standings: exchange.standings }

@@ -26,8 +26,8 @@ export interface Stager {
 }
 
 export interface KeysUser {
-  /** Acts on the keys now. Resolves when the program has them, or `problem` says why not. */
-  refresh(): Promise<void>
+  /** Acts on the keys now. Resolves when the program has them, or `problem` says why not. @param isOnTrial After a problem, the old keys will follow. */
+  refresh(isOnTrial?: boolean): Promise<void>
   readonly problem: string | undefined
   readonly lastGood: { trust(isGood: boolean): void }
 }

@@ -9,10 +9,10 @@ import { basename } from 'node:path'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
 import { RenderError, reasonOf } from './errors.ts'
 import type { Snapshot } from './feed.ts'
+import type { GoodFiles } from './good-files.ts'
 import type { ReloadPorts } from './reload.ts'
 import { parseConfdTemplate, type RenderSettings, renderText } from './render-text.ts'
 import type { TemplateResource } from './resource.ts'
-import type { RestartTrial } from './restart-trial.ts'
 import { type StagedFile, stageFile } from './stage.ts'
 import type { ParsedTemplate } from './template/nodes.ts'
 
@@ -34,7 +34,7 @@ export interface JobSettings {
   readonly keepStageFile: boolean
   readonly surroundings: Omit<RenderSettings, 'missingIsEmpty'>
   readonly reloadPorts: ReloadPorts
-  readonly restartTrial?: RestartTrial | undefined
+  readonly goodFiles?: GoodFiles | undefined
   readonly isInGroup?: boolean
   readonly log: RenderLog
 }
@@ -172,9 +172,9 @@ export class TemplateJob {
 
   /** A timestamp must not make a file look new while its keys are held back: that would restart all copies, or retry a fatal file for ever. */
   #clockFor(snapshots: readonly Snapshot[]): () => number {
-    const { surroundings, isInGroup, restartTrial } = this.#settings
-    if (isInGroup !== true && restartTrial === undefined) return surroundings.nowMs
-    const last = isInGroup === true || restartTrial?.error !== undefined ? this.#rendered : undefined
+    const { surroundings, isInGroup, goodFiles } = this.#settings
+    if (isInGroup !== true && goodFiles === undefined) return surroundings.nowMs
+    const last = isInGroup === true || goodFiles?.error !== undefined ? this.#rendered : undefined
     const atMs = last !== undefined && haveSameValues(last.snapshots, snapshots) ? last.atMs : surroundings.nowMs()
     this.#rendered = { snapshots, atMs }
     return () => atMs

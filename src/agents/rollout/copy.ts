@@ -4,9 +4,11 @@
  * Owns: its keys in the store, and leading when nobody does. It follows three keys, however many copies there are. Leaves to others: the
  * decisions (`src/rollout/decide.ts`), the program (`trials.ts`).
  */
+
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
+import { GAP } from '../../rollout/capacity.ts'
 import { type CopyStep, copyStep, type Decision } from '../../rollout/decide.ts'
 import { keysOf, type Lane, type Report, ROLLOUTS } from '../../rollout/records.ts'
 import { shortId } from '../../rollout/status.ts'
@@ -102,6 +104,7 @@ export class Copy {
     const settings = await this.#settings(version)
     if (settings === undefined) return trials.refuse(round, version, 'its keys are no longer in the store')
     await this.#write(report, decision)
+    if (step.hasGap === true) this.#options.log.warn({}, GAP)
     trials.try(round, settings)
   }
 

@@ -7,14 +7,15 @@ import { Debounce } from '../render/debounce.ts'
 import type { Wait } from '../render/duration.ts'
 import type { Follower } from '../render/follower.ts'
 import { FollowedKeys, type Keys, type KeysUser, type Stager } from '../render/keys.ts'
-import type { Supervised } from '../render/supervised.ts'
+import type { Supervisor } from '../supervisor/supervisor.ts'
 import { Copy } from './copy.ts'
-import { type Health, observe } from './observe.ts'
 import type { CopyOptions, Newest, Program } from './ports.ts'
 import { StagedKeys } from './staged-keys.ts'
 
-export interface GroupOptions extends Omit<CopyOptions, 'paths' | 'program'>, Health {
-  readonly command: Supervised | undefined
+export interface GroupOptions extends Omit<CopyOptions, 'paths' | 'program'> {
+  readonly supervisor: Supervisor
+  /** Keys with a TTL wait for a turn too, unless they are live by their path. */
+  readonly stagesExpiring?: boolean
   /** Changes that come within this become one version. */
   readonly wait: Wait
 }
@@ -36,16 +37,23 @@ export class Group implements Stager {
       this.#settled = this.#read()
       this.#present?.copy.poke()
     })
-    options.command?.survive(() => this.#present?.copy.mayRecover === true)
+    options.supervisor.mayRecover = () => this.#present?.copy.mayRecover === true
+    options.supervisor.ending.addEventListener('abort', () => void this.close())
   }
 
   stage(follower: Follower, followed: readonly string[], user: KeysUser): Keys {
     const { group, log } = this.#options
-    const keys = new StagedKeys(new FollowedKeys(follower), followed, this.#options.live, log)
+    const keys = new StagedKeys(
+      new FollowedKeys(follower),
+      followed,
+      this.#options.live,
+      log,
+      this.#options.stagesExpiring,
+    )
     const { paths, live } = keys
     if (JSON.stringify(paths) === JSON.stringify(this.#present?.keys.paths)) return this.#present?.keys as Keys
     this.#leave()
-    if (this.#isClosed) return keys
+    if (this.#isClosed || this.#options.supervisor.ending.aborted) return keys
     if (paths.length === 0)
       log.warn({ group }, 'all followed keys are service instances or --live: no change will wait for a turn')
     const changed = (): void => {
@@ -60,6 +68,11 @@ export class Group implements Stager {
       copy: new Copy({ ...this.#options, paths, live, program: this.#programOf(keys, user) }),
     }
     return keys
+  }
+
+  /** Its `traffic` may be different now. */
+  poke(): void {
+    this.#present?.copy.poke()
   }
 
   /** Never rejects. */
@@ -84,7 +97,7 @@ export class Group implements Stager {
   }
 
   #programOf(keys: StagedKeys, user: KeysUser): Program {
-    const { command } = this.#options
+    const { supervisor } = this.#options
     return {
       newest: () => (keys === this.#present?.keys ? this.#read() : undefined),
       settled: () => {
@@ -92,18 +105,17 @@ export class Group implements Stager {
         if (this.#settled === undefined || !this.#debounce.waits) this.#settled = this.#read()
         return this.#settled
       },
-      use: async (settings) => {
-        const wasDown = command?.downStatus !== undefined
-        const starts = command?.starts
+      use: async (settings, isOnTrial) => {
+        const { isDown: wasDown, starts } = supervisor
         keys.settings = settings
         keys.isSwitching = true
-        await user.refresh()
+        await user.refresh(isOnTrial)
         keys.isSwitching = false
-        if (wasDown && command?.starts === starts) command?.revive()
+        if (wasDown && supervisor.starts === starts) await supervisor.start()
       },
       problem: () => user.problem,
-      observe: (forMs, signal) => observe(this.#options, forMs, signal),
-      isDown: () => command?.downStatus !== undefined,
+      judge: (forMs, signal) => supervisor.judge(forMs, signal),
+      isDown: () => supervisor.isDown,
       trust: (isGood) => user.lastGood.trust(isGood),
     }
   }

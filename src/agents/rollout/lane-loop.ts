@@ -67,9 +67,10 @@ export class LaneLoop {
   }
 
   async #follow(paths: readonly string[], signal: AbortSignal): Promise<void> {
+    const { client, streams = client } = this.#options
     for (let failures = 1; !signal.aborted; failures += 1) {
       try {
-        for await (const views of this.#options.client.followTogether(paths, { quorum: true, signal })) {
+        for await (const views of streams.followTogether(paths, { quorum: true, signal })) {
           for (const [path, view] of views) this.#views.set(path, view)
           this.#lane = undefined
           this.poke()

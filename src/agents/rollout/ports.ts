@@ -1,5 +1,8 @@
 /** What a copy needs of the agent that it is a part of. */
+
 import type { ClusterClient } from '../../client/cluster-client.ts'
+import type { Report } from '../../rollout/records.ts'
+import type { FeedSource } from '../render/feed.ts'
 import type { RenderLog } from '../render/template-job.ts'
 import type { Settings } from './settings.ts'
 
@@ -15,11 +18,11 @@ export interface Program {
   /** The same, without the changes that may not be the last of their burst. */
   settled(): Newest | undefined
   /** Writes, checks and reloads, or restarts. Starts a command that has ended. Never rejects: see `problem`. */
-  use(settings: Settings): Promise<void>
+  use(settings: Settings, isOnTrial?: boolean): Promise<void>
   /** Why the settings in use have not reached the program. */
   problem(): string | undefined
   /** Resolves when it has been up and healthy for so long, or the signal aborts. @returns why it has not. */
-  observe(forMs: number, signal: AbortSignal): Promise<string | undefined>
+  judge(forMs: number, signal: AbortSignal): Promise<string | undefined>
   /** Its command has ended, and waits for `use`. */
   isDown(): boolean
   /** Whether the settings in use are fit for the cache. */
@@ -28,6 +31,10 @@ export interface Program {
 
 export interface CopyOptions {
   readonly client: ClusterClient
+  /** Follows the keys of the group. Default: the client. */
+  readonly streams?: Pick<FeedSource, 'followTogether'>
+  /** For its report. */
+  readonly traffic?: () => Report['traffic']
   readonly group: string
   readonly name: string
   /** Both sorted. See `State`. */

@@ -23,11 +23,19 @@ export class StagedKeys implements Keys {
   /** The program is being brought to these settings. */
   isSwitching = false
   readonly #keys: Keys
+  readonly #stagesExpiring: boolean
   /** A store that has lost a path has not changed it. */
   readonly #lastGood: LastGood
   readonly #last = new Map<string, Snapshot>()
 
-  constructor(keys: Keys, followed: readonly string[], exempt: readonly string[], log: AgentLog) {
+  constructor(
+    keys: Keys,
+    followed: readonly string[],
+    exempt: readonly string[],
+    log: AgentLog,
+    stagesExpiring = false,
+  ) {
+    this.#stagesExpiring = stagesExpiring
     const live = [...new Set([...INSTANCE_PATHS, ...exempt])]
     this.paths = [...new Set(followed)].filter((path) => !live.some((one) => isWithin(one, path))).sort()
     this.live = live.filter((one) => this.paths.some((path) => isWithin(path, one))).sort()
@@ -87,6 +95,11 @@ export class StagedKeys implements Keys {
   }
 
   #isLive(key: string, { expiring }: Snapshot): boolean {
-    return expiring?.has(key) === true || this.live.some((path) => isWithin(path, key))
+    return (!this.#stagesExpiring && expiring?.has(key) === true) || this.live.some((path) => isWithin(path, key))
   }
+}
+
+/** A path that waits for no turn, and that a reader of `paths` sees a part of. */
+export function livePathAmong(paths: readonly string[], exempt: readonly string[]): string | undefined {
+  return [...INSTANCE_PATHS, ...exempt].find((one) => paths.some((path) => isWithin(one, path) || isWithin(path, one)))
 }

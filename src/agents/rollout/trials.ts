@@ -1,7 +1,7 @@
 /**
  * The versions that one program goes through: its start, the trial of a new one, and the way back.
  *
- * Owns: the report. None of this needs the store, so a copy that is cut off still goes back.
+ * The supervisor judges each, and this keeps the report. None of this needs the store, so a copy that is cut off still goes back.
  */
 import { pause } from '../../platform/backoff.ts'
 import { REASON_CHARS_MAX, type Report, type State } from '../../rollout/records.ts'
@@ -35,7 +35,14 @@ export class Trials {
     const { name, program } = this.#options
     const problem = this.#isTrying ? undefined : program.problem()
     const trying = this.#isTrying ? this.#round : undefined
-    return { name, runs: this.#runs?.id, trying, refused: this.#refused, problem: problem && shortened(problem) }
+    return {
+      name,
+      runs: this.#runs?.id,
+      trying,
+      refused: this.#refused,
+      problem: problem && shortened(problem),
+      traffic: this.#options.traffic?.(),
+    }
   }
 
   get good(): Settings | undefined {
@@ -62,8 +69,8 @@ export class Trials {
     this.#begin(async (signal) => {
       log.info({ version }, "this copy's turn: trying the new version")
       program.trust(false)
-      await program.use(settings)
-      const reason = program.problem() ?? (await program.observe(settleMs, signal))
+      await program.use(settings, true)
+      const reason = program.problem() ?? (await program.judge(settleMs, signal))
       if (reason !== undefined) this.refuse(round, settings.id, reason)
       if (reason !== undefined || signal.aborted) return this.#goBack(this.#runs as Settings)
       this.#runs = settings
@@ -110,7 +117,7 @@ export class Trials {
   }
 
   async #watch(runs: Settings, signal: AbortSignal): Promise<void> {
-    const reason = await this.#options.program.observe(Number.POSITIVE_INFINITY, signal)
+    const reason = await this.#options.program.judge(Number.POSITIVE_INFINITY, signal)
     if (reason === undefined || signal.aborted) return
     this.#isTrying = true
     this.refuse(this.#round, runs.id, reason)
@@ -123,7 +130,7 @@ export class Trials {
     log.info({ version: shortId(to.id) }, 'going back to the last good version')
     this.#runs = to
     await program.use(to)
-    const reason = program.problem() ?? (await program.observe(Math.min(settleMs, RECOVERY_MS), this.#over))
+    const reason = program.problem() ?? (await program.judge(Math.min(settleMs, RECOVERY_MS), this.#over))
     if (reason !== undefined) log.error({ version: shortId(to.id) }, `the last good version fails too: ${reason}`)
     if (program.isDown()) await program.use(to)
   }

@@ -38,8 +38,8 @@ describe.each([
     const store = clientStore(client, 5_000)
     await store.write('/a/b', 'v', 30, never)
     const { index } = await client.get('/a/b')
-    const beaten = { value: 'v', directory: false, permanent: false, isEmptied: false }
-    expect(await store.refresh('/a/b', 100, never)).toEqual(beaten)
+    const registration = { value: 'v', directory: false, permanent: false, isEmptied: false }
+    expect(await store.refresh('/a/b', 100, never)).toEqual(registration)
     expect((await client.get('/a/b')).node.ttl).toBeGreaterThan(90)
     await store.write('/a/last', 'x', undefined, never)
     const polled = await client.poll('/a', { recursive: true, waitIndex: index + 1 })
@@ -75,8 +75,8 @@ describe.each([
     await store.makeDirectory('/d', 30, never)
     await store.write('/d/in', 'v', undefined, never)
     await store.makeDirectory('/d', 60, never)
-    const beaten = { value: '', directory: true, permanent: false, isEmptied: false }
-    expect(await store.refresh('/d', 100, never)).toEqual(beaten)
+    const registration = { value: '', directory: true, permanent: false, isEmptied: false }
+    expect(await store.refresh('/d', 100, never)).toEqual(registration)
     const { node } = await client.get('/d')
     expect(node).toMatchObject({ dir: true, nodes: [{ value: 'v' }] })
     expect(node.ttl).toBeGreaterThan(90)

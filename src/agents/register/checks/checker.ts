@@ -3,6 +3,7 @@
  *
  * Owns: the loop, the time limit of each look, looking more often until the first success. Leaves to others: one look, counting.
  */
+import type { Health } from '../../../lifecycle/types.ts'
 import { Alarm } from '../../../platform/alarm.ts'
 import type { Semaphore } from '../semaphore.ts'
 import type { Check, CheckResult, CheckTarget } from './check.ts'
@@ -23,15 +24,25 @@ export class Checker {
   readonly #check: Check
   readonly #gate: Semaphore
   readonly #tally: Tally
-  readonly #onChange: (result: CheckResult) => void
+  readonly #onChange: ((result: CheckResult) => void) | undefined
+  readonly #onEach: ((health: Health) => void) | undefined
   readonly #over = new AbortController()
   readonly #alarm = new Alarm()
   readonly #running: Promise<void>
   readonly #firstLook = Promise.withResolvers<void>()
   #told = { output: '', pauseMs: 0, atMs: 0 }
 
-  /** @param onChange is called with a new status and the look that led to it, and with a new reason for a bad one; never after `close`. */
-  constructor(check: Check, gate: Semaphore, onChange: (result: CheckResult) => void) {
+  /**
+   * @param onChange is called with a new status and the look that led to it, and with a new reason for a bad one; never after `close`.
+   * @param onEach is called after every look, with what `onChange` got last.
+   */
+  constructor(
+    check: Check,
+    gate: Semaphore,
+    onChange?: (result: CheckResult) => void,
+    onEach?: (health: Health) => void,
+  ) {
+    this.#onEach = onEach
     this.#check = check
     this.#gate = gate
     this.#onChange = onChange
@@ -46,6 +57,10 @@ export class Checker {
   /** Resolves when the first look has been counted, or is given up. */
   get firstLook(): Promise<void> {
     return this.#firstLook.promise
+  }
+
+  checkNow(): void {
+    this.#alarm.poke()
   }
 
   /** Ends the look under way; resolves when nothing runs any more. */
@@ -64,9 +79,11 @@ export class Checker {
   }
 
   async #lookAgainAndAgain(): Promise<void> {
-    const { intervalMs, timeoutMs, target } = this.#check
+    const { intervalMs, timeoutMs } = this.#check
     let eagerLooks = EAGER_LOOKS_MAX
     while (!this.#over.signal.aborted) {
+      // It moves with the machine's address.
+      const { target } = this.#check
       const result = await this.#gate.run(() => this.#look(target, timeoutMs))
       if (this.#over.signal.aborted) return
       const before = this.#tally.status
@@ -74,6 +91,7 @@ export class Checker {
       const output = shownOutput(target, result.output)
       if (status !== before) this.#tell({ status, output }, 0)
       else if (status !== 'passing' && status === result.status) this.#tellIfNew({ status, output })
+      this.#onEach?.({ status, output: this.#told.output, isGood: result.status !== 'critical' })
       this.#firstLook.resolve()
       eagerLooks = status === 'critical' ? Math.max(0, eagerLooks - 1) : 0
       const pauseMs = eagerLooks > 0 ? Math.min(intervalMs, EAGER_MS) : intervalMs * (0.95 + Math.random() / 10)
@@ -89,7 +107,7 @@ export class Checker {
 
   #tell(result: CheckResult, pauseMs: number): void {
     this.#told = { output: result.output, pauseMs, atMs: performance.now() }
-    this.#onChange(result)
+    this.#onChange?.(result)
   }
 
   async #look(target: CheckTarget, timeoutMs: number): Promise<CheckResult> {

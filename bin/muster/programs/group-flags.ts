@@ -1,4 +1,4 @@
-/** The options by which copies of `muster render` and `muster env` take turns. */
+/** The options by which copies of `muster run`, `render` and `env` take turns. */
 import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
@@ -7,7 +7,7 @@ import { Group, type GroupOptions } from '../../../src/agents/rollout/group.ts'
 import { keyPath } from '../cli/connection.ts'
 import { groupName } from '../config/group-name.ts'
 import { addHealthOptions, type CheckFlags, checkOf } from '../services/check-flags.ts'
-import { durationOf } from './render-flags.ts'
+import { durationOf } from './program-flags.ts'
 
 export interface GroupFlags extends CheckFlags {
   readonly group?: string
@@ -20,7 +20,9 @@ export interface GroupFlags extends CheckFlags {
 }
 
 export const SETTLE_MS_DEFAULT = 10_000
-const START_MS_DEFAULT = 30_000
+export const START_MS_DEFAULT = 30_000
+/** Seconds. */
+export const CHECK_DEFAULTS = { interval: 1, timeout: 5 } as const
 const SHARE_DEFAULT = 0.25
 /** Well beyond an election, so that losing a member costs no copy its turn. */
 const TTL_SECONDS = 15
@@ -45,38 +47,41 @@ export function addGroupOptions(command: Command): void {
   addHealthOptions(command, '1s')
 }
 
+type GroupParts = Omit<GroupOptions, 'group' | 'name' | 'share' | 'live' | 'settleMs' | 'ttlSeconds'>
+
 /** Undefined: none is wanted. @throws Error when the flags make no sense. */
-export function groupOf(
-  flags: GroupFlags,
-  parts: Pick<GroupOptions, 'client' | 'command' | 'wait' | 'log'>,
-): Group | undefined {
-  const { group, name = `${hostname()}:${process.pid}`, share = SHARE_DEFAULT, live = [] } = flags
-  const check = healthCheckOf(flags)
-  if (group === undefined) {
-    if ([check, flags.name, flags.share, flags.live, flags.startTimeout].every((flag) => flag === undefined))
-      return undefined
-    throw new Error('--check, --name, --share, --live and --start-timeout need --group')
-  }
-  const { settle: settleMs = SETTLE_MS_DEFAULT, startTimeout: startMs = START_MS_DEFAULT } = flags
+export function groupOf(flags: GroupFlags, parts: GroupParts): Group | undefined {
+  if (flags.group !== undefined) return joinGroup(flags.group, flags, parts)
+  if ([flags.check, flags.name, flags.share, flags.live, flags.startTimeout].every((flag) => flag === undefined))
+    return undefined
+  throw new Error('--check, --name, --share, --live and --start-timeout need --group')
+}
+
+export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): Group {
+  const {
+    name = `${hostname()}:${process.pid}`,
+    share = SHARE_DEFAULT,
+    live = [],
+    settle: settleMs = SETTLE_MS_DEFAULT,
+  } = flags
   return new Group({
     ...parts,
     group,
     name: name.slice(0, NAME_CHARS_MAX),
     share,
     live,
-    check,
     settleMs,
-    startMs,
     ttlSeconds: TTL_SECONDS,
   })
 }
 
-function healthCheckOf(flags: GroupFlags): Check | undefined {
+/** Of a program whose port we do not know. */
+export function healthCheckOf(flags: GroupFlags): Check | undefined {
   const options = checkOf(flags)
   if (options === undefined) return undefined
   if (options.http?.startsWith('/') === true || options.tcp === true || options.tcp === '')
     throw new Error('--check needs a whole address here, such as http://127.0.0.1:8080/health or tcp://127.0.0.1:8080')
-  return settleCheck({ interval: 1, timeout: 5, ...options }, { host: '127.0.0.1', port: 0 })
+  return settleCheck({ ...CHECK_DEFAULTS, ...options }, { host: '127.0.0.1', port: 0 })
 }
 
 function shareOf(text: string): number {

@@ -1,18 +1,12 @@
-/**
- * `muster env`: runs a command with keys as its environment, and tells it of changes.
- *
- * Owns: its flags, help, signals, exit status. Leaves to others: the work (`src/agents/render/`).
- */
+/** `muster env`: runs a program with keys as its environment, and tells it of changes. */
 
 import process from 'node:process'
 import { type Command, Option } from 'commander'
+import { EnvFollower } from '../../../src/agents/env/env-follower.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import type { Wait } from '../../../src/agents/render/duration.ts'
-import { EnvRunner } from '../../../src/agents/render/env-runner.ts'
-import { reasonOf } from '../../../src/agents/render/errors.ts'
 import { Follower } from '../../../src/agents/render/follower.ts'
-import { FetchedKeys } from '../../../src/agents/render/keys.ts'
-import { Supervised } from '../../../src/agents/render/supervised.ts'
+import { FetchedKeys, FollowedKeys } from '../../../src/agents/render/keys.ts'
 import type { RenderLog } from '../../../src/agents/render/template-job.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { MusterClient } from '../../../src/client/client.ts'
@@ -21,10 +15,12 @@ import type { CacheFlags } from '../cli/cache-flag.ts'
 import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
 import { withLog } from '../cli/log.ts'
+import { supervisorOf } from './configured-program.ts'
 import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf } from './group-flags.ts'
-import { durationOf, killOptions, signalOf, waitOf } from './render-flags.ts'
+import { durationOf, environmentOptions, type KillFlags, killOptions, signalOf } from './program-flags.ts'
+import { PASSED_ON, Signals } from './signals.ts'
 
-interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags {
+interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags, KillFlags {
   readonly onetime?: boolean
   readonly signal?: NodeJS.Signals
   readonly restart?: boolean
@@ -33,13 +29,7 @@ interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags {
   readonly prefix?: readonly string[]
   readonly wait: Wait
   readonly splay?: number
-  readonly killSignal: NodeJS.Signals
-  readonly killTimeout: number
 }
-
-const WAIT_DEFAULT: Wait = { minMs: 1_000, maxMs: 10_000 }
-/** Signals that the command gets when we get them. */
-const FORWARDED: readonly NodeJS.Signals[] = ['SIGHUP', 'SIGUSR1', 'SIGUSR2', 'SIGQUIT', 'SIGWINCH']
 
 const HELP = `
 With PREFIX /app, the key /app/db/url becomes the variable DB_URL: letters become capitals, and other characters except
@@ -71,11 +61,7 @@ export function addEnv(program: Command): void {
     new Option('--onetime', 'do not follow later changes'),
     new Option('--signal <SIGNAL>', 'after a change, send this signal instead of restarting').argParser(signalOf),
     new Option('--restart', 'restart COMMAND after a change (default, unless --signal is given)'),
-    new Option('--pristine', 'pass only the keys, no other variables'),
-    new Option('--no-upcase', 'do not convert names to upper case'),
-    new Option('--wait <MIN[:MAX]>', 'wait for MIN without changes before restarting, but at most MAX')
-      .argParser(waitOf)
-      .default(WAIT_DEFAULT, '1s:10s'),
+    ...environmentOptions(),
     new Option(
       '--prefix <PREFIX>',
       'a further prefix, whose variables win over earlier ones; may be repeated',
@@ -106,50 +92,36 @@ async function run(
   if (flags.group === undefined && flags.settle !== undefined) throw new Error('--settle needs --group')
   if (flags.group !== undefined && (flags.onetime === true || (flags.signal !== undefined && flags.restart !== true)))
     throw new Error('--group has to restart the program with each version: leave out --onetime and --signal')
-  const [name = '', ...args] = argv
-  const command = new Supervised({ command: name, args, killSignal: flags.killSignal, killMs: flags.killTimeout })
+  const { wait, upcase } = flags
+  const supervisor = supervisorOf(flags, argv, log)
+  const signal = flags.restart === true ? undefined : flags.signal
+  const onChange = async (variables: NodeJS.ProcessEnv, index?: number): Promise<void> => {
+    supervisor.env = { ...(flags.pristine !== true && process.env), ...variables }
+    if (supervisor.starts === 0) return supervisor.start()
+    log.info({ index, signal }, `keys have changed: ${signal === undefined ? 'restarting' : 'signalling'} the command`)
+    await (signal === undefined ? supervisor.start() : supervisor.reload(signal))
+  }
+  using signals = new Signals()
+  signals.stop(supervisor, () => supervisor.force('SIGKILL'))
+  signals.on(PASSED_ON, (passed) => supervisor.pass(passed))
   await using cache = cacheOf(flags, 'env', prefixes, log)
-  const runner = new EnvRunner({
-    cache,
-    prefixes,
-    upcase: flags.upcase,
-    splayMs: flags.group === undefined ? (flags.splay ?? 0) : 0,
-    wait: flags.wait,
-    signal: flags.restart === true ? undefined : flags.signal,
-    env: flags.pristine === true ? {} : process.env,
-    command,
-    log,
-  })
-  const over = new AbortController()
-  const pass = (signal: NodeJS.Signals): void => {
-    try {
-      command.signal(signal)
-    } catch (error) {
-      log.warn({ signal }, reasonOf(error))
-    }
-  }
-  const end = (): void => {
-    // Asked twice, it does not wait for the command.
-    if (over.signal.aborted) pass('SIGKILL')
-    over.abort()
-    void command.end()
-  }
-  process.on('SIGINT', end).on('SIGTERM', end)
-  for (const signal of FORWARDED) process.on(signal, pass)
+  const splayMs = flags.group === undefined ? (flags.splay ?? 0) : 0
+  const env = new EnvFollower({ cache, prefixes, upcase, splayMs, wait, onChange, log })
   const store = new StoreHealth(log)
   await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks: store.hooks })
   const source = new DocumentSource(client, log)
-  const group = groupOf(flags, { client, command, wait: flags.wait, log })
-  over.signal.addEventListener('abort', () => void group?.close())
+  const group = groupOf(flags, { client, supervisor, wait, log })
   if (flags.onetime === true) {
     const keys = new FetchedKeys(source)
-    await keys.prepare(prefixes, over.signal)
-    if (over.signal.aborted) return 1
-    runner.start(keys)
-    return await command.done
+    await keys.prepare(prefixes, supervisor.ending)
+    if (supervisor.ending.aborted) return 1
+    await onChange(env.once(keys))
+    return await supervisor.done
   }
   const follower = new Follower(source, log)
-  const status = await runner.follow(follower, group)
+  await follower.follow(new Set(prefixes))
+  env.follow(follower, group?.stage(follower, prefixes, env) ?? new FollowedKeys(follower), supervisor.ending)
+  const status = await supervisor.done
   await group?.close()
   await follower.close()
   return status

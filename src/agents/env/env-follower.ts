@@ -1,35 +1,26 @@
-/**
- * A command whose environment follows the store.
- *
- * Owns: when it is started, restarted or signalled. Leaves to others: the variables (environment), the process (supervised),
- * the keys.
- */
+/** Follows keys as the variables of a program, and says when they have changed. */
 
 import { pause } from '../../platform/backoff.ts'
+import { Debounce } from '../render/debounce.ts'
+import type { Wait } from '../render/duration.ts'
+import { reasonOf } from '../render/errors.ts'
+import type { Snapshot } from '../render/feed.ts'
+import type { Follower } from '../render/follower.ts'
+import type { Keys, KeysUser } from '../render/keys.ts'
+import { LastGood } from '../render/last-good.ts'
+import type { RenderLog } from '../render/template-job.ts'
 import type { StateCache } from '../state-cache.ts'
-import { Debounce } from './debounce.ts'
-import type { Wait } from './duration.ts'
 import { type Environment, environmentOf, isSameEnvironment, mergeEnvironments } from './environment.ts'
-import { reasonOf } from './errors.ts'
-import type { Snapshot } from './feed.ts'
-import type { Follower } from './follower.ts'
-import { FollowedKeys, type Keys, type KeysUser, type Stager } from './keys.ts'
-import { LastGood } from './last-good.ts'
-import type { Supervised } from './supervised.ts'
-import type { RenderLog } from './template-job.ts'
 
-export interface EnvRunnerOptions {
+export interface EnvFollowerOptions {
   /** A variable of a later one takes the place of an earlier one's. */
   readonly prefixes: readonly string[]
   readonly upcase: boolean
   readonly wait: Wait
   /** A running command hears of a change after a random time up to this, so that its copies do not all go at once. Milliseconds. */
   readonly splayMs: number
-  /** Sent at a change; undefined: the command is restarted. */
-  readonly signal: NodeJS.Signals | undefined
-  /** What the command has beside the keys, which win. */
-  readonly env: NodeJS.ProcessEnv
-  readonly command: Supervised
+  /** Gets the first variables too. If it throws, the program still has the old ones. */
+  readonly onChange: (variables: Environment['variables'], index: number) => Promise<void>
   readonly log: RenderLog
   readonly cache?: StateCache | undefined
 }
@@ -38,8 +29,8 @@ const READER = 'env'
 /** An environment with which the command has run for so long is good. */
 const TRIAL_MS = 3_000
 
-export class EnvRunner implements KeysUser {
-  readonly #options: EnvRunnerOptions
+export class EnvFollower implements KeysUser {
+  readonly #options: EnvFollowerOptions
   readonly lastGood: LastGood
   #present: Environment | undefined
   #problem: string | undefined
@@ -48,7 +39,7 @@ export class EnvRunner implements KeysUser {
   /** What is under way. */
   #busy: Promise<void> = Promise.resolve()
 
-  constructor(options: EnvRunnerOptions) {
+  constructor(options: EnvFollowerOptions) {
     this.#options = options
     this.lastGood = new LastGood(options.log, options.cache)
   }
@@ -62,33 +53,29 @@ export class EnvRunner implements KeysUser {
     return this.#busy
   }
 
-  /** Starts the command with keys that were read once. @throws RenderError when no process could have them. */
-  start(keys: Keys): void {
+  /** The variables of keys that were read once. @throws RenderError when no process could have them. */
+  once(keys: Keys): Environment['variables'] {
     const { prefixes } = this.#options
     const snapshots = this.lastGood.read(READER, keys, prefixes) ?? []
-    const environment = this.#environment(snapshots)
-    this.#present = environment
-    this.#options.command.start(this.#whole(environment))
+    const { variables } = this.#environment(snapshots)
     this.lastGood.keep(READER, prefixes, snapshots)
+    return variables
   }
 
-  /** Follows the prefixes until the command has ended; resolves with its status. */
-  async follow(follower: Follower, stager?: Stager): Promise<number> {
-    const { prefixes, wait, command } = this.#options
-    await follower.follow(new Set(prefixes))
-    const keys = stager?.stage(follower, prefixes, this) ?? new FollowedKeys(follower)
-    const over = new AbortController()
-    this.#lookNow = () => this.#look(() => this.lastGood.read(READER, keys, prefixes), over.signal)
+  /** Until the signal aborts. @param follower Follows the prefixes already. */
+  follow(follower: Follower, keys: Keys, over: AbortSignal): void {
+    if (over.aborted) return
+    const { prefixes, wait } = this.#options
+    this.#lookNow = () =>
+      this.#look(() => (over.aborted ? undefined : this.lastGood.read(READER, keys, prefixes)), over)
     const debounce = new Debounce(wait, this.#lookNow)
     const unlisten = prefixes.map((prefix) => follower.peek(prefix)?.listen(() => debounce.change()))
     unlisten.push(this.lastGood.afterPatience(READER, prefixes, () => debounce.change()))
     debounce.change()
-    const status = await command.done
-    for (const end of unlisten) end?.()
-    debounce.stop()
-    over.abort()
-    await this.#busy
-    return status
+    over.addEventListener('abort', () => {
+      for (const end of unlisten) end?.()
+      debounce.stop()
+    })
   }
 
   #look(read: () => readonly Snapshot[] | undefined, over: AbortSignal): void {
@@ -99,11 +86,11 @@ export class EnvRunner implements KeysUser {
         let news = this.#newsIn(snapshots)
         if (news !== undefined && this.#present !== undefined && splayMs > 0) {
           await pause(Math.random() * splayMs, over)
-          snapshots = over.aborted ? undefined : read()
+          snapshots = read()
           news = this.#newsIn(snapshots)
         }
         if (news !== undefined) await this.#take(news.environment, news.index)
-        if (snapshots !== undefined) this.lastGood.keep(READER, prefixes, snapshots, TRIAL_MS)
+        if (snapshots !== undefined && !over.aborted) this.lastGood.keep(READER, prefixes, snapshots, TRIAL_MS)
         this.#problem = undefined
       } catch (error) {
         const problem = reasonOf(error)
@@ -123,15 +110,7 @@ export class EnvRunner implements KeysUser {
   }
 
   async #take(environment: Environment, index: number): Promise<void> {
-    const { command, log, signal } = this.#options
-    if (this.#present === undefined) command.start(this.#whole(environment))
-    else if (signal !== undefined) {
-      log.info({ index, signal }, 'keys have changed: signalling the command')
-      await command.tell(signal)
-    } else {
-      log.info({ index }, 'keys have changed: restarting the command')
-      await command.restart(this.#whole(environment))
-    }
+    await this.#options.onChange(environment.variables, index)
     this.#present = environment
   }
 
@@ -151,9 +130,5 @@ export class EnvRunner implements KeysUser {
       log.warn({ keys: environment.hidden.slice(0, 10) }, 'other keys give the same variable and are used instead')
     }
     return environment
-  }
-
-  #whole({ variables }: Environment): NodeJS.ProcessEnv {
-    return { ...this.#options.env, ...variables }
   }
 }

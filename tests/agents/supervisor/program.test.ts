@@ -1,6 +1,6 @@
 /** A command beside an agent is over when it has ended, and not before. */
 import { afterEach, expect, test, vi } from 'vitest'
-import { startChildCommand } from '../../bin/muster/cli/child-command.ts'
+import { Program, passSignal } from '../../../src/agents/supervisor/program.ts'
 
 afterEach(() => {
   vi.restoreAllMocks()
@@ -13,7 +13,7 @@ function refused(): Error {
 // As of sudo, which is root's as soon as it runs. A lock that went back then would be another's while the command goes on.
 test.each([false, true])('one that may not be signalled is not over for that (as a group: %j)', async (isGroup) => {
   const said = vi.spyOn(process.stderr, 'write').mockImplementation(() => true)
-  const beside = startChildCommand('sleep', ['20'], {}, isGroup)
+  const beside = new Program({ argv: ['sleep', '20'], hasOwnGroup: isGroup }, process.env)
   let status: number | undefined
   void beside.exited.then((exited) => {
     status = exited
@@ -21,14 +21,14 @@ test.each([false, true])('one that may not be signalled is not over for that (as
   const refusing = vi.spyOn(process, 'kill').mockImplementation(() => {
     throw refused()
   })
-  beside.kill('SIGTERM')
-  beside.kill('SIGKILL')
+  passSignal(beside.tree, 'SIGTERM')
+  passSignal(beside.tree, 'SIGKILL')
   await new Promise(setImmediate)
   expect(status).toBeUndefined()
   expect(said.mock.calls.map(([text]) => text)).toEqual([
     ...Array(2).fill('muster: the command cannot be signalled, and runs on: kill EPERM\n'),
   ])
   refusing.mockRestore()
-  beside.kill('SIGKILL')
+  passSignal(beside.tree, 'SIGKILL')
   expect(await beside.exited).toBe(128 + 9)
 })

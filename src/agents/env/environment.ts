@@ -5,8 +5,8 @@
  */
 
 import { isShapeKey } from '../../document/shape.ts'
-import { RenderError } from './errors.ts'
-import { compareBytes } from './template/values.ts'
+import { RenderError } from '../render/errors.ts'
+import { compareBytes } from '../render/template/values.ts'
 
 /** Bytes of one `NAME=value`: the kernel's limit, with its end. */
 const VARIABLE_BYTES_MAX = 128 * 1024 - 1

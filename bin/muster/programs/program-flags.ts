@@ -1,0 +1,56 @@
+/** The flags that `muster run`, `env` and `render` share about their program. */
+import { InvalidArgumentError, Option } from 'commander'
+import { DURATION_MAX, DURATION_MS_MAX, parseWait, type Wait } from '../../../src/agents/render/duration.ts'
+import { parseSignal } from '../../../src/agents/render/fields.ts'
+import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
+import { timeMs } from '../cli/go-values.ts'
+
+const WAIT_DEFAULT: Wait = { minMs: 1_000, maxMs: 10_000 }
+
+export interface KillFlags {
+  readonly killSignal: NodeJS.Signals
+  readonly killTimeout: number
+}
+
+/** How a command that lives with its files or keys is ended. */
+export function killOptions(seconds = 10): readonly Option[] {
+  return [
+    new Option('--kill-signal <SIGNAL>', 'signal that stops COMMAND').argParser(signalOf).default('SIGTERM', 'TERM'),
+    new Option('--kill-timeout <DURATION>', 'when to kill COMMAND if it does not stop')
+      .argParser(durationOf)
+      .default(seconds * 1000, `${seconds}s`),
+  ]
+}
+
+export function stopSettingsOf({ killSignal, killTimeout }: KillFlags): Partial<Supervisor['settings']> {
+  return { stopSignal: killSignal, killMs: killTimeout, abandonMs: killTimeout }
+}
+
+export function environmentOptions(): readonly Option[] {
+  return [
+    new Option('--pristine', 'pass only the keys, no other variables'),
+    new Option('--no-upcase', 'do not convert names to upper case'),
+    new Option('--wait <MIN[:MAX]>', 'wait for MIN without changes before restarting, but at most MAX')
+      .argParser(waitOf)
+      .default(WAIT_DEFAULT, '1s:10s'),
+  ]
+}
+
+export function durationOf(text: string): number {
+  const ms = timeMs(text)
+  if (ms <= DURATION_MS_MAX) return ms
+  throw new InvalidArgumentError(`expected a duration from 0 to ${DURATION_MAX}`)
+}
+
+export function waitOf(text: string): Wait {
+  const wait = parseWait(text)
+  if (wait === undefined)
+    throw new InvalidArgumentError(`expected a duration, or two like 2s:10s, up to ${DURATION_MAX}`)
+  return wait
+}
+
+export function signalOf(text: string): NodeJS.Signals {
+  const signal = parseSignal(text)
+  if (signal === undefined) throw new InvalidArgumentError('expected a signal like HUP')
+  return signal
+}

@@ -1,0 +1,71 @@
+/** The flags of `muster run`, and their help. Most are those of `register`, `env` and `render`, here with safe defaults. */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import type { Wait } from '../../../src/agents/render/duration.ts'
+import { type CacheFlags, cacheOption } from '../cli/cache-flag.ts'
+import { keyPath } from '../cli/connection.ts'
+import { type AgentFlags, addListingOptions } from '../services/agent-flags.ts'
+import { addInstanceOptions, type InstanceFlags } from '../services/instance-flags.ts'
+import { addGroupOptions, type GroupFlags } from './group-flags.ts'
+import { durationOf, environmentOptions, type KillFlags, killOptions, signalOf } from './program-flags.ts'
+
+/** Traefik applies at most one change in two seconds, and DNS answers are cached for five. */
+const LINGER_MS_DEFAULT = 5_000
+const KILL_SECONDS_DEFAULT = 30
+
+export interface RunFlags extends AgentFlags, InstanceFlags, GroupFlags, KillFlags, CacheFlags {
+  readonly config?: readonly string[]
+  readonly confdir?: string
+  readonly reloadSignal?: NodeJS.Signals
+  readonly pristine?: boolean
+  readonly upcase: boolean
+  readonly wait: Wait
+  readonly linger: number
+  readonly minHealthy: number
+}
+
+const HELP = `
+It registers NAME, passes the keys below /config/NAME as variables, and takes changes in turns with the other copies of
+NAME. It needs the rights of "muster service add NAME". Without --port, the program is a worker and is not listed.
+
+A start goes: start, pass the check, list. A stop or restart goes: unlist, linger, signal once, wait for the exit.
+CHECK is /path, http://…, tcp, tcp://HOST:PORT or cmd:COMMAND. With a TCP port, the default is tcp.
+
+Signals: TERM and INT stop the program, and a further INT kills it. HUP, QUIT, USR1, USR2 and WINCH are passed on.
+Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended it; 126 or 127 if it cannot be started.
+
+Examples:
+  muster run shop --port 8080 --check /health -- ./shop
+  muster run mailer -- ./mailer
+  muster run edge --port 80 --confdir ./confd --reload-signal HUP --kill-signal QUIT -- nginx -g 'daemon off;'`
+
+export function addRunOptions(command: Command): Command {
+  addInstanceOptions(command)
+  const options = [
+    new Option(
+      '--config <PREFIX>',
+      'keys to pass as variables; may be repeated, and later ones win (default: /config/NAME)',
+    ).argParser((prefix: string, before: readonly string[] = []) => [...before, keyPath(prefix)]),
+    ...environmentOptions(),
+    new Option('--confdir <DIR>', 'also write files, from the conf.d and templates in this directory'),
+    new Option('--reload-signal <SIGNAL>', 'when a file has changed, send this instead of restarting').argParser(
+      signalOf,
+    ),
+    cacheOption(),
+    new Option('--linger <DURATION>', 'time for readers to notice that the address is gone')
+      .argParser(durationOf)
+      .default(LINGER_MS_DEFAULT, '5s'),
+    ...killOptions(KILL_SECONDS_DEFAULT),
+    new Option('--min-healthy <N|PERCENT>', 'copies that a rollout leaves in traffic')
+      .argParser(minHealthyOf)
+      .default(0.5, '50%'),
+  ]
+  for (const option of options) command.addOption(option)
+  addGroupOptions(command)
+  return addListingOptions(command).addHelpText('after', HELP)
+}
+
+function minHealthyOf(text: string): number {
+  if (/^\d{1,2}%$/.test(text)) return Number.parseInt(text, 10) / 100
+  if (/^\d{1,6}$/.test(text)) return Number(text)
+  throw new InvalidArgumentError('expected a number of copies, or a percentage below 100%')
+}

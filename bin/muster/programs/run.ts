@@ -1,0 +1,161 @@
+/** `muster run`: connects one supervisor to a registration, a configuration and a rollout group. */
+
+import { resolve } from 'node:path'
+import process from 'node:process'
+import type { Command } from 'commander'
+import { settleService } from '../../../src/agents/register/service.ts'
+import { DocumentSource } from '../../../src/agents/render/document-source.ts'
+import { Follower } from '../../../src/agents/render/follower.ts'
+import { livePathAmong } from '../../../src/agents/rollout/staged-keys.ts'
+import { Configuration } from '../../../src/agents/run/configuration.ts'
+import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
+import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
+import { StoreHealth } from '../../../src/agents/store-health.ts'
+import { agentListing, serviceVariables } from '../../../src/agents/supervisor/agent-listing.ts'
+import { passOnQuit } from '../../../src/agents/supervisor/quit-signal.ts'
+import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
+import { serviceName } from '../../../src/catalog/names.ts'
+import { MusterClient } from '../../../src/client/client.ts'
+import { pause } from '../../../src/platform/backoff.ts'
+import { findServiceManager } from '../../../src/platform/supervisor/systemd-notify.ts'
+import { withArgumentRules } from '../cli/arguments.ts'
+import { cacheOf } from '../cli/cache-flag.ts'
+import { connectionOf } from '../cli/connection.ts'
+import { type CommandLog, withLog } from '../cli/log.ts'
+import { groupOfService } from '../config/group-name.ts'
+import { announcingOf } from '../services/agent-flags.ts'
+import { openReports } from '../services/agent-reports.ts'
+import { checkOf } from '../services/check-flags.ts'
+import { serviceOf } from '../services/instance-flags.ts'
+import { CHECK_DEFAULTS, healthCheckOf, joinGroup, START_MS_DEFAULT } from './group-flags.ts'
+import { stopSettingsOf } from './program-flags.ts'
+import { addRunOptions, type RunFlags } from './run-flags.ts'
+import { PASSED_ON, Signals, warnOfKillMode } from './signals.ts'
+import { keepHeapSmall } from './small-heap.ts'
+
+/** These describe an instance, and a worker has none. */
+const NEED_PORT = ['host', 'ip', 'id', 'proto', 'tag', 'tags', 'attr', 'weight', 'priority', 'interface', 'subnet']
+
+export function addRun(program: Command): void {
+  const command = program
+    .command('run')
+    .description('run, register and configure a service')
+    .argument('<NAME>', 'name of the service')
+    .argument('<COMMAND...>', 'program to run; after --')
+  withArgumentRules(addRunOptions(command), { takesDashes: false }).action(
+    async (name: string, argv: readonly string[]) => {
+      const flags: RunFlags = command.optsWithGlobals()
+      const stray = flags.port === undefined ? NEED_PORT.find((flag) => flag in flags) : undefined
+      if (stray !== undefined) command.error(`error: --${stray} needs --port`)
+      if (flags.reloadSignal !== undefined && flags.confdir === undefined)
+        command.error('error: --reload-signal needs --confdir: the variables of a running program cannot change')
+      process.exitCode = await withLog(flags, (log) => run(serviceName(name, {}), argv, flags, log))
+    },
+  )
+}
+
+async function run(name: string, argv: readonly string[], flags: RunFlags, log: CommandLog): Promise<number> {
+  const { group: groupName = groupOfService(name), config: prefixes = [`/config/${name}`] } = flags
+  const { confdir, reloadSignal, minHealthy, wait, upcase } = flags
+  const settings = announcingOf(flags)
+  const live = flags.live ?? []
+  const exempt = livePathAmong(prefixes, live)
+  if (exempt !== undefined)
+    throw new Error(
+      `${exempt} waits for no turn, so as variables it would restart all copies at once: use a template and --reload-signal`,
+    )
+  const templates = confdir === undefined ? undefined : await import('../../../src/agents/run/templates.ts')
+  const directory = templates?.readTemplates(confdir as string, live, reloadSignal !== undefined)
+  const service =
+    flags.port === undefined
+      ? undefined
+      : settleService(serviceOf(name, flags, portCheckOf(flags)), settings.ttl, flags.hostname)
+
+  keepHeapSmall()
+  using signals = new Signals()
+  await using stack = new AsyncDisposableStack()
+  const cache = stack.use(cacheOf(flags, 'run', [groupName, prefixes, confdir && resolve(confdir)], log))
+  const { hooks } = new StoreHealth(log)
+  const client = stack.use(
+    new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks, connectionsMax: 1, lean: true }),
+  )
+  const streams = new SharedStream(client)
+  const instance = stack.use(
+    new OwnInstance({ client, streams, service, settings, shutdownMs: flags.shutdownTimeout, log }),
+  )
+  const supervisor = supervisorOf(flags, argv, instance)
+  stack.defer(async () => void (await supervisor.stop()))
+  // Wrappers and process groups can deliver TERM twice. Only a person repeats Ctrl-C.
+  signals.stop(supervisor, (signal) => signal === 'SIGINT' && supervisor.force('SIGKILL'))
+  signals.on(PASSED_ON, (signal) => supervisor.pass(signal))
+  const socketPath = await openReports(stack, flags, instance.agent, supervisor, log)
+  if (service !== undefined) {
+    signals.on(['SIGQUIT'], () => void passOnQuit(supervisor, instance.agent))
+    warnOfKillMode(log)
+    instance.announce()
+  }
+  void notifySystemd(supervisor, instance)
+
+  const traffic = () => ({
+    isServing: supervisor.isListed && instance.isRoutable,
+    minHealthy,
+    restarts: reloadSignal === undefined,
+  })
+  const group = joinGroup(groupName, flags, { client, streams, supervisor, traffic, wait, stagesExpiring: true, log })
+  stack.defer(() => group.close())
+  instance.agent.onStatus = () => group.poke()
+  const baseEnv = (): NodeJS.ProcessEnv => ({
+    ...inheritedEnv(flags),
+    MUSTER_SERVICE_NAME: name,
+    ...serviceVariables(instance.agent.status, socketPath),
+  })
+  const options = { supervisor, group, prefixes, upcase, wait, baseEnv, reloadSignal, cache, log }
+  const configuration = new Configuration(options)
+  const source = new DocumentSource(streams, log)
+  if (directory !== undefined) await templates?.followTemplates(directory, source, configuration, options)
+  else {
+    const follower = stack.adopt(new Follower(source, log), (one) => one.close())
+    await follower.follow(new Set(prefixes))
+    configuration.stage(follower, prefixes)
+  }
+  const status = await supervisor.done
+  if (supervisor.starts > 0) log.info({ status }, 'the program has exited')
+  return status
+}
+
+/** Without any check, a program would be listed before it listens. */
+function portCheckOf(flags: RunFlags): ReturnType<typeof checkOf> {
+  const options = checkOf(flags.proto === 'udp' ? flags : { check: 'tcp', ...flags })
+  return options && { ...CHECK_DEFAULTS, ...options }
+}
+
+function supervisorOf(flags: RunFlags, argv: readonly string[], instance: OwnInstance): Supervisor {
+  const isWorker = flags.port === undefined
+  const check = isWorker ? healthCheckOf(flags) : instance.check
+  return new Supervisor({
+    program: { argv, hasOwnGroup: true, isService: true, leftoverMs: flags.killTimeout },
+    check,
+    listing: agentListing(instance.agent, true, check),
+    settings: {
+      ...stopSettingsOf(flags),
+      check: check === undefined ? 'none' : 'always',
+      startMs: flags.startTimeout ?? START_MS_DEFAULT,
+      unlistMs: flags.shutdownTimeout,
+      lingerMs: isWorker ? 0 : flags.linger,
+    },
+  })
+}
+
+/** We are the one who talks to systemd. */
+function inheritedEnv({ pristine }: RunFlags): NodeJS.ProcessEnv {
+  return pristine === true ? {} : { ...process.env, NOTIFY_SOCKET: undefined, WATCHDOG_USEC: undefined }
+}
+
+/** So `systemctl restart` returns when this copy serves again, and a deploy may go on to the next. */
+async function notifySystemd(supervisor: Supervisor, { agent }: OwnInstance): Promise<void> {
+  const manager = await findServiceManager(process.env)
+  if (manager === undefined) return
+  await supervisor.listed()
+  await Promise.race([agent.settled().catch(() => {}), pause(supervisor.settings.unlistMs, supervisor.ending)])
+  if (!supervisor.ending.aborted) manager.tell('READY=1')
+}

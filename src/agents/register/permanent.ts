@@ -1,0 +1,69 @@
+/** Registrations without a TTL and without an agent, for services that run elsewhere. */
+import { isCrashed } from '../../catalog/crash.ts'
+import { RegisterError } from '../../catalog/errors.ts'
+import { instancesIn, placeOf } from '../../catalog/instance-list.ts'
+import { keysOf } from '../../catalog/layouts/keys.ts'
+import { readService } from '../../catalog/reading.ts'
+import type { ServiceInstance } from '../../catalog/record.ts'
+import type { RegistrationSettings } from '../../catalog/settings.ts'
+import { isNothingThere, type Keys } from '../../client/keys.ts'
+import { describeInstance, type Service } from './service.ts'
+
+/** Nothing is written unless all of them can be. Running it again changes them in place. @throws RegisterError; ClientError. */
+export async function registerPermanently(
+  client: Keys,
+  services: readonly Service[],
+  settings: RegistrationSettings,
+): Promise<void> {
+  const keys = services.flatMap(({ instance }) => keysFor(instance, settings))
+  if (services.some(({ check }) => check !== undefined))
+    throw wrong('nothing would run the check of a permanent registration: leave out the check or --permanent')
+  for (const [name, own] of Map.groupBy(services, ({ instance }) => instance.name)) {
+    const ids = new Set(own.map(({ instance }) => instance.id))
+    for (const found of await allInstances(client, name, settings)) if (ids.has(found.id)) requireNoAgent(found)
+  }
+  for (const { path, value } of keys) await client.set(path, value)
+}
+
+/** Also removes the record of a crash. @throws RegisterError; ClientError. */
+export async function deregister(
+  client: Keys,
+  instance: ServiceInstance,
+  settings: RegistrationSettings,
+): Promise<void> {
+  requireNoAgent(instance)
+  for (const { path } of keysFor({ ...instance, status: 'passing' }, settings).toReversed()) {
+    await client.delete(path).catch((error: unknown) => {
+      if (!isNothingThere(error)) throw error
+    })
+  }
+}
+
+export async function allInstances(
+  client: Keys,
+  name: string,
+  { prefix }: RegistrationSettings,
+): Promise<readonly ServiceInstance[]> {
+  const place = placeOf(name, { prefix, healthyOnly: false })
+  const { addresses, records } = await readService(client, place, { quorum: true })
+  return instancesIn(place, addresses, records)
+}
+
+function keysFor(instance: ServiceInstance, settings: RegistrationSettings): ReturnType<typeof keysOf> {
+  const keys = keysOf(instance, settings.layouts, { ...settings, exposedPort: instance.port })
+  const isFindable = settings.layouts.some((layout) => layout === 'registrator' || layout === 'json')
+  if (isFindable && keys.every(({ kind }) => kind === 'own')) return keys
+  throw wrong('a permanent registration needs the layout registrator or json, and may add only those of SkyDNS')
+}
+
+/** Only agents write a TTL into the record. */
+function requireNoAgent(instance: ServiceInstance): void {
+  if (instance.ttl === 0 || isCrashed(instance)) return
+  throw wrong(
+    `an agent registers ${describeInstance(instance)}, and would write it again: stop that agent, or use muster drain`,
+  )
+}
+
+function wrong(message: string): RegisterError {
+  return new RegisterError('MUSTER_REGISTER_BAD_SETTINGS', message)
+}

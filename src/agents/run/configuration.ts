@@ -1,0 +1,123 @@
+/**
+ * The variables and the files of one program, as one configuration.
+ *
+ * A version reaches the program with one restart or one reload, after all files are written. A restart happens only in the copy's turn:
+ * at any other time all copies would have the same reason for it.
+ */
+import { isDeepStrictEqual } from 'node:util'
+import { EnvFollower } from '../env/env-follower.ts'
+import type { Wait } from '../render/duration.ts'
+import { reasonOf } from '../render/errors.ts'
+import type { Follower } from '../render/follower.ts'
+import type { Keys, KeysUser, Stager } from '../render/keys.ts'
+import type { RenderLog } from '../render/template-job.ts'
+import type { StateCache } from '../state-cache.ts'
+import type { Supervisor } from '../supervisor/supervisor.ts'
+
+type Variables = Readonly<Record<string, string>>
+
+export interface ConfigurationOptions {
+  readonly supervisor: Supervisor
+  readonly group: Stager
+  readonly prefixes: readonly string[]
+  readonly upcase: boolean
+  readonly wait: Wait
+  /** What the program has beside the keys, which win. */
+  readonly baseEnv: () => NodeJS.ProcessEnv
+  /** Sent when a file has changed. Undefined: the program is restarted. */
+  readonly reloadSignal: NodeJS.Signals | undefined
+  readonly cache: StateCache | undefined
+  readonly log: RenderLog
+}
+
+export class Configuration implements Stager, KeysUser {
+  readonly lastGood = {
+    trust: (isGood: boolean): void => {
+      for (const part of [this.#env, this.#files]) part?.lastGood.trust(isGood)
+    },
+  }
+  readonly #options: ConfigurationOptions
+  readonly #env: EnvFollower
+  #files: KeysUser | undefined
+  #hasFiles = false
+  #variables: Variables | undefined
+  /** Those of the last version that reached the program. Undefined: it has not started. */
+  #delivered: Variables | undefined
+  /** What changed files still ask for. */
+  readonly #owed = new Set<NodeJS.Signals | 'restart'>()
+  #isSwitching = false
+  #refusal: string | undefined
+
+  constructor(options: ConfigurationOptions) {
+    this.#options = options
+    const onChange = async (variables: Variables): Promise<void> => {
+      this.#variables = variables
+      await this.#startIfComplete()
+    }
+    this.#env = new EnvFollower({ ...options, splayMs: 0, onChange })
+  }
+
+  get problem(): string | undefined {
+    return this.#files?.problem ?? this.#env.problem ?? this.#refusal
+  }
+
+  /** Call it once. @param paths Those of the files, and the prefixes. */
+  stage(follower: Follower, paths: readonly string[], files?: KeysUser): Keys {
+    const { group, supervisor } = this.#options
+    this.#files = files
+    this.#hasFiles = files === undefined
+    const keys = group.stage(follower, paths, this)
+    this.#env.follow(follower, keys, supervisor.ending)
+    return keys
+  }
+
+  /** Every file has been written once. */
+  async filesReady(): Promise<void> {
+    this.#hasFiles = true
+    await this.#startIfComplete()
+  }
+
+  /** As `ReloadPorts.tellChild`. */
+  async fileChanged(signal = this.#options.reloadSignal): Promise<boolean> {
+    const { supervisor, log } = this.#options
+    if (!supervisor.isRunning) return false
+    if (!this.#isSwitching && signal !== undefined) return supervisor.reload(signal)
+    if (!this.#isSwitching)
+      log.warn({}, 'a file has changed outside a rollout: the program reads it at its next restart')
+    this.#owed.add(signal ?? 'restart')
+    return true
+  }
+
+  async refresh(isOnTrial = false): Promise<void> {
+    this.#refusal = undefined
+    this.#isSwitching = true
+    await Promise.all([this.#files?.refresh(), this.#env.refresh()])
+    this.#isSwitching = false
+    if (this.#delivered === undefined) return this.#startIfComplete()
+    // The way back is taken even if a part of it fails.
+    if (isOnTrial && this.problem !== undefined) return
+    await this.#deliver().catch((error: unknown) => {
+      this.#refusal = reasonOf(error)
+    })
+  }
+
+  async #startIfComplete(): Promise<void> {
+    if (this.#delivered === undefined && this.#variables !== undefined && this.#hasFiles && !this.#isSwitching)
+      await this.#deliver()
+  }
+
+  async #deliver(): Promise<void> {
+    const { supervisor, baseEnv, reloadSignal, log } = this.#options
+    const signals = [...this.#owed].filter((one) => one !== 'restart')
+    const isReloaded = reloadSignal !== undefined && signals.length > 0
+    const restarts = this.#owed.has('restart') || (!isReloaded && !isDeepStrictEqual(this.#variables, this.#delivered))
+    this.#owed.clear()
+    this.#delivered = this.#variables
+    supervisor.env = { ...baseEnv(), ...this.#variables }
+    if (restarts) {
+      log.info({}, `${supervisor.isRunning ? 'restarting' : 'starting'} the program`)
+      return supervisor.start()
+    }
+    for (const signal of signals) if (await supervisor.reload(signal)) log.info({ signal }, 'reloaded the program')
+  }
+}

@@ -1,0 +1,56 @@
+/** The registration of the program under `muster run`. The agent runs no check of its own: the supervisor's one check decides. */
+import type { AnnounceSettings } from '../../catalog/settings.ts'
+import { type AgentLog, SILENT } from '../log.ts'
+import { Agent } from '../register/agent.ts'
+import type { Check } from '../register/checks/check.ts'
+import { clientStore, type KeysClient, requestTimeoutMs } from '../register/client-store.ts'
+import { watchAddresses } from '../register/own-address.ts'
+import { movedService, type Service } from '../register/service.ts'
+import type { SharedStream } from './shared-stream.ts'
+
+export interface OwnInstanceOptions {
+  readonly client: KeysClient
+  readonly streams: SharedStream
+  /** Undefined: it is a worker. */
+  readonly service: Service | undefined
+  readonly settings: AnnounceSettings
+  readonly shutdownMs: number
+  readonly log: AgentLog
+}
+
+export class OwnInstance implements Disposable {
+  readonly agent: Agent
+  /** For the supervisor. Its target moves with the machine's address. */
+  readonly check: Check | undefined
+  #service: Service | undefined
+  readonly #stopWatching = watchAddresses(() => {
+    this.#service &&= movedService(this.#service, SILENT) ?? this.#service
+    if (this.check !== undefined) Object.assign(this.check, this.#service?.check)
+  })
+
+  constructor({ client, streams, service, settings, shutdownMs, log }: OwnInstanceOptions) {
+    // A member that hangs must leave time to ask another before the program is stopped.
+    const store = clientStore(client, () =>
+      requestTimeoutMs(this.agent.isUnlisting ? shutdownMs / 2 : settings.refreshMs),
+    )
+    this.agent = new Agent({ store, settings, log, shutdownMs, follow: streams.followTogether.bind(streams) })
+    this.#service = service
+    this.check = service?.check && { ...service.check }
+  }
+
+  /** Whether neither a drain nor the store keeps requests away. */
+  get isRoutable(): boolean {
+    return this.agent.status.every(({ status, store }) => status !== 'draining' && store === 'registered')
+  }
+
+  /** It has no address until the supervisor lists it. One that a killed predecessor has left is removed. */
+  announce(): void {
+    this.agent.override({ status: 'critical', reason: 'waiting for its configuration' })
+    if (this.#service !== undefined)
+      this.agent.add({ ...this.#service, check: undefined, initialStatus: 'passing', replacesOtherAddress: false })
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopWatching()
+  }
+}

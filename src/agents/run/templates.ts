@@ -1,0 +1,53 @@
+/** The templates of `muster run --confdir`. Loaded only if there are any, which saves the others their memory. */
+import process from 'node:process'
+import { Agent } from '../render/agent.ts'
+import { type ResourceDirectory, readDirectory } from '../render/directory.ts'
+import { RenderError } from '../render/errors.ts'
+import type { FeedSource } from '../render/feed.ts'
+import { SYSTEM_NAMES } from '../render/names.ts'
+import { meansChild } from '../render/reload.ts'
+import { livePathAmong } from '../rollout/staged-keys.ts'
+import type { Configuration, ConfigurationOptions } from './configuration.ts'
+
+/** @param live Paths that wait for no turn, beside service instances. @throws RenderError if the program could not run safely with them. */
+export function readTemplates(directory: string, live: readonly string[], hasReloadSignal: boolean): ResourceDirectory {
+  const found = readDirectory({ directory, prefix: '', wait: undefined, hasCommand: true })
+  if (found.broken[0] !== undefined) throw found.broken[0].error
+  for (const { name, keys, reload } of found.resources) {
+    const path = livePathAmong(keys, live)
+    if (path === undefined || hasReloadSignal || reload.signal !== undefined || !meansChild(reload)) continue
+    throw new RenderError(
+      'MUSTER_RENDER_CONFIG',
+      `${name} follows ${path}, so a change would restart all copies at once: give --reload-signal, or a reload_cmd`,
+    )
+  }
+  return found
+}
+
+/** Until the program ends. */
+export function followTemplates(
+  directory: ResourceDirectory,
+  source: FeedSource,
+  configuration: Configuration,
+  { supervisor, prefixes, cache, log }: ConfigurationOptions,
+): Promise<void> {
+  const agent = new Agent({
+    source,
+    cache,
+    log,
+    stager: configuration,
+    morePaths: prefixes,
+    load: () => directory,
+    settings: {
+      isInGroup: true,
+      noop: false,
+      syncOnly: false,
+      keepStageFile: false,
+      surroundings: { env: process.env, nowMs: Date.now, resolver: SYSTEM_NAMES, utc: false },
+      reloadPorts: { tellChild: (signal) => configuration.fileChanged(signal), env: process.env },
+      log,
+    },
+  })
+  void agent.ready.then(() => configuration.filesReady())
+  return agent.follow(supervisor.ending)
+}

@@ -1,0 +1,53 @@
+/**
+ * The listing of a supervisor that runs below `muster register`: it asks that agent to hold the address back.
+ *
+ * A hold lasts as long as its connection, so a supervisor that dies cannot keep the service unlisted.
+ */
+import { type ClientRequest, request } from 'node:http'
+import type { Presence } from '../../lifecycle/types.ts'
+import type { AgentLog } from '../log.ts'
+import type { Listing } from './supervisor.ts'
+
+/** Tells a program the control socket of the agent that lists it. */
+export const AGENT_VARIABLE = 'MUSTER_SERVICE_AGENT'
+
+export class OuterListing implements Listing {
+  readonly #socketPath: string
+  readonly #log: AgentLog
+  #request: ClientRequest | undefined
+  #held: Promise<void> | undefined
+
+  constructor(socketPath: string, log: AgentLog) {
+    this.#socketPath = socketPath
+    this.#log = log
+  }
+
+  /** The outer agent begins a stop and sees a crash by itself, so `deregister` needs no hold. */
+  async show({ kind }: Presence): Promise<void> {
+    if (kind === 'unlist') {
+      this.#held ??= this.#hold()
+      return this.#held
+    }
+    if (kind === 'deregister') return
+    this.#request?.destroy()
+    this.#request = this.#held = undefined
+  }
+
+  #hold(): Promise<void> {
+    return new Promise((resolve) => {
+      const own = request({ socketPath: this.#socketPath, method: 'POST', path: '/hold', agent: false })
+      this.#request = own
+      own.on('socket', (socket) => socket.unref())
+      own.on('response', () => resolve())
+      own.on('error', ({ message: reason }) => {
+        if (own === this.#request)
+          this.#log.warn(
+            { reason },
+            'cannot reach muster register, so the address stays listed: use muster run instead',
+          )
+        resolve()
+      })
+      own.end()
+    })
+  }
+}

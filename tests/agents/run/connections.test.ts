@@ -1,0 +1,70 @@
+/** The two connections of `muster run`: many readers on one stream, and requests that get past a member that hangs. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
+import { settleService } from '../../../src/agents/register/service.ts'
+import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
+import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
+import { settleAnnouncing } from '../../../src/catalog/settings.ts'
+import { NEVER_MS } from '../../support/eventually.ts'
+import { clientOf, startOdd } from '../../support/odd-server.ts'
+import { startRenderRig } from '../../support/render-rig.ts'
+
+function read(streams, path) {
+  const over = new AbortController()
+  const reader = { seen: {}, leave: () => over.abort() }
+  const follow = async () => {
+    for await (const views of streams.followTogether([path], { signal: over.signal }))
+      for (const [top, { nodes }] of views) reader.seen[top] = nodes.get(top)?.value
+  }
+  onTestFinished(reader.leave)
+  return Object.assign(reader, { done: follow() })
+}
+
+test('readers that come and go share one stream, and each sees only its own paths', async () => {
+  const { client } = await startRenderRig()
+  const follows = vi.spyOn(client, 'followTogether')
+  const open = () => follows.mock.calls.flatMap(([paths, { signal }]) => (signal.aborted ? [] : [paths]))
+  const streams = new SharedStream(client)
+  const a = read(streams, '/a')
+  await client.set('/a', '1')
+  await expect.poll(() => a.seen).toEqual({ '/a': '1' })
+  const b = read(streams, '/b')
+  await Promise.all([client.set('/a', '2'), client.set('/b', '2')])
+  await expect.poll(() => [a.seen, b.seen]).toEqual([{ '/a': '2' }, { '/b': '2' }])
+  expect(open()).toEqual([['/a', '/b']])
+  a.leave()
+  await Promise.all([a.done, client.set('/b', '3')])
+  await expect.poll(() => [b.seen, open()]).toEqual([{ '/b': '3' }, [['/b']]])
+})
+
+test('a path that is refused ends only its own reader', async () => {
+  const streams = new SharedStream({
+    get() {},
+    async *followTogether(_paths, { onRefused }) {
+      onRefused('/secret', new Error('refused'))
+      yield new Map([['/a', { nodes: new Map([['/a', { value: '1' }]]) }]])
+    },
+  })
+  const a = read(streams, '/a')
+  await expect(read(streams, '/secret').done).rejects.toThrow('refused')
+  await expect.poll(() => a.seen).toEqual({ '/a': '1' })
+})
+
+test('a request times out while it waits behind one that hangs', async () => {
+  const hanging = await startOdd(() => {})
+  const client = clientOf([hanging.url], { lean: true, connectionsMax: 1 })
+  client.get('/first', { timeoutMs: NEVER_MS }).catch(() => {})
+  await expect(client.get('/second', { timeoutMs: 10, attemptsMax: 1 })).rejects.toMatchObject({ retriable: true })
+})
+
+test('unlisting gives one member only a part of its time', async () => {
+  const { client } = await startRenderRig()
+  const service = settleService({ name: 'web', host: '10.0.0.7', port: 80 }, 30)
+  const parts = { client, streams: new SharedStream(client), service, settings: settleAnnouncing({}), log: SILENT }
+  using instance = new OwnInstance({ ...parts, shutdownMs: 16_000 })
+  instance.announce()
+  await instance.agent.settled()
+  const removals = vi.spyOn(client, 'cad')
+  await instance.agent.close(true)
+  expect(removals).toHaveBeenCalledWith(expect.any(String), expect.objectContaining({ timeoutMs: 4_000 }))
+})

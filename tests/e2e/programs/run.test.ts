@@ -1,0 +1,149 @@
+/** `muster run` where it meets templates, scripts, drains, other supervisors and a store that is away. */
+import { writeFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { clusterOfFile, startCluster } from '../../support/cluster.ts'
+import { confd } from '../../support/confdir.ts'
+import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
+import { released } from '../../support/init-cluster.ts'
+import { QUICKLY, startRunRig, WITNESS } from '../../support/run-rig.ts'
+
+const cluster = clusterOfFile({ members: 1 })
+const RESTARTED = 'start one unlisted, TERM unlisted, start two unlisted'
+
+async function stop(copy) {
+  process.kill(copy.pid, 'SIGTERM')
+  return (await copy.exited).code
+}
+
+test.each(['outside', 'inside'])(
+  'with register %s of env, a restart and a stop drain first and signal once',
+  async (name) => {
+    const rig = await startRunRig(cluster(), name)
+    const lines = [
+      `muster register ${name} --host 127.0.0.1 --port ${await freePort()} --check tcp --linger 500ms`,
+      `muster env /config/${name} --wait 10ms`,
+    ]
+    const copy = rig.start([...(name === 'outside' ? lines : lines.reverse()), WITNESS].join(' -- '))
+    await rig.passing(1)
+    const beganMs = performance.now()
+    await rig.set('two')
+    await copy.untilOutput(/TERM/)
+    expect(performance.now() - beganMs).toBeGreaterThan(500)
+    await rig.saw(copy, RESTARTED)
+    await rig.passing(1)
+    expect(await stop(copy)).toBe(0)
+    await rig.saw(copy, `${RESTARTED}, TERM unlisted`)
+  },
+)
+
+test.each([
+  ['plain', 'SERVER; true'],
+  ['forwarding', "trap 'kill $!; wait' TERM; SERVER & wait"],
+  ['careless', 'trap exit TERM; SERVER & wait'],
+])('behind a %s script, the server gets one signal', async (name, script) => {
+  const rig = await startRunRig(cluster(), name)
+  writeFileSync(`${rig.folder}/start`, script.replace('SERVER', WITNESS))
+  const copy = await rig.copy('', 'sh start')
+  await rig.passing(1)
+  await stop(copy)
+  await rig.saw(copy, 'start one unlisted, TERM unlisted')
+})
+
+test('neither a crashed script nor a killed muster leaves a server behind', async () => {
+  const rig = await startRunRig(cluster(), 'orphans')
+  // `exited` waits for all who share the output.
+  expect((await (await rig.copy('', "sh -c 'sleep 600 & exit 4'")).exited).code).toBe(4)
+  const copy = await rig.copy()
+  await rig.passing(1)
+  process.kill(copy.pid, 'SIGKILL')
+  expect((await copy.exited).signal).toBe('SIGKILL')
+})
+
+test('a rollout waits while the other copy is drained, and says so', async () => {
+  const rig = await startRunRig(cluster(), 'pair')
+  const [a, b] = [await rig.copy('--id a --name a'), await rig.copy('--id b --name b')]
+  await rig.passing(2)
+  await rig.run('muster drain pair b')
+  await rig.set('two')
+  await rig.rollout(/on 1 of 2 copies; waiting for more healthy copies/)
+  await rig.saw(a, 'start one unlisted')
+  await rig.saw(b, RESTARTED)
+  await rig.run('muster undrain pair b')
+  await rig.saw(a, RESTARTED)
+})
+
+test('a worker is not listed, and takes turns with a copy of 1.2.0', async () => {
+  const rig = await startRunRig(cluster(), 'worker')
+  const old = rig.start(`${await released('muster')} env /config/worker --group worker --settle 1s -- ${WITNESS}`)
+  await old.untilOutput(/start/)
+  const copy = rig.start(`muster run worker ${QUICKLY} -- ${WITNESS}`)
+  await copy.untilOutput(/^start/m)
+  await rig.set('two')
+  for (const one of [old, copy]) await rig.saw(one, RESTARTED)
+  await rig.rollout(/done, version \w+ runs on 2 of 2/)
+  expect(await rig.instances()).toEqual([])
+})
+
+test('files and variables change with one restart, and a file that its check refuses causes none', async () => {
+  const rig = await startRunRig(cluster(), 'files')
+  const folder = await confd('/config/files', '{{getv "/value"}}', 'check_cmd = "! grep wrong {{.src}}"')
+  const copy = await rig.copy(`--confdir ${folder}`, `env FILE=${folder}/out ${WITNESS}`)
+  await rig.passing(1)
+  await rig.set('wrong')
+  await rig.rollout(/refused: .*check_cmd/)
+  await rig.client.set('/config/files/value', 'two', { ttl: 600 })
+  await copy.untilOutput(/the new version works/)
+  await rig.saw(copy, 'start one one unlisted, TERM unlisted, start two two unlisted')
+})
+
+test('--reload-signal is sent for a file, and a key that no file has still restarts the program', async () => {
+  const rig = await startRunRig(cluster(), 'reloading')
+  const folder = await confd('/config/reloading', '{{getv "/value"}}')
+  const copy = await rig.copy(`--confdir ${folder} --reload-signal HUP`, `env FILE=${folder}/out ${WITNESS}`)
+  await rig.passing(1)
+  await rig.set('two')
+  await copy.untilOutput(/the new version works/)
+  await rig.set('x', 'other')
+  await rig.saw(copy, 'start one one unlisted, HUP two, TERM unlisted, start two two unlisted')
+})
+
+test('without the store the program runs on, stops, starts from the cache, and is listed later', async () => {
+  const own = await startCluster({ members: 1 })
+  const rig = await startRunRig(own, 'away')
+  const flags = '--id a --cache-dir cache --shutdown-timeout 300ms'
+  const first = await rig.copy(flags)
+  await rig.passing(1)
+  await own.members[0].kill()
+  await first.untilOutput(/the store does not answer/)
+  await rig.saw(first, 'start one unlisted')
+  expect(await stop(first)).toBe(0)
+  const second = await rig.copy(flags)
+  await rig.saw(second, 'start one alone')
+  await own.members[0].start()
+  await eventually('its address', async () =>
+    (await rig.client.get('/services/away/a')).value.endsWith(`:${second.port}`),
+  )
+  await rig.set('two')
+  await rig.saw(second, 'start one alone, TERM unlisted, start two unlisted')
+})
+
+test('mistakes are told before anything starts', async () => {
+  const { run, copy, passing } = await startRunRig(cluster(), 'wrong')
+  await copy('--id a')
+  await passing(1)
+  for (const [line, message] of [
+    ['run x --tag a -- true', /with 2: .*--tag needs --port/],
+    ['run x --check /health -- true', /needs a whole address/],
+    ['run x --reload-signal HUP -- true', /needs --confdir/],
+    ['run x --min-healthy 100% -- true', /below 100%/],
+    ['run x --live /config/x/a -- true', /restart all copies at once/],
+    [`run x --confdir ${await confd('/services/db', 'text')} -- true`, /restart all copies at once/],
+    ['run x -- ./missing', /with 127: .*missing/s],
+    ['register x --port 1 --permanent --check tcp', /nothing would run the check/],
+    ['register wrong --port 1 --id a --permanent', /stop that agent/],
+    ['deregister wrong', /stop that agent/],
+    ['deregister nobody', /with 4/],
+  ])
+    await expect(run(`muster ${line}`)).rejects.toThrow(message)
+})
