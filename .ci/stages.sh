@@ -106,7 +106,7 @@ stage_processes() {
 
 # Most of this installs and packs, which takes one core. So two steps run at a time.
 stage_artifacts() {
-  local -x MUSTER_BASE_TREE=$reports/debian
+  local -x MUSTER_BASE_TREE=$reports/debian PATH=$PATH:$reports/forge/bin
   step 'a bare Debian is made' debootstrap --variant=minbase --include=libatomic1,ca-certificates bookworm "$MUSTER_BASE_TREE" >/dev/null &
   NEW_MACHINE=yes vitest tests/e2e/manual/readme.test.ts
   wait

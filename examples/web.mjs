@@ -1,7 +1,7 @@
 /**
  * A small web service for the examples. It answers with its name and process id, and at `/metrics` with a count for Prometheus.
  *
- * `muster register` tells it the port. On SIGTERM it accepts no new connections, completes its current answers and exits.
+ * `muster run` or `muster register` tells it the port. On SIGTERM it accepts no new connections, completes its current answers and exits.
  */
 import { createServer } from 'node:http'
 

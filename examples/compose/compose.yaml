@@ -57,10 +57,12 @@ services:
       MUSTER_ADVERTISE_CLIENT_URLS: http://m3:2379
       MUSTER_INITIAL_ADVERTISE_PEER_URLS: http://m3:2380
 
-  # The program knows nothing of muster: `muster register` starts it, checks it, and registers it for as long as it answers.
+  # The program knows nothing of muster: `muster run` starts it, passes it /config/web, and lists it while it answers.
   web:
     <<: *client
-    entrypoint: [muster, register, web, --port, "8080", --check, /, --check-interval, 1s, --, node, /web.mjs, "8080"]
+    entrypoint: [muster, run, web, --port, "8080", --check, /, --, node, /web.mjs]
+    # Time to unlist, to linger and to finish the last requests.
+    stop_grace_period: 45s
     healthcheck:
       test: [CMD, node, -e, "fetch('http://127.0.0.1:8080/').then(({ ok }) => process.exit(ok ? 0 : 1))"]
       interval: 10s

@@ -1,8 +1,8 @@
-/** A server with two ways to fail: it exits if POOL is no number, and answers 503 if it does not know DATABASE. */
+/** A server with two ways to fail: it exits if POOL is no number, and answers 503 if it does not know DATABASE. /slow takes two seconds. */
 import { createServer } from 'node:http'
 
 const { GREETING, POOL, DATABASE } = process.env
-const [host, port] = process.argv[2].split(':')
+const [host, port] = process.env.MUSTER_SERVICE_ADDRESS.split(':')
 
 console.log(`${port} starts with ${GREETING} ${POOL} ${DATABASE}`)
 if (!/^\d+$/.test(POOL)) {
@@ -10,9 +10,14 @@ if (!/^\d+$/.test(POOL)) {
   process.exit(1)
 }
 
-const server = createServer((_request, response) => {
-  if (['db1', 'db2'].includes(DATABASE)) response.end(`${GREETING} from ${port}\n`)
-  else response.writeHead(503).end('no such database\n')
+const server = createServer(({ url }, response) => {
+  if (!['db1', 'db2'].includes(DATABASE)) return void response.writeHead(503).end('no such database')
+  response.flushHeaders()
+  setTimeout(() => response.end(`${GREETING} from ${port}\n`), url === '/slow' ? 2000 : 0)
 }).listen(Number(port), host)
 
-process.on('SIGTERM', () => server.close())
+// As with many servers, a second signal ends it at once.
+process.once('SIGTERM', () => {
+  server.close()
+  setInterval(() => server.closeIdleConnections(), 100).unref()
+})

@@ -70,7 +70,8 @@ make_base() {
   else
     debootstrap --variant=minbase --include=libatomic1,ca-certificates bookworm "$root" || return 1
   fi
-  npm_root=$(npm root --global)
+  # Not `npm root --global`: that depends on which node comes first on the PATH.
+  npm_root=$(dirname "$(readlink -f "$(command -v npm)")")/../..
   mkdir -p "$root/usr/local/bin" "$root/usr/local/lib/node_modules"
   cp node_modules/node/bin/node "$root/usr/local/bin/node"
   cp node_modules/node/node_modules/node-linux-*/LICENSE "$root/usr/local/LICENSE"
@@ -294,6 +295,8 @@ answered_by() {
   [ "$names" = "$1" ]
 }
 
+example_logs() { example logs web | grep "$1"; }
+
 example_serves() {
   local port
   port=$(free_ports 1)
@@ -301,7 +304,9 @@ example_serves() {
   if example up --detach --no-build && until_true answered_by 2 && benchmark_holds 6 &&
     example up --detach --no-build --scale web=3 && until_true answered_by 3 &&
     example stop m2 && until_true answered_by 3 &&
-    example up --detach --no-build --no-deps --scale web=1 web && until_true answered_by 1; then
+    example up --detach --no-build --no-deps --scale web=1 web && until_true answered_by 1 &&
+    example exec -T m1 muster set /config/web/colour blue && until_true example_logs 'the new version works' &&
+    stops_in_order "$(example ps --quiet web)" && example_logs deregistered; then
     example down --volumes --timeout 5
   else
     example logs --tail 30

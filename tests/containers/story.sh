@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # story.sh PACKAGE [PACKAGE_OF_LAST_RELEASE]: three machines with a real systemd live through the commands of docs/init.md.
 #
-# The gate plays the first day and a restore. With TEST_SIZE=full all steps follow, twice, in an order that TEST_SEED decides.
-# Needs root, debootstrap and systemd-nspawn. Leaves nothing behind.
+# The gate plays the first day, a service and a restore. With TEST_SIZE=full all steps follow, twice, in an order that TEST_SEED decides.
+# Needs root, debootstrap, systemd-nspawn, nginx and Traefik. Leaves nothing behind.
 set -uo pipefail
 tests=$(dirname "$(readlink -f "$0")")
 if [ -z "${STORY_FOLDER:-}" ]; then
@@ -20,10 +20,14 @@ fi
 work=$STORY_FOLDER page=$tests/../../docs/init.md
 # shellcheck source=tests/containers/machines.sh
 . "$tests/machines.sh"
+# shellcheck source=tests/containers/service-step.sh
+. "$tests/service-step.sh"
 finish() {
   local status=$? name
   set +e
-  [ $status = 0 ] || for name in "${!inits[@]}"; do on "$name" journalctl --unit musterd --lines 8 --output cat | sed "s/^/$name: /"; done
+  [ $status = 0 ] || for name in "${!inits[@]}"; do on "$name" journalctl --unit musterd --unit muster-run@shop --lines 12 --output cat | sed "s/^/$name: /"; done
+  rm -f "$work/loading"
+  end_helpers
   end_machines
   [ $status = 0 ] || echo "the story failed at: ${doing:-its beginning} (TEST_SEED=${TEST_SEED:-1})"
   exit $status
@@ -172,6 +176,7 @@ boot b 10.0.0.2
 boot c 10.0.0.3
 
 play first_day
+play service
 steps=(restore)
 [ "${TEST_SIZE:-}" != full ] || steps=({restore,rotate,shrink_and_grow,move,replace_cas,lose_disk,upgrade}{,})
 while [ ${#steps[@]} -gt 0 ]; do

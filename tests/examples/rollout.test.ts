@@ -24,8 +24,14 @@ test.skipIf(!isInstalled('nginx'))(
     const url = /curl .* (http:\S+)/.exec(ask)[1]
     const answers = new Set()
     let isOver = false
+    // A reload of nginx closes its idle connections, which races with the next request on one.
     const request = async () => {
-      answers.add(await fetch(url).then(async (response) => `${response.status} ${await response.text()}`, String))
+      answers.add(
+        await fetch(url, { headers: { connection: 'close' } }).then(
+          async (response) => `${response.status} ${await response.text()}`,
+          String,
+        ),
+      )
       return isOver
     }
     const requests = Promise.all([1, 2, 3, 4].map(() => eventually('the end of the test', request, NEVER_MS)))

@@ -60,6 +60,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'patroni.md': 'tests/clients/patroni-page.test.ts',
   'production.md': 'tests/e2e/manual/production-page.test.ts',
   'programs.md': 'tests/e2e/manual/programs-page.test.ts',
+  'run.md': 'tests/e2e/manual/service-pages.test.ts',
   'register.md': 'tests/e2e/manual/service-pages.test.ts',
   'registrator.md': 'tests/e2e/manual/service-pages.test.ts',
   'render.md': 'tests/e2e/manual/render-pages.test.ts',

@@ -75,8 +75,11 @@ async function startThree(
 test('every command of the README works, and prints what the README shows', { timeout: 2 * START_MS_MAX }, async () => {
   const folder = await scratchDir()
   const ports = [await freePort(), await freePort(), await freePort()]
+  const shopPort = `${await freePort()}`
   const withPorts = (text: string) =>
-    text.replaceAll(/\b(2379|22379|32379)\b/g, (port) => String(ports[['2379', '22379', '32379'].indexOf(port)]))
+    text
+      .replaceAll('8080', shopPort)
+      .replaceAll(/\b(2379|22379|32379)\b/g, (port) => String(ports[['2379', '22379', '32379'].indexOf(port)]))
   const machine: ChildOptions = IS_NEW_MACHINE ? await newMachine() : {}
   const { run } = await openShell({ ...machine.env, MUSTER_ENDPOINTS: `http://127.0.0.1:${ports[0]}` })
   if (IS_NEW_MACHINE) expect(await run('node --version; command -v muster || echo none')).toMatch(/^v20\..*\nnone\n$/)
@@ -95,7 +98,7 @@ test('every command of the README works, and prints what the README shows', { ti
       running = await startThree(commands, folder, ports, machine)
     } else {
       const output = await run(withPorts(commands))
-      if (shown !== undefined) expect(masked(output), commands).toBe(masked(shown))
+      if (shown !== undefined) expect(masked(output), commands).toBe(masked(withPorts(shown)))
       else expect(output, commands).not.toContain('errorCode')
     }
   }

@@ -1,10 +1,12 @@
 /** The pages on services and locks are true: their commands run, in order, and come to what the page says. */
+
 import { createConnection, createServer } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { clusterOfFile } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { FakeEngine } from '../../support/fake-engine.ts'
 import { openPage } from '../../support/page-shell.ts'
+import { WITNESS } from '../../support/run-rig.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 const member = (): string => cluster().urls[0] ?? ''
@@ -26,9 +28,20 @@ async function put(path: string, value: string): Promise<void> {
   await fetch(`${member()}/v2/keys${path}`, { method: 'PUT', body: new URLSearchParams({ value }) })
 }
 
+test('run.md: a service and a worker', async () => {
+  const { blocks, start, addFile } = await openPage('run.md', 2, member())
+  for (const [at, name] of ['shop', 'mailer'].entries()) {
+    await addFile(name, `#!/bin/sh\nexec ${WITNESS}`, 0o755)
+    await put(`/config/${name}/value`, name)
+    await start(blocks[at]).untilOutput(new RegExp(`^start ${name}`))
+  }
+  await eventually('the address', () => firstIn('/services/shop'))
+  expect(await firstIn('/services/mailer')).toBeUndefined()
+})
+
 test('register.md: a program, a service from elsewhere, drains, and a file', async () => {
-  const { blocks, start, run, map } = await openPage('register.md', 5, member())
-  const [beside = '', alone = '', drain = '', agent = '', file = ''] = blocks
+  const { blocks, start, run, map } = await openPage('register.md', 6, member())
+  const [beside = '', alone = '', permanent = '', drain = '', agent = '', file = ''] = blocks
   // The example serves everybody; a test serves this machine.
   const web = beside
     .replace('register web', 'register web --host 127.0.0.1')
@@ -46,6 +59,7 @@ test('register.md: a program, a service from elsewhere, drains, and a file', asy
   expect((await other.exited).code).toBe(0)
   expect(await firstIn('/services/db')).toBeUndefined()
 
+  expect(await run(permanent.replace(/com:\d+/, `com:${port}`))).toMatch(/registered\n.*passing +primary.*removed\n$/s)
   expect(await run(drain)).toMatch(/^\S+:web:\d+: draining\n\S+:web:\d+: passing\n$/)
   const said = await run(agent)
   expect(said).toMatch(/"store": "registered"/)
