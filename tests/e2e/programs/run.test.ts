@@ -22,18 +22,20 @@ test.each(['outside', 'inside'])(
     const rig = await startRunRig(cluster(), name)
     const lines = [
       `muster register ${name} --host 127.0.0.1 --port ${await freePort()} --check tcp --linger 500ms`,
-      `muster env /config/${name} --wait 10ms`,
+      // Two equal signals can arrive as one. This way, a TERM shows that it has bypassed env.
+      `muster env /config/${name} --wait 10ms --kill-signal INT`,
     ]
     const copy = rig.start([...(name === 'outside' ? lines : lines.reverse()), WITNESS].join(' -- '))
     await rig.passing(1)
     const beganMs = performance.now()
     await rig.set('two')
-    await copy.untilOutput(/TERM/)
+    await copy.untilOutput(/^INT/m)
     expect(performance.now() - beganMs).toBeGreaterThan(500)
-    await rig.saw(copy, RESTARTED)
+    const restarted = RESTARTED.replace('TERM', 'INT')
+    await rig.saw(copy, restarted)
     await rig.passing(1)
     expect(await stop(copy)).toBe(0)
-    await rig.saw(copy, `${RESTARTED}, TERM unlisted`)
+    await rig.saw(copy, `${restarted}, INT unlisted`)
   },
 )
 
