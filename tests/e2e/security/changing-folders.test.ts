@@ -15,10 +15,15 @@ const DAY_MS = 86_400_000
 const CA = '-addext keyUsage=critical,keyCertSign -nodes -days 900'
 const EC = 'ec -pkeyopt ec_paramgen_curve:P-384'
 
-/** Writes until it is told to stop. @returns what ends that, and checks that no write failed or was lost. */
+/**
+ * Writes until it is told to stop. A member that stops may close an idle connection just as a write leaves on it. The client cannot know
+ * what became of that write, so it is repeated here, at most once for each stop.
+ *
+ * @returns what ends that, and checks that no other write failed and none was lost. It takes the number of stops.
+ */
 function keepWriting(client, directory) {
   const failures = []
-  let [count, isOver] = [0, false]
+  let [count, cuts, isOver] = [0, 0, false]
   onTestFinished(() => {
     isOver = true
   })
@@ -26,15 +31,24 @@ function keepWriting(client, directory) {
     'the end of the writes',
     async () => {
       count += 1
-      await client.set(`${directory}/${count}`, 'v').catch((error) => failures.push(error.message))
+      const write = () => client.set(`${directory}/${count}`, 'v')
+      const repeatIfCut = (error) => {
+        if (!/other side closed|ECONNRESET|EPIPE/.test(error.message)) throw error
+        cuts += 1
+        return write()
+      }
+      await write()
+        .catch(repeatIfCut)
+        .catch((error) => failures.push(error.message))
       return isOver
     },
     600_000,
   )
-  return async () => {
+  return async (stops) => {
     isOver = true
     await writing
     expect(failures).toEqual([])
+    expect(cuts).toBeLessThanOrEqual(stops)
     expect((await client.get(directory, { quorum: true })).node.nodes).toHaveLength(count)
   }
 }
@@ -94,7 +108,7 @@ test("the CAs are replaced by a company's intermediates while clients write, and
   await run(`${copy}; muster init --replace-ca finish; muster init --renew; ${copy}`)
   await eventually('the old CA to be dropped', async () => !(await opens(seats[2], former)))
   await healthy()
-  await check()
+  await check(1)
   await run(
     'cd muster-cluster; openssl verify -x509_strict -CAfile admin/root.pem -untrusted a/server.pem a/server.pem',
   )
@@ -186,13 +200,13 @@ test.runIf(isEtcdInstalled())(
     await healthy()
     await run('muster service add shop --out shop.json')
     const checkShop = keepWriting(connect('shop.json'), '/services/shop')
-    await checkGuest()
+    await checkGuest(3)
     describe('plain: true', '')
     await run('muster init')
     await restartAll()
     await eventually('only https in the list', async () => !(await run('muster member list')).includes('http:'))
     await healthy()
-    await checkShop()
+    await checkShop(3)
     expect(await run('muster get /from-etcd')).toBe('kept\n')
     await expect(connect(undefined, { auth: undefined }).get('/from-etcd')).rejects.toMatchObject({ status: 401 })
     for (const port of cluster.members.flatMap(({ spec }) => [spec.clientPort, spec.peerPort]))
