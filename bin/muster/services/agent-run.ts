@@ -11,6 +11,7 @@ import { Agent, STORE_REQUESTS_MAX } from '../../../src/agents/register/agent.ts
 import { clientStore, requestTimeoutMs } from '../../../src/agents/register/client-store.ts'
 import type { KeyStore } from '../../../src/agents/register/ports.ts'
 import { agentListing, serviceVariables } from '../../../src/agents/supervisor/agent-listing.ts'
+import { runsOnText } from '../../../src/agents/supervisor/program.ts'
 import { passOnQuit } from '../../../src/agents/supervisor/quit-signal.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
@@ -89,6 +90,7 @@ export async function runAgent({
     program &&
     new Supervisor({
       program,
+      refusalText: runsOnText,
       listing: agentListing(agent, flags.deregisterOnExit),
       settings: { lingerMs: program.lingerMs, unlistMs: flags.shutdownTimeout },
     })

@@ -75,6 +75,10 @@ export function passSignal(tree: ProcessTree | undefined, signal: NodeJS.Signals
   try {
     tree?.signal(signal)
   } catch (error) {
-    writeError(`muster: the command cannot be signalled, and runs on: ${((error as Error).cause as Error).message}\n`)
+    writeError(`muster: ${runsOnText(error as Error)}\n`)
   }
+}
+
+export function runsOnText({ cause }: Error): string {
+  return `the command cannot be signalled, and runs on: ${(cause as Error).message}`
 }

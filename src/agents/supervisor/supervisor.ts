@@ -39,6 +39,8 @@ export interface SupervisorOptions {
   readonly settings?: Partial<LifecycleSettings>
   readonly check?: Check | undefined
   readonly listing?: Listing | undefined
+  /** What to print if we may not stop the program. Scripts may know a command's own wording. */
+  readonly refusalText?: (error: Error) => string
 }
 
 export class Supervisor {
@@ -211,8 +213,9 @@ export class Supervisor {
     } catch (error) {
       const { message } = error as Error
       const seconds = this.settings.abandonMs / 1000
-      if (this.#life.isEnding)
-        writeError(`muster: ${printable(message)}: waiting until it ends, for ${seconds} s at most\n`)
+      const text =
+        this.#options.refusalText?.(error as Error) ?? `${message}: waiting until it ends, for ${seconds} s at most`
+      if (this.#life.isEnding) writeError(`muster: ${printable(text)}\n`)
       else this.#refusal = error as Error
       return { kind: 'signal refused' }
     }

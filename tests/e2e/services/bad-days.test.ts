@@ -150,6 +150,8 @@ test.runIf(isRoot)('agents end though they may not signal their children', async
   }
   for (const each of [render, checker]) await each.untilOutput(/cannot be killed/)
   for (const each of [render, ...parents]) expect((await each.exited).code).toBe(1)
+  expect(parents[0].stderr).toContain('muster: the command cannot be signalled, and runs on: kill EPERM\n')
+  expect(parents[1].stderr).toContain('waiting until it ends, for 1 s at most\n')
 })
 
 test.runIf(isRoot)('a check whose children may not be killed is paused until they have ended', async () => {
