@@ -99,3 +99,15 @@ export function revertedShape(
   }
   return { ...now, children: [...children.values()] }
 }
+
+/** The paths that both shapes have, with different types. No key has to change for that: `1` and `"1"` are stored alike. */
+export function* retypedPaths(
+  before: DocumentNode | undefined,
+  after: DocumentNode | undefined,
+  path: string,
+): Generator<string, void, void> {
+  if (before === undefined || after === undefined) return
+  if (before.type !== after.type) yield path
+  const old = byName(before)
+  for (const child of after.children) yield* retypedPaths(old.get(child.name), child, below(path, child.key))
+}

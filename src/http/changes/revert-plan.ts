@@ -26,10 +26,10 @@ export interface KeyStory {
   after: Content | undefined
 }
 
-type Tree = Pick<Keyspace, 'find'>
+export type Tree = Pick<Keyspace, 'find'>
 
 /** Of the shapes that one revert merges. Beyond it a changed shape is a conflict, like any other key. */
-const SHAPE_CHARS_MAX = 8 * 1024 * 1024
+export const SHAPE_CHARS_MAX = 8 * 1024 * 1024
 const DIRECTORY: Content = { value: undefined, ttlSeconds: undefined }
 
 /** @param events in order. Those that removed directories have to say what these held. */

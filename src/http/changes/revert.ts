@@ -15,6 +15,7 @@ import type { Pieces } from '../keys/pieces.ts'
 import { Refused, unauthorized } from '../keys/refused.ts'
 import type { Call } from './call.ts'
 import type { Past } from './past.ts'
+import { changedList, listUnchanged, oldItems, touchedLists } from './revert-lists.ts'
 import { changedKey, planRevert, storiesOf, withPresentShapes } from './revert-plan.ts'
 import type { RevertBody } from './schemas.ts'
 import { commit } from './transaction.ts'
@@ -23,25 +24,41 @@ export async function serveRevert(call: Call, { index, note: given, dryRun }: Re
   const { rights } = call
   await call.quorumRead()
   const events = await eventsOf(index, past, rights)
-  const stories = withPresentShapes(storiesOf(events), call.member.store.tree)
-  for (const key of stories.keys()) demandReading(rights, key)
+  const written = storiesOf(events)
+  for (const key of written.keys()) demandReading(rights, key)
+  const transaction = events[0]?.annex?.transaction
+  const { firstIndex = index, lastIndex = index } = transaction ?? {}
+
+  const change = { stories: written, lastIndex, isTransaction: transaction !== undefined }
+  const lists = await touchedLists(change, call.member.store.tree, past)
+  // Before the comparison, because writes go on while it searches the history.
+  const guards = lists.map((list) => listUnchanged(list, call.member.store.storeIndex, call.member.store.tree))
+  const old = await oldItems(lists, lastIndex, past)
 
   const { tree, storeIndex } = call.member.store
-  const { firstIndex = index, lastIndex = index } = events[0]?.annex?.transaction ?? {}
+  const context = { past, rights, lastIndex, storeIndex }
+  const stories = withPresentShapes(written, tree)
   const changed = changedKey(stories, tree)
-  if (changed !== undefined) throw await conflict(changed, false, { past, rights, lastIndex, storeIndex })
-  const isByProduct = ({ key, createdIndex }: Node): boolean =>
-    createdIndex >= firstIndex && createdIndex <= lastIndex && rights.may('write', key)
+  if (changed !== undefined) throw await conflict(changed, false, context)
+  const list = changedList(lists, lastIndex, old, tree)
+  if (list !== undefined)
+    throw await conflict(list, true, context, `, and the list ${list} is reverted only as a whole`)
+  const isByProduct = ({ key, createdIndex }: Node): boolean => {
+    // An item that was removed and restored since has a new directory, which must not stay behind as an empty item.
+    const created = old.get(key)?.createdIndex ?? createdIndex
+    return created >= firstIndex && created <= lastIndex && rights.may('write', key)
+  }
   const plan = planRevert(stories, { tree, wallMs: call.member.wallNowMs(), isByProduct })
-  if ('filled' in plan) throw await conflict(plan.filled, true, { past, rights, lastIndex, storeIndex })
+  if ('filled' in plan) throw await conflict(plan.filled, true, context)
   if (plan.changes.length === 0) throw cannot(index, 'it has changed no value')
   for (const change of plan.changes) rights.demandChange(change)
   const chars = plan.changes.reduce((sum, change) => sum + change.path.length + (newValueOf(change)?.length ?? 0), 0)
   if (chars > call.limits.bodyBytesMax) throw cannot(index, 'the old values are more than one transaction may hold')
 
   const note = given || `revert of ${firstIndex === lastIndex ? index : `${firstIndex} to ${lastIndex}`}`
+  const conditions = [...plan.conditions, ...guards]
   if (dryRun) call.answer(storeIndex, planAnswer(storeIndex, plan.changes, tree))
-  else await commit(call, { kind: 'transaction', ...plan, note }, rights.author)
+  else await commit(call, { kind: 'transaction', changes: plan.changes, conditions, note }, rights.author)
 }
 
 /** All events of the change, in order. @throws Refused */
@@ -89,6 +106,7 @@ async function conflict(
   key: string,
   isBelow: boolean,
   { past, rights, lastIndex, storeIndex }: Context,
+  remark = '',
 ): Promise<Refused> {
   const last = await past.find(storeIndex + 1, (event) => event.index <= lastIndex || matchesPast(key, isBelow, event))
   const event = last !== undefined && last.index > lastIndex ? last : undefined
@@ -105,7 +123,7 @@ async function conflict(
     changed.time && `at ${changed.time}`,
     changed.index && `(index ${changed.index})`,
   ]
-  const cause = [`${changedKey} has been changed since`, ...details.filter(Boolean)].join(' ')
+  const cause = [`${changedKey} has been changed since`, ...details.filter(Boolean)].join(' ') + remark
   return new Refused(ErrorCode.compareFailed, cause, { index: storeIndex, fields: { changed } })
 }
 

@@ -1,0 +1,128 @@
+/**
+ * The lists that a change has touched.
+ *
+ * Owns: finding them, and whether each still is what the change left. The keys of a list are positions, so a key may keep its value while
+ * another item moves into its place. Only a comparison of the complete list shows that.
+ */
+
+import { below, type DocumentNode, parentOf, upFrom } from '../../document/node.ts'
+import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/shape.ts'
+import type { KeyCondition } from '../../store/commands/command.ts'
+import { isLasting } from '../../store/events/event.ts'
+import type { Node } from '../../store/tree/node.ts'
+import type { Past } from './past.ts'
+import { type KeyStory, SHAPE_CHARS_MAX, type Tree } from './revert-plan.ts'
+
+export interface PastChange {
+  readonly stories: ReadonlyMap<string, KeyStory>
+  readonly lastIndex: number
+  readonly isTransaction: boolean
+}
+
+interface OldKey {
+  /** Undefined for a directory. */
+  readonly value: string | undefined
+  readonly createdIndex?: number
+}
+
+/** The keys that have changed after some index, as they were then. Undefined: there was no such key without a TTL. */
+type OldKeys = ReadonlyMap<string, OldKey | undefined>
+
+/** Of lists inside each other, only the outermost. */
+export async function touchedLists(change: PastChange, tree: Tree, past: Past): Promise<readonly string[]> {
+  const { stories, lastIndex, isTransaction } = change
+  const decode = boundedDecoder()
+  const touched = new Set<string>()
+  for (const [key, { before, after }] of stories) {
+    const paths = isShapeKey(key) ? retypedPaths(decode(before?.value), decode(after?.value), parentOf(key)) : [key]
+    for (const path of paths) for (let at = path; !touched.has(at); at = parentOf(at)) touched.add(at)
+  }
+  const oldShapes = await changedAfter(lastIndex, (key) => isShapeKey(key) && touched.has(parentOf(key)), past)
+  const [described, lists] = [new Set<string>(), new Set<string>()]
+  const visit = (node: DocumentNode | undefined, path: string): void => {
+    if (node === undefined || !touched.has(path)) return
+    described.add(path)
+    if (node.type === 'list') lists.add(path)
+    else for (const child of node.children) visit(child, below(path, child.key))
+  }
+  for (const path of touched) {
+    const key = shapeKey(path)
+    for (const shape of [tree.find(key), oldShapes.get(key), stories.get(key)?.before])
+      visit(decode(shape?.value), path)
+  }
+  // `muster apply` of release 1.1.0 writes no shape, nor does that of a user who may not.
+  for (const path of isTransaction ? touched : []) if (!described.has(path) && isNumbered(path, tree)) lists.add(path)
+  return [...lists].filter((list) => !upFrom(list).some((path) => path !== list && lists.has(path)))
+}
+
+export async function oldItems(lists: readonly string[], index: number, past: Past): Promise<OldKeys> {
+  const listOf = listFinder(lists)
+  return lists.length === 0
+    ? new Map()
+    : changedAfter(index, (key) => !isShapeKey(key) && listOf(key) !== undefined, past)
+}
+
+/** A list that is not what it was at the index. Values count, so that changes can be taken back one after the other. */
+export function changedList(lists: readonly string[], index: number, old: OldKeys, tree: Tree): string | undefined {
+  const listOf = listFinder(lists)
+  for (const [key, then] of old) {
+    const node = tree.find(key)
+    const now = node?.deadlineMs === 0 ? node : undefined
+    if ((now === undefined) !== (then === undefined) || now?.value !== then?.value) return listOf(key)
+  }
+  // After a purge, only the key itself shows that it was written.
+  const pending = lists.flatMap((list) => tree.find(list) ?? [])
+  for (let node: Node | undefined = pending.pop(); node !== undefined; node = pending.pop()) {
+    if (node.deadlineMs !== 0 || isShapeKey(node.key)) continue
+    if (!node.dir && node.modifiedIndex > index && !old.has(node.key)) return listOf(node.key)
+    for (const child of node.children?.values() ?? []) pending.push(child)
+  }
+  return undefined
+}
+
+/** The lists do not overlap, so any number of these conditions looks at each key at most once. */
+export function listUnchanged(path: string, index: number, tree: Tree): KeyCondition {
+  const prevExist = tree.find(path) !== undefined
+  return { path, prevExist, prevIndex: undefined, prevValue: undefined, unchangedSince: prevExist ? index : undefined }
+}
+
+/** The search goes back in time, so the first change after the index has the last word on each key. */
+async function changedAfter(index: number, matters: (key: string) => boolean, past: Past): Promise<OldKeys> {
+  const old = new Map<string, OldKey | undefined>()
+  await past.search(Number.POSITIVE_INFINITY, (event) => {
+    if (event.index <= index) return true
+    if (!isLasting(event)) return false
+    const { node, prevNode, annex } = event
+    // A directory comes into being without an event of its own.
+    const wasThere = prevNode !== undefined && prevNode.createdIndex <= index && prevNode.expirationMs === undefined
+    if (matters(node.key)) old.set(node.key, wasThere ? prevNode : undefined)
+    for (const removed of annex?.removed ?? []) if (matters(removed.key)) old.set(removed.key, removed)
+    return false
+  })
+  return old
+}
+
+function listFinder(lists: readonly string[]): (key: string) => string | undefined {
+  const all = new Set(lists)
+  return (key) => upFrom(key).find((path) => all.has(path))
+}
+
+/** Its names are 0, 1 and so on, without a gap. */
+function isNumbered(path: string, tree: Tree): boolean {
+  const size = tree.find(path)?.children?.size ?? 0
+  for (let at = 0; at < size; at += 1) if (tree.find(below(path, `${at}`)) === undefined) return false
+  return size > 0
+}
+
+/** Parses each text once. Shapes beyond the bound count as missing. */
+function boundedDecoder(): typeof decodeShape {
+  const decoded = new Map<string | undefined, DocumentNode | undefined>()
+  let chars = 0
+  return (text) => {
+    if (!decoded.has(text)) {
+      chars += text?.length ?? 0
+      decoded.set(text, chars > SHAPE_CHARS_MAX ? undefined : decodeShape(text))
+    }
+    return decoded.get(text)
+  }
+}
