@@ -1,0 +1,93 @@
+/**
+ * Whether a path is enough to say which change is to be reverted.
+ *
+ * Owns: the refusals. Whoever gives a path means the last thing that happened there, and nothing elsewhere. In any doubt they have to
+ * give an index.
+ */
+import { readStored, type Stored } from '../../client/document.ts'
+import { isForbidden } from '../../client/errors.ts'
+import type { Keys } from '../../client/keys.ts'
+import type { ChangeJson } from '../../client/node.ts'
+import { indexOf } from '../../client/watch.ts'
+import { isWithin, parentOf } from '../../document/node.ts'
+import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/shape.ts'
+
+const PAGE_EVENTS_MAX = 1000
+
+/** @param newest What `newestChange` has found at the path. @throws RangeError; ClientError. */
+export async function demandRelated(client: Keys, path: string, newest: ChangeJson): Promise<void> {
+  const index = indexOf(newest)
+  const later = await laterChange(client, path, newest.transaction?.lastIndex ?? index)
+  if (later !== undefined)
+    throw new RangeError(
+      `nothing was written: after index ${index}, ${later}. Name the change that you mean: muster revert INDEX`,
+    )
+  const outside = await keyOutside(client, path, index)
+  if (outside !== undefined)
+    throw new RangeError(
+      `nothing was written: that change also changed ${outside}, which is outside ${path}. To revert all of it: muster revert ${index}`,
+    )
+}
+
+async function keyOutside(client: Keys, path: string, index: number): Promise<string | undefined> {
+  const keys = (await client.planRevert(index)).flatMap(({ key, value, prevValue }) => {
+    // The directories and shapes above the path come and go with what is in it.
+    if (isShapeKey(key) && isWithin(parentOf(key), path)) return retyped(key, prevValue, value)
+    return isWithin(key, path) && value === undefined ? [] : [key]
+  })
+  return keys.find((key) => !isWithin(path, key))
+}
+
+/** Describes a change of configuration that `newestChange` passes over, or cannot see. */
+async function laterChange(client: Keys, path: string, index: number): Promise<string | undefined> {
+  // Before the history, which then has every write that the listing shows.
+  const { top, shapeIndexes } = await listed(client, path)
+  const written = new Set<string | undefined>()
+  for await (const event of eventsAfter(client, path, index)) {
+    const { node, prevNode } = event
+    written.add(node.key)
+    if (node.expiration === undefined || prevNode === undefined || prevNode.expiration !== undefined) continue
+    if ((prevNode.createdIndex ?? 0) <= index) return `${node.key} got a TTL at index ${indexOf(event)}`
+  }
+  const pending = top === undefined ? [] : [top]
+  for (let node = pending.pop(); node !== undefined; node = pending.pop()) {
+    if (node.expiration !== undefined) continue
+    if (node.dir !== true && (node.modifiedIndex ?? 0) > index && !written.has(node.key))
+      return `${node.key} had a change that the history does not show, as after a purge`
+    for (const child of node.nodes ?? []) pending.push(child)
+  }
+  for (const [directory, modifiedIndex] of shapeIndexes) {
+    const key = shapeKey(directory)
+    for await (const event of modifiedIndex > index ? eventsAfter(client, key, index) : []) {
+      const found = retyped(key, event.prevNode?.value, event.node.value).find((one) => isWithin(path, one))
+      if (found !== undefined) return `${found} got another type at index ${indexOf(event)}`
+    }
+  }
+  return undefined
+}
+
+/** A user with the right to a single key may list nothing. */
+async function listed(client: Keys, path: string): Promise<Pick<Stored, 'top' | 'shapeIndexes'>> {
+  try {
+    return await readStored(client, path, { mayHaveShape: () => false })
+  } catch (error) {
+    if (isForbidden(error)) return { top: undefined, shapeIndexes: new Map() }
+    throw error
+  }
+}
+
+function retyped(key: string, before: string | undefined, after: string | undefined): string[] {
+  return [...retypedPaths(decodeShape(before), decodeShape(after), parentOf(key))]
+}
+
+async function* eventsAfter(client: Keys, path: string, index: number): AsyncGenerator<ChangeJson, void, void> {
+  for (let before: number | undefined, limit = 1, more = true; more; limit = PAGE_EVENTS_MAX) {
+    const page = await client.history(path, { before, limit, quorum: true })
+    for (const event of page.events) {
+      before = indexOf(event)
+      if (before <= index) return
+      yield event
+    }
+    more = page.more
+  }
+}

@@ -1,0 +1,52 @@
+/** A path stands only for the last change there, and for nothing elsewhere. */
+import { expect, test } from 'vitest'
+import { demandRelated } from '../../../src/agents/config/revert-path.ts'
+import { newestChange } from '../../../src/client/newest-change.ts'
+import { startChanges } from '../../support/changes-rig.ts'
+import { put } from '../../support/documents.ts'
+import { startWithUsersOn } from '../../support/users-on.ts'
+
+const check = async (client, path) => demandRelated(client, path, await newestChange(client, path))
+
+test.for([
+  ['a wider transaction', (client) => put(client, 'db: {host: c}\nx: 2'), '/app/x, which is outside /app/db'],
+  ['a type elsewhere', (client) => put(client, 'db: {host: c}\nx: "1"'), '/app/x, which is outside /app/db'],
+  ['a removal above', (client) => client.delete('/app', { recursive: true }), '/app/x, which is outside /app/db'],
+  ['a new TTL', (client) => client.set('/app/db/port', '2', { ttl: 60 }), '/app/db/port got a TTL'],
+  ['a new type', (client) => put(client, 'db: {port: "1"}'), '/app/db/port got another type'],
+])('after %s the index has to be given', async ([, change, reason]) => {
+  const { client } = await startChanges()
+  await put(client, 'db: {host: a, port: 1}\nx: 1')
+  await put(client, 'db: {host: b}')
+  await change(client)
+  await expect(check(client, '/app/db')).rejects.toThrow(reason)
+})
+
+test('the change before a purged one is not taken for the newest', async () => {
+  const { client } = await startChanges()
+  await client.set('/app/host', 'a')
+  await client.set('/app/password', 'b')
+  const history = client.history.bind(client)
+  client.history = async (path) => {
+    const page = await history(path)
+    return { ...page, events: page.events.filter(({ node }) => node.key !== '/app/password') }
+  }
+  await expect(check(client, '/app')).rejects.toThrow('/app/password had a change that the history does not show')
+})
+
+test('directories and shapes above the path, changes beside it and registrations leave no doubt', async () => {
+  const { client } = await startChanges()
+  await put(client, 'db: {host: a}')
+  await check(client, '/app/db/host')
+  await put(client, 'db: {port: 1}')
+  await put(client, 'x: 1')
+  await client.set('/app/db/leader', 'a', { ttl: 60 })
+  await client.set('/app/db/host', 'a')
+  await expect(check(client, '/app/db')).resolves.toBeUndefined()
+})
+
+test('the right to one key is enough', async () => {
+  const client = (await startWithUsersOn(['/app/a'])).as('al:a')
+  await client.set('/app/a', '1')
+  await expect(check(client, '/app/a')).resolves.toBeUndefined()
+})
