@@ -95,7 +95,7 @@ const PROXY_LOGIN = 'A proxy in front of the cluster asks for a login. Reload th
 /** How a member, and `muster console`, refuse a request that seems to come from another site. */
 const CROSS_SITE = /^(a page of another site|only pages of this console)/
 /** Failures of the server after which it is certain that nothing was applied. */
-const NOT_APPLIED = /too many (requests|request bodies|passwords)|zero endpoints/
+const NOT_APPLIED = /too many (requests|request bodies|passwords)|etcdserver: no space|zero endpoints/
 
 function isWrite({ method = 'GET', isDryRun }: Ask): boolean {
   return method !== 'GET' && method !== 'HEAD' && isDryRun !== true

@@ -98,8 +98,15 @@ export class ApiError extends ClientError {
   }
 }
 
+const NO_SPACE = 'etcdserver: no space'
+
 function isLimit(reason: string): boolean {
-  return reason.startsWith('etcdserver: too many requests')
+  return reason.startsWith('etcdserver: too many requests') || reason.startsWith(NO_SPACE)
+}
+
+/** It stays full until somebody makes room, so repeating a write at once would only delay the error. */
+export function isStoreFull(error: ClientError): boolean {
+  return error instanceof ApiError && error.reason.startsWith(NO_SPACE)
 }
 
 /** muster says of some changes that it has not made them, and what they have to wait for. */

@@ -12,7 +12,7 @@ import { backoffMs, pause } from '../platform/backoff.ts'
 import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { Endpoints } from './endpoints.ts'
 import type { LoginVerdict } from './errors.ts'
-import { ApiError, ClientError } from './errors.ts'
+import { ApiError, ClientError, isStoreFull } from './errors.ts'
 import { asClientError, closedError, errorOf, staleError } from './failures.ts'
 import { LeaderCheck } from './leader-check.ts'
 import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from './options.ts'
@@ -265,7 +265,7 @@ export class Http {
         if (ask.waits === true && (await this.#givesWay(beganMs, ask.signal))) throw error
         this.leave(endpoint, error)
         const mayRepeat = error.definite || reads || ask.repeatable === true || this.#wire.isNeverSent(thrown)
-        if (!mayRepeat || attemptsMax === 1) throw error
+        if (!mayRepeat || attemptsMax === 1 || isStoreFull(error)) throw error
         if (!error.definite) earlier ??= error
         tried.push(endpoint)
         const isAllTried = ask.endpoint !== undefined || tried.length >= this.endpoints.count

@@ -131,3 +131,16 @@ test('a repeated flag adds its values, or says that it does not', async () => {
   expect(stdout).toContain('"tags":["a","b","c,d","e"]')
   expect(stderr).toContain('--port was given more than once')
 })
+
+test.for([
+  ['MUSTER_NO_SPACE', 'set /a 1', 'no space (delete keys'],
+  ['MUSTER_NO_MEMORY', 'mkdir /d', 'no space (delete keys'],
+  ['MUSTER_OVERLOADED', 'mk /a 1', 'too many requests'],
+] as const)('on %s, "%s" gives the reason and does not blame the leader', async ([refusal, line, reason]) => {
+  const { url, http } = await startRig()
+  http.member.refusal = refusal
+  const { code, stderr } = await muster(url, `--no-sync ${line}`)
+  expect(code).toBe(4)
+  expect(stderr).toContain(reason)
+  expect(stderr).not.toMatch(/leader|may have been made/)
+})

@@ -259,8 +259,9 @@ export function parseJson(text: string): unknown {
 
 /** A change that a server surely has not made, in its own words; undefined for any other failure. */
 function refusalIn(error: ClientError): AskFailed | undefined {
-  if (!(error instanceof ApiError) || !error.definite || error.status < 500 || error.code !== 0) return undefined
-  const { sentence } = error
+  if (!(error instanceof ApiError) || !error.definite || error.status < 500) return undefined
+  const { code, sentence, reason, index } = error
+  if (code !== 0) return new AskFailed(`${code}: ${sentence} (${reason}) [${index}]`)
   return sentence.endsWith('(MUSTER_MEMBERS_UNSETTLED)') ? new NotYet(sentence) : new AskFailed(sentence)
 }
 

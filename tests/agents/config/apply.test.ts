@@ -1,7 +1,7 @@
 /** A file becomes one transaction of what differs; and an export, applied, changes nothing. */
 
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { apply, compare } from '../../../src/agents/config/apply.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import type { Keys } from '../../../src/client/keys.ts'
@@ -143,4 +143,13 @@ test('an export of any keys, in any format, changes nothing when it is applied',
     }
   })
   await fc.assert(property, { numRuns: cases(100) })
+})
+
+test('a full store has certainly written nothing, and is asked once', async () => {
+  const { client, member } = await startChanges()
+  const comparison = await compare(client, wanted('a: 1'), false)
+  member.refusal = 'MUSTER_NO_SPACE'
+  const write = vi.spyOn(member, 'write')
+  await expect(apply(client, comparison, '')).rejects.toMatchObject({ code: 300, definite: true })
+  expect(write).toHaveBeenCalledOnce()
 })
