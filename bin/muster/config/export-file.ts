@@ -5,8 +5,8 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import { demandDirectory } from '../../../src/agents/config/apply.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
-import type { Format } from '../../../src/agents/config/source.ts'
-import { writeDocument } from '../../../src/agents/config/write.ts'
+import { type ExportFormat, writeDocument } from '../../../src/agents/config/write.ts'
+import { SHELL_NAME } from '../../../src/agents/config/write-env.ts'
 import { documentOf, readStored } from '../../../src/client/document.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { walk } from '../../../src/document/node.ts'
@@ -14,7 +14,7 @@ import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { counted, withClient } from './run.ts'
 
-export function exportFile(command: Command, prefix: string, format: Format, output = '-'): Promise<void> {
+export function exportFile(command: Command, prefix: string, format: ExportFormat, output = '-'): Promise<void> {
   return withClient(command, async (client) => {
     const stored = await readStored(client, prefix)
     if (stored.top === undefined) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
@@ -27,6 +27,8 @@ export function exportFile(command: Command, prefix: string, format: Format, out
     if (expiring > 0) say(`left out: ${counted(expiring, 'key')} with a TTL`)
     if (format === 'toml' && [...walk(document, prefix)].some(([, { type }]) => type === 'null'))
       say('TOML has no null: such values are written as text')
+    const odd = format === 'env' ? document.children.find(({ name }) => !SHELL_NAME.test(name)) : undefined
+    if (odd !== undefined) say(`a shell cannot set a variable named "${odd.name}"; muster env translates such names`)
     return EXIT.done
   })
 }

@@ -8,7 +8,7 @@ import { createWriteStream } from 'node:fs'
 import process from 'node:process'
 import { finished } from 'node:stream/promises'
 import { type Command, Option } from 'commander'
-import type { Format } from '../../../src/agents/config/source.ts'
+import type { ExportFormat } from '../../../src/agents/config/write.ts'
 import { exportTree } from '../../../src/agents/transfer/export.ts'
 import { HiddenPlaces, WELL_KNOWN } from '../../../src/agents/transfer/hidden.ts'
 import { searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
@@ -31,7 +31,7 @@ interface ExportFlags {
   readonly prefix: string
   readonly hidden?: readonly string[]
   readonly output?: string
-  readonly format?: Format
+  readonly format?: ExportFormat
   readonly retryTimeout: number
   readonly patience?: number
   readonly json?: boolean
@@ -65,7 +65,7 @@ export function addExport(program: Command): void {
     .option('-o, --output <FILE>', 'file to write (default: standard output)')
     .addOption(
       new Option('--format <FORMAT>', 'write the document as muster apply got it, without keys that have a TTL')
-        .choices(['yaml', 'json', 'toml', 'env', 'properties'])
+        .choices(['yaml', 'json', 'toml', 'env', 'properties', 'dotenv', 'shell'])
         .conflicts(['fromDataDir', 'fromSnapshot', 'hidden', 'json']),
     )
     .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeSeconds(0, 86_400), 30)

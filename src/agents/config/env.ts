@@ -6,8 +6,9 @@
  */
 import { parse } from 'dotenv'
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
-import { Budget, refuseTwice } from './bounds.ts'
+import { Budget, countLineFeeds, refuseTwice } from './bounds.ts'
 import { LineError } from './errors.ts'
+import { shellWord } from './shell-word.ts'
 
 /** `env` refuses a value on which the other two disagree: `a#b` would silently become a shorter password. */
 export type EnvDialect = 'env' | 'dotenv' | 'shell'
@@ -18,13 +19,13 @@ const SHELL_ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '
 const AMBIGUOUS =
   'dotenv and a shell read this value differently; put it in single quotes, or give --format dotenv or --format shell'
 
-/** `${NAME}` stays as it is written. @throws LineError */
-export function readEnv(text: string, dialect: EnvDialect): DocumentNode {
+/** `${NAME}` stays as it is written. `warn` hears of such values, which a real shell reads differently. @throws LineError */
+export function readEnv(text: string, dialect: EnvDialect, warn?: (sentence: string) => void): DocumentNode {
   const whole = new Map(Object.entries(dialect === 'shell' ? {} : byDotenv(text)))
   const budget = new Budget()
   const seen = new Map<string, number>()
   const assignments: Assignment[] = []
-  for (const assignment of assignmentsOf(text.split('\n'), dialect === 'shell' ? `"'` : '"\'`')) {
+  for (const assignment of assignmentsOf(text, dialect)) {
     refuseTwice(seen, assignment.name, assignment.line)
     budget.spend(assignment.line, 1, assignment.inShell)
     assignments.push(assignment)
@@ -38,6 +39,11 @@ export function readEnv(text: string, dialect: EnvDialect): DocumentNode {
     if (dialect === 'env' && value !== inShell) throw new LineError(line, AMBIGUOUS)
     return scalar(name, 'text', value)
   })
+  const [first, ...more] = assignments.filter(({ exact }, at) => exact !== children[at]?.text)
+  if (first !== undefined && dialect !== 'dotenv') {
+    const which = `"${first.name}" in line ${first.line}${more.length > 0 ? ` and ${more.length} more` : ''}`
+    warn?.(`a shell would read ${which} differently; check the value, and write NAME='VALUE' to leave no doubt`)
+  }
   return collection('', 'map', children)
 }
 
@@ -51,33 +57,64 @@ interface Assignment {
   readonly name: string
   /** All behind the equals sign. */
   readonly written: string
+  /** For the dialect `shell`. It expands nothing, and has `\n`, `\r` and `\t` in double quotes. */
   readonly inShell: string
+  /** For a real shell. Undefined: it is more than text there. */
+  readonly exact: string | undefined
 }
 
-function* assignmentsOf(lines: readonly string[], quotes: string): Generator<Assignment, void, void> {
+function* assignmentsOf(text: string, dialect: EnvDialect): Generator<Assignment, void, void> {
+  const lines = text.split('\n')
+  const ends: number[] = []
+  for (const { length } of lines) ends.push((ends.at(-1) ?? -1) + 1 + length)
   for (let at = 0; at < lines.length; at += 1) {
     const line = at + 1
     if (NOTHING.test(lines[at] as string)) continue
     const [, beforeEquals, name = beforeEquals, given] = ASSIGNMENT.exec(lines[at] as string) ?? []
     if (name === undefined || given === undefined) throw new LineError(line, 'expected NAME=VALUE')
-    const quote = given.trimStart()[0]
-    if (quote === undefined || !quotes.includes(quote)) {
-      yield { line, name, written: given, inShell: given.replace(/\s#.*/s, '').trim() }
-      continue
-    }
-    const parts: string[] = []
-    let part = given.trimStart().slice(1)
-    for (; closingAt(part, quote) === -1; part = lines[at] as string) {
-      parts.push(part)
-      at += 1
-      if (at === lines.length) throw new LineError(line, `the quote ${quote} is never closed`)
-    }
-    const end = closingAt(part, quote)
-    if (!NOTHING.test(part.slice(end + 1))) throw new LineError(at + 1, 'something follows the closing quote')
-    const inner = [...parts, part.slice(0, end)].join('\n')
-    const inShell = quote === '"' ? inner.replace(/\\(.)/gs, (all, char) => SHELL_ESCAPES[char] ?? all) : inner
-    yield { line, name, written: quote + inner + quote, inShell }
+    const word = dialect === 'dotenv' ? undefined : shellWord(text, (ends[at] as number) - given.length)
+    const value =
+      dialect === 'shell' && word !== undefined && !hasControlEscape(word.written)
+        ? { written: word.written, inShell: word.value }
+        : looseValue(lines, at, given, dialect)
+    yield { line, name, ...value, exact: word?.value }
+    at += countLineFeeds(value.written)
   }
+}
+
+/** One pair of double quotes with `\n` or the like. People write certificates so, and mean a line feed. */
+function hasControlEscape(written: string): boolean {
+  if (!written.startsWith('"')) return false
+  const end = closingAt(written.slice(1), '"') + 1
+  return NOTHING.test(written.slice(end + 1)) && /\\[nrt]/.test(written.slice(0, end).replaceAll('\\\\', ''))
+}
+
+/** The rest of the line, or what one pair of quotes holds. */
+function looseValue(
+  lines: readonly string[],
+  first: number,
+  given: string,
+  dialect: EnvDialect,
+): Pick<Assignment, 'written' | 'inShell'> {
+  const quote = given.trimStart()[0]
+  if (quote === undefined || !(dialect === 'shell' ? `"'` : '"\'`').includes(quote))
+    return { written: given, inShell: given.replace(/\s#.*/s, '').trim() }
+  const parts: string[] = []
+  let [at, part] = [first, given.trimStart().slice(1)]
+  for (; closingAt(part, quote) === -1; part = lines[at] as string) {
+    parts.push(part)
+    at += 1
+    if (at === lines.length) throw new LineError(first + 1, `the quote ${quote} is never closed`)
+  }
+  const end = closingAt(part, quote)
+  if (!NOTHING.test(part.slice(end + 1))) {
+    const advice =
+      dialect === 'shell' ? 'put the value in single quotes' : 'for the quoting of a shell, give --format shell'
+    throw new LineError(at + 1, `something follows the closing quote; ${advice}`)
+  }
+  const inner = [...parts, part.slice(0, end)].join('\n')
+  const inShell = quote === '"' ? inner.replace(/\\(.)/gs, (all, char) => SHELL_ESCAPES[char] ?? all) : inner
+  return { written: quote + inner + quote, inShell }
 }
 
 function closingAt(text: string, quote: string): number {

@@ -1,5 +1,5 @@
 /**
- * Java's properties as a document. Each name becomes one key, as it is.
+ * Java's properties as documents. Each name becomes one key, as it is.
  *
  * The libraries for them keep the last of two equal names, which would be silent loss here.
  */
@@ -9,14 +9,22 @@ import { LineError } from './errors.ts'
 
 const PROPERTY_ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', f: '\f' }
 
-/** As `java.util.Properties` reads them, but in UTF-8. @throws LineError */
-export function readProperties(text: string): DocumentNode {
+/** It makes a document hold only for some profile or platform. */
+const CONDITION = /^spring\.(config\.activate\.|profiles($|\[))/
+
+/** As `java.util.Properties` reads them, but in UTF-8, and divided at Spring's `#---`. Empty documents are left out. @throws LineError */
+export function readProperties(text: string): readonly DocumentNode[] {
   const budget = new Budget()
   const seen = new Map<string, number>()
-  const children: DocumentNode[] = []
-  const lines = text.split('\n').map((one) => one.replace(/^[ \t\f]+/, ''))
+  const documents: DocumentNode[][] = [[]]
+  const written = text.split('\n')
+  const lines = written.map((one) => one.replace(/^[ \t\f]+/, ''))
   for (let at = 0; at < lines.length; at += 1) {
     const line = at + 1
+    if (isSeparator(written[at] as string, lines[at - 1])) {
+      documents.push([])
+      seen.clear()
+    }
     if (/^([#!]|$)/.test(lines[at] as string)) continue
     let whole = ''
     for (; goesOn(lines[at] ?? ''); at += 1) whole += (lines[at] as string).slice(0, -1)
@@ -27,9 +35,20 @@ export function readProperties(text: string): DocumentNode {
     const child = scalar(unescaped(whole.slice(0, end), line), 'text', unescaped(value, line))
     refuseTwice(seen, child.name, line)
     budget.spend(line, 1, child.text)
-    children.push(child)
+    documents.at(-1)?.push(child)
   }
-  return collection('', 'map', children)
+  return documents.filter(({ length }) => length > 0).map((children) => collection('', 'map', children))
+}
+
+/** Whether it matters which of them are taken. Otherwise `#---` may be a mere ruler, as it is for Java itself. */
+export function areAlternatives(documents: readonly DocumentNode[]): boolean {
+  const names = documents.flatMap(({ children }) => children.map(({ name }) => name))
+  return new Set(names).size < names.length || names.some((name) => CONDITION.test(name))
+}
+
+/** Directly below a comment of its kind, it belongs to that comment. */
+function isSeparator(line: string, previous = ''): boolean {
+  return /^[#!]---[ \t\f]*$/.test(line) && previous[0] !== line[0]
 }
 
 /** It ends with an odd number of backslashes. */

@@ -5,7 +5,7 @@
  */
 import { readdirSync, statSync } from 'node:fs'
 import { basename, extname, join } from 'node:path'
-import { collection, type DocumentNode, overlay, scalar } from '../../document/node.ts'
+import { collection, type DocumentNode, scalar } from '../../document/node.ts'
 import type { TypedFormat } from '../../document/scalars.ts'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
 import { Budget, countLineFeeds, TOKENS_MAX, tooMany } from './bounds.ts'
@@ -14,8 +14,9 @@ import { Entries, type Entry } from './entries.ts'
 import { readEnv } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
 import { parseJson, readJson } from './json.ts'
+import { merged } from './layers.ts'
 import { place } from './place.ts'
-import { readProperties } from './properties.ts'
+import { areAlternatives, readProperties } from './properties.ts'
 import { readToml } from './toml.ts'
 import { readYamlDocuments } from './yaml.ts'
 
@@ -42,7 +43,7 @@ export interface SourceOptions {
   /** Undefined is for a dump, whose keys then go where they came from. */
   readonly prefix?: string | undefined
   readonly format?: Format | (typeof DIALECTS)[number] | undefined
-  /** Which to take of a YAML file that has several, counted from 1. Later ones are laid over earlier ones. */
+  /** Which to take of a YAML or properties file that has several, counted from 1. Later ones are laid over earlier ones. */
   readonly documents?: readonly number[] | 'all' | undefined
   /** No error quotes the file. */
   readonly hidesValues?: boolean
@@ -70,7 +71,7 @@ export function readSource(paths: readonly string[], options: SourceOptions): Wa
       throw new LineError(undefined, 'it does not say where its keys belong; give --prefix, such as --prefix /app')
     if (first instanceof Entries) return placed(first.all, '/', prefix)
     const format = (['yaml', 'toml', 'json'] as const).find((one) => formats.has(one))
-    return { prefix, format, ...place(merged(all as DocumentNode[]), prefix) }
+    return { prefix, format, ...place(merged(all as DocumentNode[], options.warn), prefix) }
   })
 }
 
@@ -93,15 +94,33 @@ function naming<T>(path: string, { hidesValues }: SourceOptions, read: () => T):
 
 /** @param isAlone Among several files, `documents` means only those that have a choice. @throws LineError */
 export function readText(written: string, options: SourceOptions, isAlone = true): DocumentNode | Entries | Dump {
-  const { format = 'yaml', documents } = options
+  const { format = 'yaml', warn } = options
   // Otherwise a file whose lines end with CR alone could pass for one comment.
   const text = written.replace(/\r\n?/g, '\n')
   if (format === 'toml') return readToml(text)
-  if (format === 'properties') return readProperties(text)
+  if (format === 'properties') return pickedProperties(text, options, isAlone)
   if (format === 'json' || format === 'console') return readAnyJson(text, options)
-  if (format !== 'yaml') return readEnv(text, format)
-  const all = readYamlDocuments(text)
-  if (documents === 'all' || (all.length <= 1 && (documents === undefined || !isAlone))) return merged(all)
+  if (format !== 'yaml') return readEnv(text, format, warn)
+  return picked(readYamlDocuments(text), options, isAlone)
+}
+
+function pickedProperties(text: string, options: SourceOptions, isAlone: boolean): DocumentNode {
+  const all = readProperties(text)
+  if (all.length === 1 && areAlternatives(all) && /[#!]---/.test(text))
+    options.warn?.('the file is one document: "#---" divides only as a line of its own, with no comment directly above')
+  if (all.length > 1) {
+    if (areAlternatives(all) || (isAlone && options.documents !== undefined)) return picked(all, options, isAlone)
+    options.warn?.(`all ${all.length} documents between the lines "#---" are taken, since none names a profile`)
+  }
+  return collection(
+    '',
+    'map',
+    all.flatMap(({ children }) => children),
+  )
+}
+
+function picked(all: readonly DocumentNode[], { documents, warn }: SourceOptions, isAlone: boolean): DocumentNode {
+  if (documents === 'all' || (all.length <= 1 && (documents === undefined || !isAlone))) return merged(all, warn)
   if (documents === undefined)
     throw new LineError(
       undefined,
@@ -109,14 +128,10 @@ export function readText(written: string, options: SourceOptions, isAlone = true
     )
   const missing = documents.find((number) => number > all.length)
   if (missing !== undefined) throw new LineError(undefined, `there is no document ${missing}: it has ${all.length}`)
-  return merged(documents.map((number) => all[number - 1] as DocumentNode))
-}
-
-/** An empty file leaves the others as they are, a list too. */
-function merged(documents: readonly DocumentNode[]): DocumentNode {
-  return documents
-    .filter(({ type, children }) => type === 'list' || children.length > 0)
-    .reduce(overlay, collection('', 'map', []))
+  return merged(
+    documents.map((number) => all[number - 1] as DocumentNode),
+    warn,
+  )
 }
 
 function readAnyJson(text: string, { format, warn }: SourceOptions): DocumentNode | Entries | Dump {

@@ -5,18 +5,24 @@
  */
 import { jsonOf } from '../../document/json.ts'
 import { type DocumentNode, isCollection } from '../../document/node.ts'
-import { spelled } from '../../document/scalars.ts'
+import { spelled, type TypedFormat } from '../../document/scalars.ts'
 import { yamlOf } from '../../document/yaml.ts'
+import type { EnvDialect } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'
 import { type Format, readText } from './source.ts'
+import { writeEnv } from './write-env.ts'
+
+export type ExportFormat = Format | EnvDialect
 
 /** For each format the ways to write it, the most readable first. */
-const WRITERS: Readonly<Record<Format, readonly ((top: DocumentNode) => string)[]>> = {
+const WRITERS: Readonly<Record<ExportFormat, readonly ((top: DocumentNode) => string)[]>> = {
   // With the layout of the console, some documents would pass for its export.
   json: [(top) => `${jsonOf(top, '\n')}\n`, (top) => `${jsonOf(top)}\n`],
   yaml: [(top) => yamlOf(top, true), (top) => yamlOf(top, false)],
   toml: [(top) => tomlTable(top, []).trimStart()],
-  env: [({ children }) => children.map(({ name, text }) => `${name}=${envValue(text)}\n`).join('')],
+  env: [(top) => writeEnv(top, 'env')],
+  dotenv: [(top) => writeEnv(top, 'dotenv')],
+  shell: [(top) => writeEnv(top, 'shell')],
   properties: [
     ({ children }) =>
       children
@@ -26,8 +32,8 @@ const WRITERS: Readonly<Record<Format, readonly ((top: DocumentNode) => string)[
 }
 
 /** @throws ConfigError */
-export function writeDocument(prefix: string, document: DocumentNode, format: Format): string {
-  const nested = format === 'env' || format === 'properties' ? document.children.find(isCollection) : undefined
+export function writeDocument(prefix: string, document: DocumentNode, format: ExportFormat): string {
+  const nested = isTyped(format) ? undefined : document.children.find(isCollection)
   if (nested !== undefined)
     throw new ConfigError(
       'MUSTER_CONFIG_MISFIT',
@@ -43,8 +49,12 @@ export function writeDocument(prefix: string, document: DocumentNode, format: Fo
   )
 }
 
-function readsBack(text: string, format: Format, document: DocumentNode): boolean {
-  const typed = format === 'env' || format === 'properties' ? undefined : format
+function isTyped(format: ExportFormat): format is TypedFormat {
+  return format === 'yaml' || format === 'json' || format === 'toml'
+}
+
+function readsBack(text: string, format: ExportFormat, document: DocumentNode): boolean {
+  const typed = isTyped(format) ? format : undefined
   const isSame = (ours: DocumentNode, read: DocumentNode): boolean => {
     const { type, text } = isCollection(ours) ? ours : spelled(ours, typed)
     if (type !== read.type || text !== read.text || ours.children.length !== read.children.length) return false
@@ -94,12 +104,6 @@ function tomlName(name: string): string {
 
 function tomlString(text: string): string {
   return JSON.stringify(text).replaceAll('\x7f', '\\u007f')
-}
-
-/** Never in backticks, which a shell that reads the file would run. */
-function envValue(text: string): string {
-  if (/^[\w.,:/@%+=-]*$/.test(text)) return text
-  return /['\r]/.test(text) ? `"${text.replaceAll('\r', '\\r')}"` : `'${text}'`
 }
 
 /** In ASCII, which Java reads alike in every encoding. */
