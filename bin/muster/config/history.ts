@@ -44,7 +44,7 @@ Examples:
 const REVERT_HELP = `
 The old values are written as a new transaction, which can be reverted too. A transaction is always reverted completely.
 With a PATH it takes the newest change of configuration at or below that path, shows it, and asks on a terminal. Keys
-with a TTL, such as locks and registrations, are not configuration. A change that reaches outside PATH needs its INDEX.
+with a TTL, such as locks and registrations, are not configuration.
 
 Exit status: 0 done; 1 failed; 2 usage error; 4 the keys have changed since, and nothing was written.
 
@@ -176,6 +176,6 @@ async function showNewest(client: Keys, path: string): Promise<number> {
   if (event === undefined)
     throw new RangeError(`the history has no change of ${path} that is configuration; for any other, give its index`)
   process.stderr.write(`The newest change is ${headOf(event)}\n`)
-  await demandRelated(client, path, event)
+  await demandRelated(client, path, event, say)
   return indexOf(event)
 }

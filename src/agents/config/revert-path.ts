@@ -1,8 +1,8 @@
 /**
  * Whether a path is enough to say which change is to be reverted.
  *
- * Owns: the refusals. Whoever gives a path means the last thing that happened there, and nothing elsewhere. In any doubt they have to
- * give an index.
+ * Owns: the refusals. Whoever gives a path means the last thing that happened there. If an older change would be taken instead, they
+ * have to give an index.
  */
 import { readStored, type Stored } from '../../client/document.ts'
 import { isForbidden } from '../../client/errors.ts'
@@ -15,7 +15,12 @@ import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/
 const PAGE_EVENTS_MAX = 1000
 
 /** @param newest What `newestChange` has found at the path. @throws RangeError; ClientError. */
-export async function demandRelated(client: Keys, path: string, newest: ChangeJson): Promise<void> {
+export async function demandRelated(
+  client: Keys,
+  path: string,
+  newest: ChangeJson,
+  warn: (sentence: string) => void,
+): Promise<void> {
   const index = indexOf(newest)
   const later = await laterChange(client, path, newest.transaction?.lastIndex ?? index)
   if (later !== undefined)
@@ -23,10 +28,9 @@ export async function demandRelated(client: Keys, path: string, newest: ChangeJs
       `nothing was written: after index ${index}, ${later}. Name the change that you mean: muster revert INDEX`,
     )
   const outside = await keyOutside(client, path, index)
+  // Half a transaction would be a state that never existed.
   if (outside !== undefined)
-    throw new RangeError(
-      `nothing was written: that change also changed ${outside}, which is outside ${path}. To revert all of it: muster revert ${index}`,
-    )
+    warn(`that change also changed ${outside}, which is outside ${path}; a revert takes back all of it`)
 }
 
 async function keyOutside(client: Keys, path: string, index: number): Promise<string | undefined> {

@@ -1,4 +1,4 @@
-/** A path stands only for the last change there, and for nothing elsewhere. */
+/** A path stands only for the last change there. */
 import { expect, test } from 'vitest'
 import { demandRelated } from '../../../src/agents/config/revert-path.ts'
 import { newestChange } from '../../../src/client/newest-change.ts'
@@ -6,15 +6,17 @@ import { startChanges } from '../../support/changes-rig.ts'
 import { put } from '../../support/documents.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
 
-const check = async (client, path) => demandRelated(client, path, await newestChange(client, path))
+const OUTSIDE = 'warns: that change also changed /app/x, which is outside /app/db'
+const check = async (client, path) =>
+  demandRelated(client, path, await newestChange(client, path), (sentence) => expect.fail(`warns: ${sentence}`))
 
 test.for([
-  ['a wider transaction', (client) => put(client, 'db: {host: c}\nx: 2'), '/app/x, which is outside /app/db'],
-  ['a type elsewhere', (client) => put(client, 'db: {host: c}\nx: "1"'), '/app/x, which is outside /app/db'],
-  ['a removal above', (client) => client.delete('/app', { recursive: true }), '/app/x, which is outside /app/db'],
+  ['a wider transaction', (client) => put(client, 'db: {host: c}\nx: 2'), OUTSIDE],
+  ['a type elsewhere', (client) => put(client, 'db: {host: c}\nx: "1"'), OUTSIDE],
+  ['a removal above', (client) => client.delete('/app', { recursive: true }), OUTSIDE],
   ['a new TTL', (client) => client.set('/app/db/port', '2', { ttl: 60 }), '/app/db/port got a TTL'],
   ['a new type', (client) => put(client, 'db: {port: "1"}'), '/app/db/port got another type'],
-])('after %s the index has to be given', async ([, change, reason]) => {
+])('after %s the user is warned, or has to give the index', async ([, change, reason]) => {
   const { client } = await startChanges()
   await put(client, 'db: {host: a, port: 1}\nx: 1')
   await put(client, 'db: {host: b}')
