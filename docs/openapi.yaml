@@ -1906,6 +1906,7 @@ components:
         key: { type: string }
         index: { $ref: "#/components/schemas/Index" }
         exists: { type: boolean, description: The key is still there. Its present value stays. }
+        rollouts: { type: array, items: { type: string }, description: Groups that may still have an old value. }
     Health:
       type: object
       required: [health]

@@ -84,7 +84,7 @@ async function costOf(cluster: Cluster, count: number): Promise<{ cpu: number; o
     const { index } = await client.set(`${prefix}/value`, `${version} ${fillerOf(256)}`)
     const { kind } = await awaitOutcome(
       client,
-      { prefix, keys: [`${prefix}/value`], index },
+      { prefix, keys: [`${prefix}/value`], span: { first: index, last: index } },
       { group, signal, onStatus: NOTHING },
     )
     if (kind !== 'done' || uses !== (version + 1) * count)

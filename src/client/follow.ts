@@ -170,7 +170,9 @@ async function readTrees(
   const work = async (): Promise<void> => {
     for (const one of left) {
       try {
-        const read = await readTree(http, prefix, one.top, isFirst, options)
+        // The right on `/app/*` covers a listing of `/app/`, and not one of `/app`.
+        const listed = one.path.endsWith('/') && one.top !== '/' ? `${one.top}/` : one.top
+        const read = await readTree(http, prefix, listed, isFirst, options)
         if (read === undefined) return
         one.tree.replace(read.node)
         all.push({ ...one, read: { index: read.index, clusterId: read.clusterId } })

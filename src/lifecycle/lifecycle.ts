@@ -13,6 +13,7 @@ import {
   type Output,
   type Presence,
   type StopRequest,
+  type Vitals,
 } from './types.ts'
 
 /** A reload signal kills a program that has no handler yet. Without a check, nothing shows when it has one. */
@@ -38,6 +39,8 @@ export class Lifecycle {
   /** Undefined: no checks run. */
   #checkId: number | undefined
   #health: Health | undefined
+  #startedMs = NEVER
+  #hasPassed = false
 
   constructor(settings: LifecycleSettings) {
     this.#settings = settings
@@ -67,6 +70,17 @@ export class Lifecycle {
   /** When the next `tick` is needed. */
   get dueMs(): number {
     return this.#phase === 'ended' ? NEVER : Math.min(this.#dueMs, this.#traffic.dueMs, this.#trial?.dueMs ?? NEVER)
+  }
+
+  vitals(nowMs: number): Vitals {
+    const { check, startMs } = this.#settings
+    const run = {
+      upMs: Math.max(0, nowMs - this.#startedMs),
+      exit: this.#phase === 'down' ? this.#exitText : undefined,
+    }
+    if (check === 'none') return { ...run, check }
+    if (this.#health === undefined || (!this.#hasPassed && run.upMs < startMs)) return { ...run, check: 'pending' }
+    return { ...run, check: this.#health.status === 'critical' ? 'failing' : 'passing', output: this.#health.output }
   }
 
   /** @returns what to do, in order. */
@@ -99,6 +113,7 @@ export class Lifecycle {
         break
       case 'checked':
         this.#health = input.health
+        this.#hasPassed ||= input.health.isGood && input.health.status !== 'critical'
         if (input.health.isGood && this.#settings.check === 'always') this.#dueMs = NEVER
         break
       case 'exited':
@@ -148,6 +163,8 @@ export class Lifecycle {
     if (!this.isStartPending || this.#hasProcess) return []
     const { check, startMs } = this.#settings
     this.#hasNewVersion = false
+    this.#hasPassed = false
+    this.#startedMs = nowMs
     this.#enter('running', nowMs + (check === 'always' ? startMs : RELOAD_GRACE_MS))
     return [{ kind: 'start' }]
   }
@@ -189,7 +206,7 @@ export class Lifecycle {
   #arrangeChecks(): readonly Output[] {
     const { check } = this.#settings
     const isSteady = this.#phase === 'running' && this.#stop === undefined && !this.#hasNewVersion && !this.#isHeld
-    const isWanted = isSteady && (check === 'always' || (check === 'on trial' && this.#trial !== undefined))
+    const isWanted = isSteady && check !== 'none'
     if (isWanted === (this.#checkId !== undefined)) return []
     this.#health = undefined
     this.#checkId = isWanted ? ++this.#checksStarted : undefined

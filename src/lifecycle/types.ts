@@ -1,8 +1,8 @@
 /** What the life of a program is given, and what it decides. All times are milliseconds. */
 
 export interface LifecycleSettings {
-  /** `always`: the program is listed only while its check passes. `on trial`: the check runs only to judge a change. */
-  readonly check: 'none' | 'on trial' | 'always'
+  /** `always`: the program is listed only while its check passes. `for rollouts`: the check has no say in the listing. */
+  readonly check: 'none' | 'for rollouts' | 'always'
   /** How long the check may take to pass after a change. */
   readonly startMs: number
   /** How long unlisting may take. After that the store counts as away. */
@@ -23,6 +23,17 @@ export interface Health {
   readonly output: string
   /** This check by itself. */
   readonly isGood: boolean
+}
+
+/** How the present run of the program is doing. */
+export interface Vitals {
+  /** Since its start. */
+  readonly upMs: number
+  /** How it has ended, if it has. */
+  readonly exit?: string | undefined
+  /** `pending`: it has not passed yet, and still has time. */
+  readonly check: 'none' | 'pending' | 'passing' | 'failing'
+  readonly output?: string | undefined
 }
 
 export interface StopRequest {

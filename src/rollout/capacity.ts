@@ -1,9 +1,9 @@
 /** How many copies a rollout may take out of traffic. */
 import type { Report } from './records.ts'
 
-/** Copies of `muster env` and `muster render` do not say, and count as serving. */
-export function isServing({ traffic }: Report): boolean {
-  return traffic?.isServing !== false
+/** Copies of `muster env` and `muster render` do not say, and count as serving while they are healthy. */
+export function isServing({ traffic, unhealthy, trying }: Report): boolean {
+  return traffic?.isServing !== false && unhealthy === undefined && trying === undefined
 }
 
 /** How many have to keep serving. The strictest copy decides. A lone copy has to change some time, so it needs none. */
@@ -15,7 +15,7 @@ export function servingNeeded(copies: readonly Report[]): number {
   }, 0)
 }
 
-/** Those of `waiting` that may all change at once. Copies without traffic come first: they cost nothing, and the change may cure them. */
+/** Those of `waiting` that may all change at once. Copies without traffic come first: they cost nothing. */
 export function expendable<Id>(
   waiting: readonly (readonly [Id, Report])[],
   copies: readonly Report[],

@@ -1,15 +1,31 @@
 /** A lane as people see it, in `muster rollout status` and in the console. */
-import { expendable, GAP, hasGap, isServing, servingNeeded } from './capacity.ts'
-import { byName, failureIn } from './decide.ts'
-import type { Failure, Lane, Report, State, Version } from './records.ts'
+import { GAP, hasGap, isServing, servingNeeded } from './capacity.ts'
+import { failureIn } from './decide.ts'
+import { busyCount, byName, isSick, queueOf } from './queue.ts'
+import {
+  type Failure,
+  groupOf,
+  isConfirmed,
+  type Lane,
+  othersOf,
+  type Report,
+  SEEN,
+  type State,
+  type Version,
+} from './records.ts'
 
 const SHOWN_ID_CHARS = 8
+const FULL = 'the store is full; the rollout goes on when it has room'
+const BEHIND = 'the keys have changed since, and their rollout has not begun'
+export const NONE_HEALTHY = 'no copy is healthy'
+export const UNCHECKED =
+  'nothing checks the reload, so a bad change would reach all copies: give --check, or a check_cmd'
 
 export interface CopyStatus {
   readonly name: string
   /** The id of the version that it runs, or ran before its turn. */
   readonly version: string | undefined
-  readonly state: 'starting' | 'up to date' | 'waiting' | 'trying' | 'held back' | 'refused' | 'failing'
+  readonly state: 'starting' | 'up to date' | 'waiting' | 'trying' | 'held back' | 'refused' | 'failing' | 'unhealthy'
   readonly reason?: string
 }
 
@@ -27,18 +43,23 @@ export interface RolloutStatus {
   readonly warning?: string
 }
 
-/** Undefined: the lane has no state. */
-export function statusOf(lane: Lane): RolloutStatus | undefined {
+/** Undefined: the lane has no state. @param others The other lanes of its group. */
+export function statusOf(lane: Lane, others: readonly Lane[] = []): RolloutStatus | undefined {
   if (lane.state === undefined) return undefined
-  const state = { ...lane.state, failure: failureIn(lane) }
+  const lead = lane.reports.get(lane.lead ?? '')
+  const found = failureIn(lane) ?? (lane.seen === SEEN.full && lead ? { copy: lead.name, reason: FULL } : undefined)
+  const state = { ...lane.state, failure: found && { copy: found.copy, reason: found.reason } }
   const { paths, target, good, failure } = state
   const copies = [...lane.reports.values()].map((report) => copyStatus(report, state)).sort(byName)
-  const isDone = good.id === target.id && !copies.some(({ state }) => state === 'waiting' || state === 'trying')
-  const warning = failure === undefined ? warningOn(lane, state) : undefined
+  const hasAll =
+    isConfirmed(state) &&
+    copies.every(({ version, state }) => version === target.id && state !== 'trying' && state !== 'failing')
+  const isBehind = lane.seen < 0
+  const warning = failure !== undefined ? undefined : hasAll && isBehind ? BEHIND : warningOn(lane, state, others)
   return {
-    group: lane.directory.split('/')[2] ?? '',
+    group: groupOf(lane),
     paths,
-    phase: failure !== undefined ? 'stopped' : isDone ? 'done' : 'rolling',
+    phase: failure !== undefined ? 'stopped' : hasAll && !isBehind ? 'done' : 'rolling',
     target,
     good,
     failure,
@@ -48,11 +69,14 @@ export function statusOf(lane: Lane): RolloutStatus | undefined {
   }
 }
 
-/** Those that have a copy, or have stopped: the only copy may have died of the change. */
+/** Of the lanes that have a copy. In a group without any, of those that have stopped: the only copy may have died of the change. */
 export function statusesOf(lanes: readonly Lane[]): readonly RolloutStatus[] {
-  return lanes
-    .flatMap((lane) => statusOf(lane) ?? [])
-    .filter(({ copies, phase }) => copies.length > 0 || phase === 'stopped')
+  return lanes.flatMap((lane) => {
+    const others = othersOf(lane, lanes)
+    const isShown =
+      lane.reports.size > 0 || (failureIn(lane) !== undefined && others.every(({ reports }) => reports.size === 0))
+    return (isShown && statusOf(lane, others)) || []
+  })
 }
 
 export function shortId(id: string): string {
@@ -64,21 +88,23 @@ export function progressText({ updated, copies, target, warning }: RolloutStatus
   return warning === undefined ? text : `${text}; ${warning}`
 }
 
-function warningOn({ reports }: Lane, { target }: State): string | undefined {
-  const started = [...reports].filter(([, { runs }]) => runs !== undefined)
-  const copies = started.map(([, report]) => report)
-  const waiting = started.filter(([, { runs }]) => runs !== target.id)
-  if (waiting.length === 0) return undefined
+function warningOn(lane: Lane, state: State, others: readonly Lane[]): string | undefined {
+  const own = [...lane.reports.values()]
+  if (own.every(({ runs = state.target.id }) => runs === state.target.id)) return undefined
+  if (own.every(isSick)) return NONE_HEALTHY
+  const { copies, lacksCapacity } = queueOf(lane, state, others)
   if (hasGap(copies)) return GAP
-  if (expendable(waiting, copies).length > 0 || copies.some(({ trying }) => trying !== undefined)) return undefined
-  return `waiting for more healthy copies: ${copies.filter(isServing).length} serving, and --min-healthy keeps ${servingNeeded(copies)}`
+  if (lacksCapacity && [lane, ...others].every((one) => busyCount(one) === 0))
+    return `waiting for more healthy copies: ${copies.filter(isServing).length} serving, and --min-healthy keeps ${servingNeeded(copies)}`
+  return own.some(({ isUnchecked }) => isUnchecked) ? UNCHECKED : undefined
 }
 
-function copyStatus({ name, runs: version, trying, refused, problem }: Report, state: State): CopyStatus {
+function copyStatus({ name, runs: version, trying, refused, problem, unhealthy }: Report, state: State): CopyStatus {
   if (refused?.round === state.round) return { name, version, state: 'refused', reason: refused.reason }
   if (trying !== undefined) return { name, version, state: 'trying' }
   if (version === undefined) return { name, version, state: 'starting' }
   if (problem !== undefined) return { name, version, state: 'failing', reason: problem }
+  if (unhealthy !== undefined) return { name, version, state: 'unhealthy', reason: unhealthy }
   if (version === state.target.id) return { name, version, state: 'up to date' }
   return { name, version, state: state.failure === undefined ? 'waiting' : 'held back' }
 }

@@ -21,7 +21,7 @@ class World {
   constructor(random, seen) {
     Object.assign(this, { random, seen })
     this.settings = {
-      check: random.pick(['none', 'on trial', 'always', 'always']),
+      check: random.pick(['none', 'for rollouts', 'always', 'always']),
       lingerMs: random.pick([0, 50]),
       ...{ startMs: 300, unlistMs: 70, killMs: 200, abandonMs: 90, stopSignal: 'SIGTERM' },
     }

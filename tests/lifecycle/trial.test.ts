@@ -21,8 +21,8 @@ test.each([
   ['always', 'bad@1 good@500 good@599', []],
   ['always', 'good@1 tick@101 blip@102', []],
   ['always', 'good@1 tick@101 blip@102 good@103', ['passed']],
-  ['on trial', 'good@1 bad@50', ['the health check failed: status 503']],
-  ['on trial', 'bad@1 tick@1000', ['the health check did not pass within 1 s: status 503']],
+  ['for rollouts', 'good@1 bad@50', ['the health check failed: status 503']],
+  ['for rollouts', 'bad@1 tick@1000', ['the health check did not pass within 1 s: status 503']],
 ])('check %s, 100 ms to settle: %s gives %j', (check, script, expected) => {
   const life = new Lifecycle({ check, startMs: 1000, unlistMs: 0, lingerMs: 0 })
   life.step({ kind: 'version' }, 0)

@@ -5,6 +5,7 @@ import type { Bug } from './bug.ts'
 import { DISK_BUGS } from './disk-bugs.ts'
 import { RAFT_BUGS } from './raft-bugs.ts'
 import { REPLICA_BUGS } from './replica-bugs.ts'
+import { ROLLOUT_BUGS } from './rollout-bugs.ts'
 import { SIMULATOR_BUGS } from './simulator-bugs.ts'
 import { STORE_BUGS } from './store-bugs.ts'
 import { SUPERVISOR_BUGS } from './supervisor-bugs.ts'
@@ -17,4 +18,5 @@ export const BUGS: readonly Bug[] = [
   ...ADMISSION_BUGS,
   ...SIMULATOR_BUGS,
   ...SUPERVISOR_BUGS,
+  ...ROLLOUT_BUGS,
 ]

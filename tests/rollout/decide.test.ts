@@ -107,8 +107,8 @@ class World {
 
   act(copy, isAnswerLost) {
     const reporting = (report) => ({ action: 'set', key: KEYS.report(copy.id), value: JSON.stringify(report) })
+    copy.report.runs ??= copy.lane.state?.good.id
     const step = copyStep(copy.lane, copy.id, copy.report)
-    if (step?.kind === 'start') copy.report.runs = step.version
     if (step?.kind === 'abort') copy.version = undefined
     if (step?.kind !== 'write') return void this.commit({ changes: [reporting(copy.report)] })
     const wasStopped = this.lane.state.failure !== undefined
@@ -132,7 +132,7 @@ class World {
 
   /** Without faults, until nothing is left to do. */
   settle() {
-    for (let pass = 0; pass < 40; pass += 1) {
+    for (let pass = 0; pass < 80; pass += 1) {
       while (this.late.length > 0) this.deliver()
       for (const copy of this.copies) for (const step of ['see', 'read', 'lead', 'act', 'work']) this[step](copy)
     }

@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { readLanes } from '../../src/agents/rollout/settings.ts'
+import { readLanes } from '../../src/agents/rollout/archive.ts'
 import { statusesOf } from '../../src/rollout/status.ts'
 import { type Child, NODE } from './child.ts'
 import type { Cluster } from './cluster.ts'
@@ -14,12 +14,12 @@ import { scratchDir, startChild } from './scratch.ts'
 const PROGRAM = 'echo "runs $_VALUE as $$"; [ "$_VALUE" != fatal ] || exit 3; exec sleep 600'
 
 /** The group follows the directory of its own name. The value has a hidden name, which is the harder case. */
-export async function startRolloutRig(cluster: Pick<Cluster, 'urls'>, group: string) {
+export async function startRolloutRig(cluster: Pick<Cluster, 'urls'>, group: string, tool = MUSTER) {
   const folder = await scratchDir()
   const prefix = `/${group}`
   const client = clientOf([...cluster.urls])
   const env = { MUSTER_ENDPOINTS: cluster.urls.join(), MUSTER_RUNTIME_DIR: join(folder, 'run') }
-  const start = (...words: string[]): Child => startChild(NODE, [MUSTER, ...words], { cwd: folder, env, group: true })
+  const start = (...words: string[]): Child => startChild(NODE, [tool, ...words], { cwd: folder, env, group: true })
   const started = async (child: Child): Promise<Child> => {
     await child.untilOutput(/^runs /m)
     return child
@@ -66,9 +66,7 @@ export async function startRolloutRig(cluster: Pick<Cluster, 'urls'>, group: str
       )
     },
     until: (status: object) =>
-      expect
-        .poll(async () => statusesOf(await readLanes(client, `/_rollouts/${group}`))[0], { timeout: 50_000 })
-        .toMatchObject(status),
+      expect.poll(async () => statusesOf(await readLanes(client, group))[0], { timeout: 50_000 }).toMatchObject(status),
     /** The values with which its program has started. */
     runs: ({ stdout }: Child): string => stdout.match(/(?<=^runs )\S*/gm)?.join(' ') ?? '',
     /** Kills its program. */

@@ -46,11 +46,11 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/rollout/',
-    values: [],
+    values: ['src/document/'],
     types: [],
-    node: [],
+    node: ['node:crypto'],
     packages: [],
-    says: 'rollout/ imports nothing: it only decides',
+    says: 'rollout/ imports document/ and a hash: it only decides',
   },
   {
     folder: 'src/lifecycle/',
@@ -110,11 +110,11 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   },
   {
     folder: 'src/http/',
-    values: ['src/api.ts', 'src/platform/', 'src/auth/', 'src/document/'],
+    values: ['src/api.ts', 'src/platform/', 'src/auth/', 'src/document/', 'src/rollout/'],
     types: ['src/store/', 'src/catalog/record.ts'],
     node: 'any',
     packages: ['ajv', 'fastify'],
-    says: 'http/ imports auth/ and document/, and types of store/ and of an instance; never raft/, replica/, disk/ or peer/',
+    says: 'http/ imports auth/, document/ and rollout/, and types of store/ and of an instance; never raft/, replica/, disk/ or peer/',
   },
   {
     folder: 'src/client/',

@@ -3,17 +3,19 @@
  *
  * Owns: its flags, the question on a terminal, exit status. Leaves to others: the work (`src/agents/config/`).
  */
+
 import { basename } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { apply, compare } from '../../../src/agents/config/apply.ts'
+import { apply, type Comparison, compare, Overtaken } from '../../../src/agents/config/apply.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { DIALECTS, FORMATS, readSource, type SourceOptions } from '../../../src/agents/config/source.ts'
+import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import type { Keys } from '../../../src/client/keys.ts'
 import { keyPath } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'
-import { addWaitOptions, awaitRollouts, type WaitFlags } from './rollout-wait.ts'
-import { agrees, canAsk, counted, print, withClient } from './run.ts'
+import { addWaitOptions, RolloutWait, type WaitFlags } from './rollout-wait.ts'
+import { agrees, canAsk, counted, print, ROLLOUT_FAILED, withClient } from './run.ts'
 
 interface ApplyFlags extends Pick<SourceOptions, 'prefix' | 'format' | 'documents'>, WaitFlags {
   readonly prune?: boolean
@@ -21,6 +23,9 @@ interface ApplyFlags extends Pick<SourceOptions, 'prefix' | 'format' | 'document
   readonly yes?: boolean
   readonly note?: string
 }
+
+/** Keys that a group follows may change all the time. After so many lost races, it writes beside the others. */
+const RACES_MAX = 5
 
 const HELP = `
 FILE is YAML, JSON, TOML, .env or properties, or a directory whose files become keys. It may also be a recursive v2
@@ -30,7 +35,7 @@ A list is replaced whole. muster export gives the document back.
 It shows the difference, asks for confirmation on a terminal, and then writes all changes or none.
 
 Exit status: 0 done, or nothing differs; 1 failed; 2 usage error; 3 --dry-run found differences;
-4 somebody changed the prefix meanwhile, and nothing was written; 5 it was written, but its rollout failed.
+4 somebody changed the prefix meanwhile, and nothing was written; 5 its rollout failed, or did not end in time.
 
 Examples:
   muster apply app.yaml --prefix /app
@@ -51,7 +56,11 @@ export function addApply(program: Command): void {
         ...DIALECTS,
       ]),
     )
-    .option('--documents <LIST>', 'which documents of a YAML file to take and merge: 2, or 1,3, or all', documentsOf)
+    .option(
+      '--documents <LIST>',
+      'which documents of a YAML or properties file to take and merge: 2, or 1,3, or all',
+      documentsOf,
+    )
     .option('--prune', 'also remove the keys that the file lacks, unless they have a TTL')
     .option('--dry-run', 'only show the difference')
     .option('-y, --yes', 'do not ask for confirmation')
@@ -68,13 +77,36 @@ function documentsOf(text: string): SourceOptions['documents'] {
   throw new InvalidArgumentError('Expected numbers from 1 on, such as 2 or 1,3, or all.')
 }
 
-async function run(client: Keys, files: readonly string[], flags: ApplyFlags): Promise<number> {
+async function run(client: ClusterClient, files: readonly string[], flags: ApplyFlags): Promise<number> {
   const wanted = readSource(files, { ...flags, hidesValues: !flags.values, warn: say })
-  const { prefix } = wanted
   const prune = flags.prune === true
   if (prune && flags.prefix === undefined)
     throw new ConfigError('MUSTER_CONFIG_MISFIT', '--prune needs --prefix, which says where to prune')
-  const comparison = await compare(client, wanted, prune)
+  const wait = new RolloutWait(client, flags)
+  for (let races = 0; ; races += 1) {
+    let comparison = await compare(client, wanted, prune)
+    if (wait.isWanted && flags.dryRun !== true) {
+      const guards = await wait.before(comparison)
+      if (guards === undefined) return ROLLOUT_FAILED
+      comparison = { ...(await compare(client, wanted, prune)), guards: races < RACES_MAX ? guards : [] }
+    }
+    try {
+      return await write(client, comparison, files, flags, wait)
+    } catch (error) {
+      if (!(error instanceof Overtaken)) throw error
+      print(['Another change came first. Comparing again.'])
+    }
+  }
+}
+
+async function write(
+  client: Keys,
+  comparison: Comparison,
+  files: readonly string[],
+  flags: ApplyFlags,
+  wait: RolloutWait,
+): Promise<number> {
+  const { prefix } = comparison.wanted
   const { differences, emptied, extraCount, lacksOnlyShape } = comparison.plan
   const note = flags.note ?? ['apply', ...files.filter((file) => file !== '-').map((file) => basename(file))].join(' ')
   const isSame = differences.length === 0 || lacksOnlyShape
@@ -87,7 +119,7 @@ async function run(client: Keys, files: readonly string[], flags: ApplyFlags): P
       if (differences.length > 0) print(['Recorded its lists, order and types.'])
       if (emptied.length > 0) print(['Removed its empty directories.'])
     }
-    return awaitRollouts(client, { prefix }, flags)
+    return wait.after(comparison, undefined)
   }
   const amount = `${counted(differences.length, 'change')} to ${prefix}`
   if (flags.dryRun === true) {
@@ -96,6 +128,8 @@ async function run(client: Keys, files: readonly string[], flags: ApplyFlags): P
   }
   if (flags.yes !== true && !files.includes('-') && canAsk() && !(await agrees(`Make ${amount}?`))) return EXIT.failed
   const made = await apply(client, comparison, note, say)
-  print([`Made ${amount}. To take that back: muster revert ${made?.index ?? prefix}`])
-  return awaitRollouts(client, { prefix, ...made }, flags)
+  print([
+    `Made ${amount}. ${made === undefined ? `For its index, see muster history ${prefix}` : `To take that back: muster revert ${made.index}`}`,
+  ])
+  return wait.after(comparison, made)
 }

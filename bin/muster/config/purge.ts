@@ -30,8 +30,14 @@ export function addPurge(program: Command): void {
 
 async function purge(client: ClusterClient, key: string, isSure: boolean): Promise<number> {
   if (!isSure && canAsk() && !(await agrees(`Remove the history of ${key} for good?`))) return EXIT.failed
-  const { exists } = await ask<{ exists: boolean }>(client, 'POST', 'purge', { key })
+  const { exists, rollouts = [] } = await ask<{ exists: boolean; rollouts?: string[] }>(client, 'POST', 'purge', {
+    key,
+  })
   print([`Purged the history of ${key}.`])
   if (exists) say(`${key} still exists. If it holds the secret, delete or overwrite it, and purge again`)
+  for (const group of rollouts)
+    say(
+      `the rollout of ${group} still has an old value. See muster rollout status ${group}, and purge again when it is done`,
+    )
   return EXIT.done
 }

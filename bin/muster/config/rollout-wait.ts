@@ -1,9 +1,22 @@
 /** `muster apply --wait`: its options, its lines of progress, and its exit status. */
 import type { Command } from 'commander'
+import { type Comparison, compare, type Made } from '../../../src/agents/config/apply.ts'
+import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { DURATION_MS_MAX } from '../../../src/agents/render/duration.ts'
-import { type Applied, awaitOutcome, type Outcome, patiently } from '../../../src/agents/rollout/progress.ts'
+import { patiently } from '../../../src/agents/rollout/patiently.ts'
+import {
+  type Applied,
+  awaitOutcome,
+  awaitQuiet,
+  type Change,
+  type Outcome,
+  type ProgressOptions,
+} from '../../../src/agents/rollout/progress.ts'
+import type { TxnCondition } from '../../../src/client/changes.ts'
+import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { Keys } from '../../../src/client/keys.ts'
+import { shapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { ROLLOUTS } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus } from '../../../src/rollout/status.ts'
@@ -32,29 +45,95 @@ export function addWaitOptions(command: Command): void {
     .option('--wait-timeout <DURATION>', 'wait, but no longer than this (default: 30m)', spanMs)
 }
 
-/** @returns the exit status. */
-export async function awaitRollouts(client: Keys, applied: Applied, flags: WaitFlags): Promise<number> {
-  const { group, waitTimeout = WAIT_MS_DEFAULT } = flags
-  if ([flags.wait, flags.revertOnFailure, group, flags.waitTimeout].every((flag) => flag === undefined))
-    return EXIT.done
-  const said = new Map<string, string>()
-  const onStatus = (lane: string, status: RolloutStatus): void => {
-    const line = printable(`${status.group}: ${progressText(status)}`)
-    if (said.get(lane) !== line) print([line])
-    said.set(lane, line)
-  }
-  const signal = AbortSignal.timeout(Math.ceil(Math.min(waitTimeout, DURATION_MS_MAX)))
-  const outcome = await awaitOutcome(client, applied, { group, signal, onStatus }).catch((error: unknown) => {
-    if (!(error instanceof ApiError && error.status === 401)) throw error
-    throw new Error(
-      `cannot follow the rollout: the user has to read ${ROLLOUTS}/*, or ${ROLLOUTS}/NAME/* with --group NAME`,
+export class RolloutWait {
+  readonly isWanted: boolean
+  readonly #client: ClusterClient
+  readonly #flags: WaitFlags
+  readonly #said = new Map<string, string>()
+
+  constructor(client: ClusterClient, flags: WaitFlags) {
+    this.isWanted = [flags.wait, flags.revertOnFailure, flags.group, flags.waitTimeout].some(
+      (flag) => flag !== undefined,
     )
-  })
-  const problem = problemOf(outcome, applied, flags)
-  if (problem === undefined) return EXIT.done
-  say(problem)
-  if (outcome.kind === 'failed' && flags.revertOnFailure === true) await takeBack(client, applied, outcome.group)
-  return ROLLOUT_FAILED
+    this.#client = client
+    this.#flags = flags
+  }
+
+  /** @returns conditions for the write. Undefined: the time is up. @throws Error if the user could not follow the rollout. */
+  async before(comparison: Comparison): Promise<readonly TxnCondition[] | undefined> {
+    const options = this.#options(() => 'waiting for another rollout to end')
+    try {
+      return await awaitQuiet(this.#client, changeOf(comparison), options)
+    } catch (error) {
+      if (!options.signal.aborted) throw withRights(error, '. Nothing was written')
+      return void say(
+        'another rollout has not ended within --wait-timeout, so nothing was written; see muster rollout status',
+      )
+    }
+  }
+
+  /** @returns the exit status. */
+  async after(comparison: Comparison, made: Made | undefined): Promise<number> {
+    if (!this.isWanted) return EXIT.done
+    const client = this.#client
+    const applied: Applied =
+      made === undefined
+        ? { prefix: comparison.wanted.prefix }
+        : {
+            ...changeOf(comparison),
+            span: { first: made.index - made.keys.length + 1, last: made.index },
+            isReplaced: () => isReplaced(client, comparison),
+          }
+    const outcome = await awaitOutcome(client, applied, this.#options(progressText)).catch((error: unknown) => {
+      throw withRights(error, '')
+    })
+    const problem = problemOf(outcome, applied, this.#flags)
+    if (problem === undefined) return EXIT.done
+    say(problem)
+    if (outcome.kind === 'failed' && this.#flags.revertOnFailure === true)
+      await takeBack(client, applied, outcome.group)
+    return ROLLOUT_FAILED
+  }
+
+  /** Each wait has the whole timeout, so that a change is not written when no time is left to take it back. */
+  #options(textOf: (status: RolloutStatus) => string): ProgressOptions {
+    const { group, waitTimeout = WAIT_MS_DEFAULT } = this.#flags
+    const onStatus = (lane: string, status: RolloutStatus): void => {
+      const line = printable(`${status.group}: ${textOf(status)}`)
+      if (this.#said.get(lane) !== line) print([line])
+      this.#said.set(lane, line)
+    }
+    return { group, onStatus, signal: AbortSignal.timeout(Math.ceil(Math.min(waitTimeout, DURATION_MS_MAX))) }
+  }
+}
+
+function changeOf({ wanted, plan }: Comparison): Change {
+  const differences = plan.lacksOnlyShape ? [] : plan.differences
+  const keys = differences.map(({ key, kind, after }) =>
+    kind === 'changed' && after === undefined ? shapeKey(key) : key,
+  )
+  return { prefix: wanted.prefix, keys }
+}
+
+async function isReplaced(client: Keys, { wanted, prune, plan }: Comparison): Promise<boolean> {
+  const written = new Set(plan.changes.map(({ key }) => key))
+  try {
+    const now = (await compare(client, wanted, prune)).plan
+    if (written.size === 0) return now.differences.length > 0
+    return now.changes.some(
+      (change) => written.has(change.key) && (change.action === 'delete' || change.ttl === undefined),
+    )
+  } catch (error) {
+    if (error instanceof ConfigError) return true
+    throw error
+  }
+}
+
+function withRights(error: unknown, ending: string): unknown {
+  if (!(error instanceof ApiError && error.status === 401)) return error
+  return new Error(
+    `cannot follow the rollout: the user has to read ${ROLLOUTS}/*, or ${ROLLOUTS}/NAME/* with --group NAME${ending}`,
+  )
 }
 
 /** Prints a good outcome. */
@@ -75,18 +154,21 @@ function problemOf(outcome: Outcome, { prefix }: Applied, { group, values }: Wai
       return `a later change has replaced this one before it reached all of ${outcome.group}; see muster rollout status`
     case 'deserted':
       return `all copies of ${outcome.group} have ended during the rollout`
+    case 'blocked':
     case 'failed': {
       const { copy, reason } = outcome.failure
       // Behind the colon a check may quote the file.
       const shown = values ? reason : reason.replace(/: .*/s, '; muster rollout status says more')
-      return `the rollout of ${outcome.group} has stopped at ${copy}: ${shown}`
+      const stays = outcome.kind === 'blocked' ? '. This change may not be the cause, so it stays in the store' : ''
+      return `the rollout of ${outcome.group} has stopped at ${copy}: ${shown}${stays}`
     }
   }
 }
 
-async function takeBack(client: Keys, { prefix, index }: Applied, group: string): Promise<void> {
+async function takeBack(client: Keys, { prefix, span }: Applied, group: string): Promise<void> {
+  const index = span?.last
   if (index === undefined)
-    return say(`this run knows of no change of its own to take back; see muster revert ${prefix} --dry-run`)
+    return say(`this run knows of no change of its own to take back; see muster history ${prefix}`)
   try {
     // Sending it again is safe: the second time the keys are no longer what the change left.
     const note = `revert of ${index}: the rollout of ${group} failed`

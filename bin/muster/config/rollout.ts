@@ -1,18 +1,25 @@
-/** `muster rollout`: which copy runs which version, and another attempt at one that has stopped. */
+/** `muster rollout`: which copy runs which version, and what an operator can do about one that has stopped. */
 import type { Command } from 'commander'
-import { readLanes } from '../../../src/agents/rollout/settings.ts'
+import { readLanes } from '../../../src/agents/rollout/archive.ts'
+import { checkLane } from '../../../src/agents/rollout/freshness.ts'
+import { TxnError } from '../../../src/client/changes.ts'
+import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import type { Keys } from '../../../src/client/keys.ts'
+import { pause } from '../../../src/platform/backoff.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import { begin, failureIn } from '../../../src/rollout/decide.ts'
-import { ROLLOUTS, type Version } from '../../../src/rollout/records.ts'
-import { progressText, type RolloutStatus, shortId, statusesOf } from '../../../src/rollout/status.ts'
+import { begin, type Decision, failureIn, retried, together } from '../../../src/rollout/decide.ts'
+import type { Lane, State, Version } from '../../../src/rollout/records.ts'
+import { progressText, type RolloutStatus, shortId, statusesOf, statusOf } from '../../../src/rollout/status.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { columns } from '../services/instance-text.ts'
 import { groupName } from './group-name.ts'
 import { print, ROLLOUT_FAILED, timeText, withClient } from './run.ts'
 
+/** For a lead to notice a change that was just made, and for a moment in which it does not write. */
+const ATTEMPTS = { max: 40, patient: 6, pauseMs: 500 } as const
+
 const HELP = `
-Copies of muster render and muster env that run with the same --group take a change in turns.
+Copies of muster run take a change in turns. So do those of muster render and muster env with the same --group.
 
 Examples:
   muster rollout status
@@ -26,10 +33,17 @@ Examples:
   muster rollout status web --json`
 
 const RETRY_HELP = `
-Use it when the failure was not the change's fault. A new change or a revert starts anew by itself.
+Use it when the failure was not the change's fault. A fix or a revert starts anew by itself.
 
 Examples:
   muster rollout retry web`
+
+const ACCEPT_HELP = `
+For emergencies. The newest version becomes the last good one. Copies take it a share at a time, whatever their health and
+--min-healthy say, and do not go back.
+
+Examples:
+  muster rollout accept web`
 
 /** Adds the command. */
 export function addRollout(program: Command): void {
@@ -52,10 +66,19 @@ export function addRollout(program: Command): void {
     .argument('<GROUP>', 'the group', groupName)
     .addHelpText('after', RETRY_HELP)
     .action((group: string) => withClient(retry, (client) => tryAgain(client, group)))
+  const accept = rollout
+    .command('accept')
+    .description('give all copies the newest version, without a trial')
+    .argument('<GROUP>', 'the group', groupName)
+    .addHelpText('after', ACCEPT_HELP)
+    .action((group: string) => withClient(accept, (client) => acceptNewest(client, group)))
 }
 
-async function show(client: Keys, group: string | undefined, isJson: boolean): Promise<number> {
-  const statuses = statusesOf(await readLanes(client, group === undefined ? ROLLOUTS : `${ROLLOUTS}/${group}`))
+async function show(client: ClusterClient, group: string | undefined, isJson: boolean): Promise<number> {
+  const lanes: Lane[] = []
+  for (const lane of await readLanes(client, group))
+    lanes.push(lane.reports.size === 0 ? lane : await checkLane(client, lane))
+  const statuses = statusesOf(lanes)
   if (statuses.length === 0) {
     say(`no copy of muster render or muster env runs with --group${group === undefined ? '' : ` ${group}`}`)
     return group === undefined ? EXIT.done : EXIT.failed
@@ -89,13 +112,55 @@ function versionText({ id, change }: Version): string {
 }
 
 async function tryAgain(client: Keys, group: string): Promise<number> {
-  let count = 0
-  for (const lane of await readLanes(client, `${ROLLOUTS}/${group}`)) {
-    if (lane.state === undefined || failureIn(lane) === undefined) continue
-    await client.txn(begin(lane, { ...lane.state, failure: undefined }))
-    print([`${group} tries version ${shortId(lane.state.target.id)} again.`])
-    count += 1
+  const states = await decide(client, async () => (await readLanes(client, group)).filter(failureIn), retried)
+  print(states.map(({ target }) => `${group} tries version ${shortId(target.id)} again.`))
+  if (states.length === 0) say(`no rollout of ${group} has stopped`)
+  return states.length === 0 ? EXIT.failed : EXIT.done
+}
+
+async function acceptNewest(client: ClusterClient, group: string): Promise<number> {
+  const states = await decide(
+    client,
+    () => acceptable(client, group),
+    (lane, state) => begin(lane, { ...state, good: state.target }, { isAccepted: true }),
+  )
+  print(states.map(({ target }) => `${group} takes version ${shortId(target.id)} without a trial.`))
+  if (states.length === 0) say(`no version waits for a copy of ${group}; see muster rollout status`)
+  return states.length === 0 ? EXIT.failed : EXIT.done
+}
+
+/** A target that the keys have left behind may be the very change that the operator has just corrected. */
+async function acceptable(client: ClusterClient, group: string): Promise<readonly Lane[]> {
+  for (let attempt = 1; attempt <= ATTEMPTS.max; attempt += 1) {
+    const lanes = await Promise.all((await readLanes(client, group)).map((lane) => checkLane(client, lane)))
+    if (lanes.every(({ seen, reports }) => seen >= 0 || reports.size === 0))
+      return lanes.filter((lane) => lane.seen >= 0 && statusOf(lane)?.phase !== 'done')
+    // The newest keys may be waiting for a round that is under way. They do not wait for one that has just begun anew.
+    const busy = lanes.filter((lane) => lane.seen < 0 && lane.turns.size > 0).map(({ directory }) => directory)
+    const read = async () =>
+      (await readLanes(client, group)).filter((lane) => busy.includes(lane.directory) && failureIn(lane) === undefined)
+    if (attempt % ATTEMPTS.patient === 0)
+      await decide(client, read, (lane, state) => begin(lane, state, { earlier: state.earlier }))
+    await pause(ATTEMPTS.pauseMs)
   }
-  if (count === 0) say(`no rollout of ${group} has stopped`)
-  return count === 0 ? EXIT.failed : EXIT.done
+  throw new Error(
+    `the rollout of the newest keys has not begun in ${group}, so nothing was accepted; see muster rollout status`,
+  )
+}
+
+/** For all lanes in one transaction, or one would stop the other again. @returns their states before. */
+async function decide(
+  client: Keys,
+  read: () => Promise<readonly Lane[]>,
+  decisionOf: (lane: Lane, state: State) => Decision,
+): Promise<readonly State[]> {
+  for (let attempt = 1; ; attempt += 1) {
+    const found = (await read()).flatMap((lane) => (lane.state === undefined ? [] : { lane, state: lane.state }))
+    try {
+      if (found.length > 0) await client.txn(together(found.map(({ lane, state }) => decisionOf(lane, state))))
+      return found.map(({ state }) => state)
+    } catch (error) {
+      if (!(error instanceof TxnError) || attempt === ATTEMPTS.max) throw error
+    }
+  }
 }

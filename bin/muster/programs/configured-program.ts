@@ -17,7 +17,7 @@ export function supervisorOf(flags: GroupFlags & KillFlags, argv: readonly strin
     listing: program && outer ? new OuterListing(outer, log) : undefined,
     settings: {
       ...stopSettingsOf(flags),
-      check: check === undefined ? 'none' : 'on trial',
+      check: check === undefined ? 'none' : 'for rollouts',
       startMs: flags.startTimeout ?? START_MS_DEFAULT,
     },
   })

@@ -1,9 +1,11 @@
 /** The options by which copies of `muster run`, `render` and `env` take turns. */
+
 import { hostname } from 'node:os'
 import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import { type Check, settleCheck } from '../../../src/agents/register/checks/check.ts'
 import { Group, type GroupOptions } from '../../../src/agents/rollout/group.ts'
+import { COPY_TTL_SECONDS } from '../../../src/rollout/records.ts'
 import { keyPath } from '../cli/connection.ts'
 import { groupName } from '../config/group-name.ts'
 import { addHealthOptions, type CheckFlags, checkOf } from '../services/check-flags.ts'
@@ -24,8 +26,6 @@ export const START_MS_DEFAULT = 30_000
 /** Seconds. */
 export const CHECK_DEFAULTS = { interval: 1, timeout: 5 } as const
 const SHARE_DEFAULT = 0.25
-/** Well beyond an election, so that losing a member costs no copy its turn. */
-const TTL_SECONDS = 15
 const NAME_CHARS_MAX = 200
 
 export const GROUP_HELP = `
@@ -71,7 +71,7 @@ export function joinGroup(group: string, flags: GroupFlags, parts: GroupParts): 
     share,
     live,
     settleMs,
-    ttlSeconds: TTL_SECONDS,
+    ttlSeconds: COPY_TTL_SECONDS,
   })
 }
 

@@ -101,7 +101,18 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
     minHealthy,
     restarts: reloadSignal === undefined,
   })
-  const group = joinGroup(groupName, flags, { client, streams, supervisor, traffic, wait, stagesExpiring: true, log })
+  const reloadsBlindly = (): boolean =>
+    reloadSignal !== undefined && !directory?.resources.some(({ checkCommand }) => checkCommand)
+  const group = joinGroup(groupName, flags, {
+    client,
+    streams,
+    supervisor,
+    reloadsBlindly,
+    traffic,
+    wait,
+    stagesExpiring: true,
+    log,
+  })
   stack.defer(() => group.close())
   instance.agent.onStatus = () => group.poke()
   const baseEnv = (): NodeJS.ProcessEnv => ({

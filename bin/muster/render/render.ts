@@ -81,10 +81,10 @@ async function run(
     throw new Error('--reload-signal and --restart need a COMMAND after --')
   if (flags.group !== undefined && (settings.mode !== 'follow' || settings.noop))
     throw new Error('--group has to follow the store: give --watch, and leave out --onetime and --noop')
-  const isOnTrial = flags.group === undefined && flags.restart === true
-  if (flags.settle !== undefined && flags.group === undefined && !isOnTrial)
+  const restarts = flags.restart === true
+  if (flags.settle !== undefined && flags.group === undefined && !restarts)
     throw new Error('--settle needs --group or --restart')
-  const goodFiles = isOnTrial
+  const goodFiles = restarts
     ? new GoodFiles(supervisor, flags.settle ?? SETTLE_MS_DEFAULT, () => agent.restore())
     : undefined
   const { confdir: directory, prefix } = settings
@@ -99,7 +99,9 @@ async function run(
   // Where nobody is told of anything, nobody need be named.
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
   await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log)
-  const group = groupOf(flags, { client, supervisor, wait: flags.wait ?? WAIT_DEFAULT, log })
+  const reloadsBlindly = (): boolean =>
+    !restarts && agent.jobs.every(({ resource }) => resource.checkCommand === undefined)
+  const group = groupOf(flags, { client, supervisor, goodFiles, reloadsBlindly, wait: flags.wait ?? WAIT_DEFAULT, log })
   const agent: Agent = new Agent({
     stager: group,
     cache,

@@ -11,6 +11,7 @@ const PHASE_TONES = { done: 'good', rolling: 'look', stopped: 'bad' } as const
 const TONES: Readonly<Record<CopyStatus['state'], string>> = {
   refused: 'bad',
   failing: 'bad',
+  unhealthy: 'bad',
   trying: 'look',
   starting: '',
   'up to date': 'good',

@@ -26,7 +26,11 @@ export interface Comparison {
   readonly stored: Stored
   readonly prune: boolean
   readonly plan: Plan
+  /** Further conditions. If one fails, `apply` throws `Overtaken`. */
+  readonly guards?: readonly TxnCondition[]
 }
+
+export class Overtaken extends Error {}
 
 export interface Made {
   /** Of its last change. Each change takes one index. */
@@ -83,7 +87,9 @@ export async function apply(
 
 async function commit(client: Client, comparison: Comparison, note: string): Promise<Made | undefined> {
   const { wanted, stored, prune, plan } = comparison
-  const conditions = [...conditionsOf(comparison)]
+  const own = conditionsOf(comparison)
+  const guards = comparison.guards?.slice(0, Math.max(0, TRANSACTION_LIMITS.unchangedMax - own.length)) ?? []
+  const conditions = [...guards, ...own]
   for (const { key } of plan.shapeChanges) {
     const prevIndex = stored.shapeIndexes.get(parentOf(key))
     conditions.push(prevIndex === undefined ? { key, prevExist: false } : { key, prevIndex })
@@ -104,6 +110,7 @@ async function commit(client: Client, comparison: Comparison, note: string): Pro
     } catch (error) {
       if (!(error instanceof ClientError)) throw error
       if (error instanceof TxnError && error.part === 'condition') {
+        if (lost === 0 && error.position < guards.length) throw new Overtaken()
         if (lost > 0 && (await compare(client, wanted, prune)).plan.differences.length === 0)
           return madeAt(client, keys, stored.index, note)
         const outcome =

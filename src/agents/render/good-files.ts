@@ -1,8 +1,9 @@
 /**
- * The files to go back to when a restart fails, for `--restart` without a group. The supervisor decides whether it has failed.
+ * The files to go back to when a restart fails, for `--restart`. A copy in a group tries its last good version first.
  *
  * Nothing waits for a trial, so the next change is as quick as ever. Files that have killed the program are not tried again until one differs.
  */
+import { isDeepStrictEqual } from 'node:util'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { RenderError } from './errors.ts'
 
@@ -10,6 +11,8 @@ import { RenderError } from './errors.ts'
 type Texts = ReadonlyMap<string, string>
 
 export class GoodFiles {
+  /** Whether somebody else brings the program back if it fails now. */
+  hasOtherWayBack: () => boolean = () => false
   readonly settleMs: number
   readonly #supervisor: Supervisor
   readonly #restore: () => Promise<void>
@@ -17,13 +20,22 @@ export class GoodFiles {
   #placed: Texts = new Map()
   #good: Texts = new Map()
   #fatal: { readonly texts: Texts; readonly error: RenderError } | undefined
-  #trial = new AbortController()
+  /** The files of the last start, and whether it has lasted for the settle time or does not have to. */
+  #run: { readonly texts: Texts; isSettled: boolean } | undefined
+  #timer: NodeJS.Timeout | undefined
+  #isTrusted = true
+  #isRestoring = false
 
   /** @param restore Puts `good` in place. Never rejects. */
   constructor(supervisor: Supervisor, settleMs: number, restore: () => Promise<void>) {
     this.#supervisor = supervisor
     this.settleMs = settleMs
     this.#restore = restore
+    supervisor.rescue = (status) => this.#rescue(status)
+  }
+
+  get isRestoring(): boolean {
+    return this.#isRestoring
   }
 
   get good(): Texts {
@@ -55,36 +67,52 @@ export class GoodFiles {
 
   /** With files that need no trial: the first ones, or the last good ones. */
   start(): Promise<void> {
-    this.#good = this.#placed
+    this.#run = { texts: this.#placed, isSettled: true }
+    this.#keep()
     return this.#supervisor.start()
   }
 
   /** With the files that were just placed. @throws as `Supervisor.start`. */
   async restart(): Promise<void> {
-    this.#fatal = undefined
-    this.#trial.abort()
-    this.#trial = new AbortController()
-    const started = this.#supervisor.start()
-    void this.#judge(this.#placed, this.#trial.signal)
-    try {
-      await started
-    } catch (error) {
-      this.#trial.abort()
-      throw error
-    }
+    const run = { texts: this.#placed, isSettled: false }
+    this.#run = undefined
+    await this.#supervisor.start()
+    this.#run = run
+    if (!isDeepStrictEqual(run.texts, this.#good)) this.#fatal = undefined
+    clearTimeout(this.#timer)
+    this.#timer = setTimeout(() => {
+      run.isSettled = true
+      this.#keep()
+    }, this.settleMs).unref()
   }
 
-  async #judge(texts: Texts, signal: AbortSignal): Promise<void> {
-    const failure = await this.#supervisor.judge(this.settleMs, signal)
-    if (signal.aborted) return
-    if (failure === undefined) {
-      this.#good = texts
-      return
-    }
-    // The status has always said "command" here.
-    const message = `${failure.replace('program', 'command')} after its restart`
-    this.#fatal = { texts, error: new RenderError('MUSTER_RENDER_RELOAD', message) }
-    await this.#restore()
-    await this.start()
+  /** Files of a version that is on trial do not become the last good ones. */
+  trust(isGood: boolean): void {
+    this.#isTrusted = isGood
+    this.#keep()
+  }
+
+  #keep(): void {
+    if (this.#isTrusted && this.#run?.isSettled === true) this.#good = this.#run.texts
+  }
+
+  #rescue(status: number): boolean {
+    const run = this.#run
+    this.#run = undefined
+    if (
+      run?.isSettled !== false ||
+      this.#good.size === 0 ||
+      isDeepStrictEqual(run.texts, this.#good) ||
+      this.hasOtherWayBack()
+    )
+      return false
+    const error = new RenderError('MUSTER_RENDER_RELOAD', `the command exited with status ${status} after its restart`)
+    this.#fatal = { texts: run.texts, error }
+    this.#isRestoring = true
+    void this.#restore().then(() => {
+      this.#isRestoring = false
+      return this.start()
+    })
+    return true
   }
 }

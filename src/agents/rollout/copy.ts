@@ -10,32 +10,44 @@ import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
 import { GAP } from '../../rollout/capacity.ts'
 import { type CopyStep, copyStep, type Decision } from '../../rollout/decide.ts'
-import { keysOf, type Lane, type Report, ROLLOUTS } from '../../rollout/records.ts'
+import { keysOf, type Lane, type Report, ROLLOUTS, type State } from '../../rollout/records.ts'
+import { hashOf, type Settings } from '../../rollout/settings.ts'
 import { shortId } from '../../rollout/status.ts'
+import { Archive } from './archive.ts'
+import { type FirstVersion, firstVersion } from './first-version.ts'
 import { LaneLoop } from './lane-loop.ts'
 import { Lead } from './lead.ts'
+import { patiently } from './patiently.ts'
 import type { CopyOptions } from './ports.ts'
-import { fetchSettings, hashOf, type Settings } from './settings.ts'
 import { Trials } from './trials.ts'
 
-/** For removing its keys at the end. Otherwise they expire. */
-const LEAVE_MS_MAX = 1_000
-const NOT_OURS: readonly number[] = [ErrorCode.keyNotFound, ErrorCode.compareFailed, ErrorCode.keyExists]
+/** For removing its keys at the end. Otherwise they expire, and a turn that does so stops the rollout. */
+const LEAVE_MS_MAX = { plain: 1_000, withTurn: 5_000 } as const
+/** Ids of 1.2.0 lack it. Those copies know fewer rules, so they lead only where no other can. */
+const ID_PREFIX = '2-'
+/** The first program of a lane waits so long for its version to be recorded, so that a pipeline finds whatever runs. */
+const FOUNDING_MS_MAX = 5_000
+const NOT_OURS: readonly number[] = [ErrorCode.keyNotFound, ErrorCode.compareFailed]
 
 export class Copy {
+  readonly trials: Trials
   readonly #options: CopyOptions
   /** New at each start, so that a copy which died in its turn cannot pass for alive. */
-  readonly #id = randomBytes(8).toString('hex')
+  readonly #id = ID_PREFIX + randomBytes(8).toString('hex')
   readonly #directory: string
   readonly #keys: ReturnType<typeof keysOf>
   readonly #over = new AbortController()
+  /** A write is not cut short with the rest: it could arrive after the keys are removed. */
+  readonly #gone = new AbortController()
   readonly #loop: LaneLoop
-  readonly #trials: Trials
   readonly #running: Promise<void>
   #lead: Lead | undefined
   /** The report that the store is known to have. */
   #written: string | undefined
   #renewAtMs = 0
+  #hasTurn = false
+  #first: FirstVersion | undefined
+  #firstLookMs: number | undefined
 
   constructor(options: CopyOptions) {
     const { group, paths, live } = options
@@ -43,19 +55,9 @@ export class Copy {
     this.#directory = `${ROLLOUTS}/${group}/${shortId(hashOf(JSON.stringify([paths, live])))}`
     this.#keys = keysOf(this.#directory)
     this.#loop = new LaneLoop(options, this.#directory)
-    this.#trials = new Trials(options, this.#over.signal, () => this.#loop.poke())
+    this.trials = new Trials(options, this.#over.signal, () => this.#loop.poke())
     const followed = [this.#keys.state, this.#keys.lead, this.#keys.turn(this.#id)]
     this.#running = this.#loop.run(followed, (lane) => this.#look(lane), this.#over.signal)
-  }
-
-  /** Whether a program that ends now has another version to hope for: the last good one, or one that is on its way. */
-  get mayRecover(): boolean {
-    if (this.#over.signal.aborted) return false
-    if (this.#trials.isOnTrial) return true
-    const state = this.#loop.lane?.state
-    const newest = this.#options.program.newest()?.settings.id
-    if (state === undefined || newest === undefined || newest === this.#trials.report.runs) return false
-    return state.failure === undefined || state.target.id !== newest
   }
 
   /** The configuration or the program has changed. */
@@ -67,97 +69,109 @@ export class Copy {
   /** Leaves the group. Never rejects. */
   async close(): Promise<void> {
     const { client } = this.#options
+    const { signal } = this.#gone
+    const timer = setTimeout(() => this.#gone.abort(), this.#hasTurn ? LEAVE_MS_MAX.withTurn : LEAVE_MS_MAX.plain)
+    const remove = (key: string): Promise<unknown> =>
+      patiently(() => client.delete(key, { signal, timeoutMs: LEAVE_MS_MAX.plain }), signal).catch(() => {})
     this.#over.abort()
     await this.#running
     await this.#lead?.close()
-    const signal = AbortSignal.timeout(LEAVE_MS_MAX)
+    // The lead may not have heard of a refusal yet. A turn that is left behind tells it.
+    if (this.#hasTurn && this.trials.report.refused === undefined) await remove(this.#keys.turn(this.#id))
     await Promise.allSettled([
-      client.delete(this.#keys.report(this.#id), { signal }),
+      remove(this.#keys.report(this.#id)),
       client.cad(this.#keys.lead, { prevValue: this.#id, signal }),
     ])
+    clearTimeout(timer)
   }
 
   async #look(lane: Lane): Promise<void> {
-    const step = copyStep(lane, this.#id, this.#trials.report)
-    if (step === undefined && lane.state !== undefined) this.#trials.tend(lane.state)
+    const { trials } = this
+    trials.observe(lane.state)
+    this.#hasTurn = lane.turns.has(this.#id) || trials.isOnTrial
+    const step = copyStep(lane, this.#id, trials.report, trials.isOnTrial)
+    trials.tend()
     try {
-      if (step !== undefined) await this.#take(step)
+      if (trials.good === undefined) await this.#start(lane)
+      else if (step !== undefined) await this.#take(step, lane)
     } finally {
       await this.#renew()
       await this.#leadIfFree(lane)
     }
   }
 
-  async #take(step: CopyStep): Promise<void> {
-    const trials = this.#trials
-    if (step.kind === 'abort') return trials.abort()
-    if (step.kind === 'start') {
-      if (this.#options.program.newest() === undefined) return
-      const settings = await this.#settings(step.version)
-      if (settings !== undefined) return trials.start(settings)
-      throw new Error(`the last good version is not in the store; if this lasts, run "muster rm ${this.#keys.state}"`)
-    }
-    const { decision, report, version } = step
-    if (version === undefined) return this.#write(report, decision)
-    if (!trials.yieldToTurn()) return
-    const round = report.trying as number
-    const settings = await this.#settings(version)
-    if (settings === undefined) return trials.refuse(round, version, 'its keys are no longer in the store')
-    await this.#write(report, decision)
-    if (step.hasGap === true) this.#options.log.warn({}, GAP)
-    trials.try(round, settings)
+  async #start(lane: Lane): Promise<void> {
+    this.#firstLookMs ??= performance.now()
+    const isEarly = lane.state === undefined && performance.now() < this.#firstLookMs + FOUNDING_MS_MAX
+    if (isEarly && this.#first !== undefined) return
+    this.#first = await firstVersion(this.#options, lane, this.#over.signal)
+    if (this.#first !== undefined && !isEarly && !this.#over.signal.aborted) this.trials.start(this.#first)
   }
 
-  async #settings(id: string): Promise<Settings | undefined> {
+  async #take(step: CopyStep, lane: Lane): Promise<void> {
+    const { trials } = this
+    if (step.kind === 'abort') return trials.abort()
+    const { decision, report, version } = step
+    if (version === undefined) return this.#write(report, decision)
+    const state = lane.state as State
+    const settings = await this.#settings(lane, version)
+    if (settings === undefined) return trials.refuse(state.round, version, 'its keys are no longer in the store')
+    await this.#write(report, decision)
+    if (step.hasGap === true) this.#options.log.warn({}, GAP)
+    trials.takeTurn(state, settings)
+  }
+
+  async #settings(lane: Lane, id: string): Promise<Settings | undefined> {
     const { client, program } = this.#options
-    const known = [program.newest()?.settings, this.#trials.good].find((settings) => settings?.id === id)
-    return known ?? fetchSettings(client, this.#directory, id, this.#over.signal)
+    const known = [program.newest()?.settings, this.trials.good].find((settings) => settings?.id === id)
+    return known ?? new Archive(client, this.#over.signal).settings(lane, id)
   }
 
   async #write(report: Report, { conditions, changes }: Decision): Promise<void> {
     const { client, ttlSeconds: ttl } = this.#options
     const own = { action: 'set', key: this.#keys.report(this.#id), value: JSON.stringify(report), ttl } as const
+    this.#over.signal.throwIfAborted()
     this.#written = undefined
-    await client.txn({ conditions, changes: [...changes, own] }, { signal: this.#over.signal })
+    await client.txn({ conditions, changes: [...changes, own] }, { signal: this.#gone.signal })
     this.#written = own.value
   }
 
-  /** A refresh wakes nobody. It compares, because a write whose answer was lost may have arrived late. */
+  /** A refresh wakes nobody, and works on a full store. Its answer shows whether a write that seemed lost has arrived. */
   async #renew(): Promise<void> {
     const { client, program, ttlSeconds: ttl } = this.#options
-    const refresh = (key: string, prevValue: string): Promise<boolean> =>
-      isOurs(client.refresh(key, { ttl, prevValue, signal: this.#over.signal }))
+    const { signal } = this.#over
     const nowMs = performance.now()
     if (nowMs >= this.#renewAtMs) {
-      if (this.#written !== undefined && !(await refresh(this.#keys.report(this.#id), this.#written)))
-        this.#written = undefined
+      this.#written = (await ifOurs(client.refresh(this.#keys.report(this.#id), { ttl, signal })))?.value
       // One that cannot read the configuration lets another lead.
-      if (this.#lead !== undefined && program.newest() !== undefined) await refresh(this.#keys.lead, this.#id)
+      if (this.#lead !== undefined && program.newest() !== undefined)
+        await ifOurs(client.refresh(this.#keys.lead, { ttl, prevValue: this.#id, signal }))
       this.#renewAtMs = nowMs + ttl * 250
     }
-    const { report } = this.#trials
+    const { report } = this.trials
     if (JSON.stringify(report) !== this.#written) await this.#write(report, { conditions: [], changes: [] })
   }
 
   async #leadIfFree({ lead }: Lane): Promise<void> {
     const { client, program, ttlSeconds: ttl } = this.#options
     if (lead === this.#id) {
-      this.#lead ??= new Lead(this.#options, this.#directory, () => this.#trials.good)
+      this.#lead ??= new Lead(this.#options, this.#directory, () => this.trials.good ?? this.#first?.good)
       return
     }
     await this.#lead?.close()
     this.#lead = undefined
-    if (lead === undefined && program.newest() !== undefined)
-      await isOurs(client.add(this.#keys.lead, this.#id, { ttl, signal: this.#over.signal }))
+    if (lead?.startsWith(ID_PREFIX) === true || program.newest() === undefined || this.#first === undefined) return
+    const instead = lead ? { prevValue: lead } : { prevExist: lead !== undefined }
+    const change = { action: 'set', key: this.#keys.lead, value: this.#id, ttl, ...instead } as const
+    await client.txn({ changes: [change] }, { signal: this.#over.signal })
   }
 }
 
-async function isOurs(write: Promise<unknown>): Promise<boolean> {
+async function ifOurs<T>(write: Promise<T>): Promise<T | undefined> {
   try {
-    await write
-    return true
+    return await write
   } catch (error) {
-    if (error instanceof ApiError && NOT_OURS.includes(error.code)) return false
+    if (error instanceof ApiError && NOT_OURS.includes(error.code)) return undefined
     throw error
   }
 }

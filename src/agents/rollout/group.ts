@@ -3,9 +3,11 @@
  *
  * Owns: the wiring, and changing the lane when the agent comes to follow other paths.
  */
+
 import { Debounce } from '../render/debounce.ts'
 import type { Wait } from '../render/duration.ts'
 import type { Follower } from '../render/follower.ts'
+import type { GoodFiles } from '../render/good-files.ts'
 import { FollowedKeys, type Keys, type KeysUser, type Stager } from '../render/keys.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { Copy } from './copy.ts'
@@ -14,6 +16,10 @@ import { StagedKeys } from './staged-keys.ts'
 
 export interface GroupOptions extends Omit<CopyOptions, 'paths' | 'program'> {
   readonly supervisor: Supervisor
+  /** They save the program from a file that no version is to blame for, as with a typo in a template. */
+  readonly goodFiles?: GoodFiles | undefined
+  /** Whether a change is reloaded without a `check_cmd`. */
+  readonly reloadsBlindly?: () => boolean
   /** Keys with a TTL wait for a turn too, unless they are live by their path. */
   readonly stagesExpiring?: boolean
   /** Changes that come within this become one version. */
@@ -37,7 +43,9 @@ export class Group implements Stager {
       this.#settled = this.#read()
       this.#present?.copy.poke()
     })
-    options.supervisor.mayRecover = () => this.#present?.copy.mayRecover === true
+    options.supervisor.mayRecover = () => this.#present?.copy.trials.mayRecover === true
+    if (options.goodFiles !== undefined)
+      options.goodFiles.hasOtherWayBack = () => this.#present?.copy.trials.isOnTrial === true
     options.supervisor.ending.addEventListener('abort', () => void this.close())
   }
 
@@ -97,7 +105,7 @@ export class Group implements Stager {
   }
 
   #programOf(keys: StagedKeys, user: KeysUser): Program {
-    const { supervisor } = this.#options
+    const { supervisor, goodFiles, reloadsBlindly } = this.#options
     return {
       newest: () => (keys === this.#present?.keys ? this.#read() : undefined),
       settled: () => {
@@ -110,13 +118,19 @@ export class Group implements Stager {
         keys.settings = settings
         keys.isSwitching = true
         await user.refresh(isOnTrial)
+        if (keys.settings !== settings) return
         keys.isSwitching = false
-        if (wasDown && supervisor.starts === starts) await supervisor.start()
+        if (wasDown && supervisor.starts === starts) await (goodFiles?.restart() ?? supervisor.start())
       },
       problem: () => user.problem,
       judge: (forMs, signal) => supervisor.judge(forMs, signal),
-      isDown: () => supervisor.isDown,
-      trust: (isGood) => user.lastGood.trust(isGood),
+      vitals: () => (goodFiles?.isRestoring === true ? { upMs: 0, check: 'pending' } : supervisor.vitals),
+      hasStarted: () => supervisor.starts > 0,
+      isUnchecked: () => supervisor.settings.check === 'none' && reloadsBlindly?.() === true,
+      trust: (isGood) => {
+        user.lastGood.trust(isGood)
+        goodFiles?.trust(isGood)
+      },
     }
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Follows keys of a lane, and acts on them again and again.
+ * Follows keys of a group, and acts on them again and again.
  *
  * Owns: when to look, and that no failure ends the loop. A transaction that is refused only means that somebody else was first.
  */
@@ -9,7 +9,7 @@ import type { View } from '../../client/follow.ts'
 import { NoStreams } from '../../client/stream.ts'
 import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
-import { type Lane, laneOf, rightsFor } from '../../rollout/records.ts'
+import { type Lane, laneOf, lanesOf, rightsFor } from '../../rollout/records.ts'
 import { reasonOf } from '../render/errors.ts'
 import type { CopyOptions } from './ports.ts'
 
@@ -22,7 +22,7 @@ export class LaneLoop {
   readonly #directory: string
   readonly #alarm = new Alarm()
   readonly #views = new Map<string, View>()
-  #lane: Lane | undefined
+  #lanes: readonly Lane[] | undefined
   #problem = ''
 
   constructor(options: CopyOptions, directory: string) {
@@ -30,28 +30,22 @@ export class LaneLoop {
     this.#directory = directory
   }
 
-  /** Undefined before the first answer. */
-  get lane(): Lane | undefined {
-    if (this.#lane !== undefined || this.#views.size === 0) return this.#lane
-    this.#lane = laneOf(
-      this.#directory,
-      [...this.#views.values()].flatMap(({ nodes }) => [...nodes.values()]),
-    )
-    return this.#lane
-  }
-
   poke(): void {
     this.#alarm.poke()
   }
 
-  /** Until the signal aborts. Never rejects. */
-  async run(paths: readonly string[], look: (lane: Lane) => Promise<void>, signal: AbortSignal): Promise<void> {
+  /** Until the signal aborts. Never rejects. @param look Gets its own lane and the others. */
+  async run(
+    paths: readonly string[],
+    look: (lane: Lane, others: readonly Lane[]) => Promise<void>,
+    signal: AbortSignal,
+  ): Promise<void> {
     signal.addEventListener('abort', () => this.poke(), { once: true })
     const following = this.#follow(paths, signal)
     while (!signal.aborted) {
       const beganMs = performance.now()
-      const { lane } = this
-      const looking = lane && look(lane)
+      const [lane, ...others] = this.#read()
+      const looking = lane && look(lane, others)
       // Up to its first request, a look only computes.
       const busyMs = performance.now() - beganMs
       try {
@@ -66,13 +60,23 @@ export class LaneLoop {
     await following
   }
 
+  /** Its own lane first. Empty before the first answer. */
+  #read(): readonly Lane[] {
+    if (this.#views.size === 0) return []
+    this.#lanes ??= lanesOf(
+      [...this.#views.values()].flatMap(({ nodes }) => [...nodes.values()].filter(({ dir }) => !dir)),
+    )
+    const own = this.#lanes.find(({ directory }) => directory === this.#directory) ?? laneOf(this.#directory, [])
+    return [own, ...this.#lanes.filter((lane) => lane !== own)]
+  }
+
   async #follow(paths: readonly string[], signal: AbortSignal): Promise<void> {
     const { client, streams = client } = this.#options
     for (let failures = 1; !signal.aborted; failures += 1) {
       try {
         for await (const views of streams.followTogether(paths, { quorum: true, signal })) {
           for (const [path, view] of views) this.#views.set(path, view)
-          this.#lane = undefined
+          this.#lanes = undefined
           this.poke()
         }
       } catch (error) {

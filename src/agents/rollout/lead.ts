@@ -3,25 +3,56 @@
  *
  * It remembers nothing that the next lead needs. Leaves to others: the decisions (`src/rollout/decide.ts`).
  */
+
 import type { TxnChange } from '../../client/changes.ts'
-import { isNothingThere } from '../../client/keys.ts'
+import { ApiError, isStoreFull } from '../../client/errors.ts'
 import { newestChange } from '../../client/newest-change.ts'
 import { indexOf } from '../../client/watch.ts'
 import { parentOf } from '../../document/node.ts'
-import { asSeen, begin, isNews, leadStep, withState } from '../../rollout/decide.ts'
+import { isShapeKey } from '../../document/shape.ts'
+import {
+  asSeen,
+  begin,
+  type Decision,
+  isNews,
+  isUnderWay,
+  leadStep,
+  nextRound,
+  refusalIn,
+  versionsOf,
+  withState,
+} from '../../rollout/decide.ts'
 import {
   type Change,
-  type Failure,
+  isConfirmed,
   KEPT_SECONDS,
   keysOf,
   type Lane,
+  SEEN,
   type State,
   type Version,
 } from '../../rollout/records.ts'
+import { type Settings, savingOf } from '../../rollout/settings.ts'
+import {
+  type Changes,
+  changesBetween,
+  contains,
+  lastGood,
+  overlap,
+  refusalsOf,
+  type Scope,
+} from '../../rollout/verdicts.ts'
+import { Archive, readValues } from './archive.ts'
 import { LaneLoop } from './lane-loop.ts'
 import type { CopyOptions, Newest } from './ports.ts'
-import { fetchSettings, readLanes, SETTINGS_BYTES_MAX, type Settings, settingsOf } from './settings.ts'
 
+/** Two of them have to fit into one transaction. A larger version stops its rollout. */
+const SETTINGS_BYTES_MAX = 2 * 1024 * 1024
+const PARTS_MAX = 4096
+/** How long a new round waits for copies that are starting. After that they get their turn when they are ready. */
+const PATIENCE_MS = 5_000
+/** `seen` keeps its length, so that a full store takes every new value. */
+const SEEN_CHARS = 16
 const RENEW_MS = 3_600_000
 /** A rollout waits no longer than this for the author and the note. */
 const HISTORY_MS_MAX = 3_000
@@ -33,7 +64,11 @@ export class Lead {
   readonly #good: () => Settings | undefined
   readonly #loop: LaneLoop
   readonly #over = new AbortController()
+  readonly #scope: Scope
+  readonly #archive: Archive
   readonly #running: Promise<void>
+  /** The last round that this lead began. */
+  #begun = { round: 0, atMs: Number.NEGATIVE_INFINITY }
   #renewAtMs = 0
   /** The round of the last sweep, and the versions whose settings it kept. */
   #swept = ''
@@ -44,7 +79,13 @@ export class Lead {
     this.#directory = directory
     this.#good = good
     this.#loop = new LaneLoop(options, directory)
-    this.#running = this.#loop.run([directory], (lane) => this.#look(lane), this.#over.signal)
+    this.#scope = { directory, paths: options.paths, live: options.live }
+    this.#archive = new Archive(options.client, this.#over.signal)
+    this.#running = this.#loop.run(
+      [`${parentOf(directory)}/`],
+      (lane, others) => this.#look(lane, others),
+      this.#over.signal,
+    )
   }
 
   poke(): void {
@@ -56,25 +97,76 @@ export class Lead {
     return this.#running
   }
 
-  async #look(lane: Lane): Promise<void> {
-    const { client, share } = this.#options
-    const { signal } = this.#over
-    const newest = this.#wanted(lane)
-    if (newest !== undefined && isNews(lane, { id: newest.settings.id, index: newest.index }))
-      return this.#begin(lane, newest)
-    if (lane.state === undefined) return
-    const decision = leadStep(lane, share)
-    if (decision !== undefined) return void (await client.txn(decision, { signal }))
-    if (newest !== undefined && newest.index !== lane.seen) {
-      const seen = {
-        action: 'set',
-        key: keysOf(this.#directory).seen,
-        value: `${newest.index}`,
-        ttl: KEPT_SECONDS,
-      } as const
-      await client.txn(asSeen(lane, [seen]), { signal })
+  async #look(lane: Lane, others: readonly Lane[]): Promise<void> {
+    const { state } = lane
+    const newest = this.#options.program.newest()
+    const wanted = this.#wanted(lane)
+    const isBehind = newest !== undefined && state !== undefined && newest.settings.id !== state.target.id
+    try {
+      if (wanted !== undefined && (await this.#isDue(lane, others, wanted)))
+        return await this.#begin(lane, others, wanted)
+      if (state === undefined || (await this.#advance(lane, state, others))) return
+    } catch (error) {
+      if (error instanceof ApiError && isStoreFull(error)) await this.#mark(lane, SEEN.full)
+      throw error
     }
-    await this.#sweep(lane, lane.state)
+    if (isBehind) await this.#mark(lane, SEEN.behind)
+    else if (wanted?.settings.id === state.target.id) await this.#mark(lane, wanted.index)
+    await this.#sweep(lane, state)
+  }
+
+  /** @returns whether there was anything to do. */
+  async #advance(lane: Lane, state: State, others: readonly Lane[]): Promise<boolean> {
+    const { client, share } = this.#options
+    const target = others.some(refusalIn) ? await this.#archive.settings(lane, state.target.id) : undefined
+    const refusals = target && refusalsOf(target, this.#scope, await this.#archive.verdicts([lane, ...others]))
+    const inherited = refusals?.find((refusal) => refusal.lane !== undefined)
+    const decision = leadStep(lane, share, {
+      others,
+      inherited,
+      isPatient: performance.now() < this.#begun.atMs + PATIENCE_MS,
+    })
+    if (decision !== undefined) await client.txn(decision, { signal: this.#over.signal })
+    return decision !== undefined
+  }
+
+  async #mark(lane: Lane, seen: number): Promise<void> {
+    if (seen === lane.seen) return
+    const value = `${seen}`.padEnd(SEEN_CHARS)
+    const change = { action: 'set', key: keysOf(this.#directory).seen, value, ttl: KEPT_SECONDS } as const
+    await this.#options.client.txn(asSeen(lane, [change]), { signal: this.#over.signal })
+  }
+
+  /** Whether a round has to begin for these keys. */
+  async #isDue(lane: Lane, others: readonly Lane[], { settings, index }: Newest): Promise<boolean> {
+    const { state } = lane
+    if (state === undefined) return true
+    if (settings.id !== state.target.id)
+      return isNews(lane, { id: settings.id, index }) && !(await this.#canWait(lane, state, others, settings))
+    // The keys may have changed and changed back while only other lanes had a lead. Their values must not pass for the later ones.
+    const isBetween = (at = 0): boolean => at > state.target.index && at < index
+    if (!others.some((other) => isBetween(other.state?.good.index))) return false
+    const between = (await this.#archive.verdicts([lane, ...others])).filter((other) => isBetween(other.index))
+    return changesBetween(settings, lastGood(settings, this.#scope, between)).some(([key]) => !isShapeKey(key))
+  }
+
+  /** A change of other keys waits for the verdict on the one that is on trial, so that each is judged by itself. */
+  async #canWait(lane: Lane, { target, round }: State, others: readonly Lane[], newest: Settings): Promise<boolean> {
+    // A round that somebody else began, and that has reached nobody, may be days old.
+    const isCurrent = [this.#begun, ...lane.turns.values()].some((one) => one.round === round)
+    if (!isCurrent || !isUnderWay(lane, others) || [...lane.reports.values()].some(({ runs }) => runs === newest.id))
+      return false
+    return contains(newest, this.#scope, await this.#archive.changes(lane, target))
+  }
+
+  /** See `Version.since`. If the new version fails, the latest change may be innocent. */
+  async #leftoversIn(news: Changes, lanes: readonly Lane[]): Promise<number | undefined> {
+    const indexes: number[] = []
+    for (const one of lanes) {
+      for (const version of [refusalIn(one)?.version ?? [], one.state?.target ?? []].flat())
+        if (overlap(news, await this.#archive.changes(one, version))) indexes.push(version.since ?? version.index)
+    }
+    return indexes.length === 0 ? undefined : Math.min(...indexes)
   }
 
   /** A revert does not wait for quiet: meanwhile more copies would get the change that it takes back. */
@@ -84,56 +176,45 @@ export class Lead {
     return newest !== undefined && newest.settings.id === state?.good.id ? newest : program.settled()
   }
 
-  async #begin(lane: Lane, { settings, index }: Newest): Promise<void> {
-    const { client, paths, live, name } = this.#options
-    const target: Version = { id: settings.id, index, change: await this.#changeUpTo(index) }
-    const inherited = lane.state === undefined ? await this.#inherited(settings) : undefined
-    const first = inherited === undefined ? settings : (this.#good() ?? inherited.good)
-    const before = lane.state?.good ?? { id: first.id, index: 0 }
+  async #begin(lane: Lane, others: readonly Lane[], { settings, index }: Newest): Promise<void> {
+    const { paths, live, name } = this.#options
+    const { state } = lane
+    const isAlone = others.length === 0 && (state === undefined || isConfirmed(state))
+    const verdicts = isAlone ? [] : await this.#archive.verdicts([lane, ...others])
+    const earlier = refusalsOf(settings, this.#scope, verdicts).find((refusal) => refusal.lane === undefined)
+    const groupGood = isAlone ? settings : lastGood(settings, this.#scope, verdicts)
+    // What other lanes have confirmed meanwhile is no part of this change, and must not fall with it.
+    const catchesUp = earlier === undefined && new Set([groupGood.id, settings.id, state?.good.id]).size === 3
+    const base = state === undefined ? (this.#good() ?? settings) : catchesUp ? groupGood : undefined
+    const before = base === undefined ? (state as State).good : { id: base.id, index: state?.good.index ?? 0 }
+    const since =
+      earlier === undefined
+        ? await this.#leftoversIn(changesBetween(groupGood, settings), [lane, ...others])
+        : undefined
+    const target: Version = { id: settings.id, index, since, change: await this.#changeUpTo(index) }
     const fits = ({ text }: Settings): boolean => Buffer.byteLength(text) <= SETTINGS_BYTES_MAX
-    const failure = fits(settings) ? inherited?.failure : { copy: name, reason: TOO_LARGE }
-    const { conditions, changes } = begin(lane, {
-      paths,
-      live,
-      good: before.id === target.id ? target : before,
-      target,
-      failure,
-    })
-    const saved = (first.id === settings.id ? [settings] : [first, settings]).filter(fits).map(
-      ({ id, text }): TxnChange => ({
-        action: 'set',
-        key: keysOf(this.#directory).values(id),
-        value: text,
-        ttl: KEPT_SECONDS,
-      }),
+    const failure = fits(settings) ? undefined : { copy: name, reason: TOO_LARGE }
+    const decision = begin(
+      lane,
+      { paths, live, good: before.id === target.id ? target : before, target },
+      { failure, earlier },
     )
-    await client.txn({ conditions, changes: [...saved, ...changes] }, { signal: this.#over.signal })
+    await this.#save(
+      (base === undefined || base.id === settings.id ? [settings] : [base, settings]).filter(fits),
+      decision,
+    )
+    this.#begun = { round: nextRound(lane, target), atMs: performance.now() }
   }
 
-  /** A release that follows one more path begins a new lane. It must not start with a change that the others have refused. */
-  async #inherited(newest: Settings): Promise<{ readonly good: Settings; readonly failure: Failure | undefined }> {
-    const { client, group, log } = this.#options
-    const { signal } = this.#over
-    let good = newest
-    let failure: Failure | undefined
-    for (const { directory, state, reports } of await readLanes(client, parentOf(this.#directory), signal)) {
-      if (state === undefined || directory === this.#directory) continue
-      if (reports.size > 0)
-        log.warn(
-          { group, theirs: state.paths },
-          'other copies follow other paths, and take turns apart from this one; exempt paths that differ with --live',
-        )
-      if (state.good.id === state.target.id) continue
-      const withTheirs = async ({ id }: Version): Promise<Settings> => {
-        const theirs = await fetchSettings(client, directory, id, signal)
-        return settingsOf(new Map([...newest.values].map(([path, pairs]) => [path, theirs?.values.get(path) ?? pairs])))
-      }
-      const before = await withTheirs(state.good)
-      if (before.id === newest.id || (await withTheirs(state.target)).id !== newest.id) continue
-      good = before
-      failure = state.failure
+  /** Only a refusal tells how long a value may be. */
+  async #save(versions: readonly Settings[], decision: Decision, parts = 1): Promise<void> {
+    const changes = [...versions.flatMap((settings) => savingOf(this.#directory, settings, parts)), ...decision.changes]
+    try {
+      await this.#options.client.txn({ ...decision, changes }, { signal: this.#over.signal })
+    } catch (error) {
+      if (!(error instanceof ApiError && error.reason.includes('--max-value-bytes')) || parts >= PARTS_MAX) throw error
+      await this.#save(versions, decision, 4 * parts)
     }
-    return { good, failure }
   }
 
   async #changeUpTo(index: number): Promise<Change | undefined> {
@@ -158,17 +239,16 @@ export class Lead {
     const { client } = this.#options
     const { signal } = this.#over
     const { values } = keysOf(this.#directory)
-    const needed = [state.good.id, state.target.id].map(values)
+    const needed = versionsOf(lane).map(values)
     const isDue = performance.now() >= this.#renewAtMs
     // The versions alone would not do: after a change and its revert they are the same, but the store holds one more.
     const sweep = [state.round, ...needed].join()
     if (!isDue && sweep === this.#swept) return
-    const listed = await client.get(values(''), { quorum: true, signal }).catch((error: unknown) => {
-      if (!isNothingThere(error)) throw error
-    })
-    const own = (listed?.node.nodes ?? []).map(
-      ({ key = '' }): TxnChange =>
-        needed.includes(key) ? { action: 'set', key, refresh: true, ttl: KEPT_SECONDS } : { action: 'delete', key },
+    const own = [...(await readValues(client, this.#directory, signal)).keys()].map(
+      (key): TxnChange =>
+        needed.some((one) => key.startsWith(one))
+          ? { action: 'set', key, refresh: true, ttl: KEPT_SECONDS }
+          : { action: 'delete', key },
     )
     const { conditions, changes } = isDue ? withState(lane, state) : asSeen(lane, [])
     if (changes.length + own.length > 0) await client.txn({ conditions, changes: [...changes, ...own] }, { signal })

@@ -1,10 +1,11 @@
 /** What a copy needs of the agent that it is a part of. */
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
+import type { Vitals } from '../../lifecycle/types.ts'
 import type { Report } from '../../rollout/records.ts'
+import type { Settings } from '../../rollout/settings.ts'
 import type { FeedSource } from '../render/feed.ts'
 import type { RenderLog } from '../render/template-job.ts'
-import type { Settings } from './settings.ts'
 
 /** The configuration as the store has it now. */
 export interface Newest {
@@ -23,8 +24,11 @@ export interface Program {
   problem(): string | undefined
   /** Resolves when it has been up and healthy for so long, or the signal aborts. @returns why it has not. */
   judge(forMs: number, signal: AbortSignal): Promise<string | undefined>
-  /** Its command has ended, and waits for `use`. */
-  isDown(): boolean
+  /** A command that has exited waits for `use`. */
+  vitals(): Vitals
+  hasStarted(): boolean
+  /** Nothing would show that a version is bad. */
+  isUnchecked(): boolean
   /** Whether the settings in use are fit for the cache. */
   trust(isGood: boolean): void
 }

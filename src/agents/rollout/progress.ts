@@ -1,76 +1,111 @@
 /**
- * Follows what the groups make of one change, for `muster apply --wait`. It only reads: a rollout goes on without it.
+ * The two waits of `muster apply --wait`: for other rollouts before it writes, and for its own afterwards. Both only read.
  *
- * Owns: which lanes the change concerns, and when each has an outcome.
+ * Owns: which lanes a change concerns. Leaves to others: whose fault a failure is (`src/rollout/outcome.ts`).
  */
-import { ClientError } from '../../client/errors.ts'
+import type { TxnCondition } from '../../client/changes.ts'
+import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { Keys } from '../../client/keys.ts'
 import { newestChange } from '../../client/newest-change.ts'
 import { indexOf } from '../../client/watch.ts'
-import { isWithin, parentOf } from '../../document/node.ts'
-import { isShapeKey } from '../../document/shape.ts'
+import { isWithin } from '../../document/node.ts'
 import { pause } from '../../platform/backoff.ts'
-import { type Failure, type Lane, ROLLOUTS, type State } from '../../rollout/records.ts'
+import { failureIn, isUnderWay } from '../../rollout/decide.ts'
+import { hasSeen, outcomeIn, type Span } from '../../rollout/outcome.ts'
+import { type Failure, groupOf, type Lane, othersOf, SEEN, type State } from '../../rollout/records.ts'
 import { type RolloutStatus, statusOf } from '../../rollout/status.ts'
-import { readLanes } from './settings.ts'
+import { readLanes } from './archive.ts'
+import { checkLane } from './freshness.ts'
+import { patiently } from './patiently.ts'
 
 /** Each look lists all reports, so a large group is looked at less often. */
-const LOOK_MS = { min: 200, perCopy: 1 } as const
+const LOOK_MS = { min: 200, perCopy: 1, beforeWriting: 1_000 } as const
+/** How long to wait for a lead that has not noticed an earlier change. A dead one is replaced sooner. */
+const BEHIND_MS_MAX = 20_000
+/** An obstacle has to last so long. The pipeline that caused it may be about to revert, and a lone copy may be restarting. */
+const OBSTACLE_MS = 5_000
 
-export interface Applied {
+export interface Change {
   readonly prefix: string
-  /** The keys of the transaction, in order. Undefined: nothing was changed, and the last change is meant. */
+  /** The keys whose content changes. Where only a type or an order does, that is the key of a shape. Undefined: none does, and the last change of the prefix is meant. */
   readonly keys?: readonly string[]
-  /** Of its last key. Both are known, or neither. */
-  readonly index?: number | undefined
+}
+
+export interface Applied extends Change {
+  /** Undefined: it is not known. */
+  readonly span?: Span | undefined
+  /** Whether somebody has overwritten one of the keys since. */
+  readonly isReplaced?: () => Promise<boolean>
 }
 
 export type Outcome =
   /** `unheard`: no copy follows the prefix. `untouched`: some do, but not the keys that have changed. */
   | { readonly kind: 'done' | 'unheard' | 'untouched' | 'timeout' }
   | { readonly kind: 'replaced' | 'deserted'; readonly group: string }
-  | { readonly kind: 'failed'; readonly group: string; readonly failure: Failure }
+  | { readonly kind: 'failed' | 'blocked'; readonly group: string; readonly failure: Failure }
 
 export interface ProgressOptions {
   /** Undefined: all. */
   readonly group: string | undefined
-  /** Ends the wait with `timeout`. */
+  /** Ends the wait. */
   readonly signal: AbortSignal
   readonly onStatus: (lane: string, status: RolloutStatus) => void
 }
 
+/**
+ * Until no other change is on its way to the same copies, so that a failure has one cause.
+ * @returns conditions that hold while that stays so. @throws ClientError that asking again will not change; the signal's reason.
+ */
+export async function awaitQuiet(
+  client: ClusterClient,
+  change: Change,
+  options: ProgressOptions,
+): Promise<readonly TxnCondition[]> {
+  const { group, signal, onStatus } = options
+  let busyMs = performance.now()
+  for (let wasBusy = false; ; await pause(LOOK_MS.beforeWriting, signal)) {
+    const all = await patiently(() => readLanes(client, group, signal), signal)
+    const concerned = all.filter((lane) => lane.reports.size > 0 && concerns(change, lane))
+    const busy = concerned.filter((lane) => isUnderWay(lane, othersOf(lane, all)))
+    for (const lane of busy) onStatus(lane.directory, statusOf(lane) as RolloutStatus)
+    // The pipeline whose change has just failed gets a moment to take it back.
+    const hasJustFailed = wasBusy && concerned.some(failureIn)
+    wasBusy = busy.length > 0
+    if (wasBusy) busyMs = performance.now()
+    if (wasBusy || hasJustFailed) continue
+    const checked = await Promise.all(concerned.map((lane) => patiently(() => checkLane(client, lane, signal), signal)))
+    if (checked.every(({ seen }) => seen >= 0) || performance.now() > busyMs + BEHIND_MS_MAX)
+      return checked.flatMap(({ guards }) => guards)
+  }
+}
+
 /** @throws ClientError that asking again will not change. */
 export async function awaitOutcome(client: Keys, applied: Applied, options: ProgressOptions): Promise<Outcome> {
-  const { group, signal, onStatus } = options
-  const lanesAt = (directory: string): Promise<readonly Lane[]> =>
-    patiently(() => readLanes(client, directory, signal), signal)
+  const { signal } = options
   try {
-    const all = await lanesAt(group === undefined ? ROLLOUTS : `${ROLLOUTS}/${group}`)
-    const listening = all.filter(
-      ({ state, reports }) => state !== undefined && reports.size > 0 && sharedPaths(state, applied).length > 0,
+    const all = await patiently(() => readLanes(client, options.group, signal), signal)
+    const listening = all.filter((lane) => lane.reports.size > 0 && concerns({ prefix: applied.prefix }, lane))
+    const heard = new Set(listening.filter((lane) => concerns(applied, lane)).map(groupOf))
+    if (heard.size === 0) return { kind: listening.length === 0 ? 'unheard' : 'untouched' }
+    // A group whose only copy is restarting may come back during the wait.
+    const groups = new Set(all.filter((lane) => concerns(applied, lane)).map(groupOf))
+    const open = new Set(
+      [...groups].map((group) => new GroupProgress(client, group, applied, options, heard.has(group))),
     )
-    /** The index that each lane has to have seen. */
-    const open = new Map<string, number>()
-    for (const { directory, state } of listening) {
-      const index = await patiently(() => changeIndex(client, state as State, applied, signal), signal)
-      if (index !== undefined) open.set(directory, index)
-    }
-    if (open.size === 0) return { kind: listening.length === 0 ? 'unheard' : 'untouched' }
     for (;;) {
-      let copies = 0
-      for (const [directory, index] of open) {
-        const [lane] = await lanesAt(directory)
-        const status = lane && statusOf(lane)
-        if (lane === undefined || status === undefined) continue
-        copies += status.copies.length
-        const isSeen = Math.max(lane.seen, status.target.index) >= index
-        if (isSeen) onStatus(directory, status)
-        const outcome = outcomeOf(status, isSeen, applied)
-        if (outcome?.kind === 'done') open.delete(directory)
-        else if (outcome !== undefined) return outcome
+      const obstacles: Outcome[] = []
+      for (const progress of open) {
+        const outcome = await patiently(() => progress.look(), signal)
+        if (outcome?.kind === 'failed' || outcome?.kind === 'replaced') return outcome
+        if (outcome?.kind === 'done') open.delete(progress)
+        else if (outcome !== undefined) obstacles.push(outcome)
       }
-      if (open.size === 0) return { kind: 'done' }
-      await pause(LOOK_MS.min + LOOK_MS.perCopy * copies, signal)
+      // A group that is blocked does not end the wait for one that may yet refuse the change.
+      if (obstacles.length === open.size) return obstacles.find(({ kind }) => kind !== 'unheard') ?? { kind: 'done' }
+      await pause(
+        [...open].reduce<number>((ms, { copies }) => ms + LOOK_MS.perCopy * copies, LOOK_MS.min),
+        signal,
+      )
     }
   } catch (error) {
     if (signal.aborted) return { kind: 'timeout' }
@@ -78,60 +113,81 @@ export async function awaitOutcome(client: Keys, applied: Applied, options: Prog
   }
 }
 
-function outcomeOf(
-  { group, target, failure, phase, copies }: RolloutStatus,
-  isSeen: boolean,
-  { index }: Applied,
-): Outcome | undefined {
-  if (index !== undefined && (target.change?.index ?? 0) > index) return { kind: 'replaced', group }
-  if (isSeen && failure !== undefined) return { kind: 'failed', group, failure }
-  if (copies.length === 0) return { kind: 'deserted', group }
-  if (!isSeen || phase !== 'done') return undefined
-  const failing = copies.find(({ state }) => state === 'failing')
-  return failing === undefined
-    ? { kind: 'done' }
-    : { kind: 'failed', group, failure: { copy: failing.name, reason: failing.reason ?? '' } }
+class GroupProgress {
+  copies = 0
+  readonly #client: Keys
+  readonly #group: string
+  readonly #applied: Applied
+  readonly #options: ProgressOptions
+  /** Without a span: the last change of the prefix that each lane follows. */
+  readonly #lastChanges = new Map<string, number>()
+  /** The newest target that is known to contain the change. */
+  #checkedIndex = 0
+  #wasHeard: boolean
+  #movingMs = performance.now()
+
+  constructor(client: Keys, group: string, applied: Applied, options: ProgressOptions, wasHeard: boolean) {
+    this.#wasHeard = wasHeard
+    this.#client = client
+    this.#group = group
+    this.#applied = applied
+    this.#options = options
+  }
+
+  /** Undefined: it is on its way. */
+  async look(): Promise<Outcome | undefined> {
+    const group = this.#group
+    const { signal, onStatus } = this.#options
+    const { span, isReplaced } = this.#applied
+    const all = await readLanes(this.#client, group, signal)
+    const lanes = all.filter((lane) => concerns(this.#applied, lane) && (span !== undefined || lane.reports.size > 0))
+    this.copies = all.reduce((sum, { reports }) => sum + reports.size, 0)
+    for (const lane of lanes.filter(({ reports }) => reports.size > 0)) {
+      if (hasSeen(lane, span?.first ?? (await this.#lastChange(lane))))
+        onStatus(lane.directory, statusOf(lane, othersOf(lane, all)) as RolloutStatus)
+      else if (span === undefined && lane.seen !== SEEN.full) return undefined
+    }
+    const outcome = outcomeIn(lanes, span)
+    this.#wasHeard ||= outcome?.kind !== 'deserted'
+    if (!this.#wasHeard) return { kind: 'unheard' }
+    const index = Math.max(...lanes.map(({ state }) => state?.target.index ?? 0))
+    if (index > this.#checkedIndex || outcome?.kind === 'done' || outcome?.kind === 'failed') {
+      if ((await isReplaced?.()) === true) return { kind: 'replaced', group }
+      this.#checkedIndex = index
+    }
+    if (outcome?.kind !== 'blocked' && outcome?.kind !== 'deserted') this.#movingMs = performance.now()
+    else if (performance.now() < this.#movingMs + OBSTACLE_MS) return undefined
+    return outcome?.kind === 'done' ? outcome : outcome && { ...outcome, group }
+  }
+
+  async #lastChange({ directory, state }: Lane): Promise<number> {
+    if (state !== undefined && !this.#lastChanges.has(directory)) {
+      let index = 0
+      for (const path of sharedPaths(state, this.#applied)) {
+        const event = await newestChange(this.#client, path, { except: state.live, signal: this.#options.signal })
+        if (event !== undefined && hears(state, event.node.key ?? '/', this.#applied))
+          index = Math.max(index, indexOf(event))
+      }
+      this.#lastChanges.set(directory, index)
+    }
+    return this.#lastChanges.get(directory) ?? 0
+  }
 }
 
-function sharedPaths({ paths }: State, { prefix }: Applied): readonly string[] {
+function concerns(change: Change, { state }: Lane): boolean {
+  return (
+    state !== undefined &&
+    (change.keys?.some((key) => hears(state, key, change)) ?? sharedPaths(state, change).length > 0)
+  )
+}
+
+function sharedPaths({ paths }: State, { prefix }: Change): readonly string[] {
   return paths.some((path) => isWithin(path, prefix)) ? [prefix] : paths.filter((path) => isWithin(prefix, path))
 }
 
-/** The first index of the change. Undefined: the lane does not follow its keys. */
-async function changeIndex(
-  client: Keys,
-  state: State,
-  applied: Applied,
-  signal: AbortSignal,
-): Promise<number | undefined> {
-  const { keys, index: last } = applied
-  if (keys !== undefined && last !== undefined)
-    return keys.some((key) => hears(state, key, applied)) ? last - keys.length + 1 : undefined
-  let index = 0
-  for (const path of sharedPaths(state, applied)) {
-    const event = await newestChange(client, path, { except: state.live, signal })
-    if (event !== undefined && hears(state, event.node.key ?? '/', applied)) index = Math.max(index, indexOf(event))
-  }
-  return index
-}
-
-/** A path hears of the shapes at it and above it, and of the hidden keys that those name. */
-function hears({ paths, live }: State, key: string, { prefix }: Applied): boolean {
-  if (isShapeKey(key)) return paths.some((path) => isWithin(parentOf(key), path))
+/** A path hears of hidden keys only if a shape at it or above it names them. */
+function hears({ paths, live }: State, key: string, { prefix }: Change): boolean {
   const isHeard = (path: string): boolean =>
     isWithin(path, key) && (isWithin(prefix, path) || !key.includes('/_', path.length - 1))
   return paths.some(isHeard) && !live.some((path) => isWithin(path, key))
-}
-
-/** An election is no reason to give up. */
-export async function patiently<T>(ask: () => Promise<T>, signal: AbortSignal): Promise<T> {
-  for (;;) {
-    signal.throwIfAborted()
-    try {
-      return await ask()
-    } catch (error) {
-      if (!(error instanceof ClientError) || !error.retriable) throw error
-    }
-    await pause(LOOK_MS.min, signal)
-  }
 }

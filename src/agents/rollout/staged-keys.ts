@@ -4,12 +4,12 @@
  * Owns: which key is which.
  */
 import { isWithin } from '../../document/node.ts'
+import { type Pairs, type Settings, settingsOf } from '../../rollout/settings.ts'
 import type { AgentLog } from '../log.ts'
 import type { Snapshot } from '../render/feed.ts'
 import type { Keys } from '../render/keys.ts'
 import { LastGood } from '../render/last-good.ts'
 import type { Newest } from './ports.ts'
-import { type Settings, settingsOf } from './settings.ts'
 
 /** Registrator writes instances there without a TTL. */
 const INSTANCE_PATHS = ['/services', '/skydns']
@@ -52,22 +52,22 @@ export class StagedKeys implements Keys {
     if (now === undefined || !this.paths.includes(path)) return now
     const staged = this.settings?.values.get(path)
     if (staged === undefined) return undefined
-    const values = new Map([...[...now.values].filter(([key]) => this.#isLive(key, now)), ...staged])
+    const values = new Map([
+      ...[...now.values].filter(([key]) => isLive(key, now, this.live, this.#stagesExpiring)),
+      ...staged,
+    ])
     return { ...now, values, missing: now.missing && values.size === 0 }
   }
 
   /** Undefined while any path cannot be read. */
   newest(): Newest | undefined {
-    const values = new Map<string, [string, string][]>()
+    const values = new Map<string, Pairs>()
     let index = 0
     try {
       for (const path of this.paths) {
         const now = this.#read(path)
         if (now === undefined) return undefined
-        values.set(
-          path,
-          [...now.values].filter(([key]) => !this.#isLive(key, now)),
-        )
+        values.set(path, stagedPairs(now, this.live, this.#stagesExpiring))
         index = Math.max(index, now.index)
       }
     } catch {
@@ -93,10 +93,15 @@ export class StagedKeys implements Keys {
     this.#last.set(path, now)
     return now
   }
+}
 
-  #isLive(key: string, { expiring }: Snapshot): boolean {
-    return (!this.#stagesExpiring && expiring?.has(key) === true) || this.live.some((path) => isWithin(path, key))
-  }
+/** The keys that wait for a turn. */
+export function stagedPairs(now: Snapshot, live: readonly string[], stagesExpiring: boolean): Pairs {
+  return [...now.values].filter(([key]) => !isLive(key, now, live, stagesExpiring))
+}
+
+function isLive(key: string, { expiring }: Snapshot, live: readonly string[], stagesExpiring: boolean): boolean {
+  return (!stagesExpiring && expiring?.has(key) === true) || live.some((path) => isWithin(path, key))
 }
 
 /** A path that waits for no turn, and that a reader of `paths` sees a part of. */

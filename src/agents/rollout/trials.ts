@@ -3,46 +3,64 @@
  *
  * The supervisor judges each, and this keeps the report. None of this needs the store, so a copy that is cut off still goes back.
  */
-import { pause } from '../../platform/backoff.ts'
-import { REASON_CHARS_MAX, type Report, type State } from '../../rollout/records.ts'
-import { shortId } from '../../rollout/status.ts'
+import { once } from 'node:events'
+import { doubledMs, pause } from '../../platform/backoff.ts'
+import { isHealthy, isSick } from '../../rollout/queue.ts'
+import { isConfirmed, NO_ROUND, REASON_CHARS_MAX, type Report, type State } from '../../rollout/records.ts'
+import type { Settings } from '../../rollout/settings.ts'
+import { shortId, UNCHECKED } from '../../rollout/status.ts'
+import { Condition } from './condition.ts'
+import type { FirstVersion } from './first-version.ts'
 import type { CopyOptions } from './ports.ts'
-import type { Settings } from './settings.ts'
 
 /** A program that has gone back counts as busy until it has been healthy for so long. One that has ended is started again after as long. */
 const RECOVERY_MS = 1_000
+/** A sick copy tries the same version again after a pause that doubles. */
+const ABSTENTION_MS = { min: 15_000, max: 300_000 } as const
+/** An outage shorter than this is no reason to try a refused version. A program that keeps crashing waits as long for that chance. */
+const OUTAGE_MS = 30_000
 
 export class Trials {
   readonly #options: CopyOptions
   readonly #over: AbortSignal
   readonly #onChange: () => void
+  readonly #condition: Condition
+  #state: State | undefined
   #runs: Settings | undefined
-  /** The last that it ran and that the whole group had taken. */
+  /** The last that it ran and that the group had confirmed. */
   #good: Settings | undefined
   /** The last round whose target it ran or tried. */
-  #round = 0
-  #isTrying = false
+  #round = NO_ROUND
+  /** `switching`: to a version from which there is no way back. */
+  #phase: 'idle' | 'trying' | 'switching' = 'idle'
+  #problem: string | undefined
+  #wentBackMs = Number.NEGATIVE_INFINITY
   #refused: Report['refused']
+  #abstention: { readonly version: string; readonly count: number; readonly untilMs: number } | undefined
   #work: { readonly isWatch: boolean; readonly end: AbortController } | undefined
 
   constructor(options: CopyOptions, over: AbortSignal, onChange: () => void) {
     this.#options = options
     this.#over = over
     this.#onChange = onChange
+    this.#condition = new Condition(options.settleMs)
   }
 
   get report(): Report {
-    const { name, program } = this.#options
-    const problem = this.#isTrying ? undefined : program.problem()
-    const trying = this.#isTrying ? this.#round : undefined
-    return {
+    const { name, traffic, program } = this.#options
+    const { reason, isStarting } = this.#condition
+    const report = {
       name,
       runs: this.#runs?.id,
-      trying,
+      trying: this.#phase === 'idle' ? undefined : this.#round,
       refused: this.#refused,
-      problem: problem && shortened(problem),
-      traffic: this.#options.traffic?.(),
+      problem: this.#problem && shortened(this.#problem),
+      unhealthy: reason && shortened(reason),
+      isStarting: isStarting || undefined,
+      isUnchecked: program.isUnchecked() || undefined,
+      traffic: traffic?.(),
     }
+    return isSick(report) ? { ...report, abstains: this.#abstains() } : report
   }
 
   get good(): Settings | undefined {
@@ -51,36 +69,43 @@ export class Trials {
 
   /** Whether there is a version to go back to if the program ends now. */
   get isOnTrial(): boolean {
-    return this.#isTrying || this.#runs?.id !== this.#good?.id
+    return this.#phase === 'trying' || this.#runs?.id !== this.#good?.id
   }
 
-  start(settings: Settings): void {
-    this.#runs = this.#good = settings
-    this.#begin(() => this.#options.program.use(settings))
+  /** Whether a program that ends now has another version to hope for: the last good one, or a newer one. */
+  get mayRecover(): boolean {
+    if (this.isOnTrial || this.#phase !== 'idle') return true
+    const { program, settleMs } = this.#options
+    const newest = program.newest()?.settings.id
+    if (newest === undefined || newest === this.#runs?.id || newest === this.#abstention?.version) return false
+    const isTarget = this.#state?.target.id === newest
+    if (isTarget && this.#state?.failure === undefined) return true
+    // One crash after a long run says nothing against the last good version.
+    if (isTarget && isHealthy(this.report) && program.vitals().upMs > settleMs) return false
+    return this.#condition.unhealthyMs < OUTAGE_MS
   }
 
-  /** Call it only while `yieldToTurn` is true. */
-  try(round: number, settings: Settings): void {
-    const { program, settleMs, log } = this.#options
-    const version = shortId(settings.id)
-    this.#round = round
-    this.#isTrying = true
+  start({ good, trial }: FirstVersion): void {
+    this.#good = good
+    this.#runs = trial ?? good
+    if (trial === undefined) this.#begin(() => this.#options.program.use(good))
+    else this.#begin((signal) => this.#try(trial, good, signal))
+  }
+
+  /** It ends a watch. A copy that has begun to go back gives the turn back later. @param settings Those of the target. */
+  takeTurn(state: State, settings: Settings): void {
+    if (this.#phase !== 'idle' || this.#over.aborted) return
+    this.abort()
+    this.#round = state.round
     this.#refused = undefined
-    this.#begin(async (signal) => {
-      log.info({ version }, "this copy's turn: trying the new version")
-      program.trust(false)
-      await program.use(settings, true)
-      const reason = program.problem() ?? (await program.judge(settleMs, signal))
-      if (reason !== undefined) this.refuse(round, settings.id, reason)
-      if (reason !== undefined || signal.aborted) return this.#goBack(this.#runs as Settings)
-      this.#runs = settings
-      log.info({ version }, 'the new version works')
-    })
+    if (state.isAccepted !== true && !(isConfirmed(state) && isSick(this.report)))
+      return this.#begin((signal) => this.#try(settings, this.#runs as Settings, signal))
+    this.#begin(() => this.#adopt(settings))
   }
 
   refuse(round: number, version: string, reason: string): void {
     this.#options.log.error({ version: shortId(version) }, `refusing the new version: ${reason}`)
-    this.#refused = { round, version, reason: shortened(reason) }
+    this.#refused = { round, version, reason: shortened(reason), isInTrial: this.#phase === 'trying' }
     this.#onChange()
   }
 
@@ -89,26 +114,36 @@ export class Trials {
     this.#work?.end.abort()
   }
 
-  /** Whether nothing is under way. What can be ended for a turn is told to. */
-  yieldToTurn(): boolean {
-    this.abort()
-    return this.#work === undefined
-  }
-
-  /** Between turns. A version that has passed here is watched until all copies have it. */
-  tend({ good, target, round }: State): void {
+  /** Brings the report up to date. */
+  observe(state: State | undefined): void {
     const { program } = this.#options
     const runs = this.#runs
-    if (runs === undefined || this.#isTrying) return
-    if (runs.id === target.id) this.#round = round
-    if (runs.id === good.id) this.#good = runs
+    this.#state = state
+    if (runs === undefined) return
+    // The reason may quote a value, which must not outlive its version.
+    if (this.#refused?.round !== state?.round) this.#refused = undefined
+    if (runs.id === state?.target.id && (this.#phase === 'idle' || this.#round === NO_ROUND)) this.#round = state.round
+    if (this.#phase === 'trying' && this.#round === NO_ROUND && runs.id !== (program.newest()?.settings ?? runs).id)
+      this.abort()
+    if (this.#phase !== 'idle') return
+    if (runs.id === state?.good.id) this.#good = runs
+    if (this.#work?.isWatch !== false) program.trust(!this.isOnTrial)
+    // After the way back, a file that kills the program looks good until it has done so again.
+    const isSettled = performance.now() >= this.#wentBackMs + this.#options.settleMs
+    this.#problem = program.problem() ?? (isSettled ? undefined : this.#problem)
+    if (this.#problem !== undefined && !program.hasStarted()) this.#condition.fail(this.#problem)
+    else if (!this.isOnTrial || this.#condition.reason !== undefined) this.#condition.update(program.vitals())
+  }
+
+  /** Between turns. A version that has passed here is watched until the group has confirmed it. */
+  tend(): void {
+    const { program } = this.#options
+    const runs = this.#runs
+    if (runs === undefined || this.#phase !== 'idle') return
     if (this.#work !== undefined) {
       if (this.#work.isWatch && !this.isOnTrial) this.abort()
-      return
-    }
-    program.trust(!this.isOnTrial)
-    if (this.isOnTrial) this.#begin((signal) => this.#watch(runs, signal), true)
-    else if (program.isDown()) {
+    } else if (this.isOnTrial) this.#begin((signal) => this.#watch(runs, signal), true)
+    else if (program.vitals().exit !== undefined) {
       this.#begin(async (signal) => {
         await pause(RECOVERY_MS, signal)
         if (!signal.aborted) await program.use(runs)
@@ -116,31 +151,89 @@ export class Trials {
     }
   }
 
+  async #try(settings: Settings, before: Settings, signal: AbortSignal): Promise<void> {
+    const { program, settleMs, log } = this.#options
+    const version = shortId(settings.id)
+    const wasHealthy = isHealthy(this.report)
+    this.#phase = 'trying'
+    log.info(
+      { version },
+      `${this.#round === NO_ROUND ? 'no copy is healthy' : "this copy's turn"}: trying the new version`,
+    )
+    if (program.isUnchecked()) log.warn({ version }, UNCHECKED)
+    program.trust(false)
+    // The old program may still be draining when another copy refuses the version. Then this one never starts it.
+    await Promise.race([program.use(settings, true), once(signal, 'abort')])
+    const reason = signal.aborted ? undefined : (program.problem() ?? (await program.judge(settleMs, signal)))
+    if (this.#state?.isAccepted === true && this.#state.target.id === settings.id) return this.#adopt(settings)
+    if (reason !== undefined && wasHealthy) this.refuse(this.#round, settings.id, reason)
+    else if (reason !== undefined) this.#abstain(settings.id, reason)
+    if (reason !== undefined || signal.aborted) {
+      await this.#switchTo(before, 'going back to')
+      this.#wentBackMs = performance.now()
+      return
+    }
+    this.#runs = settings
+    this.#abstention = this.#problem = undefined
+    this.#condition.pass()
+    log.info({ version }, 'the new version works')
+  }
+
   async #watch(runs: Settings, signal: AbortSignal): Promise<void> {
     const reason = await this.#options.program.judge(Number.POSITIVE_INFINITY, signal)
     if (reason === undefined || signal.aborted) return
-    this.#isTrying = true
     this.refuse(this.#round, runs.id, reason)
-    await this.#goBack(this.#good as Settings)
+    await this.#switchTo(this.#good as Settings, 'going back to')
   }
 
-  async #goBack(to: Settings): Promise<void> {
+  #adopt(settings: Settings): Promise<void> {
+    this.#good = settings
+    return this.#switchTo(settings, 'taking')
+  }
+
+  async #switchTo(settings: Settings, verb: string): Promise<void> {
     const { program, settleMs, log } = this.#options
+    const version = shortId(settings.id)
     if (this.#over.aborted) return
-    log.info({ version: shortId(to.id) }, 'going back to the last good version')
-    this.#runs = to
-    await program.use(to)
+    log.info({ version }, `${verb} the last good version`)
+    this.#phase = 'switching'
+    this.#runs = settings
+    await program.use(settings)
+    if (!isHealthy(this.report)) return
     const reason = program.problem() ?? (await program.judge(Math.min(settleMs, RECOVERY_MS), this.#over))
-    if (reason !== undefined) log.error({ version: shortId(to.id) }, `the last good version fails too: ${reason}`)
-    if (program.isDown()) await program.use(to)
+    if (reason !== undefined) log.error({ version }, `the last good version fails too: ${reason}`)
+  }
+
+  #abstain(version: string, reason: string): void {
+    this.#options.log.warn(
+      { version: shortId(version) },
+      `the new version fails, but this copy was not healthy before: ${reason}`,
+    )
+    const count = this.#abstention?.version === version ? this.#abstention.count + 1 : 1
+    this.#abstention = {
+      version,
+      count,
+      untilMs: performance.now() + doubledMs(count, ABSTENTION_MS.max, ABSTENTION_MS.min),
+    }
+  }
+
+  #abstains(): string | undefined {
+    const { hasCrashed, unhealthyMs } = this.#condition
+    const { failure, earlier, target } = this.#state ?? {}
+    if ((failure ?? earlier) !== undefined && !hasCrashed && unhealthyMs < OUTAGE_MS) return target?.id
+    return performance.now() < (this.#abstention?.untilMs ?? 0) ? this.#abstention?.version : undefined
   }
 
   #begin(work: (signal: AbortSignal) => Promise<void>, isWatch = false): void {
     const end = new AbortController()
     this.#work = { isWatch, end }
     void work(AbortSignal.any([end.signal, this.#over])).finally(() => {
+      // A signal with listeners lives as long as it may still abort.
+      end.abort()
+      if (this.#work?.end !== end) return
       this.#work = undefined
-      this.#isTrying = false
+      this.#phase = 'idle'
+      this.observe(this.#state)
       this.#onChange()
     })
   }

@@ -46,6 +46,7 @@ export class Configuration implements Stager, KeysUser {
   /** What changed files still ask for. */
   readonly #owed = new Set<NodeJS.Signals | 'restart'>()
   #isSwitching = false
+  #refreshes = 0
   #refusal: string | undefined
 
   constructor(options: ConfigurationOptions) {
@@ -91,7 +92,10 @@ export class Configuration implements Stager, KeysUser {
   async refresh(isOnTrial = false): Promise<void> {
     this.#refusal = undefined
     this.#isSwitching = true
+    const refresh = ++this.#refreshes
     await Promise.all([this.#files?.refresh(), this.#env.refresh()])
+    // The way back may overtake a trial.
+    if (refresh !== this.#refreshes) return
     this.#isSwitching = false
     if (this.#delivered === undefined) return this.#startIfComplete()
     // The way back is taken even if a part of it fails.

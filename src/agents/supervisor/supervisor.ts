@@ -8,6 +8,7 @@ import {
   type Output,
   type Presence,
   type StopRequest,
+  type Vitals,
 } from '../../lifecycle/types.ts'
 import { TIMER_MS_MAX } from '../../platform/alarm.ts'
 import { printable } from '../../platform/printable.ts'
@@ -48,6 +49,8 @@ export class Supervisor {
   env: NodeJS.ProcessEnv = process.env
   /** Whether a program that exits now can expect another version. Otherwise that is the end. */
   mayRecover: () => boolean = () => false
+  /** Hears of a program that has failed by itself, before anything follows from that. True: it will start it again. */
+  rescue: (status: number) => boolean = () => false
   readonly settings: LifecycleSettings
   readonly #options: SupervisorOptions
   readonly #life: Lifecycle
@@ -91,6 +94,10 @@ export class Supervisor {
 
   get isListed(): boolean {
     return this.#life.traffic === 'listed'
+  }
+
+  get vitals(): Vitals {
+    return this.#life.vitals(performance.now())
   }
 
   get starts(): number {
@@ -202,7 +209,10 @@ export class Supervisor {
     const { program } = this.#options
     this.#starts += 1
     this.#program = program && new Program(program, this.env)
-    void this.#program?.exited.then((status) => this.#step({ kind: 'exited', status, mayRecover: this.mayRecover() }))
+    void this.#program?.exited.then((status) => {
+      const hasFailed = status !== 0 && !this.#life.isStartPending && !this.#life.isEnding
+      this.#step({ kind: 'exited', status, mayRecover: (hasFailed && this.rescue(status)) || this.mayRecover() })
+    })
   }
 
   #signal(signal: NodeJS.Signals): Input | undefined {

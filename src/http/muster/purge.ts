@@ -1,13 +1,15 @@
 /** `POST /muster/v1/purge`: takes the past of a key out of the history. For root, since it removes the record of who changed what. */
 
 import type { FastifyInstance } from 'fastify'
+import { ROLLOUTS, VALUES } from '../../rollout/records.ts'
 import { cleanPath } from '../../store/tree/path.ts'
 import { demandAccessLevel } from '../access/change-records.ts'
 import { causeOf } from '../keys/reply.ts'
-import type { WriteAnswer } from '../ports.ts'
+import type { Refusal, WriteAnswer } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 import { closedObject, errorResponses, responseOf, TEXT } from '../routing/schema.ts'
+import { purgeRollouts } from './purge-rollouts.ts'
 
 const schema = {
   tags: ['auth'],
@@ -23,16 +25,27 @@ const schema = {
   },
 }
 
-export async function purgeRoutes(app: FastifyInstance, { member, guard, audit }: RouteContext): Promise<void> {
+export async function purgeRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
+  const { member, guard, audit } = context
   const config = { access: 'root', bodyBytesMax: 32 * 1024 } as const
   app.post<{ Body: { key: string } }>('/muster/v1/purge', { schema, config }, async (request) => {
     const key = cleanPath(request.body.key)
     await demandAccessLevel(member)
     await guard.admitAgain(request, 'root')
-    const answer = await new Promise<WriteAnswer>((done) => member.write({ kind: 'purge', key }, done))
+    const refusal = await new Promise<Refusal | undefined>((done) => member.quorumRead(done))
+    if (refusal !== undefined) throw new HttpError(500, causeOf(refusal))
+    const rollouts = await purgeRollouts(context, key)
+    const purge = (path: string) => new Promise<WriteAnswer>((done) => member.write({ kind: 'purge', key: path }, done))
+    const answers = await Promise.all([purge(VALUES), purge(ROLLOUTS), purge(key)])
+    const answer = answers.find(({ ok }) => !ok) ?? answers[2]
     audit.action(request.caller, 'history.purged', { key }, answer.ok)
     if ('condition' in answer) throw new HttpError(500, causeOf(answer))
     const { tree, storeIndex } = member.store
-    return { key, index: answer.ok ? answer.event.index : storeIndex, exists: tree.find(key) !== undefined }
+    return {
+      key,
+      index: answer.ok ? answer.event.index : storeIndex,
+      exists: tree.find(key) !== undefined,
+      ...(rollouts.length > 0 && { rollouts }),
+    }
   })
 }

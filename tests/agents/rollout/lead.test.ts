@@ -1,8 +1,8 @@
 /** What a lead leaves in the store. */
 import { expect, onTestFinished, test } from 'vitest'
 import { Lead } from '../../../src/agents/rollout/lead.ts'
-import { settingsOf } from '../../../src/agents/rollout/settings.ts'
 import { keysOf, ROLLOUTS } from '../../../src/rollout/records.ts'
+import { settingsOf } from '../../../src/rollout/settings.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 
 const LANE = `${ROLLOUTS}/web/lane`
@@ -14,8 +14,13 @@ test('the values of a change leave the store though it was taken back between tw
   const stored = async () => (await client.get(values(''))).node.nodes.map(({ key }) => key)
   let now = version('one', 1)
   const good = values(now.settings.id)
-  // The lead asks for the newest only during a rollout. So it finds the revert at its first look after the change.
-  const program = { settled: () => now, newest: () => (now = version('one', 3)) }
+  const settled = () => {
+    const read = now
+    // So the lead finds the revert at its first look after the change.
+    if (now.index === 2) now = version('one', 3)
+    return read
+  }
+  const program = { settled, newest: () => now }
   await client.set(values('left-over'), 'shows when the first sweep is done')
   const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
   const lead = new Lead(options, LANE, () => undefined)

@@ -112,7 +112,7 @@ test('neither a start nor a revert waits for quiet', async () => {
   const copy = await rig.env('b', '--wait', '1h', ...FOR_EVER)
   await copy.untilOutput(/runs two/)
   await rig.muster('revert', '/hurried')
-  await expect.poll(() => rig.runs(copy)).toBe('one two one')
+  await expect.poll(() => rig.runs(copy)).toBe('two one')
 })
 
 test('a group whose very first version is fatal is not stuck with it', async () => {

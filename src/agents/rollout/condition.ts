@@ -1,0 +1,42 @@
+/** Whether a program works, apart from any trial. It changes only on evidence, so a restart neither cures a copy nor makes it sick. */
+import type { Vitals } from '../../lifecycle/types.ts'
+
+/** Without a check, a new program counts as healthy after so long, or after the settle time if that is shorter. */
+const YOUNG_MS = 3_000
+
+export class Condition {
+  isStarting = true
+  /** Why it does not work. */
+  reason: string | undefined
+  /** It has exited by itself, and has not lasted for the settle time since. */
+  hasCrashed = false
+  #sinceMs = 0
+  readonly #settleMs: number
+
+  constructor(settleMs: number) {
+    this.#settleMs = settleMs
+  }
+
+  get unhealthyMs(): number {
+    return this.reason === undefined ? 0 : performance.now() - this.#sinceMs
+  }
+
+  update({ upMs, exit, check, output }: Vitals): void {
+    const neededMs = this.hasCrashed ? this.#settleMs : Math.min(this.#settleMs, check === 'none' ? YOUNG_MS : 0)
+    this.hasCrashed ||= exit !== undefined
+    if (exit !== undefined) this.fail(exit)
+    else if (check === 'failing') this.fail(`the health check failed: ${output}`)
+    else if (check !== 'pending' && upMs >= neededMs) this.pass()
+  }
+
+  pass(): void {
+    this.isStarting = this.hasCrashed = false
+    this.reason = undefined
+  }
+
+  fail(reason: string): void {
+    if (this.reason === undefined) this.#sinceMs = performance.now()
+    this.isStarting = false
+    this.reason = reason
+  }
+}

@@ -1,0 +1,76 @@
+/**
+ * Takes the old values of a key out of the versions that a lane has stored. The present values take their place.
+ *
+ * Otherwise a purged secret would return to the history when its version is removed.
+ */
+import { isWithin } from '../document/node.ts'
+import { isShapeKey } from '../document/shape.ts'
+import { asSeen, begin, type Decision, failureIn, refusalIn, versionsOf, type Write } from './decide.ts'
+import { COPY_TTL_SECONDS, type Failure, keysOf, type Lane, type Version } from './records.ts'
+import { type Settings, savingOf, settingsIn, withPairs } from './settings.ts'
+import { changesBetween, overlap } from './verdicts.ts'
+
+export interface Purged {
+  readonly key: string
+  readonly presentValue: (key: string) => string | undefined
+}
+
+/**
+ * @param stored All keys with versions of this lane.
+ * @returns `needed`: the group has refused the present value, so its copies can start only with the old one.
+ */
+export function purgeLane(lane: Lane, stored: ReadonlyMap<string, string>, purged: Purged): Decision | 'needed' {
+  const { directory, state } = lane
+  const versions = new Map(
+    versionsOf(lane)
+      .flatMap((id) => settingsIn(stored, directory, id) ?? [])
+      .map((old) => [old.id, { old, clean: cleaned(old, purged) }]),
+  )
+  const kept = [...versions.values()]
+    .filter(({ old, clean }) => old.id === clean.id)
+    .map(({ old }) => keysOf(directory).values(old.id))
+  const deletes = [...stored.keys()]
+    .filter((key) => !kept.some((one) => key.startsWith(one)))
+    .map((key): Write => ({ action: 'delete', key }))
+  if (state === undefined || kept.length === versions.size) return asSeen(lane, deletes)
+  const failure = failureIn(lane)
+  const [good, refused] = [state.good, refusalIn(lane)?.version ?? state.target].map(({ id }) => versions.get(id))
+  const suspects = good && refused && (failure ?? state.earlier) ? changesBetween(good.old, refused.old) : []
+  if (good !== undefined && overlap(suspects, changesBetween(good.old, good.clean))) return 'needed'
+  const renamed = (version: Version): Version => ({ ...version, id: versions.get(version.id)?.clean.id ?? version.id })
+  // Behind its colon a reason may quote the value.
+  const unquoted = (one: Failure | undefined): Failure | undefined =>
+    one && { ...one, reason: one.reason.replace(/: .*/s, ''), version: one.version && renamed(one.version) }
+  const isLifted = suspects.some(([key, value]) => isWithin(purged.key, key) && purged.presentValue(key) !== value)
+  const next = { ...state, good: renamed(state.good), target: renamed(state.target) }
+  const { conditions, changes } = begin(
+    lane,
+    next,
+    isLifted ? {} : { failure: unquoted(failure), earlier: unquoted(state.earlier), isAccepted: state.isAccepted },
+  )
+  const saves = [...versions.values()].flatMap(({ old, clean }) =>
+    old.id === clean.id ? [] : savingOf(directory, clean),
+  )
+  return { conditions, changes: [...deletes, ...saves, ...changes, ...withoutRefusals(lane)] }
+}
+
+function cleaned(settings: Settings, { key: top, presentValue }: Purged): Settings {
+  return withPairs(settings, (pairs) =>
+    pairs.flatMap(([key, old]) => {
+      const value = isWithin(top, key) && !isShapeKey(key) ? presentValue(key) : old
+      return value === undefined ? [] : [[key, value] as const]
+    }),
+  )
+}
+
+/** The copies drop them too in a new round, but only after the history has been purged. */
+function withoutRefusals({ directory, reports }: Lane): readonly Write[] {
+  return [...reports]
+    .filter(([, { refused }]) => refused !== undefined)
+    .map(([id, report]) => ({
+      action: 'set',
+      key: keysOf(directory).report(id),
+      value: JSON.stringify({ ...report, refused: undefined }),
+      ttl: COPY_TTL_SECONDS,
+    }))
+}

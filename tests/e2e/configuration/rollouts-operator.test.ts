@@ -1,0 +1,91 @@
+/** What an operator does to a group: accepting a version, purging a secret, and upgrading the agents. */
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { searchCleanly } from '../../sim/agents/launch.ts'
+import { clusterOfFile } from '../../support/cluster.ts'
+import { releasedServer } from '../../support/release.ts'
+import { startRolloutRig } from '../../support/rollout-rig.ts'
+import { SEED, sized } from '../../support/search.ts'
+
+const cluster = clusterOfFile({ members: 1 })
+
+test('a sick copy shows in the status and blocks nothing, and an accepted version needs no check', async () => {
+  const rig = await startRolloutRig(cluster(), 'sick')
+  await rig.set('one')
+  const check = (name) => ['--check', `cmd:! test -e ${name}.sick`, '--check-interval', '100ms']
+  const copies = await Promise.all(['a', 'b'].map((name) => rig.env(name, ...check(name), '--start-timeout', '5s')))
+  await writeFile(join(rig.folder, 'a.sick'), '')
+  await rig.until({ copies: [{ state: 'unhealthy' }, { state: 'up to date' }] })
+  expect(await rig.apply('two', '--revert-on-failure')).toMatch(/complete.*exit 0/s)
+  await expect.poll(() => copies.map(rig.runs)).toEqual(['one two', 'one two'])
+  expect(await rig.muster('rollout', 'accept', 'sick')).toMatch(/no version waits.*exit 1/s)
+
+  await writeFile(join(rig.folder, 'b.sick'), '')
+  await rig.until({ updated: 0 })
+  await rig.set('three')
+  expect(await rig.muster('rollout', 'accept', 'sick')).toMatch(/without a trial.*exit 0/s)
+  await rig.until({ phase: 'done' })
+  await expect.poll(() => copies.map((copy) => rig.runs(copy).split(' ').at(-1))).toEqual(['three', 'three'])
+})
+
+test('an emergency change is accepted though it waits behind a long trial', async () => {
+  const rig = await startRolloutRig(cluster(), 'urgent')
+  await rig.set('one')
+  const copy = await rig.env('a', '--settle', '1h')
+  await rig.client.set('/urgent/other', 'x')
+  await copy.untilOutput(/trying the new version/)
+  await rig.set('two')
+  expect(await rig.muster('rollout', 'accept', 'urgent')).toContain('exit 0')
+  await rig.until({ phase: 'done' })
+  await expect.poll(() => rig.runs(copy)).toMatch(/two$/)
+})
+
+test('a purge takes a secret out of stored versions and reasons, or names the group that needs it', async () => {
+  const rig = await startRolloutRig(cluster(), 'purged')
+  const everything = async () => {
+    const tops = ['/_rollouts', '/_rollout_values', '/purged']
+    return JSON.stringify(
+      await Promise.all(
+        tops.flatMap((top) => [rig.client.get(top, { recursive: true }), rig.client.history(top, { limit: 10_000 })]),
+      ),
+    )
+  }
+  await rig.set('one')
+  await rig.client.set('/purged/up/password', 'hunter2')
+  await rig.render('a', 'check_cmd = "! grep wrong {{.src}}"', ...rig.inGroup('a'))
+  await rig.until({ updated: 1 })
+  expect(await rig.apply('wrong', '--wait')).toContain('hunter2')
+  expect(await rig.muster('purge', '/purged/_value')).toContain('the rollout of purged still has an old value')
+
+  await rig.client.delete('/purged/up/password')
+  expect(await rig.muster('purge', '/purged/up/password')).toBe('Purged the history of /purged/up/password.\nexit 0')
+  expect(await everything()).not.toContain('hunter2')
+  expect(rig.runs(await rig.render('b', '', ...rig.inGroup('b')))).toBe('one')
+  expect(await rig.apply('two', '--wait')).toMatch(/nothing checks the reload.*complete/s)
+  expect(await everything()).not.toContain('hunter2')
+})
+
+test('beside a copy of 1.2.0, a bad change stops and a good one arrives, and its last good version carries over', async () => {
+  const old = await startRolloutRig(
+    cluster(),
+    'mixed',
+    (await releasedServer('1.2.0')).replace(/musterd\.ts$/, 'muster.ts'),
+  )
+  const rig = await startRolloutRig(cluster(), 'mixed')
+  await rig.set('one')
+  const copies = [await old.env('b')]
+  await rig.until({ updated: 1 })
+  expect(await rig.apply('fatal', '--wait')).toMatch(/stopped at b.*exit 5/s)
+  copies.push(await rig.env('a'))
+  await rig.until({ copies: [{ state: 'held back' }, {}] })
+  expect(await old.apply('two', '--wait')).toMatch(/complete.*exit 0/s)
+  await rig.until({ updated: 2 })
+  expect(await old.apply('fatal', '--revert-on-failure')).toMatch(/stopped at a.*Took back|Took back.*stopped at a/s)
+  await expect.poll(() => copies.map(rig.runs)).toEqual(['one fatal one two', 'one two fatal two'])
+})
+
+test(`simulated groups of 1.2.0 are upgraded during the day (from seed ${SEED})`, async () => {
+  const { judged } = await searchCleanly(SEED, sized(20, 500), '--old', join(await releasedServer('1.2.0'), '../..'))
+  expect(judged[1]).toBeGreaterThan(0)
+})

@@ -1,0 +1,33 @@
+/** Lists and hidden keys across releases that follow other paths. The simulation has only plain values. */
+import { expect, test } from 'vitest'
+import { SILENT } from '../../src/agents/log.ts'
+import { DocumentSource } from '../../src/agents/render/document-source.ts'
+import { readOnce } from '../../src/agents/render/feed.ts'
+import { savingOf, settingsIn, settingsOf } from '../../src/rollout/settings.ts'
+import { lastGood } from '../../src/rollout/verdicts.ts'
+import { startChanges } from '../support/changes-rig.ts'
+import { put } from '../support/documents.ts'
+
+const scopeOf = (path) => ({ directory: `lane of ${path}`, paths: [path], live: [] })
+
+test.for([
+  ['/app/db', '/app'],
+  ['/app', '/app/db'],
+])('what was confirmed for %s is the last good version for %s, with its shape', async ([theirs, ours], { signal }) => {
+  const { client } = await startChanges()
+  const read = async (path) =>
+    settingsOf(new Map([[path, [...(await readOnce(new DocumentSource(client, SILENT), path, signal)).values]]]))
+  await put(client, 'db: {hosts: [a, b], port: 1}\nlog: info')
+  const [good, expected] = [await read(theirs), await read(ours)]
+  await put(client, 'db: {hosts: [c], port: "1", _new: x}')
+  expect(lastGood(await read(ours), scopeOf(ours), [{ ...scopeOf(theirs), good, index: 1 }]).text).toBe(expected.text)
+})
+
+test('a version is split between characters, and is read beside the parts of an earlier split', () => {
+  const settings = settingsOf(new Map([['/app', [['/app/text', '😀é\n'.repeat(50)]]]]))
+  const stored = new Map()
+  for (const count of [64, 16, 4, 1]) {
+    for (const { key, value } of savingOf('/_rollouts/web/1', settings, count)) stored.set(key, value.toWellFormed())
+    expect(settingsIn(stored, '/_rollouts/web/1', settings.id)?.text).toBe(settings.text)
+  }
+})

@@ -1,0 +1,95 @@
+/** A machine that runs one copy, and starts its agent again whenever that ends, as systemd does. */
+import { SETTLE_MS, SimProgram } from './program.ts'
+import { later, now } from './scheduler.ts'
+
+export const LINGER_MS = 2_000
+export const KEYS = ['/app/db/host', '/app/db/password', '/app/db/pool', '/app/ui/theme', '/app/ui/title', '/app/log']
+export const follows = (paths: readonly string[], key: string): boolean =>
+  paths.some((path) => key.startsWith(`${path}/`))
+
+export class Host {
+  isSick = false
+  isRetired = false
+  hasTypo = false
+  agent
+  program: SimProgram | undefined
+  /** Those that the agent follows. */
+  paths: readonly string[] = []
+  #starts = 0
+
+  /** @param isAlone It has no group, and shows what the copies would do without one. */
+  constructor(world, service, name: string, isAlone = false) {
+    Object.assign(this, { world, service, name, isAlone })
+    this.#start()
+  }
+
+  get isHealthy(): boolean {
+    return this.agent.isAlive && this.program?.isHealthy === true
+  }
+
+  stop(): void {
+    if (!this.agent.isStopping) this.agent.signal('SIGTERM')
+    this.agent.isStopping = true
+  }
+
+  explode(): void {
+    this.agent.say('is killed with its program\n')
+    this.world.rules.exploded(this)
+    this.agent.kill()
+  }
+
+  /** Puts the templates of the service's release in place. */
+  writeTemplates(): void {
+    const { paths } = this.service
+    const values = KEYS.filter((key) => follows(paths, key)).map((key) => `{{getv "${key}" ""}}`)
+    const keys = JSON.stringify([...paths, '/services/api'])
+    this.agent.files.set('/conf/conf.d/app.toml', `[template]\nsrc = "app"\ndest = "/app.conf"\nkeys = ${keys}\n`)
+    this.agent.files.set(
+      '/conf/templates/app',
+      `${values.join(' ')} servers {{getvs "/services/api/*"}} ${this.hasTypo ? 'typo' : ''}`,
+    )
+    this.paths = paths
+  }
+
+  #start(): void {
+    const { world, service } = this
+    if (this.isRetired) return
+    const name = `${this.name}.${++this.#starts}`
+    const own = ['/_rollouts', '/_rollout_values'].map((top) => `${top}/${service.name}/`)
+    this.program = undefined
+    this.agent = world.launch(this.#words(name), {
+      name,
+      startedMs: now(),
+      isOld: service.isOld && !this.isAlone,
+      rights: { read: ['/app', '/services', ...own], write: [`/services/${service.name}/`, ...own] },
+      isHealthy: () => this.isHealthy,
+      spawn: (env) => {
+        const program = new SimProgram(this, this.agent.files.get('/app.conf') ?? Object.values(env).join(' '))
+        this.agent.say(`STARTS ${program.values.map((value) => value.split('/').at(-1)).join(' ')}\n`)
+        world.rules.starting(this, program)
+        this.program = program
+        return program
+      },
+    })
+    this.writeTemplates()
+    this.agent.on('gone', () => {
+      world.rules.ended(this)
+      later(world.random.between(500, 4_000), () => this.#start())
+    })
+  }
+
+  #words(name: string): string[] {
+    const { command, paths, hasCheck, share, name: group } = this.service
+    const settle = `--settle ${SETTLE_MS}ms`
+    const check = hasCheck ? '--check tcp://10.0.0.1:80' : ''
+    const turns = this.isAlone
+      ? ''
+      : `--group ${group} --name ${name} --share ${share}% ${settle} --start-timeout 5s ${check}`
+    const instance = hasCheck ? `--port 80 --host 10.0.0.1 --id ${this.name} --linger ${LINGER_MS}ms` : ''
+    const env = `env ${paths.join(' --prefix ')}`
+    const run =
+      this.isAlone || this.service.isOld ? env : `run ${group} --config ${paths.join(' --config ')} ${instance}`
+    const render = `render --confdir /conf --watch --restart ${settle}`
+    return `${{ env, run, render }[command]} ${turns} -- app`.split(/ +/)
+  }
+}

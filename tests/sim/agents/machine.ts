@@ -1,0 +1,83 @@
+/** What an agent gets from its machine: connections, programs, files, signals and a log. Everything above these is the real command. */
+import childProcess from 'node:child_process'
+import fs from 'node:fs'
+import { registerHooks, syncBuiltinESMExports } from 'node:module'
+import os from 'node:os'
+import { current, takeOverTime } from './scheduler.ts'
+import { SimWire } from './wire.ts'
+
+const nothing = (): void => {}
+
+async function stageFile({ dest }, text) {
+  const { files } = current()
+  return {
+    path: dest,
+    same: files.get(dest) === text,
+    replace: async () => void files.set(dest, text),
+    discard: async () => {},
+  }
+}
+
+/** The `pid` of a simulated program is the program itself. */
+function ProcessTree(program) {
+  return program
+}
+
+function withLog(_flags, run) {
+  const own = current()
+  const say = (_fields, message): void => own.say(`${message}\n`)
+  return run({ debug: nothing, info: say, warn: say, error: say })
+}
+
+/** The exports that are replaced, by the end of their module's path. They are the same in release 1.2.0. */
+const STAND_INS = {
+  'client/wire.ts': { Wire: SimWire },
+  'client/short-wire.ts': { ShortWire: SimWire },
+  'platform/process-tree.ts': { ProcessTree, getsOwnGroup: () => true },
+  'platform/text-file.ts': { readTextFile: (path) => current().files.get(path) ?? '' },
+  'supervisor/systemd-unit.ts': { unitWillSignalAll: () => false, unitHasSignalledAll: () => false },
+  'checks/tcp-check.ts': {
+    checkTcp: async () => ({ status: current().isHealthy() ? 'passing' : 'critical', output: 'simulated' }),
+  },
+  'render/stage.ts': { stageFile },
+  'cli/log.ts': { withLog },
+  'services/agent-reports.ts': { openReports: nothing },
+  'programs/small-heap.ts': { keepHeapSmall: nothing },
+}
+
+/** Call it before the commands are loaded. */
+export function takeOverMachine(): void {
+  takeOverTime()
+  const simulated = (owner, name, standIn): void => {
+    const real = owner[name]
+    owner[name] = (...args) => (current() === undefined ? real.apply(owner, args) : standIn(...args))
+  }
+  simulated(childProcess, 'spawn', (_command, _args, { env }) => current().spawn(env))
+  simulated(childProcess, 'spawnSync', () => ({ status: 1 }))
+  simulated(fs, 'readdirSync', () => ['app.toml'])
+  simulated(fs, 'statSync', () => ({ isDirectory: () => false }))
+  simulated(os, 'networkInterfaces', () => ({}))
+  syncBuiltinESMExports()
+  const output = { write: (text) => current().say(text) }
+  const ownProcess = Object.create(process, {
+    env: { value: {} },
+    stdout: { value: output },
+    stderr: { value: output },
+    on: { value: (...args) => current().on(...args) },
+    off: { value: (...args) => current().off(...args) },
+    exitCode: { set: (exitCode) => Object.assign(current(), { exitCode }) },
+  })
+  Object.assign(globalThis, { STAND_INS, ownProcess })
+  registerHooks({
+    resolve(specifier, context, next) {
+      if (specifier !== 'node:process' || !context.parentURL?.includes('.ts')) return next(specifier, context)
+      return { url: 'data:text/javascript,export default ownProcess', shortCircuit: true }
+    },
+    load(url, context, next) {
+      const end = Object.keys(STAND_INS).find((one) => url.endsWith(`/${one}`))
+      if (end === undefined) return next(url, context)
+      const source = `export * from "${url}?real"; export const { ${Object.keys(STAND_INS[end])} } = STAND_INS['${end}']`
+      return { format: 'module', source, shortCircuit: true }
+    },
+  })
+}

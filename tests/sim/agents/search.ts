@@ -1,0 +1,62 @@
+/** `npm run seeds:agents -- FIRST [COUNT] [--story] [--old FOLDER]`: runs seeds, and prints each broken rule. FOLDER has the sources of 1.2.0. */
+import { createHash } from 'node:crypto'
+import { join } from 'node:path'
+import { parseArgs } from 'node:util'
+import { Command } from 'commander'
+import { takeOverMachine } from './machine.ts'
+import { simulate } from './scheduler.ts'
+
+const { values: flags, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { story: { type: 'boolean' }, bail: { type: 'boolean' }, old: { type: 'string' } },
+})
+const [first = 1, count = 1] = positionals.map(Number)
+
+async function musterIn(root: string, files: readonly string[]) {
+  const adders = {}
+  for (const file of ['cli/connection', ...files])
+    Object.assign(adders, await import(join(root, 'bin/muster', `${file}.ts`)))
+  return (words: string[]) => {
+    const program = adders.addGlobalOptions(new Command('muster').enablePositionalOptions().exitOverride())
+    adders[`add${words[0].replace(/./, (letter) => letter.toUpperCase())}`](program)
+    return program.parseAsync(['--endpoints', 'http://127.0.0.1:2379', ...words], { from: 'user' })
+  }
+}
+
+takeOverMachine()
+const { World } = await import('./world.ts')
+const commands = {
+  today: await musterIn(join(import.meta.dirname, '../../..'), [
+    'programs/run',
+    'programs/env',
+    'render/render',
+    'config/apply',
+    'config/rollout',
+  ]),
+  old: flags.old && (await musterIn(flags.old, ['render/env', 'render/render'])),
+}
+// Most errors here are expected, and their stacks would take much of the time.
+if (!flags.story) Error.stackTraceLimit = 0
+let judged = [0, 0, 0, 0, 0, 0]
+let failed = 0
+let lastStory = ''
+for (let seed = first; seed < first + count && !(flags.bail && failed > 0); seed += 1) {
+  const world = new World(seed, commands)
+  const crash = await simulate(seed, () => world.run()).catch((error) => `crash: ${error.stack}`)
+  const problems = [...world.rules.violations].map(([rule, text]) => `rule ${rule}: ${text}`).concat(crash ?? [])
+  lastStory = world.story.join('\n')
+  if (flags.story) console.log(lastStory)
+  for (const problem of problems) console.log(`seed ${seed}: ${problem}`)
+  failed += Number(problems.length > 0)
+  judged = judged.map((sum, at) => sum + world.rules.judged[at])
+}
+console.log(
+  JSON.stringify({
+    first,
+    count,
+    failed,
+    judged,
+    lastStory: createHash('sha256').update(lastStory).digest('hex').slice(0, 8),
+  }),
+)
+process.exitCode = Number(failed > 0)

@@ -1,0 +1,155 @@
+/** One seed: a store, one or two services, a working day full of incidents, and the calm after it. */
+import { Prng } from '../prng.ts'
+import { Host, KEYS } from './host.ts'
+import { INCIDENTS, RELEASES } from './incidents.ts'
+import { isBad, keyOf, valuesIn } from './program.ts'
+import { Rules } from './rules.ts'
+import { elapse, later, now, SimProcess } from './scheduler.ts'
+import { SimStore } from './store.ts'
+
+const ROOT = { read: ['/'], write: ['/'] }
+/** How long a group may take to recover. Copies that are killed every few seconds need most of it. */
+const CALM_MS_MAX = 900_000
+
+export class World {
+  readonly story: string[] = []
+  readonly hosts: Host[] = []
+  /** Passwords that the database no longer takes. */
+  readonly revoked = new Set<string>()
+  readonly rules = new Rules(this)
+  readonly random: Prng
+  store = new SimStore()
+  services = []
+  /** The part of all answers that get lost. */
+  lossRate = 0
+  #serial = 0
+  readonly #commands
+
+  /** @param commands Makes the `muster` of today, and the one of 1.2.0 if the services are to begin with that. */
+  constructor(seed: number, commands: { today; old? }) {
+    this.random = new Prng(seed)
+    this.#commands = commands
+  }
+
+  get isMixed(): boolean {
+    return this.#commands.old !== undefined
+  }
+
+  get copies(): Host[] {
+    return this.hosts.filter(({ isRetired, isAlone }) => !isRetired && !isAlone)
+  }
+
+  note(text: string): void {
+    this.story.push(`${(now() / 1000).toFixed(3).padStart(8)} ${text}`)
+  }
+
+  newValue(key: string, effect = 'works'): string {
+    return `${key}@${++this.#serial}-${effect}`
+  }
+
+  stored(paths = ['/app']): string[] {
+    return paths.flatMap((path) => this.store.files(path)).flatMap(({ value }) => valuesIn(value))
+  }
+
+  addHost(service, isAlone = false): void {
+    this.hosts.push(new Host(this, service, `${service.name}-${isAlone ? 'alone' : this.hosts.length}`, isAlone))
+  }
+
+  launch(words: string[], parts: object = {}): SimProcess {
+    const started = new SimProcess({ world: this, name: `${words[0]}-${++this.#serial}`, rights: ROOT, ...parts })
+    const run = async (): Promise<void> => {
+      this.note(`${started.name}: muster ${words.join(' ')}`)
+      await this.#commands[started.isOld ? 'old' : 'today'](words)
+      this.note(`${started.name}: exits with ${started.exitCode}`)
+      started.kill()
+    }
+    later(0, run, started)
+    return started
+  }
+
+  muster(line: string, parts?: object): Promise<SimProcess> {
+    const started = this.launch(line.split(/ +/), parts)
+    return new Promise((resolve) => started.on('gone', () => resolve(started)))
+  }
+
+  async until(holds: () => boolean, ms: number): Promise<boolean> {
+    for (const endMs = now() + ms; !holds() && now() < endMs; ) await elapse(250)
+    return holds()
+  }
+
+  async run(): Promise<void> {
+    await this.#morning()
+    await this.#day()
+    await this.#evening()
+  }
+
+  async #morning(): Promise<void> {
+    const { random } = this
+    this.store.upgraded().onEvents = (events, author) => this.rules.written(events, author)
+    for (const key of KEYS) if (key !== '/app/db/pool') this.store.put(key, this.newValue(key))
+    this.store.put('/services/api/1', '10.0.0.9:80')
+    this.services = (random.chance(0.25) ? ['web', 'jobs'] : ['web']).map((name) => {
+      const hasCheck = random.chance(0.6)
+      const command = random.pick(['run', 'env', 'render'])
+      const failsFast = !hasCheck || random.chance(0.3)
+      return {
+        name,
+        command,
+        hasCheck,
+        failsFast,
+        paths: random.pick(RELEASES),
+        share: random.pick([25, 25, 50, 100]),
+        isOld: this.isMixed,
+      }
+    })
+    for (const service of this.services)
+      for (let left = random.whole(1, 5 - this.services.length); left > 0; left -= 1) this.addHost(service)
+    this.addHost(this.services[0], true)
+    setInterval(() => {
+      this.store.expire()
+      this.rules.tick()
+    }, 500)
+    await elapse(6_000)
+  }
+
+  /** A seed has only some kinds of incidents, so that those meet often. */
+  async #day(): Promise<void> {
+    const { random } = this
+    const kinds = [
+      'pipeline',
+      'pipeline',
+      'plain write',
+      ...Array.from({ length: 4 }, () => random.pick(Object.keys(INCIDENTS))),
+    ]
+    if (this.isMixed) kinds.push('upgrade', 'upgrade')
+    const open = []
+    for (let left = random.whole(4, 10); left > 0; left -= 1) {
+      const kind = random.pick(kinds)
+      const service = random.pick(this.services)
+      const host = random.pick(this.copies.filter((one) => one.service === service))
+      this.note(`== ${kind} (${host.name})`)
+      open.push(INCIDENTS[kind](this, host))
+      const pauseMs = random.wait(9_000)
+      later(random.float() * pauseMs, () => this.rules.askStatus())
+      await elapse(pauseMs)
+    }
+    await Promise.all(open)
+  }
+
+  /** The operator replaces every bad value, and retries only what a fault may have stopped. */
+  async #evening(): Promise<void> {
+    const { rules } = this
+    this.note('== the faults are over')
+    for (const value of this.stored())
+      if (isBad(value) || this.revoked.has(value)) this.store.put(keyOf(value), this.newValue(keyOf(value)))
+    // Agents of 1.2.0 keep their own faults, so those that do not get there are upgraded.
+    if (this.isMixed && !(await this.until(() => rules.laggard() === undefined, 120_000)))
+      for (const host of this.copies) if (host.agent.isOld) INCIDENTS.upgrade(this, host)
+    for (const endMs = now() + CALM_MS_MAX; now() < endMs; await elapse(2_000)) {
+      if ((await this.until(() => rules.laggard() === undefined, 20_000)) && (await rules.askStatus())) return
+      for (const service of this.services)
+        if (rules.mayNeedRetry(service)) await this.muster(`rollout retry ${service.name}`)
+    }
+    rules.broken(3, rules.laggard() ?? 'all copies have the change, but the status never says done')
+  }
+}
