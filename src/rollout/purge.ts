@@ -1,18 +1,24 @@
 /**
- * Takes the old values of a key out of the versions that a lane has stored. The present values take their place.
+ * Takes the old values of a key out of the versions that a lane has stored.
  *
  * Otherwise a purged secret would return to the history when its version is removed.
+ *
+ * A present value takes the place of an old one only if the lane's target has it already. A service can name any key in a version, and must
+ * learn nothing of a value that it may not read.
  */
+
 import { isWithin } from '../document/node.ts'
 import { isShapeKey } from '../document/shape.ts'
 import { asSeen, begin, type Decision, failureIn, refusalIn, versionsOf, type Write } from './decide.ts'
+import { hasSeen } from './outcome.ts'
 import { COPY_TTL_SECONDS, type Failure, keysOf, type Lane, type Version } from './records.ts'
 import { type Settings, savingOf, settingsIn, withPairs } from './settings.ts'
 import { changesBetween, overlap } from './verdicts.ts'
 
 export interface Purged {
   readonly key: string
-  readonly presentValue: (key: string) => string | undefined
+  /** The `modifiedIndex` of a key that exists. */
+  readonly indexOf: (key: string) => number | undefined
 }
 
 /**
@@ -21,10 +27,14 @@ export interface Purged {
  */
 export function purgeLane(lane: Lane, stored: ReadonlyMap<string, string>, purged: Purged): Decision | 'needed' {
   const { directory, state } = lane
+  const target = state && settingsIn(stored, directory, state.target.id)
+  const newest = new Map([...(target?.values.values() ?? [])].flat())
+  const presentValue = (key: string): string | undefined =>
+    hasSeen(lane, purged.indexOf(key) ?? Number.POSITIVE_INFINITY) ? newest.get(key) : undefined
   const versions = new Map(
     versionsOf(lane)
       .flatMap((id) => settingsIn(stored, directory, id) ?? [])
-      .map((old) => [old.id, { old, clean: cleaned(old, purged) }]),
+      .map((old) => [old.id, { old, clean: cleaned(old, purged.key, presentValue) }]),
   )
   const kept = [...versions.values()]
     .filter(({ old, clean }) => old.id === clean.id)
@@ -41,7 +51,7 @@ export function purgeLane(lane: Lane, stored: ReadonlyMap<string, string>, purge
   // Behind its colon a reason may quote the value.
   const unquoted = (one: Failure | undefined): Failure | undefined =>
     one && { ...one, reason: one.reason.replace(/: .*/s, ''), version: one.version && renamed(one.version) }
-  const isLifted = suspects.some(([key, value]) => isWithin(purged.key, key) && purged.presentValue(key) !== value)
+  const isLifted = suspects.some(([key, value]) => isWithin(purged.key, key) && presentValue(key) !== value)
   const next = { ...state, good: renamed(state.good), target: renamed(state.target) }
   const { conditions, changes } = begin(
     lane,
@@ -54,7 +64,7 @@ export function purgeLane(lane: Lane, stored: ReadonlyMap<string, string>, purge
   return { conditions, changes: [...deletes, ...saves, ...changes, ...withoutRefusals(lane)] }
 }
 
-function cleaned(settings: Settings, { key: top, presentValue }: Purged): Settings {
+function cleaned(settings: Settings, top: string, presentValue: (key: string) => string | undefined): Settings {
   return withPairs(settings, (pairs) =>
     pairs.flatMap(([key, old]) => {
       const value = isWithin(top, key) && !isShapeKey(key) ? presentValue(key) : old

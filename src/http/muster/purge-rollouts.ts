@@ -12,7 +12,7 @@ const ATTEMPTS_MAX = 10
 
 /** @returns the groups that may still have an old value. */
 export async function purgeRollouts({ member, log }: RouteContext, key: string): Promise<readonly string[]> {
-  const purged = { key, presentValue: (path: string) => member.store.tree.find(path)?.value }
+  const purged = { key, indexOf: (path: string) => member.store.tree.find(path)?.modifiedIndex }
   const left = new Set<string>()
   for (const node of childrenOf(member.store.tree.find(VALUES)).flatMap(childrenOf)) {
     const directory = ROLLOUTS + node.key.slice(VALUES.length)

@@ -66,6 +66,21 @@ test('a purge takes a secret out of stored versions and reasons, or names the gr
   expect(await everything()).not.toContain('hunter2')
 })
 
+test('a purge gives a group no value that it has not read itself', async () => {
+  const rig = await startRolloutRig(cluster(), 'retired')
+  await rig.set('old-secret')
+  const copy = await rig.env('a')
+  process.kill(copy.pid, 'SIGTERM')
+  await copy.exited
+  const stored = async () => JSON.stringify(await rig.client.get('/_rollout_values/retired', { recursive: true }))
+  await rig.muster('purge', '/retired')
+  expect(await stored()).toContain('old-secret')
+  await rig.set('new-secret')
+  await rig.muster('purge', '/retired')
+  expect(await stored()).not.toContain('secret')
+  expect(rig.runs(await rig.env('b'))).toBe('new-secret')
+})
+
 test('beside a copy of 1.2.0, a bad change stops and a good one arrives, and its last good version carries over', async () => {
   const old = await startRolloutRig(
     cluster(),
