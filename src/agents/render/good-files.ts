@@ -99,13 +99,9 @@ export class GoodFiles {
   #rescue(status: number): boolean {
     const run = this.#run
     this.#run = undefined
-    if (
-      run?.isSettled !== false ||
-      this.#good.size === 0 ||
-      isDeepStrictEqual(run.texts, this.#good) ||
-      this.hasOtherWayBack()
-    )
-      return false
+    // A group keeps the agent alive when the last good files fail too. They are no way back from then on.
+    if (isDeepStrictEqual(run?.texts, this.#good)) this.#good = new Map()
+    if (run?.isSettled !== false || this.#good.size === 0 || this.hasOtherWayBack()) return false
     const error = new RenderError('MUSTER_RENDER_RELOAD', `the command exited with status ${status} after its restart`)
     this.#fatal = { texts: run.texts, error }
     this.#isRestoring = true
