@@ -10,6 +10,7 @@ export class Condition {
   reason: string | undefined
   /** It has exited by itself, and has not lasted for the settle time since. */
   hasCrashed = false
+  hasWorked = false
   #sinceMs = 0
   readonly #settleMs: number
 
@@ -30,6 +31,7 @@ export class Condition {
   }
 
   pass(): void {
+    this.hasWorked = true
     this.isStarting = this.hasCrashed = false
     this.reason = undefined
   }

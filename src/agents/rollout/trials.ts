@@ -218,9 +218,11 @@ export class Trials {
   }
 
   #abstains(): string | undefined {
-    const { hasCrashed, unhealthyMs } = this.#condition
+    const { hasWorked, hasCrashed, unhealthyMs } = this.#condition
     const { failure, earlier, target } = this.#state ?? {}
-    if ((failure ?? earlier) !== undefined && !hasCrashed && unhealthyMs < OUTAGE_MS) return target?.id
+    // A copy that has never worked may be restarted before it has waited that long.
+    const isBrief = hasWorked && !hasCrashed && unhealthyMs < OUTAGE_MS
+    if ((failure ?? earlier) !== undefined && isBrief) return target?.id
     return performance.now() < (this.#abstention?.untilMs ?? 0) ? this.#abstention?.version : undefined
   }
 
