@@ -15,7 +15,7 @@ import { columns } from '../services/instance-text.ts'
 import { groupName } from './group-name.ts'
 import { print, ROLLOUT_FAILED, timeText, withClient } from './run.ts'
 
-/** For a lead to notice a change that was just made, and for a moment in which it does not write. */
+/** A lead needs time to notice a change, and its writes may beat ours. After `patient` attempts, `accept` interrupts the present round. */
 const ATTEMPTS = { max: 40, patient: 6, pauseMs: 500 } as const
 
 const HELP = `
