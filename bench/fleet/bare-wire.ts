@@ -5,6 +5,7 @@
 
 import { connect, type SecureContext, type TLSSocket } from 'node:tls'
 import { Semaphore } from '../../src/agents/register/semaphore.ts'
+import { CONNECT_MS_MAX } from '../../src/client/options.ts'
 import {
   type AnswerBody,
   type Ask,
@@ -12,8 +13,7 @@ import {
   type OpenAnswer,
   openAnswer,
   type RawHead,
-} from '../../src/client/carrier.ts'
-import { CONNECT_MS_MAX } from '../../src/client/options.ts'
+} from '../../src/client/transport/carrier.ts'
 
 /**
  * Of all agents of this process. Real ones have a CPU each. Here a thousand handshakes at once would make every agent late for its own

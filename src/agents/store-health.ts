@@ -4,8 +4,8 @@
  * Owns: what the client's hooks say of it, and saying so when it changes.
  */
 
-import { staleError } from '../client/failures.ts'
 import type { ClientHooks } from '../client/options.ts'
+import { staleError } from '../client/transport/failures.ts'
 import type { AgentLog } from './log.ts'
 import { Outage } from './outage.ts'
 

@@ -8,7 +8,7 @@
  * everybody out because the store is away would be the worst that a tool of this kind can do.
  */
 
-import type { Keys } from '../client/keys.ts'
+import type { Keys } from '../client/keys/keys.ts'
 import { Alarm } from '../platform/alarm.ts'
 import { pause } from '../platform/backoff.ts'
 import { FollowedDirectory } from './followed-directory.ts'

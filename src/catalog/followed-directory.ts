@@ -1,10 +1,10 @@
 /** What is known of a directory that is followed. It stays while no server can be asked. */
 
-import type { FollowOptions, View } from '../client/follow.ts'
-import type { Keys } from '../client/keys.ts'
-import { foldersOf } from '../client/view.ts'
-import type { Folder } from '../client/view-folders.ts'
-import { emptyFolder } from '../client/view-folders.ts'
+import type { Keys } from '../client/keys/keys.ts'
+import type { FollowOptions, View } from '../client/watch/follow.ts'
+import { foldersOf } from '../client/watch/view.ts'
+import type { Folder } from '../client/watch/view-folders.ts'
+import { emptyFolder } from '../client/watch/view-folders.ts'
 
 export interface FollowListener {
   /** @param isReshaped Whether directories may have come or gone. */

@@ -4,7 +4,7 @@
  * Owns: the requests for one service and for all of them. Leaves to others: what the keys mean (`instance-list.ts`), following them
  * (`discover.ts`).
  */
-import { isNothingThere, type Keys } from '../client/keys.ts'
+import { isNothingThere, type Keys } from '../client/keys/keys.ts'
 import { idIn, instancesIn, type LookOptions, type ServicePlace, topOf, type Values } from './instance-list.ts'
 import { metaDirectory, serviceDirectory } from './layouts/services.ts'
 import type { ServiceInstance } from './record.ts'

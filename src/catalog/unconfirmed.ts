@@ -2,8 +2,8 @@
 
 import { ErrorCode } from '../api.ts'
 import { ApiError } from '../client/errors.ts'
-import type { Keys } from '../client/keys.ts'
-import { isNothingThere } from '../client/keys.ts'
+import type { Keys } from '../client/keys/keys.ts'
+import { isNothingThere } from '../client/keys/keys.ts'
 import { placeOf } from './instance-list.ts'
 import { UNCONFIRMED_SUFFIX } from './layouts/services.ts'
 

@@ -5,7 +5,7 @@
  */
 import { ClusterClient } from './cluster-client.ts'
 import type { ClientOptions } from './options.ts'
-import { Wire } from './wire.ts'
+import { Wire } from './transport/wire.ts'
 
 /**
  * A client of one cluster. Close it at the end, or bind it with `await using`.

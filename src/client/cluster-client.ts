@@ -5,20 +5,20 @@
  * fail-over (http), copies of all keys (export), connections (whoever makes it).
  */
 import type { Writable } from 'node:stream'
-import { encodeJson, parseJson } from './answer-json.ts'
-import { type BackupOptions, type OpenBackup, openBackup } from './backup.ts'
-import type { Carrier } from './carrier.ts'
-import { EndpointSync } from './endpoint-sync.ts'
-import { type Exported, exportTo } from './export.ts'
-import { errorOf } from './failures.ts'
-import { type FollowTogetherOptions, followTrees, type View } from './follow.ts'
-import { Http } from './http.ts'
-import type { CallOptions } from './key-options.ts'
-import { Keys } from './keys.ts'
-import { Members } from './members.ts'
+import { type BackupOptions, type OpenBackup, openBackup } from './cluster/backup.ts'
+import { type Exported, exportTo } from './cluster/export.ts'
+import { Members } from './cluster/members.ts'
+import { type Status, statusOf } from './cluster/status.ts'
+import { EndpointSync } from './failover/endpoint-sync.ts'
+import type { CallOptions } from './keys/key-options.ts'
+import { Keys } from './keys/keys.ts'
+import { Prefix } from './keys/prefix.ts'
 import type { ClientOptions, Settings } from './options.ts'
-import { Prefix } from './prefix.ts'
-import { type Status, statusOf } from './status.ts'
+import { encodeJson, parseJson } from './transport/answer-json.ts'
+import type { Carrier } from './transport/carrier.ts'
+import { errorOf } from './transport/failures.ts'
+import { Http } from './transport/http.ts'
+import { type FollowTogetherOptions, followTrees, type View } from './watch/follow.ts'
 
 export interface RequestOptions extends CallOptions {
   /** Sent as JSON. */

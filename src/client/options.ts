@@ -6,8 +6,8 @@
 
 import type { Duplex } from 'node:stream'
 import { TIMER_MS_MAX } from '../platform/alarm.ts'
-import { readConnection } from './connection-file.ts'
-import { type ClientLogin, type ClientTls, Credentials } from './credentials.ts'
+import { readConnection } from './transport/connection-file.ts'
+import { type ClientLogin, type ClientTls, Credentials } from './transport/credentials.ts'
 
 /** A server that has no connection for us after this long is left for the next. Milliseconds. */
 export const CONNECT_MS_MAX = 3_000

@@ -18,6 +18,20 @@ export type { DiscoverOptions, InstanceList } from '../catalog/discover.ts'
 export { RegisterError, type RegisterErrorCode } from '../catalog/errors.ts'
 export type { LookOptions, ReadableLayout } from '../catalog/instance-list.ts'
 export type { InstanceStatus, ServiceInstance } from '../catalog/record.ts'
+export type { Member, Members } from '../client/cluster/members.ts'
+export type { Status } from '../client/cluster/status.ts'
+export type { RawAnswer, RequestOptions } from '../client/cluster-client.ts'
+export type {
+  CampaignOptions,
+  Election,
+  Leader,
+  Standing,
+  Term,
+} from '../client/coordination/election.ts'
+export { CoordinationError, type CoordinationErrorCode } from '../client/coordination/errors.ts'
+export type { Lock, LockOptions } from '../client/coordination/lock.ts'
+export type { Session, SessionOptions } from '../client/coordination/session.ts'
+export { ApiError, ClientError, type ClientErrorCode } from '../client/errors.ts'
 export {
   type Committed,
   type HistoryPage,
@@ -29,24 +43,9 @@ export {
   type TxnDelete,
   TxnError,
   type TxnSet,
-} from '../client/changes.ts'
-export type { RawAnswer, RequestOptions } from '../client/cluster-client.ts'
-export { type Codec, jsonCodec, textCodec } from '../client/codec.ts'
-export type {
-  CampaignOptions,
-  Election,
-  Leader,
-  Standing,
-  Term,
-} from '../client/coordination/election.ts'
-export { CoordinationError, type CoordinationErrorCode } from '../client/coordination/errors.ts'
-export type { Lock, LockOptions } from '../client/coordination/lock.ts'
-export type { Session, SessionOptions } from '../client/coordination/session.ts'
-export type { ClientTls } from '../client/credentials.ts'
-export type { FoundDocument } from '../client/document.ts'
-export { ApiError, ClientError, type ClientErrorCode } from '../client/errors.ts'
-export type { FollowOptions, FollowTogetherOptions, View } from '../client/follow.ts'
-export type { Position } from '../client/history.ts'
+} from '../client/keys/changes.ts'
+export { type Codec, jsonCodec, textCodec } from '../client/keys/codec.ts'
+export type { FoundDocument } from '../client/keys/document.ts'
 export type {
   CallOptions,
   Condition,
@@ -57,12 +56,11 @@ export type {
   ListOptions,
   RefreshOptions,
   WriteOptions,
-} from '../client/key-options.ts'
-export type { Keys } from '../client/keys.ts'
-export type { ListedNode } from '../client/listing-parser.ts'
-export type { Listing } from '../client/listing-stream.ts'
-export type { Member, Members } from '../client/members.ts'
-export type { ChangeJson, EventJson, NodeJson } from '../client/node.ts'
+} from '../client/keys/key-options.ts'
+export type { Keys } from '../client/keys/keys.ts'
+export type { ListedNode } from '../client/keys/listing-parser.ts'
+export type { Listing } from '../client/keys/listing-stream.ts'
+export type { ChangeJson, EventJson, NodeJson } from '../client/keys/node.ts'
 export type {
   ClientHooks,
   ClientLogger,
@@ -75,9 +73,11 @@ export type {
   WatchLagSeen,
 } from '../client/options.ts'
 export { fromConnectionFile } from '../client/options.ts'
-export type { Status } from '../client/status.ts'
-export { NoStreams } from '../client/stream.ts'
-export type { Watched, WatchOptions } from '../client/watch.ts'
+export type { ClientTls } from '../client/transport/credentials.ts'
+export type { FollowOptions, FollowTogetherOptions, View } from '../client/watch/follow.ts'
+export type { Position } from '../client/watch/history.ts'
+export { NoStreams } from '../client/watch/stream.ts'
+export type { Watched, WatchOptions } from '../client/watch/watch.ts'
 export type { DocumentValue } from '../document/json.ts'
 
 /**
@@ -132,4 +132,4 @@ export class MusterClient extends KeysClient {
     return discoverNow(this, name, options)
   }
 }
-export type { Renewed } from '../client/renew.ts'
+export type { Renewed } from '../client/keys/renew.ts'

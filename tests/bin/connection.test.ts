@@ -6,7 +6,7 @@ import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { connectionOf, otherConnectionOf } from '../../bin/muster/cli/connection.ts'
 import { durationMs } from '../../bin/muster/cli/go-values.ts'
 import { adviceOn } from '../../bin/muster/cli/hints.ts'
-import { Endpoints } from '../../src/client/endpoints.ts'
+import { Endpoints } from '../../src/client/failover/endpoints.ts'
 import { startDns } from '../support/dns-server.ts'
 import { scratchDir } from '../support/scratch.ts'
 

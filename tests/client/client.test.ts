@@ -1,7 +1,7 @@
 /** The client against the true HTTP server: every call, fail-over, and what errors say of a request's fate. */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { MusterClient } from '../../src/client/client.ts'
-import { encodeForm } from '../../src/client/target.ts'
+import { encodeForm } from '../../src/client/keys/target.ts'
 import { clientOf, errorOf, shortClientOf, startOdd, startRig } from '../support/odd-server.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 

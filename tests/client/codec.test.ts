@@ -1,6 +1,6 @@
 /** Values that are more than text, and namespaces. */
 import { describe, expect, test } from 'vitest'
-import { jsonCodec, textCodec } from '../../src/client/codec.ts'
+import { jsonCodec, textCodec } from '../../src/client/keys/codec.ts'
 import { errorOf, startRig } from '../support/odd-server.ts'
 
 interface Point {

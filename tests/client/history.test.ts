@@ -1,8 +1,8 @@
 /** Whether a server still has the history that a watch follows. */
 import { expect, test } from 'vitest'
 import { ClientError } from '../../src/client/errors.ts'
-import { WatchedHistory } from '../../src/client/history.ts'
-import type { Http } from '../../src/client/http.ts'
+import type { Http } from '../../src/client/transport/http.ts'
+import { WatchedHistory } from '../../src/client/watch/history.ts'
 
 const POLLED = { index: 48, events: [], clusterId: 'one' }
 

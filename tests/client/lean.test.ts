@@ -1,9 +1,9 @@
 /** What a lean client spares the cluster once its renewals work. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { openAnswer } from '../../src/client/carrier.ts'
-import { EndpointSync } from '../../src/client/endpoint-sync.ts'
-import { Http } from '../../src/client/http.ts'
-import { Members } from '../../src/client/members.ts'
+import { Members } from '../../src/client/cluster/members.ts'
+import { EndpointSync } from '../../src/client/failover/endpoint-sync.ts'
+import { openAnswer } from '../../src/client/transport/carrier.ts'
+import { Http } from '../../src/client/transport/http.ts'
 
 const URLS = ['http://a.test:1', 'http://b.test:1']
 const ROUND_MS = 30_000

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { type ListedNode, ListingParser } from '../../src/client/listing-parser.ts'
+import { type ListedNode, ListingParser } from '../../src/client/keys/listing-parser.ts'
 import { cases } from '../support/search.ts'
 
 function parse(text: string, cuts: readonly number[] = []): { nodes: ListedNode[]; complete: boolean } {

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { Credentials } from '../../src/client/credentials.ts'
+import { Credentials } from '../../src/client/transport/credentials.ts'
 import { TestAuthority } from '../support/certificates.ts'
 import { eventually } from '../support/eventually.ts'
 import { startHttp } from '../support/http-member.ts'

@@ -1,6 +1,6 @@
 /** How long polls wait, so that the history of a busy server is not lost. */
 import { expect, test } from 'vitest'
-import { PollTimeout } from '../../src/client/poll-timeout.ts'
+import { PollTimeout } from '../../src/client/watch/poll-timeout.ts'
 
 /** Polls that each last as long as they may, on a store that goes so fast; their lengths in seconds. */
 function lengths(eventsPerS: number, polls: number, pollMsMax = 30_000): readonly number[] {

@@ -2,8 +2,8 @@
 import { createServer } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { MusterClient } from '../../src/client/client.ts'
-import { asClientError } from '../../src/client/failures.ts'
 import type { ClientHooks, RetrySeen } from '../../src/client/options.ts'
+import { asClientError } from '../../src/client/transport/failures.ts'
 import { clientOf, errorOf, errorText, eventText, startOdd, startRig } from '../support/odd-server.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 

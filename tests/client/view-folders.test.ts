@@ -1,8 +1,8 @@
 /** The folders of a view hold what its nodes hold, whenever they were first asked for. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { foldersOf, ViewTree } from '../../src/client/view.ts'
-import { isAbout } from '../../src/client/watch.ts'
+import { foldersOf, ViewTree } from '../../src/client/watch/view.ts'
+import { isAbout } from '../../src/client/watch/watch.ts'
 import { anyCommand } from '../support/store-arbitraries.ts'
 import { StoreRig } from '../support/store-rig.ts'
 

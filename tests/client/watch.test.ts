@@ -3,7 +3,7 @@ import type { ServerResponse } from 'node:http'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { ClientError } from '../../src/client/errors.ts'
 import type { WatchLagSeen } from '../../src/client/options.ts'
-import type { Watched, WatchOptions } from '../../src/client/watch.ts'
+import type { Watched, WatchOptions } from '../../src/client/watch/watch.ts'
 import { clientOf, errorOf, errorText, eventText, startOdd, startRig } from '../support/odd-server.ts'
 import { TcpProxy } from '../support/tcp-proxy.ts'
 

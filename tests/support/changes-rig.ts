@@ -1,7 +1,7 @@
 /** A member with transactions and authors, and the short forms that their tests need. */
 import { onTestFinished } from 'vitest'
-import type { TxnChange } from '../../src/client/changes.ts'
 import { MusterClient } from '../../src/client/client.ts'
+import type { TxnChange } from '../../src/client/keys/changes.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import type { HttpServerOptions } from '../../src/http/server.ts'
 import { takeNodes } from '../../src/store/saving/cut.ts'

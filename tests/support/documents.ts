@@ -3,8 +3,8 @@ import { apply, compare } from '../../src/agents/config/apply.ts'
 import { place } from '../../src/agents/config/place.ts'
 import { type Format, readText, type Wanted } from '../../src/agents/config/source.ts'
 import { writeDocument } from '../../src/agents/config/write.ts'
-import { documentOf, readStored } from '../../src/client/document.ts'
-import type { Keys } from '../../src/client/keys.ts'
+import { documentOf, readStored } from '../../src/client/keys/document.ts'
+import type { Keys } from '../../src/client/keys/keys.ts'
 import type { DocumentNode } from '../../src/document/node.ts'
 
 export function wanted(text: string, format: Format = 'yaml', prefix = '/app'): Wanted {

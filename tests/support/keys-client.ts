@@ -4,7 +4,7 @@
  * Owns: requests and the taking apart of answers. Leaves to others: what an answer should be.
  */
 import { Agent, request } from 'undici'
-import type { NodeJson } from '../../src/client/node.ts'
+import type { NodeJson } from '../../src/client/keys/node.ts'
 
 export interface EventJson {
   readonly action: string

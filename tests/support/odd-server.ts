@@ -10,7 +10,7 @@ import { MusterClient } from '../../src/client/client.ts'
 import { ClusterClient } from '../../src/client/cluster-client.ts'
 import type { ClientError } from '../../src/client/errors.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
-import { ShortWire } from '../../src/client/short-wire.ts'
+import { ShortWire } from '../../src/client/transport/short-wire.ts'
 import { startHttp } from './http-member.ts'
 
 export interface OddServer {

@@ -11,8 +11,8 @@
 import { existsSync, readFileSync } from 'node:fs'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type ClientTls, readPassword, readToken } from '../../../src/client/credentials.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
+import { type ClientTls, readPassword, readToken } from '../../../src/client/transport/credentials.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
 import {
   connectionFor,

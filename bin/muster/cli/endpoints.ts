@@ -6,8 +6,8 @@
  */
 import { existsSync, statSync } from 'node:fs'
 import process from 'node:process'
-import { type Connection, readConnection } from '../../../src/client/connection-file.ts'
-import { withoutLogin } from '../../../src/client/endpoints.ts'
+import { withoutLogin } from '../../../src/client/failover/endpoints.ts'
+import { type Connection, readConnection } from '../../../src/client/transport/connection-file.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { say } from './exit.ts'
 import { hint, noteConnection } from './hints.ts'

@@ -5,7 +5,7 @@
  * that logs and etcdctl's errors keep of them. Leaves to others: usage errors (usage-hints), TLS (the client's tls-failures).
  */
 import { subscribe } from 'node:diagnostics_channel'
-import { nameTlsOptions } from '../../../src/client/tls-failures.ts'
+import { nameTlsOptions } from '../../../src/client/transport/tls-failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { writeError } from '../../../src/platform/standard-error.ts'
 

@@ -8,8 +8,8 @@ import type { RequestOptions } from 'node:https'
 import process from 'node:process'
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
-import { Endpoints, withoutLogin } from '../../../src/client/endpoints.ts'
-import { tlsSentence } from '../../../src/client/tls-failures.ts'
+import { Endpoints, withoutLogin } from '../../../src/client/failover/endpoints.ts'
+import { tlsSentence } from '../../../src/client/transport/tls-failures.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
 import { systemCas } from '../../../src/platform/system-cas.ts'
 import { ownClientUrl } from '../../../src/server/config/own-url.ts'
@@ -148,7 +148,7 @@ function get(
 ): Promise<{ readonly status: number; readonly body: string }> {
   return new Promise((done, failed) => {
     const signal = AbortSignal.timeout(Math.ceil(timeoutMs))
-    // By `import` it would cost three times as much, and this runs every few seconds; see src/client/short-wire.ts.
+    // By `import` it would cost three times as much, and this runs every few seconds; see src/client/transport/short-wire.ts.
     const { request } = process.getBuiltinModule(url.protocol === 'https:' ? 'node:https' : 'node:http')
     const asked = request(url, { ...options, agent: false, signal }, (answer) => {
       text(answer).then((body) => done({ status: answer.statusCode ?? 0, body: body.trim() }), failed)

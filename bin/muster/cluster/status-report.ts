@@ -1,6 +1,6 @@
 /** What `muster status` finds out: its JSON output, and the source of its table. Types only. */
 import type { ClientsJson } from '../../../src/api.ts'
-import type { Status } from '../../../src/client/status.ts'
+import type { Status } from '../../../src/client/cluster/status.ts'
 
 /** One member. */
 export interface MemberReport {

@@ -10,7 +10,7 @@ import { apply, type Comparison, compare, Overtaken } from '../../../src/agents/
 import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { DIALECTS, FORMATS, readSource, type SourceOptions } from '../../../src/agents/config/source.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
-import type { Keys } from '../../../src/client/keys.ts'
+import type { Keys } from '../../../src/client/keys/keys.ts'
 import { keyPath } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'

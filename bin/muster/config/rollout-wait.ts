@@ -12,10 +12,10 @@ import {
   type Outcome,
   type ProgressOptions,
 } from '../../../src/agents/rollout/progress.ts'
-import type { TxnCondition } from '../../../src/client/changes.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
-import type { Keys } from '../../../src/client/keys.ts'
+import type { TxnCondition } from '../../../src/client/keys/changes.ts'
+import type { Keys } from '../../../src/client/keys/keys.ts'
 import { shapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { ROLLOUTS } from '../../../src/rollout/records.ts'

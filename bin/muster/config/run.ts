@@ -8,7 +8,7 @@ import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
-import { ShortWire } from '../../../src/client/short-wire.ts'
+import { ShortWire } from '../../../src/client/transport/short-wire.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { EXIT, failureText, say } from '../cli/exit.ts'
 

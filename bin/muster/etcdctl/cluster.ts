@@ -10,10 +10,10 @@
 
 import process from 'node:process'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
-import { Http } from '../../../src/client/http.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
-import { ShortWire } from '../../../src/client/short-wire.ts'
-import { isPlain, isUnknownCa, refusalOf, tlsSentence } from '../../../src/client/tls-failures.ts'
+import { Http } from '../../../src/client/transport/http.ts'
+import { ShortWire } from '../../../src/client/transport/short-wire.ts'
+import { isPlain, isUnknownCa, refusalOf, tlsSentence } from '../../../src/client/transport/tls-failures.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { PublishedUrls } from '../cli/endpoints.ts'
 import { hintLine, httpsAdvice, noteConnection } from '../cli/hints.ts'

@@ -4,7 +4,7 @@
  * Owns: the three forms, and JSON as Go writes it. Leaves to others: what was asked (keys, watch).
  */
 import process from 'node:process'
-import type { EventJson, NodeJson } from '../../../src/client/node.ts'
+import type { EventJson, NodeJson } from '../../../src/client/keys/node.ts'
 import { printable } from '../../../src/platform/printable.ts'
 
 /** Go escapes these for the sake of HTML and JavaScript, and has no short form for two more. */

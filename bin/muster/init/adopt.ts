@@ -1,7 +1,8 @@
 /** `muster init --adopt`: describes a cluster that runs without TLS, as the first step of securing it. */
+
+import type { Member } from '../../../src/client/cluster/members.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
-import type { Member } from '../../../src/client/members.ts'
 import { parseEndpoint } from '../../../src/server/config/urls.ts'
 import { ask, askForAccess } from '../users/access-api.ts'
 import { AdminFolder } from './admin-folder.ts'

@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { readConnection } from '../../../src/client/connection-file.ts'
+import { readConnection } from '../../../src/client/transport/connection-file.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
 import { FolderFile, type PeerRules } from '../../../src/server/config/member-folder.ts'
 import { failureText, say } from '../cli/exit.ts'

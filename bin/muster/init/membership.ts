@@ -1,9 +1,9 @@
 /** Compares the description with the running cluster. New members are added. One is removed only by `--remove`, never for a missing line. */
 import { existsSync } from 'node:fs'
+import type { Member } from '../../../src/client/cluster/members.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
-import { errorOf } from '../../../src/client/failures.ts'
-import type { Member } from '../../../src/client/members.ts'
+import { errorOf } from '../../../src/client/transport/failures.ts'
 import { say } from '../cli/exit.ts'
 import { NotYet, retrying } from '../cluster/retry.ts'
 import { splitAmong } from '../cluster/status-split.ts'

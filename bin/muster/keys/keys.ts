@@ -8,7 +8,7 @@
 import { Buffer } from 'node:buffer'
 import process from 'node:process'
 import type { Command } from 'commander'
-import type { EventJson, NodeJson } from '../../../src/client/node.ts'
+import type { EventJson, NodeJson } from '../../../src/client/keys/node.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { integer, withUnit } from '../cli/go-values.ts'

@@ -1,7 +1,7 @@
 /** `/muster/v1/tokens`, `/access` and `/purge` for the commands, and how a change of access is shown. */
 import type { AccessChangeJson, AccessJson } from '../../../src/api.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
-import { errorOf } from '../../../src/client/failures.ts'
+import { errorOf } from '../../../src/client/transport/failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 
 export interface AccessAnswer {

@@ -8,7 +8,7 @@
 import type { InstanceList } from '../../catalog/discover.ts'
 import { discover } from '../../catalog/discover.ts'
 import type { LookOptions } from '../../catalog/instance-list.ts'
-import type { Keys } from '../../client/keys.ts'
+import type { Keys } from '../../client/keys/keys.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'

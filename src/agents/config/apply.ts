@@ -5,10 +5,10 @@
  * holds at most once.
  */
 import { ErrorCode, TRANSACTION_LIMITS } from '../../api.ts'
-import { type TxnChange, type TxnCondition, TxnError } from '../../client/changes.ts'
-import { readStored, type Stored } from '../../client/document.ts'
 import { ApiError, ClientError } from '../../client/errors.ts'
-import type { Keys } from '../../client/keys.ts'
+import { type TxnChange, type TxnCondition, TxnError } from '../../client/keys/changes.ts'
+import { readStored, type Stored } from '../../client/keys/document.ts'
+import type { Keys } from '../../client/keys/keys.ts'
 import { isWithin, parentOf } from '../../document/node.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ConfigError } from './errors.ts'

@@ -3,8 +3,8 @@
  *
  * Owns: keeping what the file does not mention, and that documents which lie inside each other say the same of the keys that they share.
  */
-import type { TxnChange } from '../../client/changes.ts'
-import type { Stored } from '../../client/document.ts'
+import type { TxnChange } from '../../client/keys/changes.ts'
+import type { Stored } from '../../client/keys/document.ts'
 import { assemble } from '../../document/assemble.ts'
 import {
   below,

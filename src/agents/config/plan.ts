@@ -3,8 +3,8 @@
  *
  * Owns: what differs, what is removed, and the order. Keys with a TTL are never pruned: they are registrations, which no file knows.
  */
-import type { TxnChange } from '../../client/changes.ts'
-import { documentOf, type Stored } from '../../client/document.ts'
+import type { TxnChange } from '../../client/keys/changes.ts'
+import { documentOf, type Stored } from '../../client/keys/document.ts'
 import { type DocumentNode, type KeyValues, parentOf, upFrom, walk } from '../../document/node.ts'
 import { shapeAt } from '../../document/shape.ts'
 import type { Entry } from './entries.ts'

@@ -4,11 +4,12 @@
  * Owns: the refusals. Whoever gives a path means the last thing that happened there. If an older change would be taken instead, they
  * have to give an index.
  */
-import { readStored, type Stored } from '../../client/document.ts'
+
 import { isForbidden } from '../../client/errors.ts'
-import type { Keys } from '../../client/keys.ts'
-import type { ChangeJson } from '../../client/node.ts'
-import { indexOf } from '../../client/watch.ts'
+import { readStored, type Stored } from '../../client/keys/document.ts'
+import type { Keys } from '../../client/keys/keys.ts'
+import type { ChangeJson } from '../../client/keys/node.ts'
+import { indexOf } from '../../client/watch/watch.ts'
 import { isWithin, parentOf } from '../../document/node.ts'
 import { decodeShape, isShapeKey, retypedPaths, shapeKey } from '../../document/shape.ts'
 

@@ -8,7 +8,7 @@
 import { instancesIn, type Values } from '../../catalog/instance-list.ts'
 import { metaDirectory, serviceDirectory } from '../../catalog/layouts/services.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
-import type { Folder } from '../../client/view-folders.ts'
+import type { Folder } from '../../client/watch/view-folders.ts'
 import { type Entry, HiddenDirectories } from './hidden.ts'
 import type { ServiceSource } from './service-source.ts'
 import type { Changes } from './subtree.ts'

@@ -5,7 +5,7 @@
  * Owns: reading both when they are asked for, how many such questions may wait. Leaves to others: what records say (`skydns.ts`).
  */
 
-import { emptyFolder, type Folder } from '../../client/view-folders.ts'
+import { emptyFolder, type Folder } from '../../client/watch/view-folders.ts'
 import { type Found, NOBODY, UNKNOWN } from './endpoint.ts'
 import type { Entry, HiddenDirectories } from './hidden.ts'
 import { findSkydns } from './skydns.ts'

@@ -7,9 +7,9 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { isForbidden } from '../../client/errors.ts'
-import { isNothingThere, type Keys } from '../../client/keys.ts'
-import type { NodeJson } from '../../client/node.ts'
-import { emptyFolder, type Folder } from '../../client/view-folders.ts'
+import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
+import type { NodeJson } from '../../client/keys/node.ts'
+import { emptyFolder, type Folder } from '../../client/watch/view-folders.ts'
 import type { StateCache } from '../state-cache.ts'
 
 const FRESH_MS_DEFAULT = 10_000

@@ -4,8 +4,8 @@
  * Owns: what is connected to what, the order of start and end. Leaves to others: everything else (`DESIGN.md`).
  */
 
-import type { Keys } from '../../client/keys.ts'
-import { emptyFolder, type Folder } from '../../client/view-folders.ts'
+import type { Keys } from '../../client/keys/keys.ts'
+import { emptyFolder, type Folder } from '../../client/watch/view-folders.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
 import { ADDRESSES_MAX } from './datagrams.ts'

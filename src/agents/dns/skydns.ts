@@ -5,7 +5,7 @@
  * Owns: wildcards, fields in any case, groups, weights as shares of 100, names for addresses, `targetstrip`. Pure.
  */
 import { isIP } from 'node:net'
-import type { Folder } from '../../client/view-folders.ts'
+import type { Folder } from '../../client/watch/view-folders.ts'
 import type { Endpoint, Found } from './endpoint.ts'
 
 /** Records that one name may stand for; those beyond are left out. */

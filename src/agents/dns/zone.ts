@@ -7,7 +7,7 @@
  */
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import type { Folder } from '../../client/view-folders.ts'
+import type { Folder } from '../../client/watch/view-folders.ts'
 import { Addresses, type AddressSources, aliasOf, aliasSet } from './addresses.ts'
 import { type Endpoint, type Found, NOBODY, UNKNOWN } from './endpoint.ts'
 import type { HiddenSkydns } from './hidden-skydns.ts'

@@ -6,8 +6,8 @@
  */
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
-import type { CallOptions } from '../../client/key-options.ts'
-import { isNothingThere, type Keys } from '../../client/keys.ts'
+import type { CallOptions } from '../../client/keys/key-options.ts'
+import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
 
 /** What is asked of a client. */

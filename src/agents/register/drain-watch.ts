@@ -5,8 +5,8 @@
  * change means (`stored-drain.ts`), fail-over and lost events (the client).
  */
 import { ClientError } from '../../client/errors.ts'
-import type { FollowTogetherOptions, View } from '../../client/follow.ts'
-import { NoStreams } from '../../client/stream.ts'
+import type { FollowTogetherOptions, View } from '../../client/watch/follow.ts'
+import { NoStreams } from '../../client/watch/stream.ts'
 import { pause } from '../../platform/backoff.ts'
 import { isRefusal } from './outage-log.ts'
 import type { KeyStore } from './ports.ts'

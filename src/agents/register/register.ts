@@ -6,8 +6,8 @@
 
 import { type AnnounceOptions, settleAnnouncing } from '../../catalog/settings.ts'
 import { ApiError } from '../../client/errors.ts'
-import { closedError } from '../../client/failures.ts'
-import type { Keys } from '../../client/keys.ts'
+import type { Keys } from '../../client/keys/keys.ts'
+import { closedError } from '../../client/transport/failures.ts'
 import { type AgentLog, SILENT } from '../log.ts'
 import { Announcement, type AnnouncementStatus } from './announcement.ts'
 import { clientStore, type KeysClient, requestTimeoutMs } from './client-store.ts'

@@ -4,10 +4,10 @@
  * Owns: following those on the same stream, so that a transaction still arrives whole, and beginning anew when a shape names a new hidden key.
  */
 import { ErrorCode } from '../../api.ts'
-import { readStored } from '../../client/document.ts'
 import { ApiError } from '../../client/errors.ts'
-import type { FollowTogetherOptions, View } from '../../client/follow.ts'
-import { NoStreams } from '../../client/stream.ts'
+import { readStored } from '../../client/keys/document.ts'
+import type { FollowTogetherOptions, View } from '../../client/watch/follow.ts'
+import { NoStreams } from '../../client/watch/stream.ts'
 import { type DocumentNode, isWithin, type KeyValues, parentOf, rewritten, upFrom } from '../../document/node.ts'
 import { decodeShape, encodeShape, hiddenPaths, type Shapes, shapeAt, shapeKey } from '../../document/shape.ts'
 import type { AgentLog } from '../log.ts'

@@ -5,9 +5,9 @@
  * do about changes.
  */
 import { ApiError } from '../../client/errors.ts'
-import type { FollowTogetherOptions, View } from '../../client/follow.ts'
-import type { NodeJson } from '../../client/node.ts'
-import { hasTtl } from '../../client/view.ts'
+import type { NodeJson } from '../../client/keys/node.ts'
+import type { FollowTogetherOptions, View } from '../../client/watch/follow.ts'
+import { hasTtl } from '../../client/watch/view.ts'
 import { parentOf } from '../../document/node.ts'
 
 /** After so many views since the last rendering the next one reads everything instead. */

@@ -4,7 +4,7 @@
  * Owns: the feeds and their loops, and the word of events that were lost. On muster all paths share one stream, so all feeds stand at one
  * index. Elsewhere each has a loop of its own. A path that cannot be followed (nobody may read it) is tried again, ever more seldom.
  */
-import { NoStreams } from '../../client/stream.ts'
+import { NoStreams } from '../../client/watch/stream.ts'
 import { pause } from '../../platform/backoff.ts'
 import { Backoff } from './backoff.ts'
 import { Feed, type FeedSource, type FeedView, readOnce } from './feed.ts'

@@ -3,7 +3,7 @@
  *
  * Owns: that what one attempt sees is of one moment, as far as the store can give that.
  */
-import { NoStreams } from '../../client/stream.ts'
+import { NoStreams } from '../../client/watch/stream.ts'
 import { type FeedSource, readOnce, type Snapshot, snapshotOf } from './feed.ts'
 import type { Follower } from './follower.ts'
 

@@ -1,6 +1,6 @@
 /** Reads the lanes of a group, and the versions that they name. */
-import { isNothingThere, type Keys } from '../../client/keys.ts'
-import type { NodeJson } from '../../client/node.ts'
+import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
+import type { NodeJson } from '../../client/keys/node.ts'
 import { refusalIn, versionsOf } from '../../rollout/decide.ts'
 import { keysOf, type Lane, lanesIn, ROLLOUTS, type Version } from '../../rollout/records.ts'
 import { type Settings, settingsIn } from '../../rollout/settings.ts'

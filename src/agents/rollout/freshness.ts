@@ -1,9 +1,10 @@
 /** Whether the keys have changed since a lane's target was read. Its lead says so too, but it may be dead or locked out. */
-import type { TxnCondition } from '../../client/changes.ts'
+
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import { ApiError } from '../../client/errors.ts'
-import { newestChange } from '../../client/newest-change.ts'
-import { indexOf } from '../../client/watch.ts'
+import type { TxnCondition } from '../../client/keys/changes.ts'
+import { newestChange } from '../../client/keys/newest-change.ts'
+import { indexOf } from '../../client/watch/watch.ts'
 import { hasSeen } from '../../rollout/outcome.ts'
 import { type Lane, SEEN } from '../../rollout/records.ts'
 import { settingsOf } from '../../rollout/settings.ts'

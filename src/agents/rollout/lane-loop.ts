@@ -3,10 +3,11 @@
  *
  * Owns: when to look, and that no failure ends the loop. A transaction that is refused only means that somebody else was first.
  */
-import { TxnError } from '../../client/changes.ts'
+
 import { ApiError, ClientError } from '../../client/errors.ts'
-import type { View } from '../../client/follow.ts'
-import { NoStreams } from '../../client/stream.ts'
+import { TxnError } from '../../client/keys/changes.ts'
+import type { View } from '../../client/watch/follow.ts'
+import { NoStreams } from '../../client/watch/stream.ts'
 import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { type Lane, laneOf, lanesOf, rightsFor } from '../../rollout/records.ts'

@@ -4,10 +4,10 @@
  * It remembers nothing that the next lead needs. Leaves to others: the decisions (`src/rollout/decide.ts`).
  */
 
-import type { TxnChange } from '../../client/changes.ts'
 import { ApiError, isStoreFull } from '../../client/errors.ts'
-import { newestChange } from '../../client/newest-change.ts'
-import { indexOf } from '../../client/watch.ts'
+import type { TxnChange } from '../../client/keys/changes.ts'
+import { newestChange } from '../../client/keys/newest-change.ts'
+import { indexOf } from '../../client/watch/watch.ts'
 import { parentOf } from '../../document/node.ts'
 import { isShapeKey } from '../../document/shape.ts'
 import {

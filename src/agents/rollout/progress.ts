@@ -3,11 +3,12 @@
  *
  * Owns: which lanes a change concerns. Leaves to others: whose fault a failure is (`src/rollout/outcome.ts`).
  */
-import type { TxnCondition } from '../../client/changes.ts'
+
 import type { ClusterClient } from '../../client/cluster-client.ts'
-import type { Keys } from '../../client/keys.ts'
-import { newestChange } from '../../client/newest-change.ts'
-import { indexOf } from '../../client/watch.ts'
+import type { TxnCondition } from '../../client/keys/changes.ts'
+import type { Keys } from '../../client/keys/keys.ts'
+import { newestChange } from '../../client/keys/newest-change.ts'
+import { indexOf } from '../../client/watch/watch.ts'
 import { isWithin } from '../../document/node.ts'
 import { pause } from '../../platform/backoff.ts'
 import { failureIn, isUnderWay } from '../../rollout/decide.ts'

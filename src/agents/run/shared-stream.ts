@@ -4,8 +4,8 @@
  * When a reader comes or goes, all paths are read again. Readers must take a view without waiting for anything, since they hold up the others.
  */
 import type { ClientError } from '../../client/errors.ts'
-import type { FollowTogetherOptions } from '../../client/follow.ts'
-import { NoStreams } from '../../client/stream.ts'
+import type { FollowTogetherOptions } from '../../client/watch/follow.ts'
+import { NoStreams } from '../../client/watch/stream.ts'
 import { pause } from '../../platform/backoff.ts'
 import type { FeedSource, FeedView } from '../render/feed.ts'
 

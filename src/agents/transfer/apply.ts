@@ -4,7 +4,7 @@
  * Owns: what each event means for the target, which of them may go side by side, what may be removed. Leaves to others: single
  * writes (target), reading events (feed).
  */
-import type { EventJson } from '../../client/node.ts'
+import type { EventJson } from '../../client/keys/node.ts'
 import type { QueuedEvent } from './event-queue.ts'
 import type { LiveTree } from './live-tree.ts'
 import { Mark, type NodeTable } from './node-table.ts'

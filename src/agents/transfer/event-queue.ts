@@ -4,7 +4,7 @@
  * Owns: their order and the bound of how many wait. When it is full all of them are dropped, and the queue says that they
  * are lost: comparing both trees anew costs less than keeping them.
  */
-import type { EventJson } from '../../client/node.ts'
+import type { EventJson } from '../../client/keys/node.ts'
 
 /** Changes that may wait, and the memory that they take. */
 const QUEUE_EVENTS_MAX = 200_000

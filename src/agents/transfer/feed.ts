@@ -11,8 +11,8 @@
  * Owns: which polls go out, the order of events, each once. Leaves to others: keeping events (event-queue).
  */
 import { ApiError } from '../../client/errors.ts'
-import type { EventJson } from '../../client/node.ts'
-import type { Polled, PollOptions } from '../../client/poll.ts'
+import type { EventJson } from '../../client/keys/node.ts'
+import type { Polled, PollOptions } from '../../client/watch/poll.ts'
 import { pause } from '../../platform/backoff.ts'
 import type { EventQueue } from './event-queue.ts'
 import type { Retry } from './retry.ts'

@@ -6,7 +6,7 @@
  */
 import type { MusterClient } from '../../client/client.ts'
 import { ClientError } from '../../client/errors.ts'
-import type { EventJson } from '../../client/node.ts'
+import type { EventJson } from '../../client/keys/node.ts'
 import { applyEvents } from './apply.ts'
 import { type CopyResult, copyTree } from './copy.ts'
 import type { CutOver } from './cut-over.ts'

@@ -4,7 +4,7 @@
  * Owns: the port that copying and comparing stand on, and the renaming of a subtree on its way. Leaves to others: reading one
  * (live-tree, file-tree).
  */
-import type { ListedNode } from '../../client/listing-parser.ts'
+import type { ListedNode } from '../../client/keys/listing-parser.ts'
 
 /** A node on its way. Paths are those of the target; the root is never among them. */
 export type TreeNode = ListedNode

@@ -6,8 +6,8 @@
  */
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ClientError } from '../errors.ts'
-import { closedError } from '../failures.ts'
-import type { Position } from '../history.ts'
+import { closedError } from '../transport/failures.ts'
+import type { Position } from '../watch/history.ts'
 import { CoordinationError } from './errors.ts'
 import { Keeper } from './keeper.ts'
 import { type Place, type Placed, type QueueClient, queueDirectory, readQueue, takePlace } from './queue.ts'

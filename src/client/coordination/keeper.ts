@@ -9,7 +9,7 @@
  */
 import { hostname } from 'node:os'
 import process from 'node:process'
-import type { Keys } from '../keys.ts'
+import type { Keys } from '../keys/keys.ts'
 import { CoordinationError } from './errors.ts'
 import { KeptKey, type Loss } from './kept-key.ts'
 import { removeOwn, removePlace } from './removal.ts'

@@ -9,7 +9,7 @@
  */
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../errors.ts'
-import type { Keys } from '../keys.ts'
+import type { Keys } from '../keys/keys.ts'
 import { CoordinationError } from './errors.ts'
 import { wakingNowMs } from './waking-clock.ts'
 

@@ -6,7 +6,7 @@
  * A lock is advisory. A process that is paused, or whose timers are late, goes on for a moment after the lock is another's: what
  * it does under the lock should carry `fence`, and whoever it asks should refuse a smaller one than it has seen.
  */
-import { closedError } from '../failures.ts'
+import { closedError } from '../transport/failures.ts'
 import { CoordinationError } from './errors.ts'
 import { Keeper } from './keeper.ts'
 import { type Place, type QueueClient, queueDirectory, takePlace } from './queue.ts'

@@ -6,7 +6,7 @@
  */
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import { ApiError, ClientError } from '../errors.ts'
-import type { Keys } from '../keys.ts'
+import type { Keys } from '../keys/keys.ts'
 
 /** For how long a removal is tried: longer than a change of leaders takes. Milliseconds. */
 const REMOVAL_MS_MAX = 3_000

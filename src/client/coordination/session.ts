@@ -7,7 +7,7 @@
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../errors.ts'
-import type { Keys } from '../keys.ts'
+import type { Keys } from '../keys/keys.ts'
 import { CoordinationError } from './errors.ts'
 import { Keeper, type KeeperClient, type KeeperOptions } from './keeper.ts'
 import { KeptKey } from './kept-key.ts'

@@ -6,8 +6,8 @@
  */
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { MusterClient } from '../../client/client.ts'
-import { readConnection } from '../../client/connection-file.ts'
-import { type ClientTls, Credentials } from '../../client/credentials.ts'
+import { readConnection } from '../../client/transport/connection-file.ts'
+import { type ClientTls, Credentials } from '../../client/transport/credentials.ts'
 import { systemCaContext } from '../../platform/system-cas.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'

@@ -1,7 +1,7 @@
 /** A path stands only for the last change there. */
 import { expect, test } from 'vitest'
 import { demandRelated } from '../../../src/agents/config/revert-path.ts'
-import { newestChange } from '../../../src/client/newest-change.ts'
+import { newestChange } from '../../../src/client/keys/newest-change.ts'
 import { startChanges } from '../../support/changes-rig.ts'
 import { put } from '../../support/documents.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'

@@ -1,8 +1,8 @@
 /** Records under `/skydns` as SkyDNS 2 finds them. */
 import { expect, test } from 'vitest'
 import { findSkydns } from '../../../src/agents/dns/skydns.ts'
-import type { NodeJson } from '../../../src/client/node.ts'
-import { foldersOf, ViewTree } from '../../../src/client/view.ts'
+import type { NodeJson } from '../../../src/client/keys/node.ts'
+import { foldersOf, ViewTree } from '../../../src/client/watch/view.ts'
 import { startDnsRig } from '../../support/dns-rig.ts'
 
 /** Records by their paths below `/skydns/local/skydns`. */

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { ServiceNames } from '../../../src/agents/dns/services.ts'
 import { Zone } from '../../../src/agents/dns/zone.ts'
 import { makeInstance } from '../../../src/catalog/record.ts'
-import { emptyFolder } from '../../../src/client/view-folders.ts'
+import { emptyFolder } from '../../../src/client/watch/view-folders.ts'
 
 const A = 1
 

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { Feed, type FeedSource } from '../../../src/agents/render/feed.ts'
 import { ApiError } from '../../../src/client/errors.ts'
-import type { View } from '../../../src/client/follow.ts'
+import type { View } from '../../../src/client/watch/follow.ts'
 
 /** A view in which `/d/n` holds its index. */
 function viewAt(index: number, fresh = false): View {

@@ -7,7 +7,7 @@ import { newCounts } from '../../../src/agents/transfer/progress.ts'
 import { PathMap, type Tree, type TreeNode } from '../../../src/agents/transfer/tree.ts'
 import { TtlKeeper } from '../../../src/agents/transfer/ttl-keeper.ts'
 import { verifyTrees } from '../../../src/agents/transfer/verify.ts'
-import type { EventJson } from '../../../src/client/node.ts'
+import type { EventJson } from '../../../src/client/keys/node.ts'
 import { startTransferRig, type TransferRig, treeOf } from '../../support/transfer-rig.ts'
 
 interface Run {

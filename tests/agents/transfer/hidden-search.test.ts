@@ -4,8 +4,8 @@ import { HiddenPlaces } from '../../../src/agents/transfer/hidden.ts'
 import { type HiddenSearchOptions, searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
 import { Retry } from '../../../src/agents/transfer/retry.ts'
 import { ApiError } from '../../../src/client/errors.ts'
-import type { EventJson } from '../../../src/client/node.ts'
-import type { PollOptions } from '../../../src/client/poll.ts'
+import type { EventJson } from '../../../src/client/keys/node.ts'
+import type { PollOptions } from '../../../src/client/watch/poll.ts'
 
 /** A source at an index, with events from an oldest one on; `oldest` is asked each time the history is. */
 function sourceOf(index: number, keyOf: (index: number) => string, oldest: (polls: number) => number) {

@@ -5,7 +5,7 @@ import { NodeTable } from '../../../src/agents/transfer/node-table.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
 import { PathMap, type TreeNode } from '../../../src/agents/transfer/tree.ts'
 import { TtlKeeper } from '../../../src/agents/transfer/ttl-keeper.ts'
-import type { EventJson } from '../../../src/client/node.ts'
+import type { EventJson } from '../../../src/client/keys/node.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startTransferRig } from '../../support/transfer-rig.ts'
 

@@ -4,7 +4,7 @@ import { acquireLock } from '../../../src/client/coordination/lock.ts'
 import type { QueueClient } from '../../../src/client/coordination/queue.ts'
 import { openSession } from '../../../src/client/coordination/session.ts'
 import { ClientError } from '../../../src/client/errors.ts'
-import type { Found } from '../../../src/client/key-options.ts'
+import type { Found } from '../../../src/client/keys/key-options.ts'
 
 const NAME = '00000000000000000007'
 

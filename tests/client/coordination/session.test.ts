@@ -6,7 +6,7 @@ import { marginMs } from '../../../src/client/coordination/kept-key.ts'
 import { openSession, type Session, type SessionClient } from '../../../src/client/coordination/session.ts'
 import { WakingClock, wakingNowMs } from '../../../src/client/coordination/waking-clock.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
-import type { Found } from '../../../src/client/key-options.ts'
+import type { Found } from '../../../src/client/keys/key-options.ts'
 
 /** The machine sleeps: this clock went on by so much while the other stood still. Milliseconds. */
 let sleptMs = 0

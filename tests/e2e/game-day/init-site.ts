@@ -3,7 +3,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect } from 'vitest'
-import { connectionText, readConnection } from '../../../src/client/connection-file.ts'
+import { connectionText, readConnection } from '../../../src/client/transport/connection-file.ts'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { Site, until } from './site.ts'
 

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { TxnChange } from '../../../src/client/changes.ts'
+import type { TxnChange } from '../../../src/client/keys/changes.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
 import { cases } from '../../support/search.ts'
 

@@ -1,6 +1,6 @@
 /** `POST /muster/v1/txn`: its answers, and what it refuses. */
 import { expect, test } from 'vitest'
-import { TxnError } from '../../../src/client/changes.ts'
+import { TxnError } from '../../../src/client/keys/changes.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 

@@ -31,8 +31,8 @@ function withLog(_flags, run) {
 
 /** The exports that are replaced, by the end of their module's path. They are the same in release 1.2.0. */
 const STAND_INS = {
-  'client/wire.ts': { Wire: SimWire },
-  'client/short-wire.ts': { ShortWire: SimWire },
+  'wire.ts': { Wire: SimWire },
+  'short-wire.ts': { ShortWire: SimWire },
   'platform/process-tree.ts': { ProcessTree, getsOwnGroup: () => true },
   'platform/text-file.ts': { readTextFile: (path) => current().files.get(path) ?? '' },
   'supervisor/systemd-unit.ts': { unitWillSignalAll: () => false, unitHasSignalledAll: () => false },

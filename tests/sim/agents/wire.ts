@@ -1,7 +1,7 @@
 /** The network between a client and the store. Requests take time and overtake each other, and a process that is cut off hears nothing. */
 import { EventEmitter } from 'node:events'
 import { Readable } from 'node:stream'
-import { openAnswer } from '../../../src/client/carrier.ts'
+import { openAnswer } from '../../../src/client/transport/carrier.ts'
 import { current, later, now } from './scheduler.ts'
 
 const latencyMs = (): number => 1 + 40 * Math.random() ** 8

@@ -8,7 +8,7 @@
 import { once } from 'node:events'
 import http, { type IncomingMessage } from 'node:http'
 import https, { type RequestOptions } from 'node:https'
-import { isUnknownCa } from '../../../client/tls-failures.ts'
+import { isUnknownCa } from '../../../client/transport/tls-failures.ts'
 import { hostNames } from '../../../platform/host-names.ts'
 import { systemCaContext } from '../../../platform/system-cas.ts'
 import type { CheckResult } from './check.ts'

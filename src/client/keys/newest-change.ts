@@ -1,0 +1,67 @@
+/**
+ * The newest change of configuration at a path.
+ *
+ * Owns: telling it from what running programs write there: keys with a TTL, keys in a directory with one, and the directories for them.
+ */
+
+import { isWithin, upFrom } from '../../document/node.ts'
+import { ApiError } from '../errors.ts'
+import { indexOf } from '../watch/watch.ts'
+import type { Keys } from './keys.ts'
+import type { ChangeJson } from './node.ts'
+
+/** The first page is one event, since a page that cannot be filled costs the member a search of all its history. */
+const PAGE_EVENTS_MAX = 1000
+
+export interface Search {
+  readonly before?: number | undefined
+  /** Paths whose changes do not count. */
+  readonly except?: readonly string[]
+  readonly signal?: AbortSignal
+}
+
+/** @throws ClientError */
+export async function newestChange(client: Keys, path: string, search: Search = {}): Promise<ChangeJson | undefined> {
+  const { except = [], signal } = search
+  const expiring = new Map<string, boolean>([['/', false]])
+  const isInExpiring = async (key: string): Promise<boolean> => {
+    for (const directory of upFrom(key).slice(1)) {
+      if (!isWithin(path, directory)) break
+      if (!expiring.has(directory)) expiring.set(directory, await hasTtl(client, directory, signal))
+      if (expiring.get(directory) === true) return true
+    }
+    return false
+  }
+  for (let { before } = search, limit = 1, more = true; more; limit = PAGE_EVENTS_MAX) {
+    const page = await client.history(path, { before, limit, quorum: true, signal })
+    for (const event of page.events) {
+      const { key = '/', dir } = event.node
+      before = indexOf(event)
+      if (dir === true && event.prevNode?.expiration !== undefined) expiring.set(key, true)
+      if (isLasting(event) && !except.some((one) => isWithin(one, key)) && !(await isInExpiring(key))) return event
+    }
+    more = page.more
+  }
+  return undefined
+}
+
+export function isRemoval({ action }: ChangeJson): boolean {
+  return action === 'delete' || action === 'compareAndDelete' || action === 'expire'
+}
+
+function isLasting(event: ChangeJson): boolean {
+  const { node, prevNode, transaction } = event
+  if (isRemoval(event)) return event.action !== 'expire' && prevNode?.expiration === undefined
+  if (node.expiration !== undefined) return false
+  if (transaction !== undefined) return true
+  return node.dir !== true && (node.value !== prevNode?.value || prevNode?.expiration !== undefined)
+}
+
+async function hasTtl(client: Keys, directory: string, signal: AbortSignal | undefined): Promise<boolean> {
+  try {
+    return (await client.peek(`${directory}/`, { signal }))?.ttlSeconds !== undefined
+  } catch (error) {
+    if (error instanceof ApiError && error.status === 401) return false
+    throw error
+  }
+}

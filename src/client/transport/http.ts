@@ -1,0 +1,342 @@
+/**
+ * Requests to one of several servers.
+ *
+ * Owns: fail-over, retries and their budget, time limits, bounds of answers and of what is under way, hooks. Leaves to others:
+ * connections (wire), which server is next (endpoints), paths and what answers mean (keys, watch).
+ *
+ * A request is sent again when it surely was not applied, or when `repeatable` says that a second time does no harm. Nothing
+ * else is ever sent twice.
+ */
+
+import { backoffMs, pause } from '../../platform/backoff.ts'
+import type { LoginVerdict } from '../errors.ts'
+import { ApiError, ClientError, isStoreFull } from '../errors.ts'
+import { Endpoints } from '../failover/endpoints.ts'
+import { LeaderCheck } from '../failover/leader-check.ts'
+import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from '../options.ts'
+import { StreamSupport } from '../watch/stream-support.ts'
+import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
+import { asClientError, closedError, errorOf, staleError } from './failures.ts'
+
+/** A server that takes so long for a new connection has many waiting. Milliseconds. */
+export const CROWDED_MS = 500
+const GIVEN_WAY_MS_MAX = 30_000
+
+export interface Answer {
+  readonly status: number
+  /** `X-Etcd-Index`; 0 when the server sent none. */
+  readonly index: number
+  /** `X-Raft-Index` and `X-Raft-Term`, likewise. */
+  readonly raftIndex: number
+  readonly raftTerm: number
+  /** `X-Etcd-Cluster-Id`; empty when the server sent none, as etcd 0.4. */
+  readonly clusterId: string
+  /** Which server answered. */
+  readonly endpoint: string
+  readonly text: string
+  /** The request changes nothing. */
+  readonly reads: boolean
+  /** An earlier request of this call failed without saying whether it was applied. */
+  readonly earlier: ClientError | undefined
+  readonly login: LoginVerdict
+  /** With status 401: why, if the server says so. */
+  readonly denial?: string | undefined
+}
+
+/** All requests of one client. */
+export class Http {
+  readonly endpoints: Endpoints
+  readonly settings: Settings
+  /** Where polls wait. */
+  readonly leaderCheck: LeaderCheck
+  readonly streams: StreamSupport
+  /** Called when the list of members may be another one. */
+  doubtMembers = (): void => {}
+  /** It is lean, and the cluster takes its renewals. */
+  hasRenewed = false
+  readonly #wire: Carrier
+  readonly #over = new AbortController()
+  #requests = 0
+  #polls = 0
+
+  /** @throws RangeError on options that make no sense. */
+  constructor(options: ClientOptions, makeWire: (settings: Settings) => Carrier) {
+    this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random')
+    this.settings = settingsOf(options)
+    this.leaderCheck = new LeaderCheck(this, this.settings.leaderLookMs)
+    this.streams = new StreamSupport(options.streams ?? true)
+    this.#wire = makeWire(this.settings)
+  }
+
+  /** Aborted when the client is closed. */
+  get over(): AbortSignal {
+    return this.#over.signal
+  }
+
+  /**
+   * Sends a request and takes the whole answer, whatever its status below 500.
+   * @throws ApiError on 5xx, but for `anyStatus`; ClientError; RangeError on a limit of time that is none; the signal's reason.
+   */
+  ask(ask: Ask): Promise<Answer> {
+    return this.#run(ask, async (endpoint, attempt, earlier) => {
+      const open = await this.#send(endpoint, ask, attempt)
+      const text = await readAll(open, ask)
+      const { status, index, raftIndex, raftTerm, clusterId, login, denial } = open
+      const reads = isRead(ask)
+      const answer = { status, index, raftIndex, raftTerm, clusterId, endpoint, text, reads, earlier, login, denial }
+      if (status >= 500 && ask.anyStatus !== true) throw errorOf(answer)
+      return answer
+    })
+  }
+
+  /**
+   * Sends a GET and returns once the head of the answer is here; the body is the caller's to read or `destroy`.
+   * @throws ApiError when the status is not 200; ClientError; the signal's reason.
+   */
+  open(ask: Ask): Promise<OpenAnswer> {
+    return this.#run(ask, async (endpoint, attempt) => {
+      const answer = await this.#send(endpoint, ask, attempt)
+      if (answer.status === 200) return answer
+      const { status, index, login, denial } = answer
+      throw errorOf({ status, text: await readAll(answer, ask), index, reads: true, earlier: undefined, login, denial })
+    })
+  }
+
+  /** A GET of the client's own, which no hook hears of and which changes no choice of server. Undefined: it was not answered with 200. */
+  async probe(
+    endpoint: string,
+    target: string,
+    isAnonymous: boolean,
+  ): Promise<Pick<Answer, 'text' | 'clusterId'> | undefined> {
+    const ask = { method: 'GET', target, isAnonymous } as const
+    try {
+      const open = await this.#wire.send(endpoint, ask, CONNECT_MS_MAX, this.endpoints)
+      const text = await readAll(open, ask)
+      return open.status === 200 ? { text, clusterId: open.clusterId } : undefined
+    } catch {
+      return undefined
+    }
+  }
+
+  /** Whether a loop should wait a failure out. A refused login ends when its file is renewed. */
+  isPassing(error: ClientError): boolean {
+    return (
+      error.retriable ||
+      (error instanceof ApiError && error.login === 'refused' && this.settings.credentials.hasLoginFile)
+    )
+  }
+
+  /** Rests before a retry, and tells the hook. Ends early when the signal aborts or the client is closed. */
+  async rest(ask: Pick<Ask, 'method' | 'target' | 'signal'>, failures: number, error: ClientError): Promise<void> {
+    const { retry, hooks } = this.settings
+    const delayMs = backoffMs(failures, retry.delayMsMax, retry.delayMsMin)
+    const { method, target } = ask
+    const { current } = this.endpoints
+    if (hooks.retry !== undefined) {
+      this.tell('retry', { method, target, endpoint: current, delayMs, attempt: failures, error })
+    }
+    await pause(delayMs, ask.signal, this.over)
+  }
+
+  /** Calls a hook. What it throws, or rejects with where it is async, is logged and nothing else. */
+  tell<Name extends keyof Settings['hooks']>(
+    name: Name,
+    seen: Parameters<NonNullable<Settings['hooks'][Name]>>[0],
+  ): void {
+    const { hooks, logger } = this.settings
+    const failed = (error: unknown): void => logger?.warn({ err: error }, `the hook ${name} of a client has thrown`)
+    try {
+      const hook = hooks[name] as ((told: typeof seen) => unknown) | undefined
+      Promise.resolve(hook?.(seen)).catch(failed)
+    } catch (error) {
+      failed(error)
+    }
+  }
+
+  /** Whether whoever waits should go on: what to throw, if the signal has aborted or the client is closed. */
+  interruption(signal: AbortSignal | undefined): { readonly reason: unknown } | undefined {
+    if (signal?.aborted === true) return { reason: signal.reason }
+    return this.#over.signal.aborted ? { reason: closedError(true) } : undefined
+  }
+
+  /** A poll begins; call what this returns when it is over. @throws ClientError `MUSTER_CLIENT_BUSY`. */
+  beginPoll(): () => void {
+    if (this.#polls >= this.settings.watchesMax) throw busy('watches', 'watchesMax')
+    this.#polls += 1
+    return () => {
+      this.#polls -= 1
+    }
+  }
+
+  /** See `LeaderCheckPort`. Servers before 2.0 do not say. */
+  async hasLeader(endpoint: string): Promise<boolean> {
+    const { status } = await this.ask({
+      ...{ method: 'GET', target: '/v2/members/leader', endpoint },
+      ...{ anyStatus: true, attemptsMax: 1, signal: this.over },
+    })
+    return status !== 503
+  }
+
+  /** It is lean, and an open stream tells it when the members change. So it need not ask. */
+  get hearsOfMembers(): boolean {
+    return this.hasRenewed && this.streams.works && this.#polls > 0
+  }
+
+  /** That server has renewed keys, so it has a leader. The next renewal shows whether it still has one. */
+  renewed(endpoint: string, ttlMs: number): void {
+    if (!this.settings.lean || this.#over.signal.aborted) return
+    this.hasRenewed = true
+    this.#wire.shed?.(this.endpoints.current)
+    // Its streams say by themselves when they are stale.
+    if (this.streams.works) this.leaderCheck.postpone(endpoint, ttlMs / 2)
+  }
+
+  /**
+   * A watch has failed to begin. If that took long, the server is crowded, and a lean client lets renewals go first: it waits, and does not
+   * leave the server, to which its renewals may have a connection already. @returns whether it did so.
+   */
+  async #givesWay(beganMs: number, signal?: AbortSignal): Promise<boolean> {
+    if (!this.hasRenewed || performance.now() - beganMs < CROWDED_MS) return false
+    await pause(Math.random() * GIVEN_WAY_MS_MAX, signal, this.over)
+    return true
+  }
+
+  /** That server failed: another is asked from now on, if there is one. */
+  leave(endpoint: string, error: ClientError): void {
+    this.streams.doubt()
+    const before = this.endpoints.current
+    this.endpoints.failed(endpoint)
+    // The lean clients of a member that has failed would all ask the next one in the same second.
+    if (!this.hasRenewed || this.endpoints.haveAllFailed) this.doubtMembers()
+    const { current } = this.endpoints
+    if (before === current) return
+    this.settings.logger?.debug({ from: before, to: current, err: error }, 'asking another server')
+    if (this.settings.hooks.failover !== undefined) this.tell('failover', { from: before, to: current, error })
+  }
+
+  /** Ends what is under way and closes all connections. */
+  async close(): Promise<void> {
+    this.#over.abort()
+    await this.#wire.close()
+  }
+
+  async #run<T>(
+    ask: Ask,
+    attempt: (endpoint: string, number: number, earlier: ClientError | undefined) => Promise<T>,
+  ): Promise<T> {
+    if (ask.timeoutMs !== undefined) checkMs('timeoutMs', ask.timeoutMs)
+    ask.signal?.throwIfAborted()
+    if (this.#over.signal.aborted) throw closedError(true)
+    // Polls have a bound of their own.
+    if (this.#requests >= this.settings.requestsMax + this.#polls) throw busy('requests', 'requestsMax')
+    this.#requests += 1
+    try {
+      return await this.#attempts(ask, attempt)
+    } finally {
+      this.#requests -= 1
+    }
+  }
+
+  async #attempts<T>(
+    ask: Ask,
+    attempt: (endpoint: string, number: number, earlier: ClientError | undefined) => Promise<T>,
+  ): Promise<T> {
+    const reads = isRead(ask)
+    const { retry, timeoutMs } = this.settings
+    const attemptsMax = ask.attemptsMax ?? retry.attemptsMax
+    const beganMs = performance.now()
+    const tried: string[] = []
+    let earlier: ClientError | undefined
+    let rests = 0
+    for (let number = 1; ; number += 1) {
+      const endpoint = ask.endpoint ?? this.endpoints.pick(tried)
+      try {
+        const answer = await attempt(endpoint, number, earlier)
+        this.endpoints.worked(endpoint, ask.endpoint !== undefined)
+        return answer
+      } catch (thrown) {
+        ask.signal?.throwIfAborted()
+        if (this.#over.signal.aborted) throw closedError(reads)
+        const error = asClientError(thrown, endpoint, reads || this.#wire.isNeverSent(thrown), earlier)
+        if (!isServersFault(error)) {
+          if (error instanceof ApiError) this.endpoints.worked(endpoint, ask.endpoint !== undefined)
+          throw error
+        }
+        if (ask.waits === true && (await this.#givesWay(beganMs, ask.signal))) throw error
+        this.leave(endpoint, error)
+        const mayRepeat = error.definite || reads || ask.repeatable === true || this.#wire.isNeverSent(thrown)
+        if (!mayRepeat || attemptsMax === 1 || isStoreFull(error)) throw error
+        if (!error.definite) earlier ??= error
+        tried.push(endpoint)
+        const isAllTried = ask.endpoint !== undefined || tried.length >= this.endpoints.count
+        if (!isAllTried) continue
+        if (number >= attemptsMax) throw error
+        // Every server was asked: from here on the time is bounded too, or a call would take many times its limit.
+        if (performance.now() - beganMs > (ask.timeoutMs ?? timeoutMs)) throw error
+        rests += 1
+        await this.rest(ask, rests, error)
+        ask.signal?.throwIfAborted()
+        if (this.#over.signal.aborted) throw closedError(earlier === undefined)
+      }
+    }
+  }
+
+  async #send(endpoint: string, ask: Ask, attempt: number, mayLogInAgain = true): Promise<OpenAnswer> {
+    const { credentials } = this.settings
+    credentials.followToken()
+    const { authorization } = credentials
+    const answer = await this.#sendOnce(endpoint, ask, attempt)
+    // Only the first time: where all members are stale, reads would hop between their pasts.
+    if (answer.index > 0 && this.endpoints.turnsStale(endpoint, answer.isStale))
+      this.leave(endpoint, staleError(endpoint))
+    if (answer.status !== 401) return answer
+    if (authorization === undefined) return { ...answer, login: 'accepted' }
+    if (mayLogInAgain) credentials.rereadLogin()
+    if (!mayLogInAgain || credentials.authorization === authorization) return answer
+    await answer.body.dump()
+    return this.#send(endpoint, ask, attempt, false)
+  }
+
+  async #sendOnce(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
+    const { hooks, timeoutMs } = this.settings
+    if (hooks.request === undefined) return this.#wire.send(endpoint, ask, ask.timeoutMs ?? timeoutMs, this.endpoints)
+    const { method, target } = ask
+    const beganMs = performance.now()
+    try {
+      const answer = await this.#wire.send(endpoint, ask, ask.timeoutMs ?? timeoutMs, this.endpoints)
+      const durationMs = performance.now() - beganMs
+      this.tell('request', {
+        method,
+        target,
+        endpoint,
+        status: answer.status,
+        durationMs,
+        attempt,
+        error: undefined,
+        ...(answer.isStale && { stale: true }),
+      })
+      return answer
+    } catch (thrown) {
+      const durationMs = performance.now() - beganMs
+      const error = thrown instanceof Error ? thrown : new Error(String(thrown))
+      this.tell('request', { method, target, endpoint, status: 0, durationMs, attempt, error })
+      throw thrown
+    }
+  }
+}
+
+function isRead({ method }: Ask): boolean {
+  return method === 'GET' || method === 'HEAD'
+}
+
+/** Whether another server, or the same one later, may answer better. */
+function isServersFault(error: ClientError): boolean {
+  return error.retriable && !(error instanceof ApiError && error.status < 500)
+}
+
+function busy(what: string, limit: string): ClientError {
+  return new ClientError('MUSTER_CLIENT_BUSY', `too many ${what} are under way (${limit} reached)`, {
+    definite: true,
+    retriable: true,
+  })
+}

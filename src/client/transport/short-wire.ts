@@ -1,0 +1,150 @@
+/**
+ * Requests of a process that asks a few things and ends.
+ *
+ * Owns: connections by Node.js's own http, which is loaded in a tenth of the time that undici takes: most of what a `muster get` costs.
+ * Everything that lives longer has the wire, with its pools. Errors are undici's where Node.js has none of its own.
+ */
+
+import type { Agent, IncomingMessage } from 'node:http'
+import process from 'node:process'
+import { hostNames } from '../../platform/host-names.ts'
+import { type Endpoints, originOf } from '../failover/endpoints.ts'
+import { CONNECT_MS_MAX, type Settings } from '../options.ts'
+import type { Ask } from './carrier.ts'
+import { type AnswerBody, type Carrier, type OpenAnswer, openAnswer, type RawHead } from './carrier.ts'
+import type { ClientTls } from './credentials.ts'
+import { refusalOf } from './tls-failures.ts'
+
+/** Not by `import`, which would look at all that the module has, and so load a browser's web sockets. */
+const modules = {
+  http: () => process.getBuiltinModule('node:http'),
+  https: () => process.getBuiltinModule('node:https'),
+}
+
+const KEPT = { keepAlive: true }
+
+export class ShortWire implements Carrier {
+  readonly #settings: Settings
+  readonly #agents = new Map<'http' | 'https', Promise<Agent>>()
+  readonly #neverSent = new WeakSet<object>()
+
+  constructor(settings: Settings) {
+    this.#settings = settings
+  }
+
+  isNeverSent(thrown: unknown): boolean {
+    if (refusalOf(thrown) !== undefined) return true
+    return typeof thrown === 'object' && thrown !== null && this.#neverSent.has(thrown)
+  }
+
+  send(endpoint: string, ask: Ask, timeoutMs: number, endpoints: Endpoints): Promise<OpenAnswer> {
+    return openAnswer(endpoint, ask.target, (origin, path) => {
+      return this.#request(origin, path, ask, timeoutMs, origin === originOf(endpoint) || endpoints.has(origin))
+    })
+  }
+
+  async close(): Promise<void> {
+    for (const agent of this.#agents.values()) (await agent).destroy()
+  }
+
+  /** @param trusted Credentials may be shown to this server. */
+  async #request(origin: string, path: string, ask: Ask, timeoutMs: number, trusted: boolean): Promise<RawHead> {
+    const { authorization } = this.#settings.credentials
+    const { method, form, signal, contentType = 'application/x-www-form-urlencoded' } = ask
+    const { protocol, hostname, port } = new URL(origin)
+    const isSecure = protocol === 'https:'
+    const { request } = isSecure ? modules.https() : modules.http()
+    const agent = await this.#agentOf(isSecure)
+    return new Promise((done, failed) => {
+      const asked = request({
+        // An address of IPv6 stands in brackets in a URL, and nowhere else.
+        ...{ host: hostname.replace(/^\[|\]$/g, ''), port: port || (isSecure ? 443 : 80), path, method },
+        agent,
+        lookup: hostNames.lookup,
+        headers: {
+          ...(trusted && ask.isAnonymous !== true && authorization !== undefined ? { authorization } : {}),
+          ...this.#settings.credentials.explain,
+          ...(form === undefined ? {} : { 'content-type': contentType, 'content-length': Buffer.byteLength(form) }),
+        },
+        ...(signal === undefined ? {} : { signal }),
+      })
+      let isConnected = false
+      const limit = setTimeout(() => asked.destroy(timeout('UND_ERR_HEADERS_TIMEOUT')), timeoutMs)
+      const connecting = setTimeout(() => {
+        if (!isConnected) asked.destroy(timeout('UND_ERR_CONNECT_TIMEOUT'))
+      }, CONNECT_MS_MAX)
+      const settle = (): void => {
+        clearTimeout(limit)
+        clearTimeout(connecting)
+      }
+      asked.once('socket', (socket) => {
+        isConnected = asked.reusedSocket
+        if (isConnected) return
+        socket.once(isSecure ? 'secureConnect' : 'connect', () => {
+          isConnected = true
+        })
+      })
+      asked.once('response', (response) => {
+        settle()
+        const { statusCode: status = 0, headers } = response
+        done({ status, headers, body: bodyOf(response, ask.bodyTimeoutMs ?? timeoutMs) })
+      })
+      asked.on('error', (thrown: NodeJS.ErrnoException) => {
+        settle()
+        const error = thrown.message === 'socket hang up' ? closedByServer(thrown) : withReason(thrown)
+        if (!isConnected) this.#neverSent.add(error)
+        failed(error)
+      })
+      asked.end(form)
+    })
+  }
+
+  #agentOf(isSecure: boolean): Promise<Agent> {
+    const kind = isSecure ? 'https' : 'http'
+    const known = this.#agents.get(kind)
+    if (known !== undefined) return known
+    const agent = isSecure
+      ? secureAgent(this.#settings.credentials.tls())
+      : Promise.resolve(new (modules.http().Agent)(KEPT))
+    this.#agents.set(kind, agent)
+    return agent
+  }
+}
+
+/** The machine's CAs take time to read, and plain http does without them. */
+async function secureAgent(tls: ClientTls): Promise<Agent> {
+  const { Agent } = modules.https()
+  if (tls.ca !== undefined) return new Agent({ ...KEPT, ...tls })
+  const { systemCaContext } = await import('../../platform/system-cas.ts')
+  return new Agent({ ...KEPT, ...tls, secureContext: systemCaContext(tls) })
+}
+
+/** @param timeoutMs For its next piece; 0: no limit. */
+function bodyOf(response: IncomingMessage, timeoutMs: number): AnswerBody {
+  if (timeoutMs > 0) response.setTimeout(timeoutMs, () => response.destroy(timeout('UND_ERR_BODY_TIMEOUT')))
+  const text = async (): Promise<string> => {
+    const pieces: Buffer[] = []
+    for await (const piece of response as AsyncIterable<Buffer>) pieces.push(piece)
+    return Buffer.concat(pieces).toString('utf8')
+  }
+  const dump = async (): Promise<void> => void (await text())
+  return Object.assign(response, { text, dump })
+}
+
+function timeout(code: string): Error {
+  return Object.assign(new Error('the server did not answer in time'), { code })
+}
+
+/** What is written before a handshake fails is told as a broken protocol, and the reason only in its text. */
+function withReason(error: NodeJS.ErrnoException): Error {
+  const [, reason] = /:SSL routines:[^:]*:([^:]+)/.exec(error.message) ?? []
+  if (error.code !== 'EPROTO' || reason === undefined) return error
+  return Object.assign(new Error(reason, { cause: error }), {
+    code: `ERR_SSL_${reason.replace(/\W/g, '_').toUpperCase()}`,
+  })
+}
+
+/** It ended the connection in the middle of everything. */
+function closedByServer(cause: Error): Error {
+  return Object.assign(new Error('other side closed', { cause }), { code: 'UND_ERR_SOCKET' })
+}
