@@ -1,5 +1,5 @@
 /**
- * What a leader writes to keep instances listed that have stopped renewing.
+ * What a leader writes to keep instances listed that have stopped renewing, and to let them go again.
  *
  * A hold is one ordinary transaction. It lengthens the TTLs of an instance's keys once, and writes a mark beside its record. So plain expiry
  * ends it, whoever leads by then, and a renewal puts the usual TTL back. Each write names the index that was seen, and loses to a renewal.
@@ -9,7 +9,7 @@ import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Command, KeyCommand, Ttl } from '../../store/commands/command.ts'
 import type { Node } from '../../store/tree/node.ts'
-import type { InstanceKeys } from './renewals.ts'
+import type { SilentInstance } from './renewals.ts'
 
 /** Writes that wait at a time. */
 const WRITES_MAX = 512
@@ -23,14 +23,17 @@ export interface HoldParts {
   readonly holdMs: number
 }
 
+interface HoldChanges {
+  readonly hold: readonly SilentInstance[]
+  readonly release: readonly SilentInstance[]
+  readonly spentMarks: readonly Node[]
+}
+
 /** What fails is found again by the next look. */
-export async function writeHolds(
-  parts: HoldParts,
-  overdue: readonly InstanceKeys[],
-  spentMarks: readonly Node[],
-): Promise<void> {
+export async function writeHolds(parts: HoldParts, changes: HoldChanges): Promise<void> {
   const { replica } = parts
-  const commands = commandsFor(parts, overdue, spentMarks)
+  const commands = commandsFor(parts, changes)
+  const count = changes.hold.length + changes.release.length + changes.spentMarks.length
   const work = async (): Promise<void> => {
     for (const command of commands) {
       if (replica.roleView.role !== 'leader') return
@@ -40,24 +43,21 @@ export async function writeHolds(
       )
     }
   }
-  await Promise.all(Array.from({ length: Math.min(WRITES_MAX, overdue.length + spentMarks.length) }, work))
+  await Promise.all(Array.from({ length: Math.min(WRITES_MAX, count) }, work))
 }
 
-function* commandsFor(
-  parts: HoldParts,
-  overdue: readonly InstanceKeys[],
-  spentMarks: readonly Node[],
-): Generator<Command, void, void> {
-  for (const keys of overdue.toSorted((a, b) => a.address.deadlineMs - b.address.deadlineMs)) yield holdOf(parts, keys)
+function* commandsFor(parts: HoldParts, { hold, release, spentMarks }: HoldChanges): Generator<Command, void, void> {
+  for (const keys of hold.toSorted((a, b) => a.address.deadlineMs - b.address.deadlineMs)) yield holdOf(parts, keys)
+  for (const keys of release) yield releaseOf(keys)
   for (const { key, modifiedIndex } of spentMarks)
     yield { kind: 'compareAndDelete', path: key, prevIndex: modifiedIndex, prevValue: '' }
 }
 
-function holdOf({ replica, clock, holdMs }: HoldParts, { address, record, markPath }: InstanceKeys): Command {
+function holdOf({ replica, clock, holdMs }: HoldParts, instance: SilentInstance): Command {
+  const { address, markPath } = instance
   const ttlOf = (ms: number): Ttl => ({ ms, expirationMs: Math.round(clock.wallMs()) + ms })
   const ttl = ttlOf(Math.round(address.deadlineMs - replica.clockNowMs()) + holdMs)
-  const keys = record === undefined || record.dir || record.deadlineMs === 0 ? [address] : [record, address]
-  const changes = keys.map(({ key, modifiedIndex }): KeyCommand => {
+  const changes = expiringKeysOf(instance).map(({ key, modifiedIndex }): KeyCommand => {
     return { kind: 'compareAndSwap', path: key, value: '', ttl, refresh: true, prevIndex: modifiedIndex, prevValue: '' }
   })
   const until = new Date(ttl.expirationMs).toISOString().replace(/\.\d+Z$/, 'Z')
@@ -70,4 +70,25 @@ function holdOf({ replica, clock, holdMs }: HoldParts, { address, record, markPa
     refresh: false,
   })
   return { kind: 'transaction', conditions: [], changes, note: '' }
+}
+
+/** With plain deletes, since many watchers of the v2 API know no other removal beside an expiry. */
+function releaseOf(instance: SilentInstance): Command {
+  const keys = expiringKeysOf(instance).toReversed()
+  return {
+    kind: 'transaction',
+    conditions: keys.map(({ key, modifiedIndex }) => ({
+      path: key,
+      prevExist: true,
+      prevIndex: modifiedIndex,
+      prevValue: undefined,
+      unchangedSince: undefined,
+    })),
+    changes: keys.map(({ key }) => ({ kind: 'delete', path: key, dir: false, recursive: false })),
+    note: '',
+  }
+}
+
+function expiringKeysOf({ address, record }: SilentInstance): readonly Node[] {
+  return record === undefined || record.dir || record.deadlineMs === 0 ? [address] : [record, address]
 }

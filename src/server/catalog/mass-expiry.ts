@@ -1,8 +1,9 @@
 /**
- * Notices when most instances of a service stop renewing. That is more often a broken way to the cluster than so many deaths.
+ * Notices when most instances of a service or of the whole fleet stop renewing. That is more often a broken way to the cluster than so many
+ * deaths.
  *
  * Owns: looking at all services in turn, and what the operator is told. Every member does both, so a new leader goes on at once. Leaves to
- * others: one service (`renewals.ts`), keeping instances listed (`holds.ts`).
+ * others: one service (`renewals.ts`), who stays listed (`last-resort.ts`), writing that (`holds.ts`).
  */
 
 import { setImmediate as nextPass } from 'node:timers/promises'
@@ -14,8 +15,9 @@ import type { Node } from '../../store/tree/node.ts'
 import type { Freshness } from '../health/freshness.ts'
 import type { HoldParts } from './holds.ts'
 import { writeHolds } from './holds.ts'
-import type { RenewalCensus } from './renewals.ts'
-import { isMassExpiry, Renewals } from './renewals.ts'
+import { isMassExpiry, toHold, toRelease } from './last-resort.ts'
+import type { Census } from './renewals.ts'
+import { Renewals } from './renewals.ts'
 import { SERVICES, servicesBelow } from './service-keys.ts'
 
 /** Between two looks, at least. A large fleet is looked at more seldom, so that this takes a fiftieth of a core. */
@@ -42,6 +44,7 @@ export interface MassExpiryParts extends HoldParts {
 
 interface Watched {
   readonly renewals: Renewals
+  readonly census: Census
   stage?: Stage | undefined
   /** How many instances it had when it lost most of them, and when that was. */
   loss?: { readonly size: number; readonly atMs: number } | undefined
@@ -78,30 +81,31 @@ export class MassExpiry {
     // A member that catches up after a start lacks the renewals that it missed, and would take every instance for overdue.
     if (!freshness.wasConfirmed) return 0
     const services = new Map<string, Watched>()
-    const all: RenewalCensus[] = []
     let busyMs = 0
     let sliceFromMs = performance.now()
     for (const directory of servicesIn(replica.store.tree.find(SERVICES))) {
-      const watched = this.#services.get(directory.key) ?? { renewals: new Renewals() }
-      const census = watched.renewals.look(directory, this.#clockMs())
-      this.#judge(directory.key, watched, census)
-      const isOfInterest = census.listed + census.expired > 0 || watched.stage !== undefined
-      if (isOfInterest || watched.renewals.hasForeign) services.set(directory.key, watched)
-      all.push(census)
+      const before = this.#services.get(directory.key)
+      const renewals = before?.renewals ?? new Renewals()
+      const census = renewals.look(directory, this.#clockMs(), replica.store.history)
+      const isOfInterest = !renewals.isIdle || before?.stage !== undefined || census.spentMarks.length > 0
+      if (isOfInterest) services.set(directory.key, { ...before, renewals, census })
       if (performance.now() - sliceFromMs < SLICE_MS) continue
       busyMs += performance.now() - sliceFromMs
       await nextPass()
       sliceFromMs = performance.now()
     }
     this.#services = services
+    const all = [...services.values()].map(({ census }) => census)
+    const isFleetSilent = isMassExpiry(all)
+    for (const [path, watched] of services) this.#judge(path, watched, isFleetSilent)
     this.#tell(all)
     if (replica.roleView.role === 'leader' && replica.store.level >= Level.transactions) {
-      const overdue = holdMs === 0 ? [] : all.filter(isMassExpiry).flatMap((census) => census.overdue)
-      await writeHolds(
-        this.#parts,
-        overdue,
-        all.flatMap(({ spentMarks }) => spentMarks),
-      )
+      const { oldestIndex } = replica.store.members
+      await writeHolds(this.#parts, {
+        hold: holdMs === 0 ? [] : all.flatMap((census) => toHold(census, isFleetSilent, oldestIndex)),
+        release: all.flatMap((census) => toRelease(census, this.#clockMs())),
+        spentMarks: all.flatMap(({ spentMarks }) => spentMarks),
+      })
     }
     return busyMs
   }
@@ -113,13 +117,15 @@ export class MassExpiry {
     return Math.max(replica.store.clockMs, replica.clockNowMs() - behindMs)
   }
 
-  #judge(path: string, watched: Watched, census: RenewalCensus): void {
-    const { listed, overdue, unconfirmed, expired } = census
-    const isMass = isMassExpiry(census)
+  #judge(path: string, watched: Watched, isFleetSilent: boolean): void {
+    const { renewing, overdue, held, expired, givenUp } = watched.census
+    const unconfirmed = held.length
+    const listed = renewing + overdue.length + unconfirmed
+    const isMass = isMassExpiry([watched.census]) || (isFleetSilent && overdue.length + expired > renewing)
     const nowMs = this.#clockMs()
-    if (isMass && expired > 0) watched.loss ??= { size: listed + expired, atMs: nowMs }
+    if ((isMass && expired > 0) || givenUp > 0) watched.loss ??= { size: listed + expired + givenUp, atMs: nowMs }
     const { loss } = watched
-    if (!isMass && loss !== undefined && (2 * listed > loss.size || nowMs - loss.atMs > REPORTED_MS))
+    if (!isMass && loss !== undefined && (2 * renewing > loss.size || nowMs - loss.atMs > REPORTED_MS))
       watched.loss = undefined
     const stage = unconfirmed > 0 ? 'held' : watched.loss !== undefined ? 'expired' : isMass ? 'overdue' : undefined
     if (stage === watched.stage) return
@@ -129,12 +135,12 @@ export class MassExpiry {
     else this.#parts.log.warn(fields, WHAT[stage])
   }
 
-  #tell(all: readonly RenewalCensus[]): void {
+  #tell(all: readonly Census[]): void {
     const { alarms } = this.#parts.replica
     const hit = [...this.#services].filter(([, { stage }]) => stage !== undefined)
     this.totals = {
       overdue: all.reduce((sum, { overdue }) => sum + overdue.length, 0),
-      unconfirmed: all.reduce((sum, { unconfirmed }) => sum + unconfirmed, 0),
+      unconfirmed: all.reduce((sum, { held }) => sum + held.length, 0),
       services: hit.length,
     }
     const sentences = Object.entries(WHAT).flatMap(([stage, what]) => {

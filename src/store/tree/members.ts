@@ -46,6 +46,12 @@ export class MemberList {
     return this.#tree().find(`${MEMBERS}/${id}`)?.modifiedIndex ?? 0
   }
 
+  /** Store index at which the oldest member joined; 0 without members. A restore replaces all of them. */
+  get oldestIndex(): number {
+    const nodes = [...(this.#tree().find(MEMBERS)?.children?.values() ?? [])]
+    return nodes.length === 0 ? 0 : Math.min(...nodes.map(({ createdIndex }) => createdIndex))
+  }
+
   /** True for an id that was removed; it never comes back. */
   isRemoved(id: string): boolean {
     return this.#tree().find(`${REMOVED}/${id}`) !== undefined

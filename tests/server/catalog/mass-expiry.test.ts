@@ -1,7 +1,9 @@
 /** Instances that stop renewing together are reported, and with the option kept for a bounded time. Everything else expires as ever. */
+
 import { expect, test } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
+import { restoredState } from '../../../src/disk/backup/restore.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { MassExpiry } from '../../../src/server/catalog/mass-expiry.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
@@ -27,7 +29,7 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
     new MassExpiry({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness })
   const names = (path) => [...(store.tree.find(path)?.children.keys() ?? [])].sort()
   const rig = {
-    ...{ apply, set, store, replica, newWatch, watch: newWatch(), renewing: ids },
+    ...{ apply, set, store, replica, newWatch, watch: newWatch(), renewing: ids, singles: [] },
     listed: () => names('/services/web').filter((name) => name !== '_meta'),
     marked: () =>
       names('/services/web/_meta')
@@ -43,6 +45,7 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
       for (let left = count; left > 0; left--) {
         seconds += 1
         for (const id of rig.renewing) if ((seconds + 2 * ids.indexOf(id)) % everyS === 0) rig.renew(id)
+        if (seconds % 10 === 0) for (const name of rig.singles) set(`/services/${name}/1`, 'h:80')
         apply({ kind: 'expire', term: 1 })
         await rig.watch.look()
       }
@@ -79,15 +82,15 @@ test('a member that has just started raises no alarm over renewals that it has n
 
 test.each([true, false])('they are held once, whoever leads, and then expire (records: %s)', async (hasRecords) => {
   const rig = await fleet(FIVE, { hasRecords })
-  rig.renewing = ['e']
+  rig.renewing = []
   rig.set('/services/web/setting', 'no address')
   await rig.pass(60)
-  expect([rig.listed(), rig.marked(), rig.watch.totals.unconfirmed]).toEqual([FIVE, ['a', 'b', 'c', 'd'], 4])
+  expect([rig.listed(), rig.marked(), rig.watch.totals.unconfirmed]).toEqual([FIVE, FIVE, 5])
   rig.watch = rig.newWatch()
   await rig.pass(60)
   expect(rig.listed()).toEqual(FIVE)
   await rig.pass(11)
-  expect([rig.listed(), rig.marked()]).toEqual([['e'], []])
+  expect([rig.listed(), rig.marked()]).toEqual([[], []])
   expect(rig.alarm()).toMatch(/expired/)
   await rig.pass(901)
   expect(rig.alarm()).toBeUndefined()
@@ -119,7 +122,8 @@ test('a hold loses to a renewal that overtakes it', async () => {
 
 test.each([
   ['one of five', FIVE, 1],
-  ['both of two', ['a', 'b'], 2],
+  ['one of two', ['a', 'b'], 1],
+  ['the only one', ['a'], 1],
   ['three of six', [...FIVE, 'f'], 3],
   ['all who queue for a lock', ['1', '2', '3'].map((place) => place.padStart(20, '0')), 3],
 ])('%s expire on time, without an alarm', async (_, ids, dead) => {
@@ -145,4 +149,105 @@ test('the alarm names no service that guests may not read', async () => {
   rig.renewing = []
   await rig.pass(30)
   expect(rig.alarm()).toMatch(/^in 1 service named in the log, /)
+})
+
+test('while a service has a confirmed instance, its dead expire on time and are reported', async () => {
+  const rig = await fleet(FIVE)
+  rig.replica.write = () => expect.unreachable('nothing is held')
+  rig.renewing = ['e']
+  await rig.pass(30)
+  expect([rig.listed(), rig.alarm()]).toEqual([['e'], expect.stringMatching(/expired/)])
+})
+
+test('a permanent instance is a confirmed one', async () => {
+  const rig = await fleet(FIVE)
+  rig.apply({ kind: 'set', path: '/services/web/fixed', value: 'h:80', dir: false, refresh: false })
+  rig.renewing = []
+  await rig.pass(30)
+  expect(rig.listed()).toEqual(['fixed'])
+})
+
+test('when the first is back, the others have 15 s to follow', async () => {
+  const rig = await fleet(FIVE)
+  rig.renewing = []
+  await rig.pass(49)
+  rig.renewing = ['a']
+  await rig.pass(15)
+  expect(rig.listed()).toEqual(FIVE)
+  rig.renew('b')
+  await rig.pass(2)
+  expect([rig.listed(), rig.marked()]).toEqual([['a', 'b'], []])
+  expect(rig.store.tree.find('/services/web/_meta/c')).toBeUndefined()
+})
+
+test('one renewal that slips through an outage releases nobody, and those who are held are no evidence for another hold', async () => {
+  const rig = await fleet(FIVE)
+  rig.renewing = []
+  await rig.pass(40)
+  rig.renew('new')
+  await rig.pass(30)
+  expect(rig.listed()).toEqual(FIVE)
+})
+
+test('both instances of a service are held in a healthy fleet, and a single one only when the fleet is silent', async () => {
+  const rig = await fleet(['a', 'b'])
+  const names = Array.from({ length: 8 }, (_, at) => `app${at}`)
+  const listed = () => names.filter((name) => rig.store.tree.find(`/services/${name}/1`))
+  rig.singles = names
+  await rig.pass(30)
+  Object.assign(rig, { renewing: [], singles: names.slice(1) })
+  await rig.pass(60)
+  expect([rig.marked(), listed()]).toEqual([['a', 'b'], names.slice(1)])
+  rig.singles = []
+  await rig.pass(40)
+  expect([listed(), rig.watch.totals.services]).toEqual([names.slice(1), 8])
+})
+
+test('without the option, the silence of many small services is reported', async () => {
+  const rig = await fleet(['a'], { holdMs: 0 })
+  rig.singles = ['x', 'y', 'z']
+  await rig.pass(30)
+  rig.singles = []
+  await rig.pass(100)
+  expect(rig.alarm()).toMatch(/^in "x", "y", "z", most instances expired/)
+})
+
+test('what a backup brought is not held', async () => {
+  const rig = await fleet(FIVE)
+  const members = [{ name: 'm', peerUrls: ['http://m:2380'] }]
+  restoredState(
+    { store: rig.store, head: { clockMs: 0 }, fileDigest: '' },
+    { name: 'm', token: 't', indexAhead: 0, members },
+  )
+  Object.assign(rig, { renewing: [], watch: rig.newWatch() })
+  await rig.pass(30)
+  expect(rig.listed()).toEqual([])
+})
+
+test.each([
+  ['with a condition', 'compareAndSwap', false],
+  ['without one', 'set', false],
+  ['for longer than the history of a restarted member', 'compareAndSwap', true],
+])('locks that were renewed %s expire on time', async (_, kind, restarts) => {
+  const rig = await fleet([])
+  const ttl = { ms: 30_000, expirationMs: Date.now() }
+  for (const each of ['create', kind, kind]) {
+    for (const id of FIVE)
+      rig.apply({
+        kind: each,
+        path: `/services/web/${id}`,
+        value: 'h:1',
+        prevValue: 'h:1',
+        prevIndex: 0,
+        ttl,
+        dir: false,
+      })
+    await rig.pass(10)
+  }
+  if (restarts) rig.store.history.clear(rig.store.storeIndex)
+  if (restarts) rig.watch = rig.newWatch()
+  await rig.pass(19)
+  expect(rig.listed()).toEqual(FIVE)
+  await rig.pass(1)
+  expect([rig.listed(), rig.alarm()]).toEqual([[], undefined])
 })
