@@ -43,6 +43,8 @@ export interface Clock {
   wallMs(): number
   /** What a test let pass for keys alone since this was asked last, milliseconds. Missing where time only passes by itself. */
   skippedMs?(): number
+  /** The part of passing time that counts for TTLs just now, above 0 and up to 1. Missing: all of it. */
+  pace?(): number
 }
 
 /** When things run that are due later. Never inside the call that asks for them. */

@@ -1,4 +1,5 @@
 /** What every part of a member is built from: its settings, its identity, its clock and its bounds. */
+
 import { resolve } from 'node:path'
 import type { Logger } from 'pino'
 import { DiskUsage } from '../disk/usage.ts'
@@ -7,6 +8,7 @@ import { usableBytes } from '../platform/supervisor/memory-limit.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Clock } from '../replica/ports.ts'
 import type { Config } from './config/config.ts'
+import { Overload } from './health/overload.ts'
 import type { MemberHome } from './running.ts'
 import type { MemberData } from './start/open-data.ts'
 import type { Share } from './start/open-files.ts'
@@ -33,12 +35,20 @@ export interface MemberContext extends StartParts {
   readonly memoryBytes: number
   /** The clock by which keys expire. A test may move it ahead, so timeouts use `systemClock`. */
   readonly clock: Clock
+  readonly overload: Overload
 }
 
-export function contextOf(parts: StartParts, { state }: MemberData, clock: Clock): MemberContext {
+export function contextOf(parts: StartParts, { state }: MemberData, time: Clock): MemberContext {
   const { clusterId, memberId: id } = state.raft.identity
   const directory = resolve(parts.config.dataDir)
   const memoryBytes = parts.home.memoryBytes ?? usableBytes(parts.config.memoryLimitBytes)
   const usage = new DiskUsage(directory)
-  return { ...parts, clusterId, id, directory, usage, version: packageVersion(), memoryBytes, clock }
+  const overload = new Overload(parts.log)
+  const clock: Clock = {
+    monotonicMs: () => time.monotonicMs(),
+    wallMs: () => time.wallMs(),
+    skippedMs: () => time.skippedMs?.() ?? 0,
+    pace: () => overload.pace,
+  }
+  return { ...parts, overload, clusterId, id, directory, usage, version: packageVersion(), memoryBytes, clock }
 }

@@ -200,8 +200,8 @@ const TIME: readonly Bug[] = [
   {
     name: 'expiry is proposed by wall time',
     file: 'src/replica/leader/leader-duties.ts',
-    find: 'expirer.due(store.nextDeadlineMs(), raft.clockMs, raft.term)',
-    put: 'expirer.due(store.nextDeadlineMs(), clock.wallMs(), raft.term)',
+    find: 'expirer.due(nextExpiryMs(store), raft.clockMs, raft.term)',
+    put: 'expirer.due(nextExpiryMs(store), clock.wallMs(), raft.term)',
     risks: 'neither',
     test: 'tests/replica/expiry-time.test.ts',
   },

@@ -22,3 +22,33 @@ test.each([
   turns(replica)
   expect(replica.store.tree.find('/k')).toBeUndefined()
 })
+
+function withKey(ttlMs, pace) {
+  let nowMs = 0
+  const { replica } = makeReplica(['a'], { clock: { monotonicMs: () => nowMs, wallMs: () => 0, pace: () => pace } })
+  turns(replica)
+  const ttl = ttlMs && { ms: ttlMs, expirationMs: 1_800_000_000_000 }
+  replica.write({ kind: 'set', path: '/k', value: 'x', dir: false, ttl, refresh: false }, () => {})
+  /** @returns how many entries were written meanwhile. */
+  const pass = (ms) => {
+    turns(replica)
+    const before = replica.commitIndex
+    for (const endMs = nowMs + ms; nowMs < endMs; turns(replica)) nowMs += 500
+    return replica.commitIndex - before
+  }
+  return { store: replica.store, pass }
+}
+
+test('a quiet cluster saves its clock every 5 s, but only while a key has a TTL', () => {
+  const { store, pass } = withKey(600_000, 1)
+  expect([pass(62_000), store.clockMs]).toEqual([12, 60_000])
+  expect(withKey(undefined, 1).pass(62_000)).toBe(0)
+})
+
+test('TTLs run at the pace of the leader', () => {
+  const { store, pass } = withKey(1000, 1 / 4)
+  pass(3_500)
+  expect(store.tree.find('/k')).toBeDefined()
+  pass(500)
+  expect(store.tree.find('/k')).toBeUndefined()
+})

@@ -2,10 +2,21 @@
  * Leader only: proposes an expiry entry when a key falls due.
  *
  * Owns: when to propose. What falls due is decided when the entry is applied, by its stamp; an expiry of an earlier term
- * changes nothing. One is under way at a time, so a burst of due keys costs one entry and an idle cluster none.
+ * changes nothing. One is under way at a time, so a burst of due keys costs one entry and a cluster without TTLs none.
  */
+
 import type { Term } from '../../raft/types.ts'
 import type { ExpireCommand } from '../../store/commands/command.ts'
+import type { StateMachine } from '../../store/state-machine.ts'
+
+/** Only entries save the clock. So a restart of all members gives TTLs back what has passed since the last one, which is at most this. */
+const UNSAVED_MS_MAX = 5_000
+
+/** When an expiry is due: at the next deadline, or earlier in a quiet cluster, for the sake of its stamp. Undefined: no key has a TTL. */
+export function nextExpiryMs(store: Pick<StateMachine, 'nextDeadlineMs' | 'clockMs'>): number | undefined {
+  const deadlineMs = store.nextDeadlineMs()
+  return deadlineMs === undefined ? undefined : Math.min(deadlineMs, store.clockMs + UNSAVED_MS_MAX)
+}
 
 export class Expirer {
   /** Number of the proposal under way; 0 for none. */
@@ -15,7 +26,7 @@ export class Expirer {
   /**
    * Looks whether something is due.
    *
-   * @param nextDeadlineMs the soonest deadline in the tree, on the replicated clock; undefined for none, or none known yet.
+   * @param nextDeadlineMs see `nextExpiryMs`, on the replicated clock; undefined for none, or none known yet.
    * @param clockMs the leader's replicated clock now.
    * @returns the command to propose, or undefined.
    */

@@ -8,7 +8,7 @@ import type { Membership } from '../../raft/types.ts'
 import { Level } from '../../store/commands/level.ts'
 import type { ReplicaParts } from '../parts.ts'
 import type { Requests } from '../requests/requests.ts'
-import type { Expirer } from './expirer.ts'
+import { type Expirer, nextExpiryMs } from './expirer.ts'
 import { LevelRaiser } from './level-raiser.ts'
 
 export interface LeaderDutiesParts extends Pick<ReplicaParts, 'store' | 'clock' | 'agreedLevel'> {
@@ -32,7 +32,7 @@ export class LeaderDuties {
     if (raise !== undefined && raft.propose([requests.proposal(raise)]) === 'accepted') {
       this.#raiser.proposed(raise, raft.term)
     }
-    const expiry = expirer.due(store.nextDeadlineMs(), raft.clockMs, raft.term)
+    const expiry = expirer.due(nextExpiryMs(store), raft.clockMs, raft.term)
     if (expiry === undefined) return
     const proposal = requests.proposal({ ...expiry, by: { timeMs: clock.wallMs(), author: '' } })
     if (raft.propose([proposal]) === 'accepted') expirer.proposed(proposal.seq, expiry.term)

@@ -103,7 +103,8 @@ export class TurnTime {
   }
 
   #moveClock(nowMs: number): void {
-    this.#parts.raft.advanceClock(nowMs - this.#clockedMs, this.#parts.awayMsMax)
+    const { raft, clock, awayMsMax } = this.#parts
+    raft.advanceClock((nowMs - this.#clockedMs) * (clock.pace?.() ?? 1), awayMsMax)
     this.#clockedMs = nowMs
   }
 

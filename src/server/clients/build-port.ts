@@ -11,7 +11,7 @@ import { memberPort } from './member-port.ts'
 import { WriteGate } from './write-gate.ts'
 
 export function buildMemberPort(
-  { config, log, clock, clusterId, usage, version }: MemberContext,
+  { config, log, clock, clusterId, usage, version, overload }: MemberContext,
   { replica, settings, driver, transport, agreedLevel }: Replication,
   { memory, time, freshness }: Health,
   metrics: Metrics,
@@ -19,7 +19,7 @@ export function buildMemberPort(
   const { name, strictReconfigCheck: isStrict } = config
   const { requestBytesMax: heldBytesMax, requestMsMax: waitMsMax } = settings
   return memberPort({
-    ...{ replica, transport, clock, clusterId, name, time, freshness, agreedLevel, data: usage },
+    ...{ replica, transport, clock, clusterId, name, time, freshness, overload, agreedLevel, data: usage },
     readPast: (index) => driver.readPast(index),
     metricsText: (mayRead) => metrics.text(mayRead),
     writes: new WriteGate({ replica, memory, clock, heldBytesMax, waitMsMax }),

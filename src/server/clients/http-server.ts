@@ -19,9 +19,10 @@ interface Served {
 }
 
 export function buildHttpServer(
-  { config, log, tls, share, version, memoryBytes, home }: MemberContext,
+  { config, log, tls, share, version, memoryBytes, home, overload }: MemberContext,
   { member, cluster, catalog, metrics }: Served,
 ): HttpServer {
+  const secure = tls.client
   return new HttpServer({
     metrics,
     version,
@@ -53,9 +54,12 @@ export function buildHttpServer(
       watchersMax: config.maxWatchers,
       inFlightMax: config.maxRequestsInFlight,
     },
-    ...(tls.client === undefined
+    ...(secure === undefined
       ? {}
-      : { makeSecureServer: tls.client.createServer, clientCertAuth: config.clientTls.clientCertAuth }),
+      : {
+          makeSecureServer: (...args) => secure.createServer(...args, overload),
+          clientCertAuth: config.clientTls.clientCertAuth,
+        }),
     ...(config.cors.length === 0 ? {} : { cors: config.cors.includes('*') ? ('*' as const) : config.cors }),
   })
 }

@@ -32,6 +32,7 @@ import { Level } from '../../store/commands/level.ts'
 import { holdingBack, reachAccessLevel } from '../cluster/level-on-demand.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import type { Freshness } from '../health/freshness.ts'
+import type { Overload } from '../health/overload.ts'
 import { TrafficMeter } from '../metrics/traffic-rates.ts'
 import { SharedRenewals } from './shared-renewals.ts'
 
@@ -46,6 +47,7 @@ const STATES = {
 const HEALTH_MS_MAX = 1000
 
 export interface MemberPortOptions {
+  readonly overload: Overload
   readonly replica: Replica
   /** Where the writes of clients go. */
   readonly writes: Pick<Replica, 'write'>
@@ -105,7 +107,7 @@ class ReplicaPort implements EndingMemberPort {
     this.freshness = options.freshness
     this.#name = options.name
     this.#writes = options.writes
-    this.#renewals = new SharedRenewals(options.writes)
+    this.#renewals = new SharedRenewals(options.writes, options.overload)
     this.#replica = options.replica
     this.metricsText = options.metricsText
     this.#clock = options.clock

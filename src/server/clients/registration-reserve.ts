@@ -36,6 +36,7 @@ export class RegistrationReserve {
 }
 
 function isRegistration(command: Command): boolean {
+  if (command.kind === 'transaction') return command.changes.every(isRegistration)
   if (command.kind !== 'set') return false
   const { path, value, ttl } = command
   return PROXY_KEYS.test(path) || (ttl !== undefined && readInstance('', '', value, undefined) !== undefined)

@@ -3,10 +3,12 @@
  *
  * Owns: when an entry is proposed, and handing each request its part of the outcome. The HTTP server bounds how many requests wait.
  */
+
 import assert from 'node:assert'
 import type { RenewAnswer } from '../../http/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Renewal } from '../../store/commands/command.ts'
+import type { Overload } from '../health/overload.ts'
 
 /** A renewal waits for a part of its TTL, within bounds. That counts from the last entry, so at an idle member it goes at once. */
 const GATHER_MS = { min: 100, max: 300, partOfTtl: 1 / 100 } as const
@@ -17,6 +19,7 @@ type Done = (answer: RenewAnswer) => void
 
 export class SharedRenewals {
   readonly #replica: Pick<Replica, 'write'>
+  readonly #overload: Overload | undefined
   #waiting: { readonly renewal: Renewal; readonly done: Done }[] = []
   #chars = 0
   #proposedMs = Number.NEGATIVE_INFINITY
@@ -24,7 +27,8 @@ export class SharedRenewals {
   #dueMs = Number.POSITIVE_INFINITY
   #timer: NodeJS.Timeout | undefined
 
-  constructor(replica: Pick<Replica, 'write'>) {
+  constructor(replica: Pick<Replica, 'write'>, overload?: Overload) {
+    this.#overload = overload
     this.#replica = replica
   }
 
@@ -49,7 +53,9 @@ export class SharedRenewals {
     clearTimeout(this.#timer)
     this.#proposedMs = performance.now()
     this.#dueMs = Number.POSITIVE_INFINITY
+    const answered = this.#overload?.renewalsProposed()
     this.#replica.write({ kind: 'renew', renewals: waiting.map(({ renewal }) => renewal) }, (answer) => {
+      answered?.()
       if ('condition' in answer) return waiting.forEach(({ done }) => void done(answer))
       assert(answer.ok && answer.found !== undefined, 'the store refuses no renewal')
       let at = 0

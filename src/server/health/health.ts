@@ -15,6 +15,7 @@ import { SpaceWatch } from './disk-space.ts'
 import type { FreshnessListener } from './freshness.ts'
 import { Freshness } from './freshness.ts'
 import { MemoryWatch } from './memory.ts'
+import type { Overload } from './overload.ts'
 import { PeerVitals } from './peer-vitals.ts'
 
 interface Checked {
@@ -31,12 +32,14 @@ export class Health {
   readonly vitals: PeerVitals
   readonly freshness: Freshness
   readonly massExpiry: MassExpiry
+  readonly #overload: Overload
 
   constructor(context: MemberContext, disk: Database, { replica, transport, peerOptions }: Checked) {
     const { config, log, home, memoryBytes } = context
     const { comparisonPace: pace = COMPARISON_PACE, room = () => roomOf(config.dataDir) } = home
     const withOthers = { replica, identity: peerOptions.identity, tls: context.tls.peer, clock: systemClock }
     const changed = (): void => void this.vitals.ask()
+    this.#overload = context.overload
     this.space = new SpaceWatch({ disk, room, replica, log, quotaBytes: config.quotaBackendBytes, changed })
     this.memory = new MemoryWatch({ memoryBytes, replica, changed })
     this.time = new ClusterTime(systemClock, replica.alarms, correctDate)
@@ -49,6 +52,7 @@ export class Health {
 
   begin(clients: FreshnessListener): void {
     this.freshness.begin(clients)
+    this.#overload.begin()
     this.massExpiry.begin()
     this.consistency.begin()
     this.space.begin()
@@ -58,6 +62,7 @@ export class Health {
 
   end(): void {
     this.freshness.end()
+    this.#overload.end()
     this.massExpiry.end()
     this.consistency.end()
     this.space.end()

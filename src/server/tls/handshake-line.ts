@@ -13,12 +13,27 @@ const ACCEPTING_PASSES_MAX = 4
 /** The line is long when its first has waited for so long. Milliseconds. */
 const LONG_MS = 500
 
+/** Between two passes with handshakes, while renewals are late. Handshakes cannot stop, since a hung disk makes renewals late too. */
+const GIVE_WAY_MS = 25
+
+/** The rest of a member's work for clients. */
+export interface ClientLoad {
+  readonly areRenewalsLate: boolean
+  /** The first in the line has waited for so long. */
+  handshakeWaits(ms: number): void
+}
+
 export class HandshakeLine {
+  readonly #load: ClientLoad | undefined
   /** Oldest first. `handshakesMax` bounds it. */
   readonly #waiting: { readonly begin: () => void; readonly sinceMs: number }[] = []
   #isScheduled = false
   #hasAccepted = false
   #acceptingPasses = 0
+
+  constructor(load?: ClientLoad) {
+    this.#load = load
+  }
 
   /** A connection was accepted in this pass. */
   accepted(): void {
@@ -39,16 +54,18 @@ export class HandshakeLine {
   #schedule(): void {
     if (this.#isScheduled || this.#waiting.length === 0) return
     this.#isScheduled = true
-    setImmediate(this.#serve)
+    if (this.#acceptingPasses === 0 && this.#load?.areRenewalsLate === true) setTimeout(this.#serve, GIVE_WAY_MS)
+    else setImmediate(this.#serve)
   }
 
   readonly #serve = (): void => {
     this.#isScheduled = false
     this.#acceptingPasses = this.#hasAccepted ? (this.#acceptingPasses + 1) % (ACCEPTING_PASSES_MAX + 1) : 0
     this.#hasAccepted = false
+    const waitedMs = performance.now() - (this.#waiting[0]?.sinceMs ?? performance.now())
+    this.#load?.handshakeWaits(waitedMs)
     for (let count = 0; this.#acceptingPasses === 0 && count < BEGUN_PER_PASS_MAX; count += 1) {
-      const isLong = performance.now() - (this.#waiting[0]?.sinceMs ?? 0) > LONG_MS
-      const next = isLong ? this.#waiting.pop() : this.#waiting.shift()
+      const next = waitedMs > LONG_MS ? this.#waiting.pop() : this.#waiting.shift()
       next?.begin()
     }
     this.#schedule()

@@ -12,7 +12,7 @@ import { whyNotAllowed } from './allowed.ts'
 import type { CertificateFiles } from './certificate-files.ts'
 import { untilFirstByte, untilFirstMessage } from './client-hello.ts'
 import { reasonOf, TOOK_TOO_LONG, verdictReason } from './handshake-errors.ts'
-import { HandshakeLine } from './handshake-line.ts'
+import { type ClientLoad, HandshakeLine } from './handshake-line.ts'
 import { HandshakeLog } from './handshake-log.ts'
 import { demandsCertificate, type TlsLimits, type TlsLog, type TlsRole } from './settings.ts'
 
@@ -26,6 +26,7 @@ export interface SecureServerOptions {
   readonly http: ServerOptions
   /** Whether clients that do not begin with TLS are served as well, by the same rules of HTTP. */
   readonly alsoPlain?: boolean
+  readonly load?: ClientLoad | undefined
 }
 
 /** Serves HTTP/1.1 over TLS 1.2 and later. A member has one for each https URL at which it listens. */
@@ -39,12 +40,12 @@ export class SecureServer extends Server {
   /** Connections that have not shown yet what they speak. */
   readonly #silent = new Set<Socket>()
   /** The library is given a connection only when the first message of its client is there, so that beginning is the work. */
-  readonly #line = new HandshakeLine()
+  readonly #line: HandshakeLine
   /** What the library does with a connection. */
   readonly #begin: readonly ((socket: Socket) => void)[]
 
   constructor(
-    { role, settings, files, log, limits, http, alsoPlain = false }: SecureServerOptions,
+    { role, settings, files, log, limits, http, alsoPlain = false, load }: SecureServerOptions,
     listener: ServerListener,
   ) {
     super(
@@ -58,6 +59,7 @@ export class SecureServer extends Server {
       listener,
     )
     this.#settings = settings
+    this.#line = new HandshakeLine(load)
     this.#files = files
     this.#limits = limits
     this.#log = new HandshakeLog(log, role, () => performance.now(), limits)

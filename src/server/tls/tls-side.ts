@@ -14,6 +14,7 @@ import { whyNotAllowed } from './allowed.ts'
 import { CertificateFiles } from './certificate-files.ts'
 import { type Expiry, expiryOf, isAmong } from './chain.ts'
 import { reasonOf, verdictReason } from './handshake-errors.ts'
+import type { ClientLoad } from './handshake-line.ts'
 import { SecureServer } from './secure-server.ts'
 import {
   checkSettings,
@@ -113,10 +114,15 @@ export class TlsSide {
    * Makes the server behind an https URL; it is told what `node:http` would be told. Certificates change under it.
    * @param alsoPlain An http URL has the same address.
    */
-  readonly createServer = (http: ServerOptions, listener: RequestListener, alsoPlain = false): Server => {
+  readonly createServer = (
+    http: ServerOptions,
+    listener: RequestListener,
+    alsoPlain = false,
+    load?: ClientLoad,
+  ): Server => {
     const { role, log } = this.#options
     const options = { role, settings: this.#settings, files: this.#files, log, limits: this.#limits, http, alsoPlain }
-    return new SecureServer(options, listener)
+    return new SecureServer({ ...options, load }, listener)
   }
 
   /**

@@ -1,0 +1,54 @@
+/** When a member takes itself for too busy to hear its clients, and what then goes first. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
+import { SharedRenewals } from '../../../src/server/clients/shared-renewals.ts'
+import { Overload } from '../../../src/server/health/overload.ts'
+import { HandshakeLine } from '../../../src/server/tls/handshake-line.ts'
+
+function start() {
+  vi.useFakeTimers({ toFake: ['Date', 'setInterval', 'setTimeout', 'setImmediate'] })
+  const clock = vi.spyOn(performance, 'now').mockImplementation(() => Date.now())
+  onTestFinished(() => {
+    clock.mockRestore()
+    vi.useRealTimers()
+  })
+  const overload = new Overload(SILENT)
+  overload.begin()
+  /** The loop is held for so long, and then runs its timers. */
+  const stall = (ms) => {
+    vi.setSystemTime(Date.now() + ms)
+    vi.advanceTimersByTime(100)
+  }
+  return { overload, stall, line: new HandshakeLine(overload) }
+}
+
+test('a loop that keeps lagging slows TTLs down until 5 s after it, and one pause does not', () => {
+  const { overload, stall } = start()
+  stall(3000)
+  expect(overload.pace).toBe(1)
+  for (const ms of [300, 300, 300]) stall(ms)
+  vi.advanceTimersByTime(4900)
+  expect(overload.pace).toBe(1 / 4)
+  vi.advanceTimersByTime(100)
+  expect(overload.pace).toBe(1)
+})
+
+test('so does a handshake that has waited for a second', () => {
+  const { overload, stall, line } = start()
+  line.add(() => {})
+  stall(1100)
+  expect(overload.pace).toBe(1 / 4)
+})
+
+test('handshakes give way while renewals are late, but do not stop', () => {
+  const { overload, stall, line } = start()
+  const [write, begin] = [vi.fn(), vi.fn()]
+  new SharedRenewals({ write }, overload).add({ paths: ['/k'], ttl: { ms: 30_000 } }, () => {})
+  stall(200)
+  for (let count = 0; count < 40; count++) line.add(begin)
+  vi.advanceTimersByTime(100)
+  expect(begin).toHaveBeenCalledTimes(8)
+  write.mock.calls[0][1]({ condition: 'MUSTER_TIMEOUT' })
+  vi.advanceTimersByTime(100)
+  expect(begin).toHaveBeenCalledTimes(40)
+})
