@@ -61,6 +61,11 @@ class Instance implements Renewable {
     return keysOf({ ...instance, agent, status, since }, SETTINGS.layouts, { ...SETTINGS, exposedPort: 8080 })
   }
 
+  /** An instance that is lost is counted, and stays lost. */
+  readonly settledKeys = undefined
+
+  recovered(): void {}
+
   renewed(): void {}
 
   missed(): void {}

@@ -4,8 +4,11 @@
  * Owns: which answers of the API are outcomes here, and how long a request may take. Leaves to others: connections, fail-over
  * (the client), what to do about failures (registration).
  */
+
 import { ErrorCode } from '../../api.ts'
+import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import { ApiError } from '../../client/errors.ts'
+import { type Txn, TxnError, type TxnSet } from '../../client/keys/changes.ts'
 import type { CallOptions } from '../../client/keys/key-options.ts'
 import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
 import type { KeyStore, StoredKey } from './ports.ts'
@@ -15,7 +18,7 @@ export type KeysClient = Pick<
   Keys,
   'get' | 'set' | 'add' | 'setDir' | 'updateDir' | 'refresh' | 'cad' | 'delete' | 'list'
 > &
-  Partial<Pick<Keys, 'renew'>>
+  Partial<Pick<Keys, 'renew' | 'txn'>>
 
 /** Requests for one call, fail-over included; whoever calls tries again for ever. */
 const ATTEMPTS_MAX = 3
@@ -47,10 +50,12 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
   }
 
   const renew = client.renew?.bind(client)
+  const txn = client.txn?.bind(client)
 
   return {
     read,
     ...(renew && { renew: async (paths, ttl, signal) => (await renew(paths, { ...call(signal), ttl })).checksums }),
+    ...(txn && { createAll: (keys, ttl, signal) => createAll(keys, ttl, (all) => txn(all, call(signal))) }),
     async write(path, value, ttl, signal) {
       await client.set(path, value, { ...call(signal), ttl, brief: true })
     },
@@ -127,6 +132,29 @@ export function clientStore(client: KeysClient, timeoutMs: number | (() => numbe
       }
       return found
     },
+  }
+}
+
+async function createAll(
+  keys: readonly PlacedKey[],
+  ttl: number,
+  send: (txn: Txn) => Promise<unknown>,
+): Promise<PlacedKey | undefined> {
+  const exclusive = keys.filter(({ kind }) => kind === 'own' || kind === 'directory')
+  // As conditions, so that watchers see the same `set` as at a first registration.
+  const conditions = exclusive.map(({ path }) => ({ key: path, prevExist: false }))
+  const changes = keys.map(({ path: key, value, kind }): TxnSet => {
+    if (kind === 'directory') return { action: 'set', key, dir: true, ttl }
+    return { action: 'set', key, value, ttl: kind === 'inside' ? undefined : ttl }
+  })
+  try {
+    await send({ conditions, changes })
+    return undefined
+  } catch (error) {
+    const taken =
+      error instanceof TxnError ? (error.part === 'condition' ? exclusive : keys)[error.position] : undefined
+    if (taken === undefined) throw error
+    return taken
   }
 }
 

@@ -1,24 +1,27 @@
 /**
  * One request that renews the keys of all instances of an agent.
  *
- * Owns: when it is sent, and whether the store takes it. Leaves to each registration what is out of the ordinary: a key that is gone or has
- * another value, and all its heartbeats where the store has no such request.
+ * Owns: when it is sent, and whether the store takes it. Leaves to others: keys that have expired (`recovery.ts`); a key with another value, and
+ * all heartbeats where the store has no such request (each registration).
  *
- * It creates nothing and changes no value, so it need not wait in line with the writes of a registration.
+ * A renewal creates nothing and changes no value, so it need not wait in line with the writes of a registration.
  */
+
+import { addAbortListener } from 'node:events'
 import { crc32 } from 'node:zlib'
 import { RENEWED_KEYS_MAX } from '../../api.ts'
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import { ClientError } from '../../client/errors.ts'
 import { backoffMs, doubledMs, pause } from '../../platform/backoff.ts'
 import type { KeyStore } from './ports.ts'
+import { type Recoverable, recover } from './recovery.ts'
 
 const BACK_OFF_MS_MAX = 5_000
 /** A store that does not take the request is asked again within this time, since it may have been upgraded. */
 const PROBE_MS_MAX = 60_000
 
 /** A registration, as the heartbeat sees it. */
-export interface Renewable {
+export interface Renewable extends Recoverable {
   /** Whole seconds. */
   readonly ttl: number
   /** Those that stand in the store, and need renewing. */
@@ -26,8 +29,6 @@ export interface Renewable {
   renewed(): void
   /** The store could not be asked. The heartbeat tries again. */
   missed(error: ClientError): void
-  /** It has to refresh its keys itself: now, and for as long as the heartbeat is not shared. */
-  refreshAlone(): void
 }
 
 export class Heartbeat {
@@ -40,6 +41,7 @@ export class Heartbeat {
   readonly #joined = new Set<Renewable>()
   #over: AbortController | undefined
   #hasWorked = false
+  #recovery: Promise<void> | undefined
 
   constructor(store: KeyStore, refreshMs: number) {
     this.#store = store
@@ -60,6 +62,15 @@ export class Heartbeat {
       this.#over = undefined
       this.isFailing = false
     }
+  }
+
+  /** A registration waits for this before it changes keys. Otherwise a recovery could put back an address that it has just removed. */
+  async untilRecovered(signal: AbortSignal): Promise<void> {
+    if (this.#recovery === undefined) return
+    const { promise, resolve } = Promise.withResolvers<unknown>()
+    using _listener = addAbortListener(signal, resolve)
+    this.#recovery.then(resolve, resolve)
+    await promise
   }
 
   async #run(signal: AbortSignal): Promise<void> {
@@ -91,11 +102,17 @@ export class Heartbeat {
       const checksums = (await this.#store.renew?.(paths, ttl, signal))?.values()
       this.#hasWorked = true
       this.isShared = true
+      const lost = new Map<Recoverable, readonly string[]>()
       for (const [registration, keys] of keysOf) {
-        const unlike = keys.filter((key) => !isAsWritten(key, checksums?.next().value ?? null))
-        if (unlike.length === 0) registration.renewed()
-        else registration.refreshAlone()
+        const found = keys.map(() => checksums?.next().value ?? null)
+        const gone = keys.filter((_, at) => found[at] === null).map(({ path }) => path)
+        if (keys.some((key, at) => isOverwritten(key, found[at] ?? null))) registration.refreshAlone()
+        else if (gone.length > 0) lost.set(registration, gone)
+        else registration.renewed()
       }
+      if (lost.size === 0) continue
+      this.#recovery = recover(this.#store, lost, ttl, signal)
+      await this.#recovery
     }
   }
 
@@ -139,6 +156,6 @@ export function spreadMs(refreshMs: number): number {
   return refreshMs * (0.3 + 0.7 * Math.random())
 }
 
-function isAsWritten({ kind, value }: PlacedKey, checksum: number | null): boolean {
-  return checksum !== null && (kind !== 'own' || checksum === crc32(value))
+function isOverwritten({ kind, value }: PlacedKey, checksum: number | null): boolean {
+  return checksum !== null && kind === 'own' && checksum !== crc32(value)
 }

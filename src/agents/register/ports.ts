@@ -4,6 +4,8 @@
  * Owns: the interface. `client-store.ts` gives the store over the client; tests give one that fails as they please.
  */
 
+import type { PlacedKey } from '../../catalog/layouts/keys.ts'
+
 /**
  * - `away`: the last attempt to reach the store failed, and what is known is from before.
  * - `refused`: the store answers, and will not have one of the keys.
@@ -45,6 +47,11 @@ export interface KeyStore {
    * missing or rejects.
    */
   renew?(paths: readonly string[], ttl: number, signal: AbortSignal): Promise<readonly (number | null)[]>
+  /**
+   * Writes all these keys at once, in order. If something stands at one that belongs to a single instance, it writes none and returns that one.
+   * Where the store has no transactions, this is missing or rejects.
+   */
+  createAll?(keys: readonly PlacedKey[], ttl: number, signal: AbortSignal): Promise<PlacedKey | undefined>
   /** Removes a key if it has this value: `other`: it has another and stays. */
   removeIf(path: string, value: string, signal: AbortSignal): Promise<'removed' | 'gone' | 'other'>
   /** Removes a key, if it is there. */

@@ -1,14 +1,16 @@
 /**
- * The heartbeat of one instance alone: a refresh for each key, which every store of the v2 API has.
+ * Looks at the keys of one instance alone: a refresh or a read for each, which every store of the v2 API has.
  *
  * Owns: what follows from what it finds at the keys. Leaves to others: when it is due, and writing again (registration).
  */
+
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import type { AgentLog } from '../log.ts'
 import type { Held, HeldKeys } from './held-keys.ts'
 import type { KeyOwner, OtherOwner } from './key-owner.ts'
 import { isRefusal } from './outage-log.ts'
 import type { KeyStore, RefreshedKey } from './ports.ts'
+import { isLeftBehind } from './previous-registration.ts'
 
 export class Refresher {
   readonly #store: KeyStore
@@ -45,6 +47,37 @@ export class Refresher {
       const held = alive[at] as Held
       this.#held.set(held.key.path, { ...held, sure: false })
     })
+    return undefined
+  }
+
+  /**
+   * Reads a key that the instance may have, and notes where the store differs. Returns and throws as `refresh`.
+   * @param wanted What should stand there. @param isWithin See `HeldKeys.remove`.
+   */
+  async compare(
+    key: PlacedKey,
+    wanted: PlacedKey | undefined,
+    isWithin: () => Promise<boolean | undefined>,
+    signal: AbortSignal,
+  ): Promise<OtherOwner | undefined> {
+    const { path, kind } = key
+    const held = this.#held.get(path)
+    // What is not sure is written without being asked for.
+    if (wanted !== undefined && held?.sure !== true) return undefined
+    const found = await this.#store.read(path, signal)
+    if (wanted === undefined) {
+      // An address that should not be there: a write of ours that came late, or one of an earlier agent.
+      const isLate =
+        kind === 'directory'
+          ? found?.directory === true && (await isWithin()) === true
+          : kind === 'own' && found?.directory === false && isLeftBehind(key, found)
+      if (isLate) this.#held.set(path, { key, sure: false, values: [found?.value ?? ''] })
+    } else if (found === undefined || (found.value !== wanted.value && (kind === 'own' || kind === 'inside'))) {
+      const another = found === undefined ? undefined : this.#keyOwner.anotherAt(wanted, found)
+      if (another !== undefined) return another
+      this.#log.warn({ path }, 'the store differs: writing again')
+      this.#held.set(path, { key: wanted, sure: false, values: held?.values ?? [] })
+    }
     return undefined
   }
 

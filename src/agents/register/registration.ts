@@ -22,8 +22,8 @@ import { type Heartbeat, type Renewable, spreadMs } from './heartbeat.ts'
 import { HeldKeys } from './held-keys.ts'
 import { isElsewhere, KeyOwner, type OtherOwner } from './key-owner.ts'
 import { isRefusal, type OutageLog } from './outage-log.ts'
-import type { KeyStore, StoreState } from './ports.ts'
-import { isJudged, isLeftBehind } from './previous-registration.ts'
+import type { StoreState } from './ports.ts'
+import { isJudged } from './previous-registration.ts'
 import { Refresher } from './refresher.ts'
 import type { Semaphore } from './semaphore.ts'
 
@@ -42,7 +42,6 @@ interface Collision {
 
 export class Registration implements Renewable {
   readonly #heartbeat: Heartbeat
-  readonly #store: KeyStore
   readonly #settings: RegistrationSettings
   readonly #gate: Semaphore
   readonly #outages: OutageLog
@@ -78,7 +77,6 @@ export class Registration implements Renewable {
   constructor({ store, settings, storeGate, heartbeat, outages, log }: RegistrationParts, collision?: Collision) {
     this.#collision = collision
     this.#heartbeat = heartbeat
-    this.#store = store
     this.#held = new HeldKeys(store)
     this.#settings = settings
     this.#gate = storeGate
@@ -110,9 +108,22 @@ export class Registration implements Renewable {
     return this.#held.alive().map(({ key }) => key)
   }
 
+  get settledKeys(): readonly PlacedKey[] | undefined {
+    const isAtWork = this.#failures > 0 || this.#storedVersion !== this.#wantedVersion
+    return isAtWork || this.#stopped || this.#hasYielded ? undefined : this.#wanted
+  }
+
   renewed(): void {
     // Otherwise the loop is at work, and knows better.
-    if (this.#failures === 0 && this.#storedVersion === this.#wantedVersion && !this.#stopped) this.#agreed()
+    if (this.settledKeys !== undefined) this.#agreed()
+  }
+
+  recovered(): void {
+    this.#log.warn({ path: this.#wanted[0]?.path }, 'the registration was removed: registering again')
+    // Permanent keys are not renewed, and are gone too if the store has come back empty.
+    for (const key of this.#wanted) if (key.kind === 'shared') this.#held.expect(key)
+    this.#alarm.poke()
+    this.renewed()
   }
 
   missed(error: ClientError): void {
@@ -252,6 +263,7 @@ export class Registration implements Renewable {
     const surplus = [...this.#held.values()].reverse().filter(({ key }) => !paths.has(key.path))
     const isMissing = (key: PlacedKey): boolean => this.#held.lacks(key)
     if (this.#hasYielded || (surplus.length === 0 && !wanted.some(isMissing))) return []
+    await this.#heartbeat.untilRecovered(signal)
     const another = await this.#findAnother(wanted, signal)
     if (another !== undefined) {
       this.#yield(another)
@@ -316,34 +328,13 @@ export class Registration implements Renewable {
     const known = new Set(this.#heartbeat.isShared && !isAskedFor ? this.aliveKeys.map(({ path }) => path) : [])
     for (const key of this.#keysWhenHealthy().filter(({ path }) => !known.has(path))) {
       try {
-        await this.#compareOne(key, signal)
+        const wanted = this.#wanted.find(({ path }) => path === key.path)
+        const another = await this.#refresher.compare(key, wanted, () => this.#isWithin(key, signal), signal)
+        if (another !== undefined) return this.#yield(another)
       } catch (error) {
         if (!isRefusal(error)) throw error
         this.#outages.keyRefused(key.path, error)
       }
-      if (this.#hasYielded) return
-    }
-  }
-
-  async #compareOne(key: PlacedKey, signal: AbortSignal): Promise<void> {
-    const { path, kind } = key
-    const wanted = this.#wanted.find((each) => each.path === path)
-    const held = this.#held.get(path)
-    // What is not sure is written without being asked for.
-    if (wanted !== undefined && held?.sure !== true) return
-    const found = await this.#store.read(path, signal)
-    if (wanted === undefined) {
-      // An address that should not be there: a write of ours that came late, or one of an earlier agent.
-      const isLate =
-        kind === 'directory'
-          ? found?.directory === true && (await this.#isWithin(key, signal)) === true
-          : kind === 'own' && found?.directory === false && isLeftBehind(key, found)
-      if (isLate) this.#held.set(path, { key, sure: false, values: [found?.value ?? ''] })
-    } else if (found === undefined || (found.value !== wanted.value && (kind === 'own' || kind === 'inside'))) {
-      const another = found === undefined ? undefined : this.#keyOwner.anotherAt(wanted, found)
-      if (another !== undefined) return this.#yield(another)
-      this.#log.warn({ path }, 'the store differs: writing again')
-      this.#held.set(path, { key: wanted, sure: false, values: held?.values ?? [] })
     }
   }
 

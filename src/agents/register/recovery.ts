@@ -1,0 +1,68 @@
+import type { PlacedKey } from '../../catalog/layouts/keys.ts'
+import { ClientError, isStoreFull } from '../../client/errors.ts'
+import type { KeyStore } from './ports.ts'
+
+/** Characters of paths and values, some 400 instances. More go in further transactions, since a member applies each in one piece. */
+const CHARS_MAX = 128 * 1024
+
+export interface Recoverable {
+  /** All its keys, in the order of writing. Undefined: it is changing them, or has failed to. */
+  readonly settledKeys: readonly PlacedKey[] | undefined
+  recovered(): void
+  /** It has to refresh its keys itself: now, and for as long as the heartbeat is not shared. */
+  refreshAlone(): void
+}
+
+/**
+ * @param lost The paths that each has lost.
+ * @throws ClientError while the store is away. The next renewal then shows whether the keys were written.
+ */
+export async function recover(
+  store: KeyStore,
+  lost: Map<Recoverable, readonly string[]>,
+  ttl: number,
+  signal: AbortSignal,
+): Promise<void> {
+  while (lost.size > 0) {
+    const batch = nextBatch(lost)
+    const keys = [...batch.values()].flat()
+    const obstacles = new Set(keys.length === 0 ? [] : await tryAll(store, keys, ttl, signal))
+    for (const [registration, own] of batch) {
+      if (own.length === 0 || own.some((key) => obstacles.has(key))) registration.refreshAlone()
+      else if (obstacles.size === 0) registration.recovered()
+      else continue
+      lost.delete(registration)
+    }
+  }
+}
+
+function nextBatch(lost: ReadonlyMap<Recoverable, readonly string[]>): ReadonlyMap<Recoverable, readonly PlacedKey[]> {
+  const batch = new Map<Recoverable, readonly PlacedKey[]>()
+  let chars = 0
+  for (const [registration, paths] of lost) {
+    const isLost = ({ path, kind }: PlacedKey): boolean =>
+      paths.some((gone) => (kind === 'inside' ? path.startsWith(`${gone}/`) : path === gone))
+    const keys = registration.settledKeys?.filter(isLost) ?? []
+    batch.set(registration, keys)
+    for (const { path, value } of keys) chars += path.length + value.length
+    if (chars >= CHARS_MAX) break
+  }
+  return batch
+}
+
+/** Writes all keys, or else returns those that stand in the way of that. */
+async function tryAll(
+  store: KeyStore,
+  keys: readonly PlacedKey[],
+  ttl: number,
+  signal: AbortSignal,
+): Promise<readonly PlacedKey[]> {
+  if (store.createAll === undefined) return keys
+  try {
+    const taken = await store.createAll(keys, ttl, signal)
+    return taken === undefined ? [] : [taken]
+  } catch (error) {
+    if (error instanceof ClientError && (!error.retriable || isStoreFull(error))) return keys
+    throw error
+  }
+}

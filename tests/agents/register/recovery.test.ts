@@ -1,0 +1,90 @@
+/** Instances that have expired come back with one transaction, which takes nothing from anybody. */
+import { expect, onTestFinished, test } from 'vitest'
+import { SILENT } from '../../../src/agents/log.ts'
+import { Agent } from '../../../src/agents/register/agent.ts'
+import { clientStore } from '../../../src/agents/register/client-store.ts'
+import { settleService } from '../../../src/agents/register/service.ts'
+import { MusterClient } from '../../../src/client/client.ts'
+import { eventually, NEVER_MS } from '../../support/eventually.ts'
+import { startHttp } from '../../support/http-member.ts'
+
+async function start(count, layouts = ['registrator']) {
+  const http = await startHttp()
+  onTestFinished(() => http.close())
+  const member = http.member.upgraded()
+  const targets = []
+  const hooks = { request: ({ target }) => target.match(/renew$|members/) || targets.push(target) }
+  const client = new MusterClient({ endpoints: [`http://127.0.0.1:${http.port}`], hooks })
+  onTestFinished(() => client.close())
+  const store = clientStore(client, NEVER_MS)
+  const settings = { layouts, prefix: '/services', domain: 'd', refreshMs: 20, resyncMs: Number.POSITIVE_INFINITY }
+  const agent = new Agent({ store, settings, log: SILENT, shutdownMs: NEVER_MS })
+  onTestFinished(() => agent.close(false))
+  for (let at = 0; at < count; at++)
+    agent.add(settleService({ name: 'web', id: `i${at}`, host: '10.0.0.1', port: 80 }, 30))
+  await agent.settled()
+  const below = (node) =>
+    [...(node.children?.values() ?? [])].flatMap((one) => [
+      `${one.key} ${one.value} ${one.deadlineMs > 0}`,
+      ...below(one),
+    ])
+  const all = () => below(member.store.tree.find('/')).sort()
+  const before = all()
+  targets.length = 0
+  const expire = () => {
+    member.elapsedMs += 31_000
+    member.expire()
+    expect(all()).not.toEqual(before)
+  }
+  return { agent, store, member, targets, all, before, expire }
+}
+
+test('40 instances take one request', async () => {
+  const { targets, all, before, expire } = await start(40)
+  expire()
+  await expect.poll(() => [all(), targets]).toEqual([before, ['/muster/v1/txn']])
+})
+
+test('every layout comes back as it was, also into an empty store', async () => {
+  const { member, targets, all, before } = await start(2, ['json', 'skydns2', 'backends', 'vulcand', 'traefik1'])
+  for (const { key: path } of [...member.store.tree.find('/').children.values()])
+    member.apply({ kind: 'delete', path, dir: true, recursive: true })
+  await expect.poll(all).toEqual(before)
+  expect(targets.filter((target) => /txn|servers|skydns/.test(target))).toEqual(['/muster/v1/txn'])
+})
+
+test('a successor that comes just before keeps its id, and the others still come back together', async () => {
+  const { agent, store, member, targets, all, expire } = await start(3)
+  const { createAll } = store
+  store.createAll = async (keys, ttl, signal) => {
+    store.createAll = createAll
+    await store.write('/services/web/_meta/i1', '{"host":"h","port":1,"since":"2999-01-01T00:00:00Z"}', ttl, signal)
+    return createAll(keys, ttl, signal)
+  }
+  expire()
+  await eventually('it yields', () => agent.status[1].store === 'yielded' && member.store.tree.find('/services/web/i2'))
+  expect(all().filter((line) => line.includes('/i1'))).toEqual([expect.stringContaining('2999')])
+  expect(targets.filter((target) => /i[02]/.test(target))).toEqual([])
+})
+
+test('an instance that leaves during its recovery stays away', async () => {
+  const { agent, store, member, all, expire } = await start(2)
+  const { createAll } = store
+  store.createAll = async (keys, ttl, signal) => {
+    agent.remove('web/i0')
+    // Enough round trips for a removal that does not wait.
+    for (let count = 0; count < 10; count++) await store.read('/', signal)
+    return createAll(keys, ttl, signal)
+  }
+  expire()
+  await eventually('the recovery', () => member.store.tree.find('/services/web/i1'))
+  await expect.poll(() => all().filter((line) => line.includes('/i0'))).toEqual([])
+})
+
+test('a member without transactions gets the keys one by one', async () => {
+  const { member, all, before, expire } = await start(2)
+  member.reachAccessLevel = (done) => done()
+  member.holdingBack = () => [{ id: 'b2', name: 'n2', isConnected: true }]
+  expire()
+  await expect.poll(all).toEqual(before)
+})
