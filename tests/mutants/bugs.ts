@@ -3,6 +3,7 @@
 import { ADMISSION_BUGS } from './admission-bugs.ts'
 import type { Bug } from './bug.ts'
 import { DISK_BUGS } from './disk-bugs.ts'
+import { OUTAGE_BUGS } from './outage-bugs.ts'
 import { RAFT_BUGS } from './raft-bugs.ts'
 import { REPLICA_BUGS } from './replica-bugs.ts'
 import { ROLLOUT_BUGS } from './rollout-bugs.ts'
@@ -19,4 +20,5 @@ export const BUGS: readonly Bug[] = [
   ...SIMULATOR_BUGS,
   ...SUPERVISOR_BUGS,
   ...ROLLOUT_BUGS,
+  ...OUTAGE_BUGS,
 ]

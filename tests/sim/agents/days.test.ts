@@ -7,3 +7,7 @@ test(`a day depends on its seed alone, and keeps the rules (from seed ${SEED})`,
   const [afterOthers, alone] = await Promise.all([searchCleanly(SEED, 4), searchCleanly(SEED + 3, 1)])
   expect(alone.lastStory).toBe(afterOthers.lastStory)
 })
+
+test(`so do days of outages (from seed ${SEED})`, async () => {
+  expect((await searchCleanly(SEED, 10, '--outages')).judged).not.toContain(0)
+})

@@ -1,4 +1,4 @@
-/** `npm run seeds:agents -- FIRST [COUNT] [--story] [--old FOLDER]`: runs seeds, and prints each broken rule. FOLDER has the sources of 1.2.0. */
+/** `npm run seeds:agents -- FIRST [COUNT] [--story] [--outages] [--old FOLDER]`: runs seeds, and prints each broken rule. See README.md. */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -8,7 +8,12 @@ import { simulate } from './scheduler.ts'
 
 const { values: flags, positionals } = parseArgs({
   allowPositionals: true,
-  options: { story: { type: 'boolean' }, bail: { type: 'boolean' }, old: { type: 'string' } },
+  options: {
+    outages: { type: 'boolean' },
+    story: { type: 'boolean' },
+    bail: { type: 'boolean' },
+    old: { type: 'string' },
+  },
 })
 const [first = 1, count = 1] = positionals.map(Number)
 
@@ -24,7 +29,7 @@ async function musterIn(root: string, files: readonly string[]) {
 }
 
 takeOverMachine()
-const { World } = await import('./world.ts')
+const Day = flags.outages ? (await import('./outages.ts')).Outages : (await import('./world.ts')).World
 const commands = {
   today: await musterIn(join(import.meta.dirname, '../../..'), [
     'programs/run',
@@ -32,23 +37,25 @@ const commands = {
     'render/render',
     'config/apply',
     'config/rollout',
+    'services/register',
+    'services/discover',
   ]),
   old: flags.old && (await musterIn(flags.old, ['render/env', 'render/render'])),
 }
 // Most errors here are expected, and their stacks would take much of the time.
 if (!flags.story) Error.stackTraceLimit = 0
-let judged = [0, 0, 0, 0, 0, 0]
+let judged = []
 let failed = 0
 let lastStory = ''
 for (let seed = first; seed < first + count && !(flags.bail && failed > 0); seed += 1) {
-  const world = new World(seed, commands)
+  const world = new Day(seed, commands)
   const crash = await simulate(seed, () => world.run()).catch((error) => `crash: ${error.stack}`)
   const problems = [...world.rules.violations].map(([rule, text]) => `rule ${rule}: ${text}`).concat(crash ?? [])
   lastStory = world.story.join('\n')
   if (flags.story) console.log(lastStory)
   for (const problem of problems) console.log(`seed ${seed}: ${problem}`)
   failed += Number(problems.length > 0)
-  judged = judged.map((sum, at) => sum + world.rules.judged[at])
+  judged = world.rules.judged.map((times, at) => times + (judged[at] ?? 0))
 }
 console.log(
   JSON.stringify({

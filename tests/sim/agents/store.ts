@@ -1,4 +1,5 @@
 /** The real state machine behind the real handlers of the API. Raft is left out: the simulator of the cluster searches that. */
+import { SILENT } from '../../../src/agents/log.ts'
 import { Call } from '../../../src/http/changes/call.ts'
 import { EventStreams } from '../../../src/http/changes/event-streams.ts'
 import { serveHistory } from '../../../src/http/changes/history.ts'
@@ -12,6 +13,8 @@ import { errorPairs, sendAnswer } from '../../../src/http/keys/reply.ts'
 import { Slices } from '../../../src/http/keys/slices.ts'
 import { HTTP_LIMITS } from '../../../src/http/limits.ts'
 import { RequestMeter } from '../../../src/platform/metrics.ts'
+import { Alarms } from '../../../src/replica/health/alarms.ts'
+import { MassExpiry } from '../../../src/server/catalog/mass-expiry.ts'
 import { growsStore } from '../../../src/store/commands/command-table.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { now } from './scheduler.ts'
@@ -38,6 +41,20 @@ export class SimStore extends FakeMember {
   readonly #keys = new KeysHandler(this.#context)
   readonly #streams = new EventStreams(this.#context)
   #clockAheadMs = this.elapsedMs
+  readonly #massExpiry = new MassExpiry({
+    ...{ holdMs: 900_000, log: SILENT, clock: { wallMs: Date.now }, freshness: { ageMs: 0, wasConfirmed: true } },
+    replica: {
+      ...{ store: this.store, alarms: new Alarms(SILENT), roleView: { role: 'leader' } },
+      clockNowMs: () => this.clockNowMs(),
+      write: (command, done) => done(this.apply(command)),
+    },
+  })
+
+  /** What a leader of `muster init` does by itself. */
+  lead(): void {
+    this.expire()
+    void this.#massExpiry.look()
+  }
 
   /** A store as this one was after so many commands. As after a real restore, its index jumps ahead and TTLs go on from then. */
   restored(count: number): SimStore {

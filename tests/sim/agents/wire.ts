@@ -32,7 +32,12 @@ export class SimWire {
       response.destroy()
     }
     signal?.addEventListener('abort', abort)
-    later(latencyMs(), () => (from.isCutOff ? giveUp() : from.world.store.serve(ask, from, response)))
+    // A slow member still serves a request whose client has given up.
+    const { slowMs } = from.world
+    if (slowMs > 0) giveUp()
+    later(latencyMs() + (slowMs && slowMs * Math.random()), () =>
+      from.isCutOff ? giveUp() : from.world.store.serve(ask, from, response),
+    )
     try {
       return await promise
     } finally {

@@ -1,50 +1,27 @@
-/** One seed: a store, one or two services, a working day full of incidents, and the calm after it. */
-import { Prng } from '../prng.ts'
+/** A day of rollouts: a store, one or two services, a working day full of incidents, and the calm after it. */
+import { Day } from './day.ts'
 import { Host, KEYS } from './host.ts'
 import { INCIDENTS, RELEASES } from './incidents.ts'
 import { isBad, keyOf, valuesIn } from './program.ts'
 import { Rules } from './rules.ts'
-import { elapse, later, now, SimProcess } from './scheduler.ts'
-import { SimStore } from './store.ts'
+import { elapse, later, now } from './scheduler.ts'
 
-const ROOT = { read: ['/'], write: ['/'] }
 /** How long a group may take to recover. Copies that are killed every few seconds need most of it. */
 const CALM_MS_MAX = 900_000
 
-export class World {
-  readonly story: string[] = []
+export class World extends Day {
   readonly hosts: Host[] = []
   /** Passwords that the database no longer takes. */
   readonly revoked = new Set<string>()
   readonly rules = new Rules(this)
-  readonly random: Prng
-  store = new SimStore()
   services = []
-  /** The part of all answers that get lost. */
-  lossRate = 0
-  #serial = 0
-  readonly #commands
-
-  /** @param commands Makes the `muster` of today, and the one of 1.2.0 if the services are to begin with that. */
-  constructor(seed: number, commands: { today; old? }) {
-    this.random = new Prng(seed)
-    this.#commands = commands
-  }
-
-  get isMixed(): boolean {
-    return this.#commands.old !== undefined
-  }
 
   get copies(): Host[] {
     return this.hosts.filter(({ isRetired, isAlone }) => !isRetired && !isAlone)
   }
 
-  note(text: string): void {
-    this.story.push(`${(now() / 1000).toFixed(3).padStart(8)} ${text}`)
-  }
-
   newValue(key: string, effect = 'works'): string {
-    return `${key}@${++this.#serial}-${effect}`
+    return `${key}@${++this.serial}-${effect}`
   }
 
   stored(paths = ['/app']): string[] {
@@ -53,28 +30,6 @@ export class World {
 
   addHost(service, isAlone = false): void {
     this.hosts.push(new Host(this, service, `${service.name}-${isAlone ? 'alone' : this.hosts.length}`, isAlone))
-  }
-
-  launch(words: string[], parts: object = {}): SimProcess {
-    const started = new SimProcess({ world: this, name: `${words[0]}-${++this.#serial}`, rights: ROOT, ...parts })
-    const run = async (): Promise<void> => {
-      this.note(`${started.name}: muster ${words.join(' ')}`)
-      await this.#commands[started.isOld ? 'old' : 'today'](words)
-      this.note(`${started.name}: exits with ${started.exitCode}`)
-      started.kill()
-    }
-    later(0, run, started)
-    return started
-  }
-
-  muster(line: string, parts?: object): Promise<SimProcess> {
-    const started = this.launch(line.split(/ +/), parts)
-    return new Promise((resolve) => started.on('gone', () => resolve(started)))
-  }
-
-  async until(holds: () => boolean, ms: number): Promise<boolean> {
-    for (const endMs = now() + ms; !holds() && now() < endMs; ) await elapse(250)
-    return holds()
   }
 
   async run(): Promise<void> {
@@ -106,7 +61,7 @@ export class World {
       for (let left = random.whole(1, 5 - this.services.length); left > 0; left -= 1) this.addHost(service)
     this.addHost(this.services[0], true)
     setInterval(() => {
-      this.store.expire()
+      this.store.lead()
       this.rules.tick()
     }, 500)
     await elapse(6_000)
