@@ -6,6 +6,7 @@ import { burstJob } from './rows/burst.ts'
 import { catalogJob } from './rows/catalog.ts'
 import { failoverJobs } from './rows/failover.ts'
 import { fleetJobs } from './rows/fleet.ts'
+import { recoveryJobs } from './rows/recovery.ts'
 import { freshJob, longValueJobs, requestJobs } from './rows/requests.ts'
 import { rolloutJob } from './rows/rollout.ts'
 import { startJob } from './rows/start.ts'
@@ -33,6 +34,7 @@ export const JOBS: readonly Job[] = [
   burstJob,
   catalogJob,
   ...fleetJobs,
+  ...recoveryJobs,
   ...failoverJobs,
 ]
 

@@ -18,7 +18,12 @@ export interface SecureCluster {
   readonly ca: string
 }
 
-export async function startSecure(plain: Contender, workspace: Workspace): Promise<SecureCluster> {
+/** @param flagsFor More flags for a member, by its URL without TLS. */
+export async function startSecure(
+  plain: Contender,
+  workspace: Workspace,
+  flagsFor: (url: string) => readonly string[] = () => [],
+): Promise<SecureCluster> {
   const life = { curve: 'P-256', fromMs: Date.now() - DAY_MS, toMs: Date.now() + 365 * DAY_MS } as const
   const ca = await issue({ ...life, subject: ['commonName', 'bench'] })
   const leaf = { purposes: ['server', 'client'], hosts: ['127.0.0.1'] } as const
@@ -38,6 +43,7 @@ export async function startSecure(plain: Contender, workspace: Workspace): Promi
     const { file, args } = plain.command({ ...options, clientUrl, peerUrl, initialCluster }, nodeArgs)
     const files = ['cert-file', 'key-file', 'peer-cert-file', 'peer-key-file'].map((flag) => `--${flag}=${ownFile}`)
     const more = [
+      ...flagsFor(options.clientUrl),
       `--peer-trusted-ca-file=${caFile}`,
       '--peer-client-cert-auth',
       `--listen-dns=127.0.0.1:${dnsPorts[at]}`,

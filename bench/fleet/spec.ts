@@ -1,4 +1,6 @@
-/** What the row `fleet` and the processes that hold its agents say to each other. */
+/** What the rows of fleets and the processes that hold their agents say to each other. */
+import type { ChildProcess } from 'node:child_process'
+import { once } from 'node:events'
 import process from 'node:process'
 
 /** Instances of an agent, each of another service, and of a service. */
@@ -30,6 +32,24 @@ export interface Report {
   readonly endpoints: readonly string[]
   /** Since the last report. */
   readonly changes: readonly Change[]
+}
+
+/** What real agents have opened and sent since their last answer. */
+export interface Traffic {
+  readonly connections: number
+  readonly requests: number
+}
+
+export async function ask<Answer = Report>(
+  worker: ChildProcess,
+  message: FleetSpec | 'report' | 'cut' | 'mend',
+): Promise<Answer> {
+  const ended = new AbortController()
+  const end = (): void => ended.abort(new Error('a process of agents has ended'))
+  worker.once('exit', end).send(message, (error) => error && end())
+  const [answer] = await once(worker, 'message', { signal: ended.signal })
+  worker.off('exit', end)
+  return answer
 }
 
 export function serviceOf(instance: number, instances: number): number {

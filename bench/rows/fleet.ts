@@ -1,12 +1,3 @@
-/**
- * A fleet of agents, each with ten instances and a token of its own, over TLS. One instance in a hundred changes each minute,
- * while DNS and a blocking query for each service read.
- *
- * The first part of the time is the steady state, in which CPU and latency are measured. Then the leader is killed and started again, and
- * later each member restarts in turn. `fleet10k` is the steady state alone, with 10,000 instances.
- */
-import type { ChildProcess } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'
@@ -15,7 +6,7 @@ import type { Cluster, ClusterMember } from '../cluster.ts'
 import { cpuMicros, peakResidentBytes } from '../cpu.ts'
 import { Readers } from '../fleet/readers.ts'
 import { MEMORY_BYTES, startSecure } from '../fleet/secure-cluster.ts'
-import { type FleetSpec, PER_AGENT, PER_SERVICE, type Report } from '../fleet/spec.ts'
+import { ask, PER_AGENT, PER_SERVICE, type Report } from '../fleet/spec.ts'
 import { FLEET_GOAL } from '../options.ts'
 import type { Goal, Job, JobContext, Measure, Sample } from '../row.ts'
 import { enable, inBatches, tokenOf } from './tokens.ts'
@@ -137,15 +128,6 @@ async function restartAll(cluster: Cluster, pass: (share: number) => Promise<voi
   await restart(await cluster.leader(), 'SIGKILL')
   for (const member of cluster.members) await restart(member, 'SIGTERM')
   return peaks
-}
-
-async function ask(worker: ChildProcess, message: FleetSpec | 'report'): Promise<Report> {
-  const ended = new AbortController()
-  const end = (): void => ended.abort(new Error('a process of agents has ended'))
-  worker.once('exit', end).send(message, (error) => error && end())
-  const [report] = await once(worker, 'message', { signal: ended.signal })
-  worker.off('exit', end)
-  return report
 }
 
 function busiestShareOf(reports: readonly Report[]): number {
