@@ -80,7 +80,10 @@ export async function runAgent({
     connectionsMax: 2 * STORE_REQUESTS_MAX,
     lean: true,
   })
-  const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
+  // A member that hangs must leave time to deregister at another.
+  const store = clientStore(client, (): number =>
+    requestTimeoutMs(agent.isUnlisting ? flags.shutdownTimeout / 2 : settings.refreshMs),
+  )
   const looksFirst = flags.once === true
   const follow = looksFirst ? undefined : client.followTogether.bind(client)
   const agent = new Agent({ store, settings, log, follow, shutdownMs: flags.shutdownTimeout, looksFirst, takesOver })

@@ -31,7 +31,14 @@ export async function renew(
   call: Call,
 ): Promise<Renewed> {
   const body = encodeJson({ keys: paths.map((path) => prefix.full(path)), ttl })
-  const answer = await http.ask({ ...call, ...body, method: 'POST', target: '/muster/v1/renew', repeatable: true })
+  const answer = await http.ask({
+    ...call,
+    ...body,
+    method: 'POST',
+    target: '/muster/v1/renew',
+    repeatable: true,
+    isUrgent: true,
+  })
   if (answer.status === 404)
     throw new ApiError(
       404,

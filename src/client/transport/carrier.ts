@@ -30,6 +30,8 @@ export interface Ask {
   readonly endpoint?: string | undefined
   /** On a connection of its own, apart from those for short requests. */
   readonly waits?: boolean
+  /** Goes ahead of the requests that wait for a lean client's connection. */
+  readonly isUrgent?: boolean
   /** An answer of 5xx is an answer like any other. */
   readonly anyStatus?: boolean
   /** Without the login: nobody knows yet whose server this is. */
@@ -49,7 +51,7 @@ export interface Carrier {
   send(endpoint: string, ask: Ask, timeoutMs: number, endpoints: Endpoints): Promise<OpenAnswer>
   /** Whether nothing of the request can have reached a server. @param thrown by `send`. */
   isNeverSent(thrown: unknown): boolean
-  /** Closes spare connections for short requests, after their answers. That server keeps one at most, or all while requests to it are pending. */
+  /** Closes a lean client's spare connections for short requests. That server keeps one, or all while requests to it are pending. */
   shed?(endpoint: string): void
   /** Ends what is under way and closes all connections. */
   close(): Promise<void>

@@ -13,6 +13,7 @@ import type { LoginVerdict } from '../errors.ts'
 import { ApiError, ClientError, isStoreFull } from '../errors.ts'
 import { Endpoints } from '../failover/endpoints.ts'
 import { LeaderCheck } from '../failover/leader-check.ts'
+import { RetryBudget } from '../failover/retry-budget.ts'
 import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from '../options.ts'
 import { StreamSupport } from '../watch/stream-support.ts'
 import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
@@ -55,6 +56,8 @@ export class Http {
   /** It is lean, and the cluster takes its renewals. */
   hasRenewed = false
   readonly #wire: Carrier
+  /** A program that says how often to try has none. */
+  readonly #budget: RetryBudget | undefined
   readonly #over = new AbortController()
   #requests = 0
   #polls = 0
@@ -65,6 +68,7 @@ export class Http {
     this.settings = settingsOf(options)
     this.leaderCheck = new LeaderCheck(this, this.settings.leaderLookMs)
     this.streams = new StreamSupport(options.streams ?? true)
+    if (options.retry?.attemptsMax === undefined) this.#budget = new RetryBudget(this.settings.lean)
     this.#wire = makeWire(this.settings)
   }
 
@@ -253,6 +257,7 @@ export class Http {
       try {
         const answer = await attempt(endpoint, number, earlier)
         this.endpoints.worked(endpoint, ask.endpoint !== undefined)
+        this.#budget?.answered()
         return answer
       } catch (thrown) {
         ask.signal?.throwIfAborted()
@@ -273,6 +278,8 @@ export class Http {
         if (number >= attemptsMax) throw error
         // Every server was asked: from here on the time is bounded too, or a call would take many times its limit.
         if (performance.now() - beganMs > (ask.timeoutMs ?? timeoutMs)) throw error
+        // What never reached a server has cost it nothing.
+        if (!this.#wire.isNeverSent(thrown) && this.#budget?.take() === false) throw error
         rests += 1
         await this.rest(ask, rests, error)
         ask.signal?.throwIfAborted()
