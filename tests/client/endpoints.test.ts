@@ -1,6 +1,7 @@
 /** Which server is asked: order, failures, what the cluster tells. */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { ENDPOINTS_MAX, Endpoints } from '../../src/client/failover/endpoints.ts'
+import { ENDPOINTS_MAX } from '../../src/client/failover/choice.ts'
+import { Endpoints } from '../../src/client/failover/endpoints.ts'
 
 const [A, B, C] = ['http://a:1', 'http://b:1', 'http://c:1'] as const
 

@@ -207,7 +207,7 @@ export const NARROWER: Readonly<Record<string, readonly string[]>> = {
   'src/server/config/': ['node:', 'src/platform/'],
   'src/server/tls/': ['node:', 'src/platform/', 'src/server/config/'],
   'src/server/bootstrap/': ['node:', 'src/platform/', 'src/server/config/'],
-  'src/server/console-proxy/': ['node:', 'src/platform/', 'src/http/', 'src/server/proxy/'],
+  'src/server/console-proxy/': ['node:', 'src/platform/', 'src/http/', 'src/client/failover/', 'src/server/proxy/'],
 }
 
 /** An import that a row forbids and that is right all the same. */

@@ -1,8 +1,8 @@
 /**
  * The cluster as etcdctl's commands see it: whom they ask, for how long, and what they call a failure.
  *
- * Owns: asking the members for their URLs first, fail-over, both timeouts, the wording of errors, the curl commands of
- * `--debug`. Leaves to others: connections and TLS (the client), what to ask (the commands).
+ * Owns: asking the members for their URLs first, both timeouts, the wording of errors, the curl commands of
+ * `--debug`. Leaves to others: the choice of a member, connections and TLS (the client), what to ask (the commands).
  *
  * Unlike etcdctl it never sends a write to a second server when the first may have got it; and where the members publish URLs
  * that cannot be reached from here, those that were given are asked in the end.
@@ -10,6 +10,7 @@
 
 import process from 'node:process'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
+import { Choice, shuffled } from '../../../src/client/failover/choice.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { Http } from '../../../src/client/transport/http.ts'
 import { ShortWire } from '../../../src/client/transport/short-wire.ts'
@@ -71,7 +72,7 @@ export class Cluster {
   readonly #totalMs: number
   readonly #given: readonly string[]
   readonly #published: PublishedUrls
-  #endpoints: readonly string[]
+  #choice: Choice
 
   private constructor(flags: ConnectionFlags, options: ClientOptions) {
     this.options = options
@@ -81,7 +82,7 @@ export class Cluster {
     this.#totalMs = timerMs(flags.totalTimeout ?? TOTAL_TIMEOUT_MS_DEFAULT)
     this.#given = shuffled(this.#http.endpoints.urls)
     this.#published = new PublishedUrls(this.#given)
-    this.#endpoints = this.#given
+    this.#choice = new Choice(this.#given)
   }
 
   /**
@@ -97,13 +98,13 @@ export class Cluster {
       throw new CommandFailed(STATUS.wrong, error.message)
     }
     if (sync && flags.sync !== false) await cluster.#sync()
-    cluster.note(`Cluster-Endpoints: ${cluster.#endpoints.join(', ')}`)
+    cluster.note(`Cluster-Endpoints: ${cluster.endpoints.join(', ')}`)
     return cluster
   }
 
   /** Where it asks. */
   get endpoints(): readonly string[] {
-    return this.#endpoints
+    return this.#choice.all
   }
 
   /** A line for `--debug`. */
@@ -145,17 +146,16 @@ export class Cluster {
   /** Asks one server after the other. @throws ClusterFailed when none could answer; AskFailed when time ran out or it is refused for now. */
   async ask(question: Question): Promise<Reply> {
     const total = question.waits === true ? undefined : AbortSignal.timeout(this.#totalMs)
-    const last = this.#endpoints === this.#given ? [] : this.#given.filter((url) => !this.#endpoints.includes(url))
     const failures: string[] = []
     const hints = new Set<string>()
     let isUnconnected = true
     let isUnsure = false
     let refusal: AskFailed | undefined
-    for (const endpoint of [...this.#endpoints, ...last]) {
+    for (const endpoint of new Set([...this.endpoints, ...this.#given])) {
       this.#showCurl(endpoint, question)
       try {
         const reply = await this.#askOne(endpoint, question, total)
-        this.#pin(endpoint)
+        this.#choice.use(endpoint)
         if (reply.status === 401) noteConnection({ denial: reply.denial })
         return reply
       } catch (error) {
@@ -210,14 +210,8 @@ export class Cluster {
       : `${endpoint} may not trust the client certificate: check which CA signed it`
   }
 
-  /** Goes on with a server that answered. */
-  #pin(endpoint: string): void {
-    const at = this.#endpoints.indexOf(endpoint)
-    if (at > 0) this.#endpoints = [...this.#endpoints.slice(at), ...this.#endpoints.slice(0, at)]
-  }
-
   async #sync(): Promise<void> {
-    const before = this.#endpoints.join(',')
+    const before = this.endpoints.join(',')
     this.note(`start to sync cluster using endpoints(${before})`)
     try {
       const published = (await this.members()).flatMap(({ clientURLs }) => clientURLs)
@@ -230,15 +224,15 @@ export class Cluster {
         )
       }
       const asked = published.filter((url) => this.mayAsk(url))
-      const isNew = [...asked].sort().join() !== [...this.#endpoints].sort().join()
-      if (asked.length > 0 && isNew) this.#endpoints = shuffled(asked)
+      const isNew = [...asked].sort().join() !== [...this.endpoints].sort().join()
+      if (asked.length > 0 && isNew) this.#choice = new Choice(shuffled(asked))
     } catch (error) {
       if (error instanceof CommandFailed) throw error
       const isOver = error instanceof AskFailed && error.isOverdue
       if (isOver || (error instanceof ClusterFailed && error.isUnconnected)) throw reported(STATUS.noConnection, error)
       // Whoever answers this badly may answer the command well.
     }
-    this.note(`got endpoints(${this.#endpoints.join(',')}) after sync`)
+    this.note(`got endpoints(${this.endpoints.join(',')}) after sync`)
   }
 
   #showCurl(endpoint: string, { method, target, body }: Question): void {
@@ -268,13 +262,6 @@ function refusalIn(error: ClientError): AskFailed | undefined {
 /** Milliseconds that a timer can have. */
 function timerMs(ms: number): number {
   return Math.min(NO_LIMIT_MS, Math.max(0, Math.ceil(ms)))
-}
-
-function shuffled(urls: readonly string[]): readonly string[] {
-  return urls
-    .map((url) => ({ url, at: Math.random() }))
-    .sort((one, other) => one.at - other.at)
-    .map(({ url }) => url)
 }
 
 /** What Node.js and undici throw carries these. */

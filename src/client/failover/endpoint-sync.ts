@@ -11,7 +11,7 @@ import type { Members } from '../cluster/members.ts'
 import type { CallOptions } from '../keys/key-options.ts'
 import type { ClientOptions } from '../options.ts'
 import { CROWDED_MS, type Http } from '../transport/http.ts'
-import { ENDPOINTS_MAX } from './endpoints.ts'
+import { ENDPOINTS_MAX } from './choice.ts'
 
 /** Before the first round, and after a sign of change. A program that asks one thing and ends makes none. */
 const SOON_MS = 1_000

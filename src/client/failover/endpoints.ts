@@ -1,31 +1,24 @@
 /**
- * Which server to ask now.
+ * The servers of one client.
  *
- * Owns: the list, the one in use, which ones failed lately and for how long they are tried last. Leaves to others: noticing
- * failures (http), asking for the members (endpoint-sync).
- *
- * All requests go to one server until it fails: connections are few, and a client reads what it wrote.
+ * Owns: which URLs are on the list, which the client prefers, and what they said of their data. Leaves to others: the one in use (choice),
+ * noticing failures (http), asking for the members (endpoint-sync).
  */
 import { doubledMs } from '../../platform/backoff.ts'
+import { Choice, ENDPOINTS_MAX } from './choice.ts'
 
 /** A server that failed once is tried last for so long; twice as long each further time. Milliseconds. */
 const AWAY_MS_MIN = 1_000
 const AWAY_MS_MAX = 60_000
-/** URLs that are kept; of a longer list of members the first are taken. */
-export const ENDPOINTS_MAX = 100
 
 interface Endpoint {
   readonly url: string
   /** The lowest is the client's own choice. Equal chances for all members spread the clients, also when a member is added. */
   readonly rank: number
-  /** Failures since it last answered. */
-  failures: number
   /** It knew of no leader when it was last asked. */
   isLeaderless: boolean
   /** Its last answer about keys said that its data may be old. */
   isStale: boolean
-  /** Until then it is tried last. Milliseconds of `performance.now()`. */
-  awayUntilMs: number
 }
 
 /** Servers of one cluster. */
@@ -34,7 +27,7 @@ export class Endpoints {
   /** The caller has said which one comes first. */
   readonly #isOrdered: boolean
   #all: readonly Endpoint[]
-  #current: Endpoint
+  readonly #choice: Choice
 
   /**
    * @param texts URLs, or `host:port`, which means http. A path is where a reverse proxy serves the API.
@@ -47,7 +40,10 @@ export class Endpoints {
     if (this.#given.length > ENDPOINTS_MAX) throw new RangeError(`more than ${ENDPOINTS_MAX} endpoints are given`)
     this.#isOrdered = order === 'given' || this.#given.length === 1
     this.#all = this.#isOrdered ? this.#given.map((url) => fresh(url, 0)) : ranked(this.#given, 0)
-    this.#current = this.#all[0] as Endpoint
+    this.#choice = new Choice(
+      this.#all.map(({ url }) => url),
+      (failures) => doubledMs(failures, AWAY_MS_MAX, AWAY_MS_MIN),
+    )
   }
 
   /** All of them; those that were given come first, as given. */
@@ -58,7 +54,7 @@ export class Endpoints {
 
   /** The one in use, without a trailing slash. */
   get current(): string {
-    return this.#current.url
+    return this.#choice.all[0] as string
   }
 
   get count(): number {
@@ -67,16 +63,13 @@ export class Endpoints {
 
   /** Each has failed since it last answered. */
   get haveAllFailed(): boolean {
-    return this.#all.every(({ failures }) => failures > 0)
+    return this.#choice.haveAllFailed
   }
 
   /** Those that the client would rather ask than the one in use, best first. One that has just failed is left out. */
   get preferred(): readonly string[] {
-    const nowMs = performance.now()
-    const all = this.#all.toSorted((a, b) => a.rank - b.rank)
-    return all
-      .slice(0, all.indexOf(this.#current))
-      .flatMap(({ url, awayUntilMs }) => (awayUntilMs <= nowMs ? [url] : []))
+    const urls = this.#all.toSorted((a, b) => a.rank - b.rank).map(({ url }) => url)
+    return urls.slice(0, urls.indexOf(this.current)).filter((url) => !this.#choice.isAvoided(url))
   }
 
   /** Whether one of them is at that origin. */
@@ -84,48 +77,24 @@ export class Endpoints {
     return this.#all.some(({ url }) => originOf(url) === origin)
   }
 
-  /**
-   * The one to ask. Of those that this call has not tried: the one in use, else one that is healthy, else the one whose failure
-   * is longest ago. When it has tried them all, likewise.
-   * @param tried what this call has asked in vain.
-   */
+  /** The best of those that a call has not asked in vain, or else the best of all. */
   pick(tried: readonly string[]): string {
-    const nowMs = performance.now()
-    if (tried.length === 0 && this.#current.awayUntilMs <= nowMs) return this.#current.url
-    const all = this.#all
-    const from = all.indexOf(this.#current)
-    let best = this.#current
-    let bestMs = Number.POSITIVE_INFINITY
-    for (let at = 0; at < all.length; at += 1) {
-      const endpoint = all[(from + at) % all.length] as Endpoint
-      const isTried = tried.includes(endpoint.url)
-      const ms = Math.max(0, endpoint.awayUntilMs - nowMs) + (isTried ? 2 * AWAY_MS_MAX : 0)
-      if (ms < bestMs) {
-        best = endpoint
-        bestMs = ms
-      }
-    }
-    return best.url
+    const { current } = this
+    if (tried.length === 0 && !this.#choice.isAvoided(current)) return current
+    const ordered = this.#choice.ordered()
+    return ordered.find((url) => !tried.includes(url)) ?? (ordered[0] as string)
   }
 
   /** That one answered: it is healthy, and asked from now on, unless a caller wanted this one and no other. */
   worked(url: string, isNamed = false): void {
-    const current = this.#current
-    if (current.url === url && current.failures === 0) return
-    const endpoint = this.#find(url)
-    if (endpoint === undefined || endpoint.isStale) return
-    endpoint.failures = 0
-    endpoint.awayUntilMs = 0
-    if (!isNamed) this.#current = endpoint
+    if (this.#find(url)?.isStale === true) return
+    this.#choice.worked(url)
+    if (!isNamed) this.#choice.use(url)
   }
 
   /** That one failed. Another is in use from now on, if there is one and nobody has gone on already. */
   failed(url: string): void {
-    const endpoint = this.#find(url)
-    if (endpoint === undefined) return
-    endpoint.failures += 1
-    endpoint.awayUntilMs = performance.now() + doubledMs(endpoint.failures, AWAY_MS_MAX, AWAY_MS_MIN)
-    if (endpoint === this.#current) this.#current = this.#find(this.pick([url])) ?? endpoint
+    this.#choice.failed(url)
   }
 
   /** That one was asked whether it knows of a leader. */
@@ -164,7 +133,9 @@ export class Endpoints {
     // Where the given ones are proxies, members are only for when those fail.
     const areEqual = !this.#isOrdered && this.#given.some((url) => texts.includes(url))
     this.#all = [...before, ...ranked([...urls], areEqual ? 0 : 1)]
-    if (!this.#all.includes(this.#current)) this.#current = this.#all[0] as Endpoint
+    const { current } = this
+    this.#choice.set(this.#all.map(({ url }) => url))
+    if (this.current !== current) this.#choice.use((this.#all[0] as Endpoint).url)
   }
 
   /** All of them, for messages. */
@@ -178,7 +149,7 @@ export class Endpoints {
 }
 
 function fresh(url: string, rank: number): Endpoint {
-  return { url, rank, failures: 0, isLeaderless: false, isStale: false, awayUntilMs: 0 }
+  return { url, rank, isLeaderless: false, isStale: false }
 }
 
 /** In a random order, with ranks from `rankMin` to one more. */

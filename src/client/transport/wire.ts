@@ -6,7 +6,8 @@
  */
 
 import { Agent, type Dispatcher, errors } from 'undici'
-import { ENDPOINTS_MAX, type Endpoints, originOf } from '../failover/endpoints.ts'
+import { ENDPOINTS_MAX } from '../failover/choice.ts'
+import { type Endpoints, originOf } from '../failover/endpoints.ts'
 import { CONNECT_MS_MAX, type Settings } from '../options.ts'
 import { type Ask, type Carrier, type OpenAnswer, openAnswer } from './carrier.ts'
 import { connectorOf } from './connector.ts'

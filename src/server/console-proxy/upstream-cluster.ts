@@ -7,9 +7,9 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import type { Dispatcher } from 'undici'
+import { Choice } from '../../client/failover/choice.ts'
 import type { HttpLog } from '../../http/ports.ts'
 import { systemCaContext } from '../../platform/system-cas.ts'
-import { Endpoints } from '../proxy/endpoints.ts'
 import { Exchange, type ExchangePort } from '../proxy/exchange.ts'
 import { Failover } from '../proxy/failover.ts'
 import { Upstreams } from '../proxy/upstreams.ts'
@@ -32,16 +32,13 @@ const SENT = new Set(['accept', 'authorization', 'content-type', 'content-length
 const WAIT = /[?&]wait=true(&|$)/
 
 export class UpstreamCluster {
-  readonly #endpoints: Endpoints
+  readonly #endpoints: Choice
   readonly #upstreams: Upstreams
   readonly #port: ExchangePort
   readonly #failover: Failover
 
   constructor(urls: readonly string[], tls: UpstreamTlsTexts, log: HttpLog) {
-    // In the order given: this draws no lots.
-    const random = (): number => 1 - Number.EPSILON
-    this.#endpoints = new Endpoints({ failureWaitMs: FAILURE_WAIT_MS, nowMs: () => performance.now(), random })
-    this.#endpoints.set(urls)
+    this.#endpoints = new Choice(urls, () => FAILURE_WAIT_MS)
     let secureContext: SecureContext | undefined
     this.#upstreams = new Upstreams({
       dialMsMax: DIAL_MS_MAX,
@@ -70,7 +67,7 @@ export class UpstreamCluster {
 
   /** Hands a request on as it is, and its answer back as it comes. */
   pass(request: IncomingMessage, response: ServerResponse, body: Buffer | undefined): void {
-    const available = this.#endpoints.available()
+    const available = this.#failover.available()
     // Somebody looks at the page: better to try once more than to say that nobody is there.
     const urls = available.length === 0 ? this.#endpoints.all : available
     this.#failover.run(new Exchange(this.#port, request, response, body, urls, WAIT.test(request.url ?? '')), response)

@@ -2,16 +2,16 @@
  * Moving clients away from a member that hangs.
  *
  * Owns: which members clients depend on, and what becomes of their requests when one is left. Leaves to others: the decision
- * (`hang-detector.ts`), the order of members (`endpoints.ts`).
+ * (`hang-detector.ts`), the order of members (`client/failover/choice.ts`).
  */
 import type { ServerResponse } from 'node:http'
-import type { Endpoints } from './endpoints.ts'
+import type { Choice } from '../../client/failover/choice.ts'
 import type { Exchange, ExchangePort } from './exchange.ts'
 import { HangDetector } from './hang-detector.ts'
 import { isHealthy } from './probe.ts'
 
 export interface FailoverOptions {
-  readonly endpoints: Endpoints
+  readonly endpoints: Choice
   readonly port: Pick<ExchangePort, 'to' | 'proxyId'>
   /** How long a member may take to answer a probe, and the rest between two rounds of them. Milliseconds. */
   readonly probeMs: number
@@ -38,6 +38,12 @@ export class Failover {
     this.#hangDetector.start()
   }
 
+  /** The members worth asking now, the best first. */
+  available(): readonly string[] {
+    const { endpoints } = this.#options
+    return endpoints.ordered().filter((url) => !endpoints.isAvoided(url))
+  }
+
   /** Starts an exchange, and looks after it until its client is answered or gone. */
   run(exchange: Exchange, response: ServerResponse): void {
     this.#exchanges.add(exchange)
@@ -59,8 +65,9 @@ export class Failover {
   #leave(url: string, healthyUrl: string): void {
     const { endpoints, log } = this.#options
     log.warn({ url, healthyUrl }, 'a member fails its health checks: requests and watches go to another one')
+    endpoints.worked(healthyUrl)
+    if (endpoints.all[0] === url) endpoints.use(healthyUrl)
     endpoints.failed(url)
-    endpoints.replace(url, healthyUrl)
     for (const exchange of this.#exchanges) if (exchange.waitsAt === url) exchange.leave(healthyUrl)
   }
 }

@@ -7,6 +7,7 @@
 
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
+import { Choice, shuffled } from '../../client/failover/choice.ts'
 import { Cors, type CorsOption } from '../../http/access/cors.ts'
 import { onlyHosts } from '../../http/access/host-whitelist.ts'
 import { SharedLimit } from '../../http/clients/shared-limit.ts'
@@ -16,7 +17,6 @@ import type { HttpLog } from '../../http/ports.ts'
 import { send, sendEarly, TEXT_PAIRS, TEXT_TYPE } from '../../http/response/send.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
-import { Endpoints } from './endpoints.ts'
 import { Exchange, type ExchangePort } from './exchange.ts'
 import { Failover } from './failover.ts'
 import { PASSED_HEADER } from './headers.ts'
@@ -69,7 +69,7 @@ const WATCH = /^[^?]*\?(?:.*&)?wait=(?:1|t|true)(?:&|$)|^\/muster\/v1\/events(?:
 export class ProxyServer {
   readonly #options: ProxyServerOptions
   readonly #limits: HttpLimits
-  readonly #endpoints: Endpoints
+  readonly #endpoints: Choice
   readonly #upstreams: Upstreams
   readonly #membership: Membership
   readonly #failover: Failover
@@ -95,11 +95,7 @@ export class ProxyServer {
     this.#limits = { ...HTTP_LIMITS, ...options.limits }
     this.#cors = new Cors(options.cors)
     this.#held = new SharedLimit(this.#limits.bodiesBytesMax)
-    this.#endpoints = new Endpoints({
-      failureWaitMs: options.failureWaitMs,
-      nowMs: () => performance.now(),
-      random: options.random ?? Math.random,
-    })
+    this.#endpoints = new Choice([], () => options.failureWaitMs)
     const { dialMsMax, writeMsMax, readMsMax, tls } = options
     this.#upstreams = new Upstreams({ dialMsMax, writeMsMax, readMsMax, tls })
     let isKnown = (): void => {}
@@ -112,7 +108,7 @@ export class ProxyServer {
       findPeers: options.findPeers,
       list: options.list,
       learned: (clientUrls, peerUrls) => {
-        this.#endpoints.set(clientUrls)
+        this.#endpoints.set(shuffled(clientUrls, options.random))
         this.#upstreams.keep(clientUrls)
         if (clientUrls.length > 0) isKnown()
         if (peerUrls.length > 0) options.remember(peerUrls)
@@ -169,7 +165,7 @@ export class ProxyServer {
     const [path] = (request.url ?? '').split('?', 1)
     if (path === SELF) {
       request.resume()
-      const body = `${JSON.stringify({ endpoints: this.#endpoints.available() })}\n`
+      const body = `${JSON.stringify({ endpoints: this.#failover.available() })}\n`
       if (method === 'GET') send(response, 200, ['Content-Type', TEXT_TYPE], body)
       else send(response, 405, ['Allow', 'GET', ...TEXT_PAIRS], 'Method Not Allowed\n')
     } else if (path === '/metrics') {
@@ -220,7 +216,7 @@ export class ProxyServer {
       }
       // The answer to a GET does not depend on its body, and not every member would read it.
       const body = method === 'GET' || method === 'HEAD' ? undefined : answer.body
-      const exchange = new Exchange(this.#port, request, response, body, this.#endpoints.available(), isWatch)
+      const exchange = new Exchange(this.#port, request, response, body, this.#failover.available(), isWatch)
       this.#failover.run(exchange, response)
     })
   }
@@ -250,6 +246,6 @@ export class ProxyServer {
     metrics.gauge('muster_proxy_requests_in_flight', 'Requests that wait or stream.', () => this.#inFlight)
     metrics.gauge('muster_proxy_endpoints', 'Client URLs of members.', () => this.#endpoints.all.length)
     const available = 'Client URLs that are asked now.'
-    metrics.gauge('muster_proxy_endpoints_available', available, () => this.#endpoints.available().length)
+    metrics.gauge('muster_proxy_endpoints_available', available, () => this.#failover.available().length)
   }
 }

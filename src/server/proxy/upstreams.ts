@@ -2,7 +2,7 @@
  * Connections of a proxy to the members: one undici pool for each client URL.
  *
  * Owns: making and retiring pools, what is told to sockets, and ending those that take no bytes. Leaves to others: which
- * member is asked (`endpoints.ts`), requests (`exchange.ts`).
+ * member is asked (`failover.ts`), requests (`exchange.ts`).
  */
 
 import type { Socket } from 'node:net'
