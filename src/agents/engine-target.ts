@@ -41,7 +41,7 @@ export function engineTarget(text: string, tls?: EngineTls): EngineTarget {
   const isSecure = tls !== undefined || scheme.toLowerCase() === 'https'
   const origin = `${isSecure ? 'https' : 'http'}://${host}:${port ?? (isSecure ? PORT_TLS : PORT)}`
   if (!URL.canParse(origin)) throw wrong(`"${text}" is not the address of a container engine: invalid port`)
-  return { origin, options: tls === undefined ? {} : { connect: { ...tls } } }
+  return { origin, options: { allowH2: false, ...(tls && { connect: { ...tls } }) } }
 }
 
 /** The certificates that Docker's variables ask for. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */

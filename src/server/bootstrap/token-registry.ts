@@ -71,8 +71,9 @@ export class Registry {
 
   constructor({ url, proxy, readMsMax = READ_MS_MAX, watchMsMax = WATCH_MS_MAX }: RegistryOptions) {
     this.#url = url.replace(/\/+$/, '')
-    const limits = { maxResponseSize: ANSWER_BYTES_MAX, connectTimeout: readMsMax }
-    const trust = /^https:/i.test(url) || /^https:/i.test(proxy) ? { secureContext: systemCaContext() } : {}
+    const limits = { allowH2: false, maxResponseSize: ANSWER_BYTES_MAX, connectTimeout: readMsMax }
+    const isSecure = /^https:/i.test(url) || /^https:/i.test(proxy)
+    const trust = { allowH2: false, ...(isSecure && { secureContext: systemCaContext() }) }
     this.#agent =
       proxy === ''
         ? new Agent({ ...limits, connect: trust })

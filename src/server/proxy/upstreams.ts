@@ -29,6 +29,20 @@ export interface UpstreamOptions {
 /** Bytes of an answer's head. A redirect names the target that was asked for, which may be as long as a request's head. */
 const HEAD_BYTES_MAX = 256 * 1024
 
+/** For a connection without a request. undici's 4 s would cost a handshake for each renewal of an agent. */
+const IDLE_MS_MAX = 30_000
+
+/**
+ * undici takes the name for TLS from the `Host` header, which here is the client's name for the proxy, and connects anew whenever it changes.
+ * So all requests get the same one. The connector drops it, and verifies the host of the member's URL.
+ */
+class MemberPool extends Pool {
+  override dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
+    const named = { ...options, servername: 'member' }
+    return super.dispatch(named, handler)
+  }
+}
+
 interface Progress {
   readonly waiting: number
   readonly written: number
@@ -53,9 +67,10 @@ export class Upstreams {
     let pool = this.#pools.get(url)
     if (pool === undefined) {
       const { readMsMax } = this.#options
-      pool = new Pool(url, {
+      pool = new MemberPool(url, {
         allowH2: false,
         pipelining: 1,
+        keepAliveTimeout: IDLE_MS_MAX,
         headersTimeout: readMsMax,
         bodyTimeout: readMsMax,
         maxHeaderSize: HEAD_BYTES_MAX,
@@ -84,7 +99,7 @@ export class Upstreams {
     await Promise.all(pools.map((pool) => pool.destroy().catch(() => {})))
   }
 
-  readonly #connect: buildConnector.connector = (target, done) => {
+  readonly #connect: buildConnector.connector = ({ servername: _, ...target }, done) => {
     const { dialMsMax, tls } = this.#options
     const secure =
       target.protocol === 'https:' ? (tls?.connectOptions() ?? { secureContext: systemCaContext() }) : undefined
