@@ -34,6 +34,8 @@ export interface Waiter {
   readonly left: (error: ClientError) => void
   /** The server had no leader, and has one again. */
   readonly led: () => void
+  /** The server did not answer. Streams have signs of life of their own, and need not know. */
+  readonly unanswered?: () => void
 }
 
 /** Servers at which nobody waits any more, but did lately. */
@@ -112,7 +114,8 @@ export class LeaderCheck {
         for (const { led } of place.waiting) led()
       }
     } catch {
-      // A server that is gone breaks its polls too, and one that is slow is looked at again.
+      // A machine that has vanished breaks no connection.
+      for (const { unanswered } of place.waiting) unanswered?.()
     }
     if (place.without > 0) place.dueMs = this.#dueIn(this.#lookMs * AGAIN)
     if (place.without >= LOOKS_MIN) {

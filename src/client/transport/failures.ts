@@ -79,6 +79,13 @@ function describe(thrown: unknown): { readonly code: string; readonly message: s
   return { code, message: tlsSentence(thrown) ?? (thrown.message === '' ? code : thrown.message) }
 }
 
+export function silentError(endpoint: string): ClientError {
+  return new ClientError('MUSTER_CLIENT_TIMEOUT', `${endpoint} did not answer in time`, {
+    definite: true,
+    retriable: true,
+  })
+}
+
 export function staleError(endpoint: string): ClientError {
   return new ClientError('MUSTER_CLIENT_NO_LEADER', `${endpoint} is behind, or has no leader: its data may be stale`, {
     definite: true,

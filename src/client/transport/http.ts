@@ -22,6 +22,8 @@ import { asClientError, closedError, errorOf, staleError } from './failures.ts'
 /** A server that takes so long for a new connection has many waiting. Milliseconds. */
 export const CROWDED_MS = 500
 const GIVEN_WAY_MS_MAX = 30_000
+/** For the question about the leader, where it is the only sign of life that polls have. */
+const LOOK_MS_MAX = 4_000
 
 export interface Answer {
   readonly status: number
@@ -176,7 +178,8 @@ export class Http {
   async hasLeader(endpoint: string): Promise<boolean> {
     const { status } = await this.ask({
       ...{ method: 'GET', target: '/v2/members/leader', endpoint },
-      ...{ anyStatus: true, attemptsMax: 1, signal: this.over },
+      ...{ anyStatus: true, attemptsMax: 1, signal: this.over, isUrgent: true },
+      timeoutMs: this.streams.works ? undefined : Math.min(LOOK_MS_MAX, this.settings.timeoutMs),
     })
     return status !== 503
   }

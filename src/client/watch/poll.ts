@@ -12,7 +12,7 @@ import { badAnswer, type EventJson, parseEvent } from '../keys/node.ts'
 import { keyTarget } from '../keys/target.ts'
 import { checkMs } from '../options.ts'
 import { ANSWER_BYTES_MAX } from '../transport/carrier.ts'
-import { asClientError } from '../transport/failures.ts'
+import { asClientError, silentError } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
 import { isShort } from './history.ts'
 
@@ -74,6 +74,11 @@ export async function pollOnce(http: Http, path: string, options: PollOptions): 
         end()
       },
       led: () => onWaiting?.(),
+      unanswered: () => {
+        if (http.endpoints.current === endpoint) return
+        left = silentError(endpoint)
+        end()
+      },
     })
     if (!isStale && !http.endpoints.isLeaderless(endpoint)) onWaiting?.()
     let text = ''

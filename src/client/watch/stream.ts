@@ -10,13 +10,17 @@ import { ApiError, type ClientError } from '../errors.ts'
 import { badAnswer, type ChangeJson } from '../keys/node.ts'
 import { encode } from '../keys/target.ts'
 import { ANSWER_BYTES_MAX, type OpenAnswer } from '../transport/carrier.ts'
-import { asClientError, staleError } from '../transport/failures.ts'
+import { asClientError, silentError, staleError } from '../transport/failures.ts'
 import type { Http } from '../transport/http.ts'
 import { isShort, type Position } from './history.ts'
 import type { PollOptions } from './poll.ts'
 
 /** The server is asked for a sign of life three times within a poll's time, but within these bounds. Milliseconds. */
-const HEARTBEAT_MS = { min: 100, max: 5_000, leanMax: 10_000 } as const
+const HEARTBEAT_MS = { min: 100, max: 5_000, leanMax: 6_000 } as const
+/** A server that sends nothing for so long is left. That leaves a second of the ten within which watchers move on. */
+const SILENT_MS_MAX = 9_000
+/** After a pause of this process, timers run before the lines are read that came meanwhile. */
+const LAST_LOOK_MS = 20
 
 /** Of a request's target. A member takes 64 KiB for all of the head. */
 const TARGET_CHARS_MAX = 48 * 1024
@@ -92,7 +96,12 @@ export async function* streamOnce(
       },
       led: () => onWaiting?.(),
     })
-    for await (const line of linesOf(answer, Math.max(pollMs, 3 * HEARTBEAT_MS.min), end)) {
+    const silentMs = Math.min(SILENT_MS_MAX, Math.max(pollMs, 3 * HEARTBEAT_MS.min))
+    const onSilent = (): void => {
+      http.leave(endpoint, silentError(endpoint))
+      end()
+    }
+    for await (const line of linesOf(answer, silentMs, onSilent)) {
       const { index: seenTo, events, isStale, membersChanged } = parseLine(line)
       if (membersChanged) http.doubtMembers()
       const isNews = http.endpoints.turnsStale(endpoint, isStale)
@@ -144,7 +153,10 @@ async function* linesOf(
   silentMs: number,
   onSilent: () => void,
 ): AsyncGenerator<string, void, void> {
-  let timer = setTimeout(onSilent, silentMs)
+  const lookOnceMore = (): void => {
+    timer = setTimeout(onSilent, LAST_LOOK_MS)
+  }
+  let timer = setTimeout(lookOnceMore, silentMs)
   let begun = ''
   try {
     for await (const piece of body.setEncoding('utf8') as AsyncIterable<string>) {
@@ -154,7 +166,7 @@ async function* linesOf(
       begun = lines.pop() as string
       if (begun.length > ANSWER_BYTES_MAX) throw badAnswer('no line of events: it is too large')
       yield* lines
-      timer = setTimeout(onSilent, silentMs)
+      timer = setTimeout(lookOnceMore, silentMs)
     }
   } finally {
     clearTimeout(timer)
