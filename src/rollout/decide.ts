@@ -95,7 +95,9 @@ export function leadStep(
   if (failure !== undefined) {
     // Where nothing works, a refused version can do no more harm, and may be the cure.
     const earlier = { ...(refusalIn(lane) ?? failure), judge: undefined }
-    return queue.isDown && queue.next.length > 0 ? begin(lane, state, { earlier }) : undefined
+    return queue.isDown && queue.next.length > 0
+      ? begin(lane, state, { earlier, hasMissed: state.hasMissed })
+      : undefined
   }
   if (queue.isSuspect && queue.next.length === 0) return withState(lane, { ...state, failure: state.earlier })
   // The report of a killed copy lasts for a while. So nothing goes on until all that have passed have shown that they are alive.

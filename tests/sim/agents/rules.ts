@@ -96,7 +96,7 @@ export class Rules {
       this.#judge(1, refused && `${host.name} got ${refused}, which was refused`)
     }
     if (host.program === undefined && !this.#isRecent('restore')) {
-      const stale = values.find((value) => this.#isOutdated(value, ledger, host.agent.startedMs))
+      const stale = values.find((value) => this.#isOutdated(value, ledger, host))
       this.#judge(2, stale && `${host.name} started with ${stale}, though the group had confirmed a later value`)
     }
   }
@@ -126,6 +126,7 @@ export class Rules {
     for (const host of copies) {
       const { agent, program, service } = host
       if (agent.isOld) this.#see('old agent')
+      if (agent.isCutOff) this.#see(`${agent.name} is cut off`)
       if (host.isHealthy) this.#see(`${service.name} serves`)
       if (host.isHealthy && !program.isEnding && now() > program.startedMs + SETTLE_MS)
         agent.workedWith = program.values
@@ -256,6 +257,7 @@ export class Rules {
     if (isDoubtful || state.failure.lane !== undefined) this.#excused.add(group)
     else if (state.earlier === undefined && !news.some(isBad))
       this.broken(3, `a good change was stopped: ${state.failure.reason}`)
+    for (const value of news) if (ledger.confirmed.has(value)) this.#see(`${value} is refused by ${state.paths}`)
     const culprits = news.filter(isBad).map((value) => this.#writes.get(value))
     for (const value of isDoubtful ? target : news) {
       const { author: own, atMs } = this.#writes.get(value)
@@ -282,12 +284,13 @@ export class Rules {
   }
 
   /** It left the store before a value was written that the group has confirmed since. */
-  #isOutdated(value: string, { confirmed }: Ledger, atMs: number): boolean {
+  #isOutdated(value: string, { confirmed }: Ledger, { agent, paths }): boolean {
     const { leftMs } = this.#writes.get(value)
     return [...confirmed].some(
       ([other, confirmedMs]) =>
         keyOf(other) === keyOf(value) &&
-        confirmedMs < atMs &&
+        confirmedMs < agent.startedMs &&
+        !this.#lastMs.has(`${other} is refused by ${paths}`) &&
         this.#writes.get(other).atMs >= leftMs &&
         !this.#lastMs.has(`${other} failed`),
     )
@@ -310,6 +313,7 @@ export class Rules {
     const isHarmed = (value): boolean => this.#isHarmful(value) && this.#ledgerOf(host).confirmed.has(value)
     return (
       host.isSick ||
+      this.#isRecent(`${host.agent.name} is cut off`, 5_000) ||
       !host.agent.isAlive ||
       host.agent.isStopping ||
       host.program?.values.some(isHarmed) ||
