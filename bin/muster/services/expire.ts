@@ -12,7 +12,7 @@ import { failureText, say } from '../cli/exit.ts'
 const EXIT = { done: 0, failed: 1, nobody: 4 } as const
 
 const HELP = `
-Members with --hold-mass-expiry keep instances listed when most of a service stop renewing. This removes them now. An
+Members with --hold-mass-expiry keep instances listed when all of a service stop renewing. This removes them now. An
 instance that has renewed meanwhile stays, and one whose agent comes back registers again.
 
 Exit status: 0 removed; 1 no server answered, or it refused; 4 there is no such unconfirmed instance.

@@ -9,7 +9,7 @@ export const SERVICE_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: 'When over half of the instances of a service, and at least three, stop renewing, keep them listed and mark them as unconfirmed. The leader decides, so set it on every member.',
+    help: 'When all instances of a service stop renewing, keep them listed as unconfirmed until it has a confirmed one again. The only instance of a service is kept if most of the fleet is silent too. The leader decides, so set it on every member.',
   },
   holdMassExpiryMs: {
     flag: 'hold-mass-expiry-for',
