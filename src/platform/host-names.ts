@@ -3,6 +3,9 @@
  *
  * Owns: one look-up at a time for each name, and the last good answer. A look-up cannot be cancelled, and holds a thread of the pool that also
  * writes to the disk. libuv gives look-ups two of its four. Names that were slow take turns on one of those, so the other stays free.
+ *
+ * "No such name" ends the use of an instance's address, since a stranger may have it next and nothing would tell. A member's address stays:
+ * whoever answers there says which cluster it is of, and one mistake in a zone must not cost the quorum and every registration.
  */
 import dns, { type LookupAddress } from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
@@ -16,12 +19,16 @@ const TIMED_OUT_MS = 1_000
 const REPORTED_MS = 10 * 60_000
 /** More: the name that was first asked for is forgotten. */
 const NAMES_MAX = 1_000
+/** Node.js reports a name without addresses so too. */
+const NO_SUCH_NAME = 'ENOTFOUND'
 
 type Addresses = readonly LookupAddress[]
 
 interface Name {
   good?: Addresses
   goodAtMs: number
+  /** The last answer was that it does not exist. A timeout is no answer. */
+  isGone?: boolean
   isSlow: boolean
   /** When a look-up last took so long that a name server must have timed out. */
   timedOutAtMs?: number
@@ -61,6 +68,17 @@ export class HostNames {
     return found ?? good
   }
 
+  /** As `addressesOf`, but rejects from the answer "no such name" on, until the name is found again. */
+  async addressesOfInstance(host: string): Promise<Addresses> {
+    const found = await (this.isGone(host) ? this.lookUp(host) : this.addressesOf(host))
+    if (!this.isGone(host)) return found
+    throw Object.assign(new Error(`getaddrinfo ${NO_SUCH_NAME} ${host}`), { code: NO_SUCH_NAME })
+  }
+
+  isGone(host: string): boolean {
+    return this.#names.get(host)?.isGone === true
+  }
+
   /** What the system says now, a failure too. */
   lookUp(host: string): Promise<Addresses> {
     const name = this.#nameOf(host)
@@ -83,20 +101,21 @@ export class HostNames {
     throw new LookupPending(`the look-up of ${host} has not finished: check the name servers`)
   }
 
-  /** For the option `lookup` of a socket. */
-  readonly lookup: LookupFunction = (host, { all }, done) => {
-    this.addressesOf(host).then(
-      (found) => (all === true ? done(null, [...found]) : done(null, found[0]?.address ?? '', found[0]?.family)),
-      (error: Error) => done(error, ''),
-    )
-  }
+  /** For the option `lookup` of a socket to a member. */
+  readonly lookup: LookupFunction = lookupBy((host) => this.addressesOf(host))
+  /** The same for checks and traffic. */
+  readonly lookupInstance: LookupFunction = lookupBy((host) => this.addressesOfInstance(host))
 
   async #askNow(host: string, name: Name): Promise<Addresses> {
     const beganMs = performance.now()
     try {
       name.good = await this.#ask(host)
       name.goodAtMs = performance.now()
+      name.isGone = false
       return name.good
+    } catch (error) {
+      name.isGone ||= (error as NodeJS.ErrnoException).code === NO_SUCH_NAME
+      throw error
     } finally {
       name.isSlow = performance.now() - beganMs > SLOW_MS
       if (performance.now() - beganMs >= TIMED_OUT_MS) name.timedOutAtMs = performance.now()
@@ -114,7 +133,17 @@ export class HostNames {
 
 export const hostNames = new HostNames()
 
-function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
+function lookupBy(addressesOf: (host: string) => Promise<Addresses>): LookupFunction {
+  return (host, { all }, done) => {
+    addressesOf(host).then(
+      (found) => (all === true ? done(null, [...found]) : done(null, found[0]?.address ?? '', found[0]?.family)),
+      (error: Error) => done(error, ''),
+    )
+  }
+}
+
+/** Undefined: the look-up takes longer. It goes on. */
+export function within<T>(ms: number, work: Promise<T>): Promise<T | undefined> {
   return new Promise((done, failed) => {
     const timer = setTimeout(() => done(undefined), ms)
     work.then(done, failed).finally(() => clearTimeout(timer))

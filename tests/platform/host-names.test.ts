@@ -1,5 +1,10 @@
 /** Look-ups that are slow, hang or fail. */
+import dns from 'node:dns'
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { connectTo } from '../../src/agents/ambassador/relay.ts'
+import { Hosts } from '../../src/agents/dns/hosts.ts'
 import { HostNames } from '../../src/platform/host-names.ts'
 
 function resolver() {
@@ -47,4 +52,54 @@ test('slow names share one thread, and a quick one does not wait for them', asyn
   for (const host of ['a', 'b', 'quick']) void names.addressesOf(host)
   await vi.advanceTimersByTimeAsync(0)
   expect(asked.map(({ host }) => host)).toEqual(['a', 'quick'])
+})
+
+const failure = (code) => Object.assign(new Error(code), { code })
+
+test('"no such name" holds for an instance until the name is back, and a member keeps its address', async () => {
+  const { names, asked, learn } = resolver()
+  await learn('a', 0)
+  const after = async (react) => {
+    const both = Promise.all([names.addressesOfInstance('a').catch(({ code }) => code), names.addressesOf('a')])
+    await vi.advanceTimersByTimeAsync(0)
+    react(asked.pop())
+    return (await both).join()
+  }
+  expect(await after(({ fail }) => fail(failure('EAI_AGAIN')))).toBe('a,a')
+  expect(await after(({ fail }) => fail(failure('ENOTFOUND')))).toBe('ENOTFOUND,a')
+  expect(await after(({ fail }) => fail(failure('EAI_AGAIN')))).toBe('EAI_AGAIN,a')
+  expect(await after(({ answer }) => answer(['new']))).toBe('new,new')
+})
+
+function systemLookup() {
+  const lookup = vi.spyOn(dns.promises, 'lookup').mockResolvedValue([{ address: '127.0.0.1', family: 4 }])
+  onTestFinished(() => lookup.mockRestore())
+  return lookup
+}
+
+test('no traffic goes to whoever has the address of a removed name', async () => {
+  const server = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1')
+  onTestFinished(() => void server.close())
+  await once(server, 'listening')
+  const lookup = systemLookup()
+  const instance = { host: 'removed.test', port: server.address().port }
+  const fault = () =>
+    connectTo(instance, 5000, new AbortController().signal).then(
+      (socket) => void socket.destroy(),
+      ({ code }) => code,
+    )
+  expect(await fault()).toBeUndefined()
+  lookup.mockRejectedValue(failure('ENOTFOUND'))
+  await expect.poll(fault).toBe('ENOTFOUND')
+})
+
+test('DNS answers drop a host whose "no such name" always comes late', async () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
+  const lookup = systemLookup()
+  const hosts = new Hosts([])
+  const next = async () => (await Promise.all([hosts.lookUp('late.test', 4), vi.advanceTimersByTimeAsync(20_000)]))[0]
+  expect(await next()).toEqual(['127.0.0.1'])
+  lookup.mockImplementation(() => new Promise((_, fail) => setTimeout(fail, 5000, failure('ENOTFOUND'))))
+  expect([await next(), await next()]).toEqual([['127.0.0.1'], []])
 })

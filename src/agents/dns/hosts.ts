@@ -74,10 +74,10 @@ export class Hosts {
   }
 }
 
-/** The lookup cannot be cancelled, so only the waiting for it ends. */
+/** The lookup cannot be cancelled, so only the waiting for it ends. A "no such name" that comes too late counts the next time. */
 function askMachine(host: string, family: 4 | 6): Promise<readonly string[] | undefined> {
   return new Promise((done, failed) => {
-    const timer = setTimeout(() => done(undefined), 2 * TIMEOUT_MS).unref()
+    const timer = setTimeout(() => done(hostNames.isGone(host) ? [] : undefined), 2 * TIMEOUT_MS).unref()
     hostNames
       .lookUp(host)
       .then((found) => done(found.filter((one) => one.family === family).map(({ address }) => address)), failed)

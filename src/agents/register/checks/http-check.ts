@@ -33,7 +33,7 @@ async function statusOf(target: HttpTarget, signal: AbortSignal): Promise<number
   const url = Object.assign(new URL(target.url), { username: '', password: '' })
   const host = serverName === undefined ? {} : { host: url.port === '' ? serverName : `${serverName}:${url.port}` }
   const headers = { 'user-agent': 'muster-check', connection: 'close', ...host, ...target.headers }
-  const options = { method, headers, signal, agent: false, lookup: hostNames.lookup }
+  const options = { method, headers, signal, agent: false, lookup: hostNames.lookupInstance }
   const request =
     url.protocol === 'https:' ? https.request(url, { ...options, ...tlsOf(target) }) : http.request(url, options)
   try {

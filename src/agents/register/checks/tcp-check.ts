@@ -11,7 +11,7 @@ import type { CheckResult } from './check.ts'
 /** Connects once. Never rejects. */
 export function checkTcp(host: string, port: number, signal: AbortSignal): Promise<CheckResult> {
   return new Promise((done) => {
-    const socket = connect({ host, port, lookup: hostNames.lookup })
+    const socket = connect({ host, port, lookup: hostNames.lookupInstance })
     const finish = (status: CheckResult['status'], output: string): void => {
       signal.removeEventListener('abort', late)
       socket.destroy()
