@@ -53,6 +53,9 @@ export const RENEWED_KEYS_MAX = 10_000
 /** Keys that one stream of events may watch. */
 export const STREAM_KEYS_MAX = 1000
 
+/** In the cause of error 300: the member would deny the request, but may not have the latest users, roles and tokens. */
+export const ACCESS_UNCONFIRMED = 'MUSTER_ACCESS_UNCONFIRMED'
+
 /** Message and HTTP status of each code. */
 export const ERRORS: Readonly<Record<ErrorCode, { readonly status: number; readonly message: string }>> = {
   100: { status: 404, message: 'Key not found' },

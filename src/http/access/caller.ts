@@ -5,7 +5,7 @@ import type { Duty, KeyQuestion } from '../../auth/access.ts'
 import { hasDuty, isRoot, mayGuest, mayUser, mayWriteAnything } from '../../auth/access.ts'
 import type { AuthRecords, Token, User } from '../../auth/records.ts'
 import { clientOf } from '../clients/client-table.ts'
-import { Rejection } from '../routing/errors.ts'
+import { AccessUnconfirmed, Rejection } from '../routing/errors.ts'
 import { verifiedCommonName } from './client-certificate.ts'
 
 /**
@@ -17,8 +17,12 @@ import { verifiedCommonName } from './client-certificate.ts'
  */
 export type Access = 'reader' | 'writer' | 'user' | Duty | 'root'
 
-/** `unchecked`: authentication is disabled. `busy`: so many logins wait to be checked that this one was not. */
-export type Identity = User | 'guest' | 'unchecked' | 'wrong' | 'busy'
+/**
+ * - `unchecked`: authentication is disabled.
+ * - `busy`: so many logins wait to be checked that this one was not.
+ * - `unconfirmed`: they would be denied, by records that may be out of date.
+ */
+export type Identity = User | 'guest' | 'unchecked' | 'wrong' | 'busy' | 'unconfirmed'
 
 export class Caller {
   readonly identity: Identity
@@ -70,7 +74,8 @@ export class Caller {
   }
 
   /** Undefined: they have that access. */
-  rejection(access: Access): Rejection | undefined {
+  rejection(access: Access): Rejection | AccessUnconfirmed | undefined {
+    if (this.identity === 'unconfirmed') return new AccessUnconfirmed()
     if (this.identity === 'busy') return new Rejection('passwordsWaitingMax')
     return this.identity === 'unchecked' || (this.identity !== 'wrong' && this.#has(access))
       ? undefined

@@ -6,6 +6,9 @@ import type { Access, Caller } from './caller.ts'
 /** Proxies allow a few kilobytes for all headers. The rest is cut off. */
 const DENIAL_CHARS_MAX = 250
 
+/** Nothing was done, and another member may let the request in. */
+export const UNCONFIRMED_PAIRS = ['X-Muster-Login', 'unconfirmed'] as const
+
 const NEEDS: Readonly<Record<Access, string>> = {
   reader: 'read permission',
   writer: 'write permission',

@@ -18,6 +18,7 @@ import type { MemberPort } from '../ports.ts'
 import type { Audit } from './audit.ts'
 import type { Access, Identity } from './caller.ts'
 import { Caller } from './caller.ts'
+import { CatchUp } from './catch-up.ts'
 import { verifiedCommonName } from './client-certificate.ts'
 import { Standings } from './standing.ts'
 
@@ -28,7 +29,7 @@ const TOKEN_FAULTS = {
 } as const
 
 export interface GuardOptions {
-  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy' | 'write' | 'quorumRead'>
+  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy' | 'freshness' | 'write' | 'quorumRead'>
   readonly audit: Pick<Audit, 'failedLogin'>
   /** Whether the common name of a verified client certificate names a user. */
   readonly clientCertAuth: boolean
@@ -50,12 +51,14 @@ export class Guard {
   readonly logins: Logins
   readonly standings: Standings
   readonly #options: GuardOptions
+  readonly #catchUp: CatchUp
   /** Saves a hash for each request. */
   readonly #lastTokens = new WeakMap<Socket, LastToken>()
 
   constructor(options: GuardOptions) {
     const { member, limits } = options
     this.#options = options
+    this.#catchUp = new CatchUp(member)
     this.records = new AuthRecords(() => member.store.auth)
     this.administration = new Administration(this.records, member)
     this.logins = new Logins(this.records, { ...LOGIN_LIMITS, waitingMax: limits.passwordsWaitingMax })
@@ -105,6 +108,33 @@ export class Guard {
     if (rejection !== undefined) throw rejection
   }
 
+  /**
+   * For a caller who lacks a right: it may have been granted through another member. A wrong login has had its second look already.
+   *
+   * @returns who they are once this member has caught up; `unconfirmed` if it cannot.
+   */
+  async reconsider(caller: Caller): Promise<Caller> {
+    const { identity, user, socket } = caller
+    if (user === undefined && identity !== 'guest') return caller
+    if (!(await this.#catchUp.confirm())) return new Caller('unconfirmed', socket, this.records)
+    // The certificate of a guest may name a user by now.
+    const now = (identity === 'guest' && this.identifyAtOnce(socket, '')) || this.renew(caller)
+    now.asksWhy = caller.asksWhy
+    return now
+  }
+
+  /** The same for a route, which then asks `request.caller` again. @throws AccessUnconfirmed; Rejection */
+  async admitAfterCatchUp(request: FastifyRequest): Promise<void> {
+    request.caller = await this.reconsider(request.caller)
+    const rejection = request.caller.rejection('reader')
+    if (rejection !== undefined) throw rejection
+  }
+
+  /** Whether they bring nothing that could name a user, whichever there are. */
+  isAnonymous({ identity, socket }: Caller): boolean {
+    return identity === 'guest' && !(this.#options.clientCertAuth && verifiedCommonName(socket) !== undefined)
+  }
+
   /** Who somebody is by now who was identified earlier. No password is checked: one who would need that counts as `wrong`. */
   renew(caller: Caller): Caller {
     const { identity, token, socket } = caller
@@ -120,9 +150,9 @@ export class Guard {
   }
 
   #checkToken(claim: Claim, socket: Socket, done: (caller: Caller) => void): void {
-    const { member, audit } = this.#options
+    const { audit } = this.#options
     const address = socket.remoteAddress ?? ''
-    const decide = (): void => {
+    const decide = (isConfirmed: boolean): void => {
       const found = this.#byToken(claim, socket)
       if (typeof found !== 'string') return done(found)
       audit.failedLogin({
@@ -131,26 +161,38 @@ export class Guard {
         token: claim.id,
         user: this.records.token(claim.id)?.user,
       })
-      const caller = new Caller('wrong', socket, this.records)
+      const caller = new Caller(isConfirmed ? 'wrong' : 'unconfirmed', socket, this.records)
       caller.tokenFault = `the token ${claim.id} ${TOKEN_FAULTS[found]}`
       done(caller)
     }
     // It may have been made a moment ago, through another member. So this one catches up before it says no.
-    if (this.records.token(claim.id) === undefined) member.healthy(() => void (socket.destroyed || decide()))
-    else decide()
+    if (this.records.token(claim.id) === undefined)
+      void this.#catchUp.confirm().then((isConfirmed) => socket.destroyed || decide(isConfirmed))
+    else decide(true)
   }
 
   #checkPassword(header: string, socket: Socket, done: (caller: Caller) => void): void {
     const { audit, clients } = this.#options
     const address = socket.remoteAddress ?? ''
     const isGone = (): boolean => socket.destroyed
-    this.logins.find(header, address, isGone, (login) => {
-      if (login === 'wrong') {
-        const user = this.records.user(parseBasic(header)?.user ?? '')?.user
+    const named = (): User | undefined => this.records.user(parseBasic(header)?.user ?? '')
+    const decide = (login: Identity): void => {
+      // Passwords can be guessed at a member that is cut off, too.
+      if (login === 'wrong' || login === 'unconfirmed') {
+        const user = named()?.user
         audit.failedLogin({ address, reason: user === undefined ? 'user unknown' : 'password wrong', user })
       }
       if (login === 'busy') clients?.refused(socket, 'passwordsWaitingMax')
-      done(new Caller(login, socket, this.records))
+      if (!isGone()) done(new Caller(login, socket, this.records))
+    }
+    this.logins.find(header, address, isGone, (login) => {
+      if (login !== 'wrong' || parseBasic(header) === undefined) return decide(login)
+      const checkedHash = named()?.hash
+      void this.#catchUp.confirm().then((isConfirmed) => {
+        if (!isConfirmed) decide('unconfirmed')
+        else if (named()?.hash === checkedHash) decide('wrong')
+        else this.logins.find(header, address, isGone, decide)
+      })
     })
   }
 

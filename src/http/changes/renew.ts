@@ -7,6 +7,7 @@ import { crc32 } from 'node:zlib'
 import { ERRORS, ErrorCode } from '../../api.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { makeTtl } from '../keys/parse.ts'
+import { unauthorized } from '../keys/refused.ts'
 import { type Call, pathOf } from './call.ts'
 import type { RenewBody } from './schemas.ts'
 
@@ -19,10 +20,12 @@ interface Result {
   readonly node: Node | undefined
 }
 
-export async function serveRenewal(call: Call, { keys, ttl }: RenewBody): Promise<void> {
+/** @param isCaughtUp The member has the latest roles. Until then it calls no single key forbidden. */
+export async function serveRenewal(call: Call, { keys, ttl }: RenewBody, isCaughtUp: boolean): Promise<void> {
   const { member, limits, rights } = call
   const paths = keys.map((key, at) => pathOf(key, `keys[${at}]`, limits))
   const isAllowed = paths.map((path) => rights.may('write', path))
+  if (!isCaughtUp && isAllowed.includes(false)) throw unauthorized()
   // Whoever may renew none of them writes no entry, and raises no level.
   if (!isAllowed.includes(true)) rights.demand('write', paths[0] as string)
   const allowed = paths.filter((_, at) => isAllowed[at])

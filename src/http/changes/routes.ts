@@ -4,8 +4,8 @@
  * Owns: their paths. Leaves to others: each of them.
  */
 
-import type { FastifyInstance } from 'fastify'
-import { asKeyError } from '../keys/refused.ts'
+import type { FastifyInstance, FastifyReply } from 'fastify'
+import { asKeyError, Refused } from '../keys/refused.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { rewordRejections } from '../routing/errors.ts'
 import { Call } from './call.ts'
@@ -27,20 +27,30 @@ export async function changeRoutes(
   // A body is JSON whatever its type says, so that `curl -d` will do: `access/csrf.ts` has kept pages of other sites out.
   const writes = { access: 'writer', bodyBytesMax: context.limits.bodyBytesMax } as const
   rewordRejections(app, asKeyError)
+  /** Each route demands its rights before it changes anything. So after a denial it can begin again, with the latest roles. */
+  const judged = async (reply: FastifyReply, serve: (call: Call, isCaughtUp: boolean) => unknown): Promise<void> => {
+    try {
+      await serve(new Call(context, reply), false)
+    } catch (error) {
+      if (!(error instanceof Refused) || error.status !== 401) throw error
+      await context.guard.admitAfterCatchUp(reply.request)
+      await serve(new Call(context, reply), true)
+    }
+  }
 
   app.post<{ Body: TransactionBody }>('/muster/v1/txn', { schema: TRANSACTION, config: writes }, ({ body }, reply) =>
-    serveTransaction(new Call(context, reply), body),
+    judged(reply, (call) => serveTransaction(call, body)),
   )
   app.post<{ Body: RenewBody }>('/muster/v1/renew', { schema: RENEW, config: writes }, ({ body }, reply) =>
-    serveRenewal(new Call(context, reply), body),
+    judged(reply, (call, isCaughtUp) => serveRenewal(call, body, isCaughtUp)),
   )
   app.get<{ Querystring: EventsQuery }>('/muster/v1/events', { schema: EVENTS, config: reads }, ({ query }, reply) =>
-    context.streams.serve(new Call(context, reply), query),
+    judged(reply, (call) => context.streams.serve(call, query)),
   )
   app.get<{ Querystring: HistoryQuery }>('/muster/v1/history', { schema: HISTORY, config: reads }, ({ query }, reply) =>
-    serveHistory(new Call(context, reply), query, new Past(context.member, searches, reply.request.socket)),
+    judged(reply, (call) => serveHistory(call, query, new Past(context.member, searches, reply.request.socket))),
   )
   app.post<{ Body: RevertBody }>('/muster/v1/revert', { schema: REVERT, config: writes }, ({ body }, reply) =>
-    serveRevert(new Call(context, reply), body, new Past(context.member, searches, reply.request.socket)),
+    judged(reply, (call) => serveRevert(call, body, new Past(context.member, searches, reply.request.socket))),
   )
 }

@@ -64,6 +64,8 @@ export async function answerListing(
     if (!isFresh && needsProof) isFresh = await catchUp(parts, query, request.socket)
     await catalog.current()
   }
+  // An empty list is how this API denies a service.
+  if (!isFresh && name !== undefined && !reader.mayRead(name)) await guard.admitAfterCatchUp(request)
   if (store.auth.index !== judgedAt || request.caller.token?.expiresMs !== undefined) {
     await guard.admitAgain(request, 'reader')
     reader = readerOf(request.caller, catalog.directory)

@@ -5,10 +5,12 @@
  */
 
 import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { UNCONFIRMED_PAIRS } from '../access/denial.ts'
+import { UNCONFIRMED_TEXT } from '../keys/reply.ts'
 import { JSON_TYPE, TEXT_PAIRS } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { FOR_ANYONE, queryOf, wildcardOf } from '../routing/declarations.ts'
-import { HttpError, Rejection } from '../routing/errors.ts'
+import { AccessUnconfirmed, HttpError, Rejection } from '../routing/errors.ts'
 import { replyNotFound, replyWithError } from '../routing/reply.ts'
 import { answerListing, type QueryParts } from './blocking-query.ts'
 import { CLUSTER_ANSWERS } from './cluster.ts'
@@ -47,6 +49,8 @@ const LOGIN_ERRORS: Readonly<Record<string, { readonly status: number; readonly 
   passwordsWaitingMax: { status: 429, message: 'too many logins are queued: retry later' },
 }
 
+const UNCONFIRMED = { status: 500, pairs: [...TEXT_PAIRS, ...UNCONFIRMED_PAIRS], body: `${UNCONFIRMED_TEXT}.\n` }
+
 /** Register it with the prefix `/v1`. */
 export async function consulRoutes(app: FastifyInstance, context: ConsulContext): Promise<void> {
   const parts = { ...context, bodies: new SharedBodies(context) }
@@ -55,6 +59,7 @@ export async function consulRoutes(app: FastifyInstance, context: ConsulContext)
 
   app.addHook('onRequest', tokenAsLogin)
   app.setErrorHandler((error, _request, reply) => {
+    if (error instanceof AccessUnconfirmed) return replyWithError(reply, UNCONFIRMED)
     if (!(error instanceof HttpError)) throw error
     const { status, message } = (error instanceof Rejection && LOGIN_ERRORS[error.reason]) || error
     replyWithError(reply, { status, pairs: TEXT_PAIRS, body: `${message}.\n` })

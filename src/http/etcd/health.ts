@@ -9,7 +9,6 @@ import { Rights } from '../access/rights.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { FOR_ANYONE, FOR_OBSERVERS } from '../routing/declarations.ts'
-import { Rejection } from '../routing/errors.ts'
 
 /** The versions of etcd that clients take this for, and choose their protocol by. */
 export const ETCD_VERSION = { server: '2.3.8', cluster: '2.3.0' } as const
@@ -31,7 +30,8 @@ export async function healthRoutes(app: FastifyInstance, { member, guard }: Rout
   app.all('/metrics', FOR_OBSERVERS, async ({ raw }, reply) => {
     const caller = await new Promise<Caller>((done) => guard.identify(raw, done))
     // Otherwise a revoked token would blind the alerts on services unnoticed. A wrong password has always been ignored here.
-    if (caller.identity === 'wrong' && claimIn(raw.headers.authorization ?? '')) throw new Rejection('unauthorized')
+    const rejection = claimIn(raw.headers.authorization ?? '') && caller.rejection('reader')
+    if (rejection !== undefined) throw rejection
     const rights = new Rights(caller)
     return member.metricsText(caller.user && ((directory) => rights.may('read', directory, true))).then(
       (text) => reply.type('text/plain; version=0.0.4; charset=utf-8').send(text),

@@ -1,7 +1,7 @@
 /**
  * Carries out a request to `/v2/keys`, whether it came through its route or through the fast path.
  *
- * Errors come in etcd's order: the parameters, the login, the store. This is the hot path, so it makes no promise.
+ * Errors come in etcd's order: the parameters, the login, the store. This is the hot path, so only a denial makes a promise.
  */
 
 import type { ServerResponse } from 'node:http'
@@ -66,6 +66,8 @@ interface Exchange<C = RoutedClient | PlainClient> {
   readonly startMs: number
 }
 
+type ValidRequest = ReadRequest | WriteRequest | WatchKeyRequest
+
 export class KeysHandler {
   readonly watches: Watches
   readonly #context: RouteContext
@@ -85,18 +87,26 @@ export class KeysHandler {
       withinValueLimit(parseKeysRequest(method, path === '' ? '/' : cleanPath(path), query, body, member), limits)
     if (request.kind === 'invalid') return this.#finish(exchange, errorAnswer(member, request.code, request.cause))
     const question = { key: path, write: method !== 'GET' && method !== 'HEAD', recursive: request.recursive }
-    if (!caller.may(question)) this.#deny(exchange, caller, question)
-    else if (request.kind === 'watch') this.#watch(exchange, request, caller, question)
+    if (caller.may(question)) this.#serve(exchange, request, caller, question)
+    // Only the route knows whether a user asks why.
+    else if ('decline' in client && caller.identity !== 'guest') client.decline()
+    else this.#reconsider(exchange, request, caller, question).catch((error) => client.fail(error))
+  }
+
+  #serve(exchange: Exchange, request: ValidRequest, caller: Caller, question: KeyQuestion): void {
+    const { client } = exchange
+    if (request.kind === 'watch') this.#watch(exchange, request, caller, question)
     else if ('decline' in client && this.#willStream(request)) client.decline()
     else if (request.kind === 'write') this.#write(exchange, request, caller.author)
     else if (request.quorum) this.#readWithQuorum({ client, method: 'QGET', startMs: exchange.startMs }, request)
     else this.#read(exchange, request)
   }
 
-  /** Only the route knows whether a user asks why. */
-  #deny(exchange: Exchange, caller: Caller, question: KeyQuestion): void {
-    if ('decline' in exchange.client && caller.identity !== 'guest') exchange.client.decline()
-    else this.#finish(exchange, deniedAnswer(this.#context.member, caller, question))
+  async #reconsider(exchange: Exchange, request: ValidRequest, caller: Caller, question: KeyQuestion): Promise<void> {
+    const { guard, member } = this.#context
+    const now = await guard.reconsider(caller)
+    if (!now.may(question)) this.#finish(exchange, deniedAnswer(member, now, question))
+    else if (!exchange.client.socket.destroyed) this.#serve(exchange, request, now, question)
   }
 
   /** Long values go in pieces, also where an answer shows what was there before. */

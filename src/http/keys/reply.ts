@@ -6,14 +6,14 @@
  */
 
 import type { ServerResponse } from 'node:http'
-import { ERRORS, ErrorCode } from '../../api.ts'
+import { ACCESS_UNCONFIRMED, ERRORS, ErrorCode } from '../../api.ts'
 import type { KeyQuestion } from '../../auth/access.ts'
 import type { Failure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { Caller } from '../access/caller.ts'
 import type { HeaderPairs } from '../access/cors.ts'
-import { denialPairs } from '../access/denial.ts'
+import { denialPairs, UNCONFIRMED_PAIRS } from '../access/denial.ts'
 import type { MemberPort, Refusal } from '../ports.ts'
 import { send } from '../response/send.ts'
 import { isShort, renderError, renderEvent, renderNode } from './json.ts'
@@ -29,6 +29,8 @@ const CONDITION_CAUSES: Readonly<Record<Refusal['condition'], string>> = {
   MUSTER_NO_MEMORY: 'etcdserver: no space (delete keys, or give the members more memory)',
   MUSTER_STOPPED: 'etcdserver: server stopped',
 }
+
+export const UNCONFIRMED_TEXT = `${ACCESS_UNCONFIRMED}: this member is cut off or behind, and cannot check your login or rights: ask another member`
 
 /** An answer that is sent whole. */
 export interface Answer {
@@ -79,8 +81,19 @@ export function overloadAnswer(member: MemberPort, limit: string): Answer {
   return errorAnswer(member, ErrorCode.raftInternal, overloadCause(limit))
 }
 
+/** Only after these first words do released clients send a write to the next member. The header says the same to a proxy. */
+export function unconfirmedAnswer(member: MemberPort): Answer {
+  const answer = errorAnswer(
+    member,
+    ErrorCode.raftInternal,
+    `${CONDITION_CAUSES.MUSTER_OVERLOADED} (${UNCONFIRMED_TEXT})`,
+  )
+  return { ...answer, pairs: [...answer.pairs, ...UNCONFIRMED_PAIRS] }
+}
+
 /** To a caller who may not have the key. */
 export function deniedAnswer(member: MemberPort, caller: Caller, question?: KeyQuestion): Answer {
+  if (caller.identity === 'unconfirmed') return unconfirmedAnswer(member)
   if (caller.identity === 'busy') return overloadAnswer(member, 'passwordsWaitingMax')
   const answer = errorAnswer(member, ErrorCode.unauthorized, 'Insufficient credentials')
   return { ...answer, pairs: [...answer.pairs, ...denialPairs(caller, question)] }

@@ -18,7 +18,7 @@ import { memberRoutes } from '../etcd/members.ts'
 import { statsRoutes } from '../etcd/stats.ts'
 import type { KeysHandler } from '../keys/handler.ts'
 import { Refused } from '../keys/refused.ts'
-import { errorPairs } from '../keys/reply.ts'
+import { errorPairs, unconfirmedAnswer } from '../keys/reply.ts'
 import { keysRoutes } from '../keys/routes.ts'
 import { accessRoutes } from '../muster/access-routes.ts'
 import { type ClusterPort, clusterReportRoutes } from '../muster/cluster-report.ts'
@@ -32,6 +32,7 @@ import { storeIndexRoutes } from '../muster/store-index.ts'
 import { baseApp } from './base-app.ts'
 import type { RouteContext } from './context.ts'
 import { enforceDeclarations } from './declarations.ts'
+import { AccessUnconfirmed } from './errors.ts'
 import { replyWithError } from './reply.ts'
 
 /** The resources that a server may do without. */
@@ -60,6 +61,7 @@ export function buildApp(context: RouteContext, resources: Resources): FastifyIn
   return baseApp().register(async (app) => {
     enforceDeclarations(app, context)
     app.setErrorHandler((error, request, reply) => {
+      if (error instanceof AccessUnconfirmed) return replyWithError(reply, unconfirmedAnswer(context.member))
       if (!(error instanceof Refused)) throw error
       const pairs = [
         ...errorPairs(context.member, error.index),

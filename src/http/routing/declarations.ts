@@ -57,10 +57,17 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
       guard.identify(request.raw, (caller) => {
         caller.asksWhy = request.headers['x-muster-login'] === 'explain'
         request.caller = caller
-        if (access === 'perKey') return done()
-        const rejection = caller.rejection(access)
-        if (rejection?.reason === 'unauthorized') addHeaders(reply, denialPairs(caller, access))
-        done(rejection)
+        if (access === 'perKey' || caller.rejection(access) === undefined) return done()
+        const decide = (now: Caller): void => {
+          request.caller = now
+          const rejection = now.rejection(access)
+          if (rejection instanceof Rejection && rejection.reason === 'unauthorized')
+            addHeaders(reply, denialPairs(now, access))
+          done(rejection)
+        }
+        // No role opens such a route to guests. And whoever looks into an outage has to be asked for a login.
+        if (access !== 'writer' && guard.isAnonymous(caller)) decide(caller)
+        else void guard.reconsider(caller).then((now) => request.socket.destroyed || decide(now))
       })
     }
     if (access !== 'perKey') append(route, 'onRequest', admit)

@@ -31,6 +31,9 @@ export class Rejection extends HttpError {
   }
 }
 
+/** Instead of a denial, where this member may lack the latest users, roles and tokens. Only Consul's API has other words for it. */
+export class AccessUnconfirmed extends Error {}
+
 /** Puts the rejections of a plugin's routes into other words. Where `reword` returns nothing, the usual ones stay. */
 export function rewordRejections(
   app: FastifyInstance,

@@ -103,20 +103,21 @@ function acquire(
 function module(
   app: FastifyInstance,
   prefix: string,
-  { member, limits, closing }: RouteContext,
+  { member, limits, closing, guard }: RouteContext,
   methods: Readonly<Record<string, Serve>>,
 ): void {
   for (const [method, serve] of Object.entries(methods)) {
     const handler = async (request: FastifyRequest, reply: FastifyReply): Promise<void> => {
-      const { caller } = request
       const key = cleanPath(`/${wildcardOf(request)}`)
       if (key === '/') return replyNotFound(reply)
       const directory = LOCKS + key
       const refusal = exceededKeyLimit('POST', directory, limits)
       if (refusal !== undefined) throw new Refused(refusal.code, refusal.cause)
       // A lock is keys like others: whoever may not write them may not take it.
-      if (!caller.may({ key: directory, write: method !== 'GET', recursive: false }))
-        return replyWith(reply, deniedAnswer(member, caller))
+      const question = { key: directory, write: method !== 'GET', recursive: false }
+      const caller = request.caller.may(question) ? request.caller : await guard.reconsider(request.caller)
+      if (request.socket.destroyed) return
+      if (!caller.may(question)) return replyWith(reply, deniedAnswer(member, caller))
       const client = new AbortController()
       reply.raw.on('close', () => client.abort())
       // Only a POST waits for a lock, and one that has gone must not get it.
