@@ -27,7 +27,8 @@ export class FollowedDirectory {
 
   /** Until the signal aborts or the client is closed. @throws ClientError that asking again at once will not change. */
   async follow(client: Keys, options: FollowOptions, listener: FollowListener): Promise<void> {
-    const onContact = (failure: Error | undefined): void => {
+    const onContact: FollowOptions['onContact'] = (failure) => {
+      options.onContact?.(failure)
       if (this.isAway === (failure !== undefined)) return
       this.isAway = !this.isAway
       listener.onContact(failure)

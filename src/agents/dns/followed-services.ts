@@ -1,39 +1,54 @@
 /**
- * Registered services as a client of the store sees them.
+ * Registered services as a client of the store sees them: as in `discover`, addresses and records are followed side by side.
  *
- * Owns: putting the directory that is followed together with the hidden records, and when those are read again. Leaves to others: what an
- * instance is (`catalog/instance-list.ts`).
+ * Owns: which services there are, and their records in the cache. Leaves to others: what an instance is (`catalog/instance-list.ts`), an
+ * address that comes before its record (`catalog/late-records.ts`).
  */
 
 import { instancesIn, type Values } from '../../catalog/instance-list.ts'
+import { LateRecords } from '../../catalog/late-records.ts'
 import { metaDirectory, serviceDirectory } from '../../catalog/layouts/services.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
+import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { Folder } from '../../client/watch/view-folders.ts'
-import { type Entry, HiddenDirectories } from './hidden.ts'
-import type { ServiceSource } from './service-source.ts'
-import type { Changes } from './subtree.ts'
-import { Subtree, type SubtreeOptions } from './subtree.ts'
-
-/** Directories of records that are known before those of services that are gone are looked for. */
-const FORGOTTEN_MIN = 1_000
+import { RecordStreams } from './record-streams.ts'
+import type { ServiceSource, ServicesListener } from './service-source.ts'
+import { type Changes, Subtree, type SubtreeOptions } from './subtree.ts'
 
 const NONE: Values = new Map()
+
+type Options = Omit<SubtreeOptions, 'onChange'> & { readonly client: ClusterClient }
+
+interface Service {
+  readonly name: string
+  readonly late: LateRecords
+  /** Undefined: they have not been read yet. */
+  records?: Values
+  /** Missing records are looked for once after each change, however many ask. */
+  isLookedAt?: boolean
+  looking?: Promise<void> | undefined
+}
 
 export class FollowedServices implements ServiceSource {
   readonly done: Promise<void>
   readonly #prefix: string
+  readonly #options: Options
+  readonly #onChange: ServicesListener
   readonly #subtree: Subtree
-  readonly #records: HiddenDirectories
-  /** By their names. Undefined: to be found anew. */
-  #folders: Map<string, Folder> | undefined
+  readonly #streams: RecordStreams
+  /** By the directories of their records. */
+  readonly #services = new Map<string, Service>()
+  /** By the names of the services. */
+  #folders = new Map<string, Folder>()
 
   /** @param prefix Clean path of the directory of all services. */
-  constructor(prefix: string, options: Omit<SubtreeOptions, 'onChange'>, onChange: (isStructural: boolean) => void) {
-    const { client, signal, cache } = options
+  constructor(prefix: string, options: Options, onChange: ServicesListener) {
     this.#prefix = prefix
-    this.#records = new HiddenDirectories({ client, signal, cache, onChange: () => onChange(false) })
-    this.#subtree = new Subtree(prefix, { ...options, onChange: (changes) => onChange(this.#update(changes)) })
-    this.done = this.#subtree.done
+    this.#options = options
+    this.#onChange = onChange
+    this.#streams = new RecordStreams(options.client, options.signal, (path, records) => this.#take(path, records))
+    this.#subtree = new Subtree(prefix, { ...options, onChange: (changes) => this.#update(changes) })
+    this.done = this.#subtree.done.then(() => this.#streams.ended())
   }
 
   get index(): number | undefined {
@@ -41,49 +56,79 @@ export class FollowedServices implements ServiceSource {
   }
 
   names(): Iterable<string> {
-    return this.#all().keys()
+    return this.#folders.keys()
   }
 
   instances(name: string): readonly ServiceInstance[] | Promise<readonly ServiceInstance[]> {
-    const records = metaDirectory(this.#prefix, name)
-    const place = { name, directory: serviceDirectory(this.#prefix, name), records, healthyOnly: true }
-    const listed = (entry: Entry): readonly ServiceInstance[] =>
-      instancesIn(place, this.#all().get(name)?.values ?? NONE, typeof entry === 'object' ? entry.values : NONE)
-    const entry = this.#records.read(records)
-    return entry instanceof Promise ? entry.then(listed) : listed(entry)
+    const { cache, signal } = this.#options
+    const path = metaDirectory(this.#prefix, name)
+    const service = this.#services.get(path)
+    if (service === undefined) return []
+    if (service.isLookedAt !== true && !this.#subtree.isAway) {
+      service.isLookedAt = true
+      service.looking = service.late.look(this.#addressesOf(name), service.records ?? NONE, signal)
+    }
+    const place = { name, directory: serviceDirectory(this.#prefix, name), records: path, healthyOnly: true }
+    const listed = (): readonly ServiceInstance[] => {
+      const { late, records } = service
+      const cached = records === undefined ? cache?.get<Folder>(cacheKey(path))?.values : undefined
+      return instancesIn(
+        place,
+        this.#addressesOf(name),
+        new Map([...(cached ?? NONE), ...late.values, ...(records ?? NONE)]),
+      )
+    }
+    return service.looking?.then(listed) ?? listed()
   }
 
-  refresh(name: string): void {
-    this.#records.refresh(metaDirectory(this.#prefix, name))
+  #addressesOf(name: string): Values {
+    return this.#folders.get(name)?.values ?? NONE
   }
 
-  /** @param changes Undefined: anything may have changed. @returns whether the names may be others. */
-  #update(changes: Changes | undefined): boolean {
-    const records = this.#records
+  #take(path: string, records: Values): void {
+    const service = this.#services.get(path)
+    if (service === undefined) return
+    service.records = records
+    this.#options.cache?.set(cacheKey(path), { folders: new Map(), values: records })
+    this.#touch(service.name)
+    this.#onChange(false, new Set([service.name]))
+  }
+
+  /** @param changes Undefined: anything may have changed. */
+  #update(changes: Changes | undefined): void {
     const isStructural = changes?.isStructural ?? true
-    if (isStructural) this.#folders = undefined
-    if (changes === undefined) records.keepOnly(this.#recordPaths())
-    else {
-      const touched = changes.folders.filter((folder) => folder !== '')
-      records.outdate(new Set(touched.map((folder) => metaDirectory(this.#prefix, folder))))
-      // Services come and go under ever new names.
-      if (records.size > FORGOTTEN_MIN && records.size > 2 * this.#all().size) records.forgetOthers(this.#recordPaths())
-    }
-    return isStructural
+    if (isStructural) this.#findServices()
+    const names = new Set(changes?.folders ?? this.names())
+    for (const name of names) this.#touch(name)
+    this.#onChange(isStructural, names)
   }
 
-  #recordPaths(): ReadonlySet<string> {
-    return new Set(Array.from(this.names(), (name) => metaDirectory(this.#prefix, name)))
+  #touch(name: string): void {
+    const service = this.#services.get(metaDirectory(this.#prefix, name))
+    if (service === undefined) return
+    service.isLookedAt = false
+    service.late.prune(this.#addressesOf(name), service.records ?? NONE)
   }
 
-  #all(): ReadonlyMap<string, Folder> {
-    if (this.#folders === undefined) {
-      this.#folders = new Map(this.#subtree.top.folders)
-      // The map grows while it is gone through.
-      for (const [name, { folders }] of this.#folders) {
-        for (const [part, below] of folders) this.#folders.set(`${name}/${part}`, below)
-      }
+  #findServices(): void {
+    const { client, cache } = this.#options
+    this.#folders = new Map(this.#subtree.top.folders)
+    // The map grows while it is gone through.
+    for (const [name, { folders }] of this.#folders) {
+      for (const [part, below] of folders) this.#folders.set(`${name}/${part}`, below)
+      const path = metaDirectory(this.#prefix, name)
+      if (!this.#services.has(path)) this.#services.set(path, { name, late: new LateRecords(client, path) })
     }
-    return this.#folders
+    for (const [path, { name }] of this.#services) {
+      if (this.#folders.has(name)) continue
+      this.#services.delete(path)
+      cache?.set(cacheKey(path), undefined)
+    }
+    this.#streams.follow(this.#services.keys())
   }
+}
+
+/** Files of earlier releases have a folder under this key. */
+function cacheKey(path: string): string {
+  return `hidden ${path}`
 }

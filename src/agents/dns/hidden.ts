@@ -1,8 +1,7 @@
 /**
- * Hidden directories, as those of the instances' records: no watch above them tells what happens in them.
+ * Hidden directories of SkyDNS, as `_tcp`: no watch above them tells what happens in them, or that they exist.
  *
- * Owns: reading them ahead, so that they are known when the store goes away; again when something beside them has changed; and now
- * and then while they are asked for. Leaves to others: which directories, what the values mean.
+ * Owns: reading them at the first question, and now and then while they are asked for. Leaves to others: which directories, what the values mean.
  */
 
 import { isDeepStrictEqual } from 'node:util'
@@ -15,19 +14,15 @@ import type { StateCache } from '../state-cache.ts'
 const FRESH_MS_DEFAULT = 10_000
 /** An answer waits for a reading no longer; then it goes without. Milliseconds. */
 const READ_MS_MAX = 1_000
-/** Directories that are read ahead at a time. */
-const AHEAD_MAX = 8
 
 /** What stands at a path: a directory, the value of a key, or nothing. */
 export type Entry = Folder | string | undefined
 
 interface Kept {
   entry: Entry
-  readAtMs: number
-  /** Changes beside it so far, and how many of them the last reading has seen: an answer waits for one that has seen all. */
-  changes: number
-  seen: number
-  reading: { readonly sees: number; readonly entry: Promise<Entry> } | undefined
+  /** Undefined: the first reading has not ended. */
+  readAtMs?: number
+  reading?: Promise<Entry> | undefined
 }
 
 export interface HiddenOptions {
@@ -47,8 +42,6 @@ export interface HiddenOptions {
 export class HiddenDirectories {
   readonly #options: HiddenOptions
   readonly #kept = new Map<string, Kept>()
-  readonly #ahead = new Set<string>()
-  #readers = 0
 
   constructor(options: HiddenOptions) {
     this.#options = options
@@ -57,7 +50,7 @@ export class HiddenDirectories {
   /** What stands at a path, at once where it is known. Never rejects. */
   read(path: string): Entry | Promise<Entry> {
     const kept = this.#of(path)
-    if (kept.seen < kept.changes) return this.#load(path, kept)
+    if (kept.readAtMs === undefined) return this.#load(path, kept)
     this.refresh(path)
     return kept.entry
   }
@@ -66,32 +59,11 @@ export class HiddenDirectories {
   refresh(path: string): void {
     const kept = this.#kept.get(path)
     const { freshMs = FRESH_MS_DEFAULT } = this.#options
-    if (kept !== undefined && performance.now() - kept.readAtMs > freshMs) void this.#load(path, kept)
+    if (kept?.readAtMs !== undefined && performance.now() - kept.readAtMs > freshMs) void this.#load(path, kept)
   }
 
-  /** Something beside them has changed: they are read ahead. */
-  outdate(paths: Iterable<string>): void {
-    for (const path of paths) {
-      this.#of(path).changes += 1
-      this.#ahead.add(path)
-    }
-    while (this.#readers < AHEAD_MAX && this.#readers < this.#ahead.size) void this.#readAhead()
-  }
-
-  /** Forgets all but these, and reads them ahead. */
-  keepOnly(paths: ReadonlySet<string>): void {
-    this.forgetOthers(paths)
-    this.#ahead.clear()
-    this.outdate(paths)
-  }
-
-  forgetOthers(paths: ReadonlySet<string>): void {
-    for (const path of this.#kept.keys()) if (!paths.has(path)) this.#forget(path)
-  }
-
-  /** Directories that are remembered. */
-  get size(): number {
-    return this.#kept.size
+  clear(): void {
+    for (const path of this.#kept.keys()) this.#forget(path)
   }
 
   #cacheKey(path: string): string {
@@ -103,27 +75,10 @@ export class HiddenDirectories {
     this.#options.cache?.set(this.#cacheKey(path), undefined)
   }
 
-  async #readAhead(): Promise<void> {
-    this.#readers += 1
-    for (const path of this.#ahead) {
-      this.#ahead.delete(path)
-      const kept = this.#kept.get(path)
-      if (kept !== undefined && kept.seen < kept.changes) await this.#load(path, kept)
-      if (this.#options.signal.aborted) break
-    }
-    this.#readers -= 1
-  }
-
   #of(path: string): Kept {
     let kept = this.#kept.get(path)
     if (kept === undefined) {
-      kept = {
-        entry: this.#options.cache?.get<Entry>(this.#cacheKey(path)),
-        readAtMs: -Infinity,
-        changes: 1,
-        seen: 0,
-        reading: undefined,
-      }
+      kept = { entry: this.#options.cache?.get<Entry>(this.#cacheKey(path)) }
       this.#kept.set(path, kept)
       const [oldest = path] = this.#kept.keys()
       if (this.#kept.size > (this.#options.keptMax ?? Infinity)) this.#forget(oldest)
@@ -132,22 +87,16 @@ export class HiddenDirectories {
   }
 
   #load(path: string, kept: Kept): Promise<Entry> {
-    const sees = kept.changes
-    if (kept.reading?.sees === sees) return kept.reading.entry
-    const entry = this.#ask(path, kept.seen > 0).then((read) => {
+    kept.reading ??= this.#ask(path, kept.readAtMs !== undefined).then((read) => {
       kept.readAtMs = performance.now()
-      if (kept.reading?.entry === entry) kept.reading = undefined
-      // An older reading may end after a newer one.
-      if (sees < kept.seen) return kept.entry
-      kept.seen = sees
+      kept.reading = undefined
       if (read === undefined || isDeepStrictEqual(read.entry, kept.entry)) return kept.entry
       kept.entry = read.entry
       if (this.#kept.get(path) === kept) this.#options.cache?.set(this.#cacheKey(path), read.entry)
       this.#options.onChange()
       return read.entry
     })
-    kept.reading = { sees, entry }
-    return entry
+    return kept.reading
   }
 
   /** @returns undefined: nobody answers in time. What we may not read is not there. */

@@ -4,7 +4,7 @@
  * Owns: what is connected to what, the order of start and end. Leaves to others: everything else (`DESIGN.md`).
  */
 
-import type { Keys } from '../../client/keys/keys.ts'
+import type { ClusterClient } from '../../client/cluster-client.ts'
 import { emptyFolder, type Folder } from '../../client/watch/view-folders.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
@@ -68,7 +68,7 @@ export class DnsServer {
    */
   static async open(
     settings: DnsSettings,
-    client: Keys,
+    client: ClusterClient,
     log: AgentLog,
     { openServices, isTooOld, cache }: DnsExtras = {},
   ): Promise<DnsServer> {
@@ -109,11 +109,11 @@ export class DnsServer {
     }
     const skydnsChanged = (changes: Changes | undefined): void => {
       // The right to read may be gone.
-      if (changes === undefined) for (const each of [hidden, above]) each.keepOnly(new Set())
+      if (changes === undefined) for (const each of [hidden, above]) each.clear()
       zone.forget()
     }
     sources = {
-      skydns: new Subtree(SKYDNS, { client, log, cache, signal, onChange: skydnsChanged }),
+      skydns: new Subtree(SKYDNS, { client, log, cache, signal, onChange: skydnsChanged, isOptional: true }),
       services:
         openServices?.(signal, servicesChanged) ??
         new FollowedServices(prefix, { client, log, cache, signal }, servicesChanged),

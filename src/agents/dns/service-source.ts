@@ -8,11 +8,11 @@ export interface ServiceSource {
   names(): Iterable<string>
   /** Those that take connections, in the order of their priority and then their ids. Never rejects. */
   instances(name: string): readonly ServiceInstance[] | Promise<readonly ServiceInstance[]>
-  /** Called now and then while a service is asked for. */
-  refresh?(name: string): void
   /** Resolves when nothing runs any more, after the signal has aborted. */
   readonly done: Promise<void>
 }
 
-/** @param onChange To be called after each change. `isStructural`: the names may be others. */
-export type OpenServices = (signal: AbortSignal, onChange: (isStructural: boolean) => void) => ServiceSource
+/** Called after each change. @param isStructural The names may be others. @param names Of the services that changed; missing: any. */
+export type ServicesListener = (isStructural: boolean, names?: ReadonlySet<string>) => void
+
+export type OpenServices = (signal: AbortSignal, onChange: ServicesListener) => ServiceSource

@@ -55,9 +55,6 @@ export class ServiceNames {
     const source = this.#source()
     const readings = this.#readingsOf(labels)
     const names = readings.flatMap(({ services }) => services)
-    const refresh = (): void => {
-      for (const name of names) source.refresh?.(name)
-    }
     const answer = (lists: readonly Instances[]): Found | undefined => {
       let exists = this.#isAbove(labels)
       for (const { services, choose } of readings) {
@@ -65,7 +62,7 @@ export class ServiceNames {
         // With nobody there it is not known which tags and ids the service has.
         const chosen = instances.length === 0 ? [] : choose(instances)
         if (chosen?.[0] !== undefined)
-          return { endpoints: chosen.map(this.#endpointOf), chooses: true, services: names, refresh }
+          return { endpoints: chosen.map(this.#endpointOf), chooses: true, services: names }
         exists ||= chosen !== undefined
       }
       return exists ? NOBODY : undefined

@@ -5,6 +5,7 @@
  * it is forgotten and asked for again, since rights come back. Leaves to others: fail-over and lost events (the client), what the keys mean.
  */
 
+import { ACCESS_UNCONFIRMED } from '../../api.ts'
 import type { FollowListener } from '../../catalog/followed-directory.ts'
 import { FollowedDirectory } from '../../catalog/followed-directory.ts'
 import type { ApiError } from '../../client/errors.ts'
@@ -35,6 +36,8 @@ export interface SubtreeOptions {
   readonly log: AgentLog
   readonly signal: AbortSignal
   readonly cache?: StateCache | undefined
+  /** Many logins may not read it. Other names then do not wait until a cluster without a leader can confirm that. */
+  readonly isOptional?: boolean
   /** Undefined: anything may have changed. */
   readonly onChange: (changes: Changes | undefined) => void
 }
@@ -61,7 +64,7 @@ export class Subtree extends FollowedDirectory {
     onChange(undefined)
   }
 
-  async #run({ client, signal, log, cache, onChange }: SubtreeOptions): Promise<void> {
+  async #run({ client, signal, log, cache, onChange, isOptional }: SubtreeOptions): Promise<void> {
     const directory = this.path
     let toldReason: string | undefined
     const listener: FollowListener = {
@@ -78,10 +81,14 @@ export class Subtree extends FollowedDirectory {
         else log.warn({ directory, reason: failure.message }, 'no server answers: serving the last known DNS records')
       },
     }
+    const onContact = (failure: Error | undefined): void => {
+      if (isOptional === true && cache?.get(directory) === undefined)
+        this.isKnown ||= failure?.message.includes(ACCESS_UNCONFIRMED) === true
+    }
     if (cache !== undefined) void this.#startFrom(cache, signal, onChange)
     while (!signal.aborted) {
       try {
-        await this.follow(client, { signal }, listener)
+        await this.follow(client, { signal, onContact }, listener)
       } catch (error) {
         if (signal.aborted) return
         // Where the server does not say why it denies, only what was never read counts as empty.

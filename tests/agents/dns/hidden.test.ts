@@ -1,10 +1,10 @@
-/** Directories that no watch shows: read once, again after a change beside them, and again while somebody asks. */
+/** Directories that no watch shows: read once, and again while somebody asks. */
 import { expect, onTestFinished, test } from 'vitest'
 import { HiddenDirectories } from '../../../src/agents/dns/hidden.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startStoreWire } from '../../support/store-wire.ts'
 
-const PATH = '/services/web/_meta'
+const PATH = '/skydns/local/_tcp'
 
 function folderOf(value: string) {
   return { folders: new Map(), values: new Map([['a', value]]) }
@@ -19,13 +19,13 @@ async function rig(freshMs: number) {
   return { ...wire, hidden: new HiddenDirectories(options), changes: () => changes }
 }
 
-test('the first reading is waited for, and later ones after a change beside the directory', async () => {
+test('the first reading is waited for, and so is the one after all was forgotten', async () => {
   const { hidden, direct, changes } = await rig(3_600_000)
   await direct.set(`${PATH}/a`, 'one')
   expect(await hidden.read(PATH)).toEqual(folderOf('one'))
   await direct.set(`${PATH}/a`, 'two')
   expect(hidden.read(PATH)).toEqual(folderOf('one'))
-  hidden.outdate([PATH])
+  hidden.clear()
   const reading = hidden.read(PATH)
   expect(reading).toBeInstanceOf(Promise)
   expect(await reading).toEqual(folderOf('two'))
@@ -47,7 +47,8 @@ test('without a store the last values stand, and a new directory counts as missi
   await direct.set(`${PATH}/a`, 'one')
   await hidden.read(PATH)
   takeStoreAway()
-  hidden.outdate([PATH])
+  hidden.refresh(PATH)
   expect(await hidden.read(PATH)).toEqual(folderOf('one'))
-  expect(await hidden.read('/services/other/_meta')).toBeUndefined()
+  expect(await hidden.read('/skydns/local/_udp')).toBeUndefined()
+  expect(hidden.read(PATH)).toEqual(folderOf('one'))
 })
