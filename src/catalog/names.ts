@@ -89,6 +89,18 @@ export function parseAddress(text: string): HostPort | undefined {
   return host === undefined || !isPort(port) ? undefined : { host, port }
 }
 
+/** Whether a text is an address or may be a name. A proxy makes a URL of it, and gives up the whole service if it cannot. */
+export function isHost(text: string): boolean {
+  if (text.length > NAME_CHARS_MAX) return false
+  const ipv6 = /^([\da-f.]*:[\da-f:.]+)(%[\w.-]+)?$/i.exec(text)?.[1]
+  return ipv6 === undefined ? /^[\p{L}\p{M}\p{N}._-]+$/u.test(text) : URL.canParse(`http://[${ipv6}]`)
+}
+
+/** As `fe80::1%eth0`. DNS cannot carry such an address, and Traefik gives up the whole service for it. */
+export function hasZone(host: string): boolean {
+  return host.includes('%')
+}
+
 /** Whether a number is one of a port. */
 export function isPort(port: unknown): port is number {
   return Number.isInteger(port) && (port as number) >= 1 && (port as number) <= 65_535

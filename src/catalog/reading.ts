@@ -4,6 +4,7 @@
  * Owns: the requests for one service and for all of them. Leaves to others: what the keys mean (`instance-list.ts`), following them
  * (`discover.ts`).
  */
+import { ApiError } from '../client/errors.ts'
 import { isNothingThere, type Keys } from '../client/keys/keys.ts'
 import { idIn, instancesIn, type LookOptions, type ServicePlace, topOf, type Values } from './instance-list.ts'
 import { metaDirectory, serviceDirectory } from './layouts/services.ts'
@@ -92,7 +93,9 @@ export async function readValues(client: Keys, directory: string, options: ReadO
     }
     return { values, directories, isThere: true, index }
   } catch (error) {
-    if (!isNothingThere(error)) throw error
+    // A service's name may be so long that no key fits below it.
+    const isTooLong = error instanceof ApiError && error.keyLimit !== undefined
+    if (!isTooLong && !isNothingThere(error)) throw error
     return { values, directories, isThere: false, index: error.index }
   }
 }

@@ -5,7 +5,7 @@
  * of a SkyDNS record, so that the same serves in both trees. Leaves to others: which keys hold it (`layouts/`).
  */
 import { RegisterError } from './errors.ts'
-import { isPort } from './names.ts'
+import { isHost, isPort } from './names.ts'
 
 /** `critical` and `draining` instances get no new connections. */
 export type InstanceStatus = 'passing' | 'warning' | 'critical' | 'draining'
@@ -50,6 +50,8 @@ const RECORD_CHARS_MAX = 64 * 1024
 export const REASON_CHARS_MAX = 256
 const TAGS_MAX = 256
 const ATTRS_MAX = 256
+/** What fits an integer of every client. One larger number would make a whole list undecodable. */
+const WHOLE_MAX = 2 ** 31 - 1
 const WEIGHT_DEFAULT = 100
 const PRIORITY_DEFAULT = 10
 const STATUSES: readonly string[] = ['passing', 'warning', 'critical', 'draining'] satisfies readonly InstanceStatus[]
@@ -81,7 +83,7 @@ export function makeInstance(
     ...whyOf(given),
   }
   const { host, port, tags, attrs } = instance
-  if (host === '' || /[\s/[\]]/.test(host)) throw bad(instance, `"${host}" is not a valid host`)
+  if (!isHost(host)) throw bad(instance, `"${host}" is not a valid host`)
   if (!isPort(port)) throw bad(instance, `${port} is not a valid port: expected 1 to 65535`)
   if (tags.length > TAGS_MAX) throw bad(instance, `it has more than ${TAGS_MAX} tags`)
   if (Object.keys(attrs).length > ATTRS_MAX) throw bad(instance, `it has more than ${ATTRS_MAX} attributes`)
@@ -143,15 +145,15 @@ export function parseRecord(name: string, id: string, text: string): ServiceInst
     host,
     port,
     proto: proto === 'udp' ? 'udp' : 'tcp',
-    tags: Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string') : [],
+    tags: Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string').map(textOf) : [],
     attrs: stringsOf(attrs),
     status: isStatus(status) ? status : 'passing',
-    since: typeof since === 'string' ? since : '',
+    since: textOf(since),
     weight: wholeOr(weight, WEIGHT_DEFAULT),
     priority: wholeOr(priority, PRIORITY_DEFAULT),
-    text: typeof txt === 'string' ? txt : '',
+    text: textOf(txt),
     ttl: wholeOr(ttl, 0),
-    agent: typeof agent === 'string' ? agent : '',
+    agent: textOf(agent),
     ...whyOf(fields),
   }
 }
@@ -159,8 +161,8 @@ export function parseRecord(name: string, id: string, text: string): ServiceInst
 /** Left out where they are empty, so that the record of a healthy instance is what release 1.0.0 wrote. */
 function whyOf({ reason, check }: FieldsOf): Pick<ServiceInstance, 'reason' | 'check'> {
   return {
-    ...(typeof reason === 'string' && reason !== '' ? { reason: reason.slice(0, REASON_CHARS_MAX) } : {}),
-    ...(typeof check === 'string' && check !== '' ? { check: check.slice(0, REASON_CHARS_MAX) } : {}),
+    ...(typeof reason === 'string' && reason !== '' ? { reason: textOf(reason.slice(0, REASON_CHARS_MAX)) } : {}),
+    ...(typeof check === 'string' && check !== '' ? { check: textOf(check.slice(0, REASON_CHARS_MAX)) } : {}),
   }
 }
 
@@ -177,12 +179,19 @@ function isStatus(status: unknown): status is InstanceStatus {
 }
 
 function wholeOr(number: unknown, otherwise: number): number {
-  return Number.isInteger(number) && (number as number) >= 0 ? (number as number) : otherwise
+  return Number.isInteger(number) && (number as number) >= 0 ? Math.min(number as number, WHOLE_MAX) : otherwise
+}
+
+/** JSON can hold half of a surrogate pair, and strict parsers refuse the whole answer for it. */
+function textOf(field: unknown): string {
+  return typeof field === 'string' ? field.toWellFormed() : ''
 }
 
 function stringsOf(fields: unknown): Readonly<Record<string, string>> {
   if (typeof fields !== 'object' || fields === null) return {}
   return Object.fromEntries(
-    Object.entries(fields).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
+    Object.entries(fields)
+      .filter(([, value]) => typeof value === 'string')
+      .map((entry) => entry.map(textOf)),
   )
 }

@@ -62,7 +62,12 @@ export class Pool {
         known.isListed = true
       }
     }
-    for (const backend of this.#backends.values()) this.#forget(backend)
+    const total = instances.reduce((sum, { weight }) => sum + weight, 0)
+    for (const backend of this.#backends.values()) {
+      // What was earned or paid beside a huge weight would decide all turns long after that is gone.
+      backend.credit = Math.max(-total, Math.min(total, backend.credit))
+      this.#forget(backend)
+    }
   }
 
   /**

@@ -8,12 +8,16 @@
  * So only a record of SkyDNS that says nothing but a host is one. Every other host is looked up, and answered by its addresses.
  */
 import { isIP } from 'node:net'
+import { hasZone } from '../../catalog/names.ts'
+import { within } from '../../platform/host-names.ts'
 import type { Endpoint, Found } from './endpoint.ts'
 import { isDnsName, recordBytes } from './record.ts'
 import { RecordSet } from './record-set.ts'
 
 /** Hosts that are looked up for one answer, elsewhere or among our own names. These may lead to each other, and in circles. */
 const HOSTS_MAX = 64
+/** An answer that has other addresses waits no longer for a host. Milliseconds. */
+const SLOW_HOST_MS = 1_000
 
 export type Family = 4 | 6
 
@@ -50,9 +54,14 @@ export class Addresses {
     const hosts = chosen.filter(isHostName)
     if (hosts.length === 0) return addressSet(chosen, family, found.chooses)
     const seen = new Set<string>()
-    return Promise.all(hosts.map((each) => this.#placesOf(each, family, seen))).then((looked) => {
-      const set = addressSet([...chosen, ...looked.flatMap((each) => each ?? [])], family, found.chooses)
-      return set.records.length > 0 || looked.some((each) => each !== undefined) ? set : undefined
+    const looked: (readonly Endpoint[] | undefined)[] = []
+    const soFar = (): RecordSet =>
+      addressSet([...chosen, ...looked.flatMap((each) => each ?? [])], family, found.chooses)
+    const all = Promise.all(hosts.map(async (each, at) => (looked[at] = await this.#placesOf(each, family, seen))))
+    return within(SLOW_HOST_MS, all).then(async () => {
+      const early = soFar()
+      if (early.records.length > 0) return early
+      return (await all).some((each) => each !== undefined) ? soFar() : undefined
     })
   }
 
@@ -102,7 +111,7 @@ function addressSet(endpoints: readonly Endpoint[], family: Family, isWeighted: 
   const weights = new Map<string, number>()
   let ttl = Infinity
   for (const endpoint of endpoints) {
-    if (isIP(endpoint.host) !== family || endpoint.host.includes('%')) continue
+    if (isIP(endpoint.host) !== family || hasZone(endpoint.host)) continue
     weights.set(endpoint.host, (weights.get(endpoint.host) ?? 0) + endpoint.weight)
     ttl = Math.min(ttl, endpoint.ttl)
   }

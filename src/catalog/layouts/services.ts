@@ -9,7 +9,7 @@
  * Owns: both layouts and the reading of either. Leaves to others: fetching keys, following changes (discover).
  */
 
-import { formatAddress, parseAddress } from '../names.ts'
+import { formatAddress, isHost, parseAddress } from '../names.ts'
 import {
   isRoutable,
   makeInstance,
@@ -69,17 +69,22 @@ export function readInstance(
   meta: string | undefined,
 ): ServiceInstance | undefined {
   const told = meta === undefined ? undefined : parseRecord(service, id, meta)
-  if (value === undefined) return told === undefined || isRoutable(told) ? undefined : told
+  if (value === undefined) return told === undefined || isRoutable(told) ? undefined : ifAtHost(told)
   const address = parseAddress(value)
-  if (address === undefined) return parseRecord(service, id, value)
+  if (address === undefined) return ifAtHost(parseRecord(service, id, value))
+  if (!isHost(address.host)) return undefined
   if (told !== undefined) return { ...told, ...address }
   if (service.length + id.length + value.length > BARE_CHARS_MAX) return undefined
   return makeInstance({ name: service, id, ...address, ttl: 0 })
+}
+
+function ifAtHost(instance: ServiceInstance | undefined): ServiceInstance | undefined {
+  return instance !== undefined && isHost(instance.host) ? instance : undefined
 }
 
 /** @param mark The value of its mark, if it has one. */
 export function withMark(instance: ServiceInstance | undefined, mark: string | undefined): ServiceInstance | undefined {
   if (instance === undefined || mark === undefined || !isRoutable(instance)) return instance
   const reason = `unconfirmed: it stopped renewing, and stays listed until ${mark}`.slice(0, REASON_CHARS_MAX)
-  return { ...instance, unconfirmed: true, reason }
+  return { ...instance, unconfirmed: true, reason: reason.toWellFormed() }
 }

@@ -4,6 +4,7 @@
  * Owns: which instances each path shows. Leaves to others: their fields (`shapes.ts`), waiting and sending (`blocking-query.ts`).
  */
 
+import { hasZone } from '../../catalog/names.ts'
 import { HttpError } from '../routing/errors.ts'
 import type { InstanceFilter } from './filter.ts'
 import type { ListedInstance, ListedService } from './ports.ts'
@@ -76,7 +77,9 @@ function* array(
     for (const listed of service.instances) {
       const instance = isMeant(listed) ? listed.read() : undefined
       const item =
-        instance && (query.filter?.matches(instance) ?? true) ? entry({ listed, instance, datacenter }) : undefined
+        instance && !hasZone(instance.host) && (query.filter?.matches(instance) ?? true)
+          ? entry({ listed, instance, datacenter })
+          : undefined
       yield item === undefined ? '' : comma + jsonText(item, query)
       if (item !== undefined) comma = ','
     }
