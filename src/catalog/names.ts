@@ -96,7 +96,7 @@ export function isHost(text: string): boolean {
   return ipv6 === undefined ? /^[\p{L}\p{M}\p{N}._-]+$/u.test(text) : URL.canParse(`http://[${ipv6}]`)
 }
 
-/** As `fe80::1%eth0`. DNS cannot carry such an address, and Traefik gives up the whole service for it. */
+/** As `fe80::1%eth0`. DNS cannot carry such an address. */
 export function hasZone(host: string): boolean {
   return host.includes('%')
 }

@@ -100,6 +100,12 @@ test('DNS answers drop a host whose "no such name" always comes late', async () 
   const hosts = new Hosts([])
   const next = async () => (await Promise.all([hosts.lookUp('late.test', 4), vi.advanceTimersByTimeAsync(20_000)]))[0]
   expect(await next()).toEqual(['127.0.0.1'])
-  lookup.mockImplementation(() => new Promise((_, fail) => setTimeout(fail, 5000, failure('ENOTFOUND'))))
-  expect([await next(), await next()]).toEqual([['127.0.0.1'], []])
+  const [late, later] = [Promise.withResolvers(), Promise.withResolvers()]
+  // Slow names wait for each other, in the next test file too.
+  onTestFinished(() => later.resolve([]))
+  lookup.mockReturnValueOnce(late.promise).mockReturnValue(later.promise)
+  expect(await next()).toEqual(['127.0.0.1'])
+  late.reject(failure('ENOTFOUND'))
+  await vi.advanceTimersByTimeAsync(0)
+  expect(await next()).toEqual([])
 })

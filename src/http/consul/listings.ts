@@ -4,7 +4,6 @@
  * Owns: which instances each path shows. Leaves to others: their fields (`shapes.ts`), waiting and sending (`blocking-query.ts`).
  */
 
-import { hasZone } from '../../catalog/names.ts'
 import { HttpError } from '../routing/errors.ts'
 import type { InstanceFilter } from './filter.ts'
 import type { ListedInstance, ListedService } from './ports.ts'
@@ -76,8 +75,9 @@ function* array(
   for (const service of services) {
     for (const listed of service.instances) {
       const instance = isMeant(listed) ? listed.read() : undefined
+      // Traefik gives up a whole service for one address with a zone, as `fe80::1%eth0`.
       const item =
-        instance && !hasZone(instance.host) && (query.filter?.matches(instance) ?? true)
+        instance && !instance.host.includes('%') && (query.filter?.matches(instance) ?? true)
           ? entry({ listed, instance, datacenter })
           : undefined
       yield item === undefined ? '' : comma + jsonText(item, query)

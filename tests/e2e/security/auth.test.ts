@@ -190,7 +190,7 @@ describe('three members', () => {
     const url = kept?.url as string
     expect(await ask(url, 'GET', '/v2/keys/al/none', 'al')).toMatch(/^404/)
     expect(await ask(url, 'GET', '/v2/keys/al/none', 'root')).toMatch(/^404/)
-    expect(await ask(url, 'GET', '/v2/keys/al/none')).toMatch(/^401/)
+    expect(await ask(url, 'GET', '/v2/keys/al/none')).toMatch(/^500 .*MUSTER_ACCESS_UNCONFIRMED/)
     expect(await ask(url, 'GET', '/v2/auth/users', 'root')).toMatch(/^200/)
     const change = ask(url, 'PUT', '/v2/auth/roles/r', 'root', '{"role":"r"}')
     onTestFinished(() => change.then(() => {}))
