@@ -12,7 +12,7 @@ import { freePort } from '../../support/free-port.ts'
 import { until } from './site.ts'
 
 export const TTL_S = 9
-const HOSTS = ['127.0.1.1', '127.0.1.2', '127.0.1.3']
+const HOSTS = ['127.0.1.1', '127.0.1.2']
 const REQUEST_EVERY_MS = 100
 const TEMPLATE = '{{len (getvs "/services/web/*")}} servers, version {{getv "/config/version"}}'
 
@@ -132,7 +132,7 @@ export class Fleet {
       Traefik: () => this.#request('web'),
       DNS: async () =>
         expect((await Promise.any(this.dnsPorts.map((port) => resolve(port, 'web')))).sort()).toEqual(HOSTS),
-      file: async () => expect(this.#file()).toMatch(/^3 servers/),
+      file: async () => expect(this.#file()).toMatch(/^2 servers/),
     }
     const timer = setInterval(() => {
       this.requests += 1
