@@ -59,7 +59,7 @@ export class Rules {
     const { lanes } = this.#ledgerOf(host)
     host.disturbedMs = now()
     if ([...lanes.values()].some(({ state }) => state.good.id !== state.target.id))
-      this.#see(`doubt in ${host.service.name}`)
+      for (const { name } of [host.service, host.agent]) this.#see(`doubt in ${name}`)
   }
 
   /** A death is noticed before the next turn, and not by a copy that is draining for its own. */
@@ -251,7 +251,11 @@ export class Rules {
     if (!ledger.noteState(key, state, read)) return
     const { good, target } = ledger.lanes.get(key)
     const news = target.filter((value) => !good.includes(value))
+    // In a lane without copies, a death is written down only when one comes back.
+    const hasDiedInDoubt =
+      state.failure.reason.includes('lost the store') && this.#lastMs.has(`doubt in ${state.failure.copy}`)
     const isDoubtful =
+      hasDiedInDoubt ||
       [`doubt in ${group}`, 'network', 'old agent'].some((what) => this.#isRecent(what)) ||
       target.some((value) => this.#isHarmful(value) && !(news.includes(value) && isBad(value)))
     if (isDoubtful || state.failure.lane !== undefined) this.#excused.add(group)
