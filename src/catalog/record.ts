@@ -5,7 +5,7 @@
  * of a SkyDNS record, so that the same serves in both trees. Leaves to others: which keys hold it (`layouts/`).
  */
 import { RegisterError } from './errors.ts'
-import { isHost, isPort } from './names.ts'
+import { isPort } from './names.ts'
 
 /** `critical` and `draining` instances get no new connections. */
 export type InstanceStatus = 'passing' | 'warning' | 'critical' | 'draining'
@@ -83,7 +83,7 @@ export function makeInstance(
     ...whyOf(given),
   }
   const { host, port, tags, attrs } = instance
-  if (!isHost(host)) throw bad(instance, `"${host}" is not a valid host`)
+  if (host === '' || /[\s/[\]]/.test(host)) throw bad(instance, `"${host}" is not a valid host`)
   if (!isPort(port)) throw bad(instance, `${port} is not a valid port: expected 1 to 65535`)
   if (tags.length > TAGS_MAX) throw bad(instance, `it has more than ${TAGS_MAX} tags`)
   if (Object.keys(attrs).length > ATTRS_MAX) throw bad(instance, `it has more than ${ATTRS_MAX} attributes`)
@@ -142,7 +142,7 @@ export function parseRecord(name: string, id: string, text: string): ServiceInst
   return {
     name,
     id,
-    host,
+    host: textOf(host),
     port,
     proto: proto === 'udp' ? 'udp' : 'tcp',
     tags: Array.isArray(tags) ? tags.filter((tag) => typeof tag === 'string').map(textOf) : [],

@@ -7,7 +7,7 @@
  */
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
-import { hasZone } from '../../catalog/names.ts'
+import { hasZone, isHost } from '../../catalog/names.ts'
 import type { Folder } from '../../client/watch/view-folders.ts'
 import { Addresses, type AddressSources, aliasOf, aliasSet } from './addresses.ts'
 import { type Endpoint, type Found, NOBODY, UNKNOWN } from './endpoint.ts'
@@ -240,7 +240,7 @@ export class Zone {
   #serviceRecord(endpoint: Endpoint, domain: string): DnsRecord | undefined {
     const { host, port, priority, weight, ttl } = endpoint
     const family = isIP(host)
-    if (family === 0 ? !isDnsName(host) : hasZone(host)) return undefined
+    if (family === 0 ? !(isDnsName(host) && isHost(host)) : hasZone(host)) return undefined
     const named = isDnsName(endpoint.target) ? endpoint.target : ''
     const target = named || (family === 0 ? host : `${labelOfAddress(host)}.addr.${domain}`)
     const bytes = recordBytes({ type: 'SRV', name: '.', ttl, data: { priority, weight, port, target } })

@@ -9,7 +9,7 @@
  * Owns: both layouts and the reading of either. Leaves to others: fetching keys, following changes (discover).
  */
 
-import { formatAddress, isHost, parseAddress } from '../names.ts'
+import { formatAddress, parseAddress } from '../names.ts'
 import {
   isRoutable,
   makeInstance,
@@ -69,17 +69,12 @@ export function readInstance(
   meta: string | undefined,
 ): ServiceInstance | undefined {
   const told = meta === undefined ? undefined : parseRecord(service, id, meta)
-  if (value === undefined) return told === undefined || isRoutable(told) ? undefined : ifAtHost(told)
+  if (value === undefined) return told === undefined || isRoutable(told) ? undefined : told
   const address = parseAddress(value)
-  if (address === undefined) return ifAtHost(parseRecord(service, id, value))
-  if (!isHost(address.host)) return undefined
+  if (address === undefined) return parseRecord(service, id, value)
   if (told !== undefined) return { ...told, ...address }
   if (service.length + id.length + value.length > BARE_CHARS_MAX) return undefined
   return makeInstance({ name: service, id, ...address, ttl: 0 })
-}
-
-function ifAtHost(instance: ServiceInstance | undefined): ServiceInstance | undefined {
-  return instance !== undefined && isHost(instance.host) ? instance : undefined
 }
 
 /** @param mark The value of its mark, if it has one. */

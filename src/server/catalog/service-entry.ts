@@ -4,7 +4,9 @@
  * Owns: its instances and their counts, and telling a change from a write that changes nothing. An instance holds the two strings that the
  * tree holds anyway, so a large catalog takes little memory.
  */
+
 import { META_NAME, readInstance, UNCONFIRMED_SUFFIX, withMark } from '../../catalog/layouts/services.ts'
+import { isHost } from '../../catalog/names.ts'
 import { type InstanceStatus, isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { ListedInstance, ListedService } from '../../http/consul/ports.ts'
 import type { Node } from '../../store/tree/node.ts'
@@ -80,7 +82,8 @@ export class ServiceEntry implements ListedService {
     const mark = records?.get(id + UNCONFIRMED_SUFFIX)?.value
     const before = this.#byId.get(id)
     if (before?.value === address?.value && before?.record === record?.value && before?.mark === mark) return false
-    const instance = withMark(readInstance(this.name, id, address?.value, record?.value), mark)
+    const found = readInstance(this.name, id, address?.value, record?.value)
+    const instance = found !== undefined && isHost(found.host) ? withMark(found, mark) : undefined
     const old = before?.read()
     if (old === instance || (old !== undefined && JSON.stringify(old) === JSON.stringify(instance))) return false
     // One that recovers says so before it gets its address. Prometheus would drop it for a while if it were missing in between.
