@@ -4,7 +4,8 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { MusterClient } from '../../src/client/client.ts'
 import type { ClientHooks, RetrySeen } from '../../src/client/options.ts'
 import { asClientError } from '../../src/client/transport/failures.ts'
-import { clientOf, errorOf, errorText, eventText, startOdd, startRig } from '../support/odd-server.ts'
+import { errorOf, errorText, eventText, startRig } from '../support/odd-server.ts'
+import { secureClientOf, startSecureOdd } from '../support/secure-odd-server.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 
 const TIMED_OUT = errorText(300, 'etcdserver: request timed out', 0)
@@ -13,7 +14,7 @@ const LIMIT = errorText(300, 'etcdserver: too many requests', 0)
 /** Whose first `failures` answers are 500 with this body. */
 async function startFailing(failures: number, body: string) {
   let left = failures
-  return startOdd((request, response) => {
+  return startSecureOdd((request, response) => {
     left -= 1
     if (left >= 0) response.writeHead(500).end(body)
     else response.writeHead(200, { 'x-etcd-index': '9' }).end(eventText('set', String(request.url), 'x', 9))
@@ -47,21 +48,23 @@ const ONCE: readonly (readonly [string, Call])[] = [
 describe('after an answer that leaves the fate open', () => {
   test.each(REPEATABLE)('%s is sent again', async (_, call) => {
     const server = await startFailing(2, TIMED_OUT)
-    await call(clientOf([server.url]))
+    await call(secureClientOf([server.url]))
     expect(server.asked).toHaveLength(3)
   })
 
   test.each(ONCE)('%s is never sent again, whatever is configured', async (_, call) => {
     const server = await startFailing(1, TIMED_OUT)
     const other = await startFailing(0, '')
-    const client = clientOf([server.url, other.url], { retry: { attemptsMax: 100, delayMsMin: 1, delayMsMax: 1 } })
+    const client = secureClientOf([server.url, other.url], {
+      retry: { attemptsMax: 100, delayMsMin: 1, delayMsMax: 1 },
+    })
     expect(await errorOf(call(client))).toMatchObject({ definite: false })
     expect([server.asked.length, other.asked.length]).toEqual([1, 0])
   })
 
   test.each(ONCE)('that says that nothing was done, %s is sent again', async (_, call) => {
     const server = await startFailing(1, LIMIT)
-    await call(clientOf([server.url]))
+    await call(secureClientOf([server.url]))
     expect(server.asked).toHaveLength(2)
   })
 })
@@ -73,29 +76,29 @@ describe('a refusal that may be the echo of our own first write', () => {
     ['cad', 100, REPEATABLE[5]?.[1] as Call],
   ])('of %s is not definite, and says why', async (_, code, call) => {
     let asked = 0
-    const server = await startOdd((request, response) => {
+    const server = await startSecureOdd((request, response) => {
       asked += 1
       if (asked === 1) request.socket.destroy()
       else response.writeHead(412).end(errorText(code))
     })
-    const error = await errorOf(call(clientOf([server.url])))
+    const error = await errorOf(call(secureClientOf([server.url])))
     expect(error).toMatchObject({ code, definite: false, index: 7, cause: { code: 'MUSTER_CLIENT_UNREACHABLE' } })
   })
 
   test('is definite when the first one surely did nothing', async () => {
     let asked = 0
-    const server = await startOdd((_request, response) => {
+    const server = await startSecureOdd((_request, response) => {
       asked += 1
       response.writeHead(asked === 1 ? 500 : 412).end(asked === 1 ? LIMIT : errorText(105))
     })
-    expect(await errorOf(clientOf([server.url]).add('/a', '1'))).toMatchObject({ code: 105, definite: true })
+    expect(await errorOf(secureClientOf([server.url]).add('/a', '1'))).toMatchObject({ code: 105, definite: true })
   })
 })
 
 describe('the budget', () => {
   test('ends retries after so many requests', async () => {
     const server = await startFailing(100, TIMED_OUT)
-    const client = clientOf([server.url], { retry: { attemptsMax: 4, delayMsMin: 1, delayMsMax: 2 } })
+    const client = secureClientOf([server.url], { retry: { attemptsMax: 4, delayMsMin: 1, delayMsMax: 2 } })
     expect(await errorOf(client.get('/a'))).toMatchObject({ code: 300, retriable: true, definite: true })
     expect(server.asked).toHaveLength(4)
     await errorOf(client.get('/a', { attemptsMax: 1 }))
@@ -106,17 +109,17 @@ describe('the budget', () => {
     const ports = await Promise.all(Array.from({ length: 8 }, () => deadPort()))
     const { url } = await startRig()
     const urls = [...ports.map((port) => `http://127.0.0.1:${port}`), url]
-    await clientOf(urls, { retry: { attemptsMax: 2 } }).set('/a', '1')
-    expect(await errorOf(clientOf(urls, { retry: { attemptsMax: 1 } }).set('/a', '1'))).toMatchObject({
+    await secureClientOf(urls, { retry: { attemptsMax: 2 } }).set('/a', '1')
+    expect(await errorOf(secureClientOf(urls, { retry: { attemptsMax: 1 } }).set('/a', '1'))).toMatchObject({
       definite: true,
     })
   })
 
   test('ends them too when the time of the call is over and every server was asked', async () => {
-    const silent = await startOdd(() => undefined)
-    const other = await startOdd(() => undefined)
+    const silent = await startSecureOdd(() => undefined)
+    const other = await startSecureOdd(() => undefined)
     const beganMs = performance.now()
-    const error = await errorOf(clientOf([silent.url, other.url], { timeoutMs: 150 }).get('/a'))
+    const error = await errorOf(secureClientOf([silent.url, other.url], { timeoutMs: 150 }).get('/a'))
     expect(error).toMatchObject({ code: 'MUSTER_CLIENT_TIMEOUT' })
     expect(silent.asked.length + other.asked.length).toBe(2)
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(295)
@@ -125,7 +128,7 @@ describe('the budget', () => {
   test('makes pauses that grow, are not alike and stay below their limit', async () => {
     const seen: RetrySeen[] = []
     const hooks: ClientHooks = { retry: (retry) => seen.push(retry) }
-    const client = clientOf([`http://127.0.0.1:${await deadPort()}`], {
+    const client = secureClientOf([`http://127.0.0.1:${await deadPort()}`], {
       hooks,
       retry: { attemptsMax: 9, delayMsMin: 4, delayMsMax: 32 },
     })
@@ -145,7 +148,7 @@ describe('the budget', () => {
     const dead = await Promise.all([deadPort(), deadPort(), deadPort()])
     const { url } = await startRig()
     const urls = dead.map((port) => `http://127.0.0.1:${port}`)
-    const client = clientOf([...urls, url], { hooks: { retry: (retry) => seen.push(retry) } })
+    const client = secureClientOf([...urls, url], { hooks: { retry: (retry) => seen.push(retry) } })
     await client.set('/a', '1')
     expect(seen).toEqual([])
   })
@@ -158,7 +161,7 @@ describe('a connection that fails', () => {
     await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
     onTestFinished(() => void server.close())
     const address = server.address() as { readonly port: number }
-    const error = await errorOf(clientOf([`https://127.0.0.1:${address.port}`]).set('/a', '1'))
+    const error = await errorOf(secureClientOf([`https://127.0.0.1:${address.port}`]).set('/a', '1'))
     expect(error).toMatchObject({ code: 'MUSTER_CLIENT_UNREACHABLE', definite: true })
     expect(error.message).toMatch(/SSL|TLS|socket/i)
   })
@@ -176,7 +179,7 @@ describe('a connection that fails', () => {
     const server = createServer((socket) => sockets.push(socket.on('error', () => undefined)))
     await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
     onTestFinished(() => void server.close())
-    const client = clientOf([`https://127.0.0.1:${server.address().port}`], { timeoutMs: 200 })
+    const client = secureClientOf([`https://127.0.0.1:${server.address().port}`], { timeoutMs: 200 })
     const error = await errorOf(client.set('/a', '1'))
     for (const socket of sockets) socket.destroy()
     expect(error).toMatchObject({ code: 'MUSTER_CLIENT_UNREACHABLE', definite: true })
@@ -185,8 +188,8 @@ describe('a connection that fails', () => {
 
 describe('what is under way', () => {
   test('has a bound: one call more is refused, and nothing is sent', async () => {
-    const silent = await startOdd(() => undefined)
-    const client = clientOf([silent.url], { requestsMax: 3 })
+    const silent = await startSecureOdd(() => undefined)
+    const client = secureClientOf([silent.url], { requestsMax: 3 })
     const over = new AbortController()
     const calls = [1, 2, 3].map(() => errorOf(client.get('/a', { signal: over.signal })))
     expect(await errorOf(client.set('/b', '1'))).toMatchObject({
@@ -202,7 +205,7 @@ describe('what is under way', () => {
   test('of watches has another, and they take no connection from calls', async () => {
     const { client: writer, url } = await startRig()
     await writer.set('/a', '1')
-    const client = clientOf([url], { connectionsMax: 1, watchesMax: 20 })
+    const client = secureClientOf([url], { connectionsMax: 1, watchesMax: 20 })
     const over = new AbortController()
     const polls = Array.from({ length: 20 }, () => client.poll('/quiet', { waitIndex: 1, signal: over.signal }))
     expect((await client.get('/a')).value).toBe('1')

@@ -4,6 +4,7 @@ import { createServer } from 'node:https'
 import { onTestFinished } from 'vitest'
 import { TestAuthority } from './certificates.ts'
 import { freePort } from './free-port.ts'
+import { clientOf } from './odd-server.ts'
 
 const authority = new TestAuthority()
 const { cert, key } = authority.issue()
@@ -27,4 +28,19 @@ export async function startSecureOdd(answer) {
   const stop = () => server.close().closeAllConnections()
   onTestFinished(stop)
   return { url: `https://127.0.0.1:${port}`, port, asked, sockets, stop }
+}
+
+/** A member whose `clusterId` and `isHealthy` a test may change. Every key has that id as its value. */
+export async function startOfCluster(clusterId) {
+  const server = await startSecureOdd(({ url }, response) => {
+    const node = { key: '/a', value: server.clusterId }
+    response.writeHead(server.isHealthy || url === '/v2/members' ? 200 : 503, { 'x-etcd-cluster-id': server.clusterId })
+    response.end(JSON.stringify({ action: 'get', node, members: [], index: 1, checksums: [0], failed: [] }))
+  })
+  return Object.assign(server, { clusterId, isHealthy: true })
+}
+
+/** As `clientOf`, with the CA and the token. */
+export function secureClientOf(endpoints, options = {}) {
+  return clientOf(endpoints, { ...SECURE, ...options })
 }

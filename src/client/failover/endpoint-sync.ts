@@ -91,12 +91,12 @@ export class EndpointSync {
 
   /** Without this a rolling restart would leave no client at the last member, and most at the first. */
   async #returnToOwn(): Promise<void> {
-    const { endpoints, hasRenewed } = this.#http
+    const { endpoints, hasRenewed, cluster } = this.#http
     for (const url of hasRenewed ? endpoints.preferred : []) {
       const beganMs = performance.now()
       const answer = await this.#http.probe(url, '/health', true)
       if (performance.now() - beganMs > CROWDED_MS) return
-      if (answer === undefined) continue
+      if (answer === undefined || !(await cluster.admits(url))) continue
       endpoints.turnsStale(url, false)
       return endpoints.worked(url)
     }
@@ -114,8 +114,9 @@ export class EndpointSync {
     const { current, urls } = this.#http.endpoints
     this.#asked = current
     for (const endpoint of new Set([current, ...urls])) {
-      const answer = await this.#http.probe(endpoint, MEMBERS, false)
+      const answer = await this.#http.probe(endpoint, MEMBERS, this.#http.cluster.isStranger(endpoint))
       if (answer === undefined || answer.clusterId === '') continue
+      if (!(await this.#http.cluster.accepts(endpoint, answer.clusterId))) continue
       const { members } = JSON.parse(answer.text) as { readonly members: readonly Partial<MemberJson>[] }
       const published = members.flatMap(({ clientURLs }) => clientURLs ?? []).slice(0, ENDPOINTS_MAX)
       this.#published = published.filter((url) => urls.includes(url))

@@ -86,6 +86,11 @@ export function silentError(endpoint: string): ClientError {
   })
 }
 
+/** Whatever that server did with the request, the client's own cluster has not got it. */
+export class Stranger extends Error {
+  override readonly message = 'another cluster answers at that address'
+}
+
 export function staleError(endpoint: string): ClientError {
   return new ClientError('MUSTER_CLIENT_NO_LEADER', `${endpoint} is behind, or has no leader: its data may be stale`, {
     definite: true,

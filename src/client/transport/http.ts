@@ -8,16 +8,18 @@
  * else is ever sent twice.
  */
 
+import { addAbortListener } from 'node:events'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { LoginVerdict } from '../errors.ts'
 import { ApiError, ClientError, isStoreFull } from '../errors.ts'
 import { Endpoints } from '../failover/endpoints.ts'
 import { LeaderCheck } from '../failover/leader-check.ts'
+import { OwnCluster } from '../failover/own-cluster.ts'
 import { RetryBudget } from '../failover/retry-budget.ts'
 import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from '../options.ts'
 import { StreamSupport } from '../watch/stream-support.ts'
 import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
-import { asClientError, closedError, errorOf, staleError } from './failures.ts'
+import { asClientError, closedError, errorOf, Stranger, staleError } from './failures.ts'
 
 /** A server that takes so long for a new connection has many waiting. Milliseconds. */
 export const CROWDED_MS = 500
@@ -53,6 +55,10 @@ export class Http {
   /** Where polls wait. */
   readonly leaderCheck: LeaderCheck
   readonly streams: StreamSupport
+  readonly cluster = new OwnCluster({
+    urls: () => this.endpoints.urls,
+    probe: (url, target) => this.probe(url, target, true),
+  })
   /** Called when the list of members may be another one. */
   doubtMembers = (): void => {}
   /** It is lean, and the cluster takes its renewals. */
@@ -265,14 +271,15 @@ export class Http {
       } catch (thrown) {
         ask.signal?.throwIfAborted()
         if (this.#over.signal.aborted) throw closedError(reads)
-        const error = asClientError(thrown, endpoint, reads || this.#wire.isNeverSent(thrown), earlier)
+        const isNeverSent = thrown instanceof Stranger || this.#wire.isNeverSent(thrown)
+        const error = asClientError(thrown, endpoint, reads || isNeverSent, earlier)
         if (!isServersFault(error)) {
           if (error instanceof ApiError) this.endpoints.worked(endpoint, ask.endpoint !== undefined)
           throw error
         }
         if (ask.waits === true && (await this.#givesWay(beganMs, ask.signal))) throw error
         this.leave(endpoint, error)
-        const mayRepeat = error.definite || reads || ask.repeatable === true || this.#wire.isNeverSent(thrown)
+        const mayRepeat = error.definite || reads || ask.repeatable === true || isNeverSent
         if (!mayRepeat || attemptsMax === 1 || isStoreFull(error)) throw error
         if (!error.definite) earlier ??= error
         tried.push(endpoint)
@@ -282,7 +289,7 @@ export class Http {
         // Every server was asked: from here on the time is bounded too, or a call would take many times its limit.
         if (performance.now() - beganMs > (ask.timeoutMs ?? timeoutMs)) throw error
         // What never reached a server has cost it nothing.
-        if (!this.#wire.isNeverSent(thrown) && this.#budget?.take() === false) throw error
+        if (!isNeverSent && this.#budget?.take() === false) throw error
         rests += 1
         await this.rest(ask, rests, error)
         ask.signal?.throwIfAborted()
@@ -295,7 +302,7 @@ export class Http {
     const { credentials } = this.settings
     credentials.followToken()
     const { authorization } = credentials
-    const answer = await this.#sendOnce(endpoint, ask, attempt)
+    const answer = await this.#sendToOwn(endpoint, ask, attempt)
     // Only the first time: where all members are stale, reads would hop between their pasts.
     if (answer.index > 0 && this.endpoints.turnsStale(endpoint, answer.isStale))
       this.leave(endpoint, staleError(endpoint))
@@ -305,6 +312,23 @@ export class Http {
     if (!mayLogInAgain || credentials.authorization === authorization) return answer
     await answer.body.dump()
     return this.#send(endpoint, ask, attempt, false)
+  }
+
+  /** @throws Stranger, unless the caller has named the server. */
+  async #sendToOwn(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
+    if (ask.endpoint !== undefined) return this.#sendOnce(endpoint, ask, attempt)
+    const { cluster } = this
+    if (cluster.isStranger(endpoint) && !(await unlessAborted(cluster.admits(endpoint), ask.signal)))
+      throw new Stranger()
+    const answer = await this.#sendOnce(endpoint, ask, attempt)
+    if (cluster.matches(answer.clusterId)) return answer
+    answer.body.on('error', () => {})
+    if (await unlessAborted(cluster.accepts(endpoint, answer.clusterId), ask.signal)) {
+      this.doubtMembers()
+      return answer
+    }
+    answer.body.destroy()
+    throw new Stranger()
   }
 
   async #sendOnce(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
@@ -333,6 +357,13 @@ export class Http {
       throw thrown
     }
   }
+}
+
+/** False as soon as the signal aborts. */
+async function unlessAborted(verdict: Promise<boolean>, signal: AbortSignal | undefined): Promise<boolean> {
+  const aborted = Promise.withResolvers<boolean>()
+  using _listener = signal && addAbortListener(signal, () => aborted.resolve(false))
+  return await Promise.race([verdict, aborted.promise])
 }
 
 function isRead({ method }: Ask): boolean {

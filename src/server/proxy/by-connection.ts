@@ -5,9 +5,11 @@
  * credentials only once, outlive a token.
  */
 import { createSecureContext, type SecureContext } from 'node:tls'
-import { MusterClient } from '../../client/client.ts'
+import { Members } from '../../client/cluster/members.ts'
 import { readConnection } from '../../client/transport/connection-file.ts'
 import { type ClientTls, Credentials } from '../../client/transport/credentials.ts'
+import { Http } from '../../client/transport/http.ts'
+import { Wire } from '../../client/transport/wire.ts'
 import { systemCaContext } from '../../platform/system-cas.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
@@ -43,18 +45,15 @@ export function byConnection(
     findPeers: async () => readConnection(connectionFile).endpoints,
     remember: () => {},
     list: async (url) => {
-      await using client = new MusterClient({
-        endpoints: [url],
-        tls: sources.tls,
-        syncMs: 0,
-        timeoutMs,
-        retry: { attemptsMax: 1 },
-      })
-      return (await client.members.list()).map((member) => {
+      const options = { endpoints: [url], tls: sources.tls, timeoutMs, retry: { attemptsMax: 1 } }
+      const http = new Http(options, (settings) => new Wire(settings))
+      const listed = await new Members(http).list().finally(() => http.close())
+      const members = listed.map((member) => {
         // The token must not go out in the clear because a member also listens without TLS.
         const clientURLs = member.clientURLs.filter((own) => own.startsWith('https:') || !url.startsWith('https:'))
         return { clientURLs, peerURLs: clientURLs }
       })
+      return { members, clusterId: http.cluster.id }
     },
     tls: {
       connectOptions: () => {

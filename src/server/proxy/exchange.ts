@@ -9,8 +9,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
+import type { OwnCluster } from '../../client/failover/own-cluster.ts'
+import { Stranger } from '../../client/transport/failures.ts'
 import { send, sendMessage } from '../../http/response/send.ts'
-import { requestHeaders, responseHeaders } from './headers.ts'
+import { clusterIdIn, requestHeaders, responseHeaders } from './headers.ts'
 
 /** A request body goes out in pieces of so many bytes, so that a member that takes none is noticed. */
 const PIECE_BYTES = 64 * 1024
@@ -49,6 +51,9 @@ export class Exchange implements Dispatcher.DispatchHandler {
   #isSent = false
   #isAnswering = false
   #isOver = false
+  #cluster: OwnCluster | undefined
+  /** What undici tells while an answer with another cluster's id is judged. The answer is paused, so this is one chunk and its end at most. */
+  #held: (() => void)[] | undefined
 
   /** @param urls members worth asking, the best first. @param isWatch it is answered when something happens. */
   constructor(
@@ -71,7 +76,8 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#isSafe = request.method === 'GET' || request.method === 'HEAD' || request.method === 'OPTIONS'
   }
 
-  start(): void {
+  start(cluster: OwnCluster): void {
+    this.#cluster = cluster
     this.#response.on('close', () => {
       if (this.#isOver) return
       this.#end('client_left')
@@ -106,12 +112,37 @@ export class Exchange implements Dispatcher.DispatchHandler {
     if (this.#isOver) controller.abort(new Error('the client left'))
   }
 
-  onResponseStart(controller: Dispatcher.DispatchController, status: number, _: object, statusText?: string): void {
+  onResponseStart(
+    controller: Dispatcher.DispatchController,
+    status: number,
+    headers: Record<string, unknown>,
+    statusText?: string,
+  ): void {
     if (status < 200) return
-    this.#isAnswering = true
-    this.#port.worked(this.#urls[this.#at] as string)
     const raw = controller.rawHeaders
     const pairs = Array.isArray(raw) ? responseHeaders(raw) : []
+    const begin = (): void => this.#begin(status, statusText, pairs)
+    const clusterId = clusterIdIn(headers)
+    if (this.#cluster?.matches(clusterId) === false) void this.#judge(controller, clusterId, begin)
+    else begin()
+  }
+
+  async #judge(controller: Dispatcher.DispatchController, clusterId: string, begin: () => void): Promise<void> {
+    const held = [begin]
+    this.#held = held
+    controller.pause()
+    const isOurs = await this.#cluster?.accepts(this.#urls[this.#at] as string, clusterId)
+    if (!isOurs) controller.abort(new Stranger())
+    this.#held = undefined
+    if (this.#isOver) return
+    if (!isOurs) return this.onResponseError(controller, new Stranger())
+    for (const tell of held) tell()
+    controller.resume()
+  }
+
+  #begin(status: number, statusText: string | undefined, pairs: string[]): void {
+    this.#isAnswering = true
+    this.#port.worked(this.#urls[this.#at] as string)
     if (!pairs.some((text) => text.toLowerCase() === 'access-control-allow-origin')) {
       pairs.unshift(...this.#port.cors(this.#request))
     }
@@ -125,19 +156,20 @@ export class Exchange implements Dispatcher.DispatchHandler {
   }
 
   onResponseData(controller: Dispatcher.DispatchController, chunk: Buffer): void {
+    if (this.#held?.push(() => this.onResponseData(controller, chunk))) return
     if (this.#response.write(chunk)) return
     controller.pause()
     this.#response.once('drain', () => controller.resume())
   }
 
   onResponseEnd(): void {
-    if (this.#isOver) return
+    if (this.#isOver || this.#held?.push(() => this.onResponseEnd())) return
     this.#end(undefined)
     this.#response.end()
   }
 
-  onResponseError(_: Dispatcher.DispatchController, error: Error): void {
-    if (this.#isOver) return
+  onResponseError(controller: Dispatcher.DispatchController, error: Error): void {
+    if (this.#isOver || this.#held?.push(() => this.onResponseError(controller, error))) return
     if ((error as NodeJS.ErrnoException).code === 'UND_ERR_INVALID_ARG') {
       this.#end('broken_off')
       send(this.#response, 400, ['Content-Type', 'text/plain; charset=utf-8', 'Connection', 'close'], '400 Bad Request')

@@ -1,14 +1,15 @@
 /**
- * Moving clients away from a member that hangs.
+ * Moving clients away from a member that hangs, or belongs to another cluster.
  *
  * Owns: which members clients depend on, and what becomes of their requests when one is left. Leaves to others: the decision
  * (`hang-detector.ts`), the order of members (`client/failover/choice.ts`).
  */
 import type { ServerResponse } from 'node:http'
 import type { Choice } from '../../client/failover/choice.ts'
+import { OwnCluster } from '../../client/failover/own-cluster.ts'
 import type { Exchange, ExchangePort } from './exchange.ts'
 import { HangDetector } from './hang-detector.ts'
-import { isHealthy } from './probe.ts'
+import { type Probed, probe } from './probe.ts'
 
 export interface FailoverOptions {
   readonly endpoints: Choice
@@ -20,19 +21,25 @@ export interface FailoverOptions {
 
 /** Probes from the moment it is made. */
 export class Failover {
+  readonly cluster = new OwnCluster({
+    urls: () => this.#options.endpoints.all,
+    probe: (url, path) => this.#probe(url, path).then((answer) => (answer?.status === 200 ? answer : undefined)),
+  })
   readonly #options: FailoverOptions
   readonly #hangDetector: HangDetector
   /** At most one for each connection of a client. */
   readonly #exchanges = new Set<Exchange>()
+  /** It has shown the id of our cluster, and answered ever since. Not all answers to clients have that id. */
+  #ownUrl: string | undefined
 
   constructor(options: FailoverOptions) {
-    const { endpoints, port, probeMs } = options
+    const { endpoints, probeMs } = options
     this.#options = options
     this.#hangDetector = new HangDetector({
       restMs: probeMs,
       inUse: () => this.#inUse(),
       all: () => endpoints.all,
-      isHealthy: (url) => isHealthy(port.to(url), port.proxyId, probeMs),
+      isHealthy: (url) => this.#isHealthy(url),
       leave: (url, healthyUrl) => this.#leave(url, healthyUrl),
     })
     this.#hangDetector.start()
@@ -41,18 +48,39 @@ export class Failover {
   /** The members worth asking now, the best first. */
   available(): readonly string[] {
     const { endpoints } = this.#options
-    return endpoints.ordered().filter((url) => !endpoints.isAvoided(url))
+    return endpoints.ordered().filter((url) => !endpoints.isAvoided(url) && !this.cluster.isStranger(url))
   }
 
   /** Starts an exchange, and looks after it until its client is answered or gone. */
   run(exchange: Exchange, response: ServerResponse): void {
     this.#exchanges.add(exchange)
     response.once('close', () => this.#exchanges.delete(exchange))
-    exchange.start()
+    exchange.start(this.cluster)
   }
 
   stop(): void {
     this.#hangDetector.stop()
+  }
+
+  #probe(url: string, path: string): Promise<Probed | undefined> {
+    const { port, probeMs } = this.#options
+    return probe(port.to(url), path, port.proxyId, probeMs)
+  }
+
+  /**
+   * `/health` needs the leader's word: a member that is cut off from the others still answers `/version`, but its watches are as dead as
+   * those of a frozen one. A refusal such as that of `--host-whitelist` shows a member that works, and counts as yes.
+   */
+  async #isHealthy(url: string): Promise<boolean> {
+    const { cluster } = this
+    const answer = await this.#probe(url, '/health')
+    if (answer === undefined && url === this.#ownUrl) this.#ownUrl = undefined
+    if (answer === undefined || answer.status >= 500) return false
+    if (cluster.id === '' || (url === this.#ownUrl && !cluster.isStranger(url))) return true
+    const listed = await this.#probe(url, '/v2/members')
+    if (listed === undefined || !(await cluster.accepts(url, listed.clusterId))) return false
+    this.#ownUrl = url
+    return true
   }
 
   /** The member that gets the next request, and those at which reads and watches wait. */

@@ -6,9 +6,14 @@
  */
 
 /** One member as the peers list it. */
-export interface ListedMember {
+interface ListedMember {
   readonly peerURLs: readonly string[]
   readonly clientURLs: readonly string[]
+}
+
+export interface MemberList {
+  readonly clusterId?: string
+  readonly members: readonly ListedMember[]
 }
 
 export interface MembershipOptions {
@@ -18,7 +23,9 @@ export interface MembershipOptions {
   readonly findPeers?: (() => Promise<readonly string[]>) | undefined
   readonly refreshMs: number
   /** Asks at one peer URL. Rejects when there is no answer. */
-  readonly list: (peerUrl: string) => Promise<readonly ListedMember[]>
+  readonly list: (peerUrl: string) => Promise<MemberList>
+  /** Whether a list with this id is that of our cluster. */
+  readonly accepts: (peerUrl: string, clusterId: string) => Promise<boolean>
   /** Called with what was learned, whenever it is news. */
   readonly learned: (clientUrls: readonly string[], peerUrls: readonly string[]) => void
   readonly log: {
@@ -96,9 +103,11 @@ export class Membership {
   async #firstAnswer(peerUrls: readonly string[], reasons: string[]): Promise<readonly ListedMember[] | undefined> {
     for (const peerUrl of peerUrls) {
       try {
-        const members = await this.#options.list(peerUrl)
-        if (members.length > 0) return members
-        reasons.push(`${peerUrl} lists no members`)
+        const { members, clusterId = '' } = await this.#options.list(peerUrl)
+        if (this.#stopped) return undefined
+        if (members.length === 0) reasons.push(`${peerUrl} lists no members`)
+        else if (await this.#options.accepts(peerUrl, clusterId)) return members
+        else reasons.push(`${peerUrl} belongs to another cluster`)
       } catch (error) {
         reasons.push((error as Error).message)
       }

@@ -1,28 +1,33 @@
 /**
- * One question to a member: does it serve?
+ * A proxy's own questions to a member: does it serve, and whose is it?
  *
- * Owns: what is asked, and what counts as yes. Leaves to others: when to ask (`hang-detector.ts`).
+ * Owns: the request and its limit of time. Leaves to others: when to ask, and what follows (`failover.ts`).
  */
 import type { Dispatcher } from 'undici'
-import { PASSED_HEADER } from './headers.ts'
+import { clusterIdIn, PASSED_HEADER } from './headers.ts'
+
+export interface Probed {
+  readonly status: number
+  /** Empty: it does not say. */
+  readonly clusterId: string
+}
 
 /**
- * Asks `/health`, which needs the leader's word: a member that is cut off from the others still answers `/version`, but its watches are
- * as dead as those of a frozen one. A refusal such as that of `--host-whitelist` shows a member that works, and counts as yes.
+ * Undefined: no answer came in time.
  *
  * @param proxyId so that a probe is not passed on by this proxy, if the URL leads back to it.
  */
-export function isHealthy(member: Dispatcher, proxyId: string, msMax: number): Promise<boolean> {
+export function probe(member: Dispatcher, path: string, proxyId: string, msMax: number): Promise<Probed | undefined> {
   return new Promise((done) => {
     const signal = AbortSignal.timeout(msMax)
     // undici heeds the signal only once it has a connection.
-    signal.addEventListener('abort', () => done(false))
-    member.request({ method: 'GET', path: '/health', headers: [PASSED_HEADER, proxyId], signal }).then(
-      ({ statusCode, body }) => {
+    signal.addEventListener('abort', () => done(undefined))
+    member.request({ method: 'GET', path, headers: [PASSED_HEADER, proxyId], signal }).then(
+      ({ statusCode, headers, body }) => {
         body.dump().catch(() => {})
-        done(statusCode < 500)
+        done({ status: statusCode, clusterId: clusterIdIn(headers) })
       },
-      () => done(false),
+      () => done(undefined),
     )
   })
 }

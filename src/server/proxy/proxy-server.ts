@@ -20,7 +20,7 @@ import { collectBody } from './body.ts'
 import { Exchange, type ExchangePort } from './exchange.ts'
 import { Failover } from './failover.ts'
 import { PASSED_HEADER } from './headers.ts'
-import { type ListedMember, Membership } from './membership.ts'
+import { type MemberList, Membership } from './membership.ts'
 import { Upstreams, type UpstreamTls } from './upstreams.ts'
 
 export interface ProxyServerOptions {
@@ -40,7 +40,7 @@ export interface ProxyServerOptions {
   /** See `FailoverOptions`. */
   readonly probeMs: number
   /** Asks at one peer URL who is in the cluster. */
-  readonly list: (peerUrl: string) => Promise<readonly ListedMember[]>
+  readonly list: (peerUrl: string) => Promise<MemberList>
   /** Remembers where the members are. */
   readonly remember: (peerUrls: readonly string[]) => void
   readonly log: HttpLog
@@ -107,6 +107,7 @@ export class ProxyServer {
       refreshMs: options.refreshMs,
       findPeers: options.findPeers,
       list: options.list,
+      accepts: (url, clusterId) => this.#failover.cluster.accepts(url, clusterId),
       learned: (clientUrls, peerUrls) => {
         this.#endpoints.set(shuffled(clientUrls, options.random))
         this.#upstreams.keep(clientUrls)

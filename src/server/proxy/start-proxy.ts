@@ -69,7 +69,7 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
     answerMsMax: ANSWER_MS + 2 * config.electionTimeoutMs,
     // Whoever has raised the election timeout expects slow answers.
     probeMs: Math.max(PROBE_MS_MIN, config.electionTimeoutMs),
-    list: async (url) => (await fetchListing(url, peer, LIST_MS_MAX)).members,
+    list: (url) => fetchListing(url, peer, LIST_MS_MAX),
     remember,
     log,
     limits: {

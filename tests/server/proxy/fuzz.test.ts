@@ -68,7 +68,7 @@ beforeAll(async () => {
     readMsMax: 0,
     answerMsMax: 10_000,
     probeMs: 1000,
-    list: async () => [{ peerURLs: [], clientURLs: [`http://127.0.0.1:${member.port}`] }],
+    list: async () => ({ members: [{ peerURLs: [], clientURLs: [`http://127.0.0.1:${member.port}`] }] }),
     remember: () => {},
     log,
   })

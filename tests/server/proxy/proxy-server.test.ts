@@ -1,15 +1,17 @@
 /** A proxy in front of servers of the test's own, or of a true key space: what passes through, and when another member is asked. */
 
 import { once } from 'node:events'
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
 import { type AddressInfo, createServer as createTcpServer } from 'node:net'
+import { createSecureContext } from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { ProxyServer, type ProxyServerOptions } from '../../../src/server/proxy/proxy-server.ts'
 import { cpuMs } from '../../support/cpu-time.ts'
 import { eventually, NEVER_MS } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { startHttp } from '../../support/http-member.ts'
-import { RawConnection } from '../../support/raw-http.ts'
+import { exchange, RawConnection } from '../../support/raw-http.ts'
+import { SECURE, startOfCluster, startSecureOdd } from '../../support/secure-odd-server.ts'
 
 type Handler = (request: IncomingMessage, response: ServerResponse) => unknown
 
@@ -19,20 +21,10 @@ interface Upstream {
   close(): void
 }
 
+/** A member with TLS that wants a token. */
 async function upstream(handler: Handler): Promise<Upstream> {
-  const asked: string[] = []
-  const server = createServer((request, response) => {
-    asked.push(`${request.method} ${request.url}`)
-    void handler(request, response)
-  })
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const close = (): void => {
-    server.closeAllConnections()
-    server.close()
-  }
-  onTestFinished(close)
-  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, asked, close }
+  const { stop, ...server } = await startSecureOdd(handler)
+  return { ...server, close: stop }
 }
 
 /** A proxy for members at `clientUrls`, which are asked in this order. */
@@ -50,9 +42,11 @@ async function proxyFor(clientUrls: readonly string[], options: Partial<ProxySer
     readMsMax: 0,
     answerMsMax: 10_000,
     probeMs: 600_000,
-    list: async () => [{ peerURLs: ['http://10.0.0.1:2380'], clientURLs: clientUrls }],
+    list: async () => ({ members: [{ peerURLs: ['http://10.0.0.1:2380'], clientURLs: clientUrls }] }),
     remember: (urls) => remembered.push(urls),
     log: { debug: note, info: note, warn: note, error: note },
+    tls: { connectOptions: () => ({ secureContext: createSecureContext(SECURE.tls) }) },
+    login: () => `Bearer ${SECURE.auth.token}`,
     // Leaves every URL where it is.
     random: () => 0.999,
     ...options,
@@ -226,7 +220,7 @@ describe('who the members are', () => {
     const list: ProxyServerOptions['list'] = async () => {
       answers += 1
       if (answers === 1) throw new Error('nobody there')
-      return [{ peerURLs: ['http://10.0.0.7:2380'], clientURLs: [member.url] }]
+      return { members: [{ peerURLs: ['http://10.0.0.7:2380'], clientURLs: [member.url] }] }
     }
     const { url, remembered } = await proxyFor([], { list })
     expect((await ask(`${url}/v2/keys/a`)).text).toBe('{"message":"httpproxy: zero endpoints currently available"}')
@@ -244,7 +238,7 @@ describe('who the members are', () => {
     const list: ProxyServerOptions['list'] = async (peerUrl) => {
       asked.push(peerUrl)
       const isFirst = asked.length === 1
-      return [{ peerURLs: ['http://10.0.0.2:2380'], clientURLs: [isFirst ? old.url : young.url] }]
+      return { members: [{ peerURLs: ['http://10.0.0.2:2380'], clientURLs: [isFirst ? old.url : young.url] }] }
     }
     const { url } = await proxyFor([], { list, refreshMs: 20 })
     await eventually('the new member to be asked', async () => (await ask(`${url}/v2/keys/a`)).text === 'young')
@@ -419,7 +413,7 @@ describe('a member that begins to hang', () => {
     const second = await upstream((_, response) => response.end('second'))
     // Only probes can move this proxy. The second member is not known until the first holds what it should.
     const clientURLs = [first.url]
-    const list = async () => [{ peerURLs: [], clientURLs: [...clientURLs] }]
+    const list = async () => ({ members: [{ peerURLs: [], clientURLs: [...clientURLs] }] })
     const options = { list, refreshMs: 10, probeMs: 200, answerMsMax: 600_000, failureWaitMs: 0 }
     const { url, lines } = await proxyFor([], options)
     await endpoints(url, 1)
@@ -454,5 +448,48 @@ describe('a member that begins to hang', () => {
     held[0]?.end('late')
     expect((await write).text).toBe('late')
     expect(second.asked.filter((line) => line !== 'GET /health')).toEqual(['GET /v2/keys/a'])
+  })
+})
+
+test('the name under which it is asked has no say in TLS towards a member', async () => {
+  const member = await upstream(({ headers }, response) => response.end(headers.host))
+  const port = Number(new URL((await proxyFor([member.url])).url).port)
+  for (const host of ['consul.test', 'other.test', '127.0.0.1'])
+    expect(`${await exchange(port, `GET /a HTTP/1.1\r\nHost: ${host}\r\n\r\n`)}`).toContain(host)
+  expect(member.sockets).toHaveLength(1)
+})
+
+describe('another cluster at the address of a member', () => {
+  const valueAt = async (url, init) => JSON.parse((await ask(`${url}/v2/keys/a`, init)).text).node.value
+
+  test('answers no client while ours is healthy', async () => {
+    const [a, b] = [await startOfCluster('ours'), await startOfCluster('ours')]
+    const { url } = await proxyFor([a.url, b.url], { failureWaitMs: 0 })
+    await valueAt(url)
+    a.clusterId = 'foreign'
+    expect(await valueAt(url)).toBe('ours')
+    expect(await endpoints(url, 1)).toEqual([b.url])
+  })
+
+  test.for(['GET', 'HEAD', 'PUT'])('is followed after a restore, and a %s does not fail', async (method) => {
+    const [a, b] = [await startOfCluster('ours'), await startOfCluster('ours')]
+    const { url } = await proxyFor([a.url, b.url])
+    await valueAt(url)
+    a.clusterId = 'restored'
+    b.isHealthy = false
+    expect((await ask(`${url}/v2/keys/a`, { method })).status).toBe(200)
+    expect(await valueAt(url)).toBe('restored')
+  })
+
+  test('does not get to say who the members are', async () => {
+    const [ours, foreign] = [await startOfCluster('ours'), await startOfCluster('foreign')]
+    let rounds = 0
+    const list = async () => {
+      const { clusterId, url } = rounds++ === 0 ? ours : foreign
+      return { clusterId, members: [{ peerURLs: [], clientURLs: [url] }] }
+    }
+    const { url } = await proxyFor([], { list, refreshMs: 10 })
+    await eventually('further rounds', () => rounds > 2)
+    expect(await valueAt(url)).toBe('ours')
   })
 })
