@@ -67,7 +67,7 @@ describe.for([false, true])('another cluster at a known address (lean: %s)', (le
 test('two short outages do not add up to a reason to follow a stranger', async () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => vi.useRealTimers())
-  let answer
+  let answer: { clusterId: string } | undefined
   const cluster = new OwnCluster({ urls: () => ['a', 'b'], probe: async () => answer })
   for (const isUp of [true, false, true, false]) {
     answer = isUp ? { clusterId: 'ours' } : undefined

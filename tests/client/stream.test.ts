@@ -1,7 +1,7 @@
 /** Watches and views over muster's stream: what they make of servers that break off, go silent or lose their data. */
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
-import { clientOf, startOdd } from '../support/odd-server.ts'
+import { secureClientOf, startSecureOdd } from '../support/secure-odd-server.ts'
 
 type Script = (response: ServerResponse) => void
 
@@ -21,15 +21,12 @@ function begin(response: ServerResponse, index: number, cluster = 'one'): Server
 /** A server whose directory `/d` is empty at index 10. Each stream that it is asked for follows the next script. */
 async function scripted(...scripts: readonly Script[]) {
   const from: string[] = []
-  const { url } = await startOdd(
-    (request, response) => {
-      const { pathname, searchParams } = new URL(request.url ?? '', 'http://a')
-      if (pathname !== '/muster/v1/events') begin(response, 10).end('{"action":"get","node":{"key":"/d","dir":true}}')
-      else scripts[from.push(searchParams.get('waitIndex') ?? '') - 1]?.(response)
-    },
-    { hasStreams: true },
-  )
-  return { from, client: clientOf([url], { leaderLookMs: 0 }) }
+  const { url } = await startSecureOdd((request, response) => {
+    const { pathname, searchParams } = new URL(request.url ?? '', 'http://a')
+    if (pathname !== '/muster/v1/events') begin(response, 10).end('{"action":"get","node":{"key":"/d","dir":true}}')
+    else scripts[from.push(searchParams.get('waitIndex') ?? '') - 1]?.(response)
+  })
+  return { from, client: secureClientOf([url], { leaderLookMs: 0 }) }
 }
 
 test('a stream that breaks within a line goes on behind the last whole one', async () => {

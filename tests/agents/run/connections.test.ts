@@ -6,8 +6,8 @@ import { OwnInstance } from '../../../src/agents/run/own-instance.ts'
 import { SharedStream } from '../../../src/agents/run/shared-stream.ts'
 import { settleAnnouncing } from '../../../src/catalog/settings.ts'
 import { NEVER_MS } from '../../support/eventually.ts'
-import { clientOf, startOdd } from '../../support/odd-server.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
+import { secureClientOf, startSecureOdd } from '../../support/secure-odd-server.ts'
 
 function read(streams, path) {
   const over = new AbortController()
@@ -51,8 +51,8 @@ test('a path that is refused ends only its own reader', async () => {
 })
 
 test('a request times out while it waits behind one that hangs', async () => {
-  const hanging = await startOdd(() => {})
-  const client = clientOf([hanging.url], { lean: true, connectionsMax: 1 })
+  const hanging = await startSecureOdd(() => {})
+  const client = secureClientOf([hanging.url], { lean: true, connectionsMax: 1 })
   client.get('/first', { timeoutMs: NEVER_MS }).catch(() => {})
   await expect(client.get('/second', { timeoutMs: 10, attemptsMax: 1 })).rejects.toMatchObject({ retriable: true })
 })
