@@ -1,6 +1,7 @@
 /** Where a client goes when a server is switched off, goes silent or belongs to another cluster. All with TLS and a token. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { OwnCluster } from '../../src/client/failover/own-cluster.ts'
+import { PollTimeout } from '../../src/client/watch/poll-timeout.ts'
 import { errorOf, eventText } from '../support/odd-server.ts'
 import { secureClientOf, startOfCluster, startSecureOdd } from '../support/secure-odd-server.ts'
 import { TcpProxy } from '../support/tcp-proxy.ts'
@@ -22,6 +23,9 @@ test.for([
   ['stream', { leaderLookMs: 0 }, 300, `{"index":2,"events":[${EVENT.trim()}]}\n`],
   ['poll', { streams: false, leaderLookMs: 10, timeoutMs: 500 }, 600_000, EVENT],
 ])('a %s leaves a server that has gone silent', async ([, options, pollMs, text]) => {
+  // A watch's first polls are short, and would end by themselves.
+  const spy = vi.spyOn(PollTimeout.prototype, 'pollMs', 'get').mockReturnValue(pollMs)
+  onTestFinished(() => spy.mockRestore())
   const silent = await startSecureOdd(
     ({ url }, answer) => url.includes('waitIndex') && answer.writeHead(200, HEAD).flushHeaders(),
   )
