@@ -3,8 +3,8 @@
  *
  * Owns: when another member is tried, passing bytes on as they come, and what the client hears when no member answers.
  *
- * A write is never sent twice: another member is tried only when nothing of the request reached the first (no connection), or
- * when asking twice changes nothing (GET, HEAD, OPTIONS).
+ * A write is never sent twice: another member is tried only when nothing of the request reached the first (no connection), when the
+ * first could not check the login, or when asking twice changes nothing (GET, HEAD, OPTIONS).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Readable } from 'node:stream'
@@ -16,6 +16,9 @@ import { clusterIdIn, requestHeaders, responseHeaders } from './headers.ts'
 
 /** A request body goes out in pieces of so many bytes, so that a member that takes none is noticed. */
 const PIECE_BYTES = 64 * 1024
+
+/** The member has done nothing, since it is cut off and does not know the login. It still serves the logins that it knows. */
+class LoginUnconfirmed extends Error {}
 
 /** What an exchange needs of the proxy. */
 export interface ExchangePort {
@@ -119,6 +122,8 @@ export class Exchange implements Dispatcher.DispatchHandler {
     statusText?: string,
   ): void {
     if (status < 200) return
+    if (headers['x-muster-login'] === 'unconfirmed' && this.#at + 1 < this.#urls.length)
+      return controller.abort(new LoginUnconfirmed())
     const raw = controller.rawHeaders
     const pairs = Array.isArray(raw) ? responseHeaders(raw) : []
     const begin = (): void => this.#begin(status, statusText, pairs)
@@ -170,6 +175,7 @@ export class Exchange implements Dispatcher.DispatchHandler {
 
   onResponseError(controller: Dispatcher.DispatchController, error: Error): void {
     if (this.#isOver || this.#held?.push(() => this.onResponseError(controller, error))) return
+    if (error instanceof LoginUnconfirmed) return this.#next()
     if ((error as NodeJS.ErrnoException).code === 'UND_ERR_INVALID_ARG') {
       this.#end('broken_off')
       send(this.#response, 400, ['Content-Type', 'text/plain; charset=utf-8', 'Connection', 'close'], '400 Bad Request')

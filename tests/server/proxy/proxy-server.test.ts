@@ -160,6 +160,17 @@ describe('when a member cannot be had', () => {
     expect(await endpoints(url, 1)).toEqual([member.url])
   })
 
+  test('a member that cannot check the login is passed over for that request alone', async () => {
+    const unsure = await upstream((_request, response) =>
+      response.writeHead(500, ['X-Muster-Login', 'unconfirmed']).end('cut off'),
+    )
+    const member = await upstream((_request, response) => response.end('here'))
+    const [both, alone] = [await proxyFor([unsure.url, member.url]), await proxyFor([unsure.url])]
+    const post = async ({ url }) => (await ask(`${url}/v2/keys/a`, { method: 'POST', body: 'value=1' })).text
+    expect([await post(both), await post(alone)]).toEqual(['here', 'cut off'])
+    expect(await endpoints(both.url, 2)).toContain(unsure.url)
+  })
+
   test('a write that may have reached a member is not sent to another; a read is', async () => {
     const broken = [
       await upstream((request) => request.destroy()),
