@@ -28,7 +28,7 @@ async function start() {
 test('parallel requests share a connection, a long burst earns more, and a renewal after it closes those', async () => {
   const server = await start()
   const client = leanOf(server)
-  await reads(client, 30)
+  await reads(client, 12)
   expect(server.sockets).toHaveLength(1)
   await reads(client, 200)
   expect(server.sockets.length).toBeGreaterThan(1)

@@ -77,7 +77,8 @@ export async function register(client: RegisterClient, options: RegisterOptions)
   const { signal, logger = SILENT } = options
   signal?.throwIfAborted()
   const outages = new WatchedOutages(logger)
-  const store = clientStore(client, requestTimeoutMs(settings.refreshMs))
+  let requestMs = requestTimeoutMs(settings.refreshMs)
+  const store = clientStore(client, () => requestMs)
   const announcement = new Announcement(settleService(options, settings.ttl), {
     store,
     drains: new DrainWatch(followOne(client), store, settings.refreshMs),
@@ -98,6 +99,8 @@ export async function register(client: RegisterClient, options: RegisterOptions)
   const close = (deregister: boolean, timeoutMs: number): Promise<boolean> => {
     client.closed.removeEventListener('abort', end)
     stopWatching?.()
+    // A member that hangs must leave time to deregister at another.
+    requestMs = Math.min(requestMs, requestTimeoutMs(timeoutMs / 2))
     return announcement.close(deregister, timeoutMs)
   }
   if (client.closed.aborted) end()

@@ -19,8 +19,8 @@ import { ClosedEarly, LeanConnection } from './lean-connection.ts'
 const LATE_TIMEOUTS_MAX = 3
 /** And no longer than this. Up to here TCP repeats a lost packet within about 6 s, so the end of a partition is noticed. */
 const LATE_MS_MAX = 15_000
-/** So many answers while others wait earn one more connection. */
-const ANSWERS_PER_CONNECTION = 32
+/** So many answers while others wait earn one more connection. With many more, a distant agent could not deregister its instances in time. */
+const ANSWERS_PER_CONNECTION = 12
 /** Nobody waits longer behind the body of an answer: its reader may itself be waiting for the next request. */
 const BODY_MS_MAX = 250
 
