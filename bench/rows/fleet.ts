@@ -1,3 +1,10 @@
+/**
+ * A fleet of agents, each with ten instances and a token of its own, over TLS. One instance in a hundred changes each minute,
+ * while DNS and a blocking query for each service read.
+ *
+ * The first part of the time is the steady state, in which CPU and latency are measured. Then the leader is killed and started again, and
+ * later each member restarts in turn. `fleet10k` is the steady state alone, with 10,000 instances.
+ */
 import { join } from 'node:path'
 import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'

@@ -1,3 +1,9 @@
+/**
+ * Puts back the expired keys of many instances with one transaction.
+ *
+ * After an outage a whole fleet does this at once, so it has to cost about as much as a renewal. It writes only where nothing is, and so takes
+ * nothing from a successor. Leaves to each registration whatever is less plain than that.
+ */
 import type { PlacedKey } from '../../catalog/layouts/keys.ts'
 import { ClientError, isStoreFull } from '../../client/errors.ts'
 import type { KeyStore } from './ports.ts'
