@@ -8,10 +8,13 @@ import { indexOf } from '../../client/watch/watch.ts'
 import { hasSeen } from '../../rollout/outcome.ts'
 import { type Lane, SEEN } from '../../rollout/records.ts'
 import { settingsOf } from '../../rollout/settings.ts'
+import type { Scope } from '../../rollout/verdicts.ts'
 import { SILENT } from '../log.ts'
 import { DocumentSource } from '../render/document-source.ts'
 import { readOnce, type Snapshot } from '../render/feed.ts'
 import { stagedPairs } from './staged-keys.ts'
+
+type Reading = readonly (readonly [path: string, now: Snapshot])[]
 
 export interface CheckedLane extends Lane {
   /** They hold while its keys stay as they are now. */
@@ -26,13 +29,10 @@ export async function checkLane(
 ): Promise<CheckedLane> {
   if (lane.state === undefined) return { ...lane, guards: [] }
   const { paths, live, target } = lane.state
-  const read: [string, Snapshot][] = []
   try {
-    for (const path of paths) read.push([path, await readOnce(new DocumentSource(client, SILENT), path, signal)])
+    const read = await readPaths(client, paths, signal)
     const guards = read.flatMap(([key, { missing, index }]) => (missing ? [] : { key, unchangedSince: index }))
-    const isTarget = (stagesExpiring: boolean): boolean =>
-      settingsOf(new Map(read.map(([path, now]) => [path, stagedPairs(now, live, stagesExpiring)]))).id === target.id
-    if (lane.seen < 0 || isTarget(false) || isTarget(true)) return { ...lane, guards }
+    if (lane.seen < 0 || isVersion(read, live, target.id)) return { ...lane, guards }
     // The copies may have other rights on a shape than we have. The history tells, but searching it costs more.
     for (const path of paths) {
       const change = await newestChange(client, path, { except: live, signal })
@@ -43,4 +43,27 @@ export async function checkLane(
     if (error instanceof ApiError && [401, 403].includes(error.status)) return { ...lane, guards: [] }
     throw error
   }
+}
+
+/** Whether the store has the keys of this version now. @throws ClientError */
+export async function isStored(
+  client: ClusterClient,
+  { paths, live }: Scope,
+  id: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  return isVersion(await readPaths(client, paths, signal), live, id)
+}
+
+async function readPaths(client: ClusterClient, paths: readonly string[], signal: AbortSignal): Promise<Reading> {
+  const read: [string, Snapshot][] = []
+  for (const path of paths) read.push([path, await readOnce(new DocumentSource(client, SILENT), path, signal)])
+  return read
+}
+
+function isVersion(read: Reading, live: readonly string[], id: string): boolean {
+  return [false, true].some(
+    (stagesExpiring) =>
+      settingsOf(new Map(read.map(([path, now]) => [path, stagedPairs(now, live, stagesExpiring)]))).id === id,
+  )
 }

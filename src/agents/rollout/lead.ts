@@ -43,6 +43,7 @@ import {
   type Scope,
 } from '../../rollout/verdicts.ts'
 import { Archive, readValues } from './archive.ts'
+import { isStored } from './freshness.ts'
 import { LaneLoop } from './lane-loop.ts'
 import type { CopyOptions, Newest } from './ports.ts'
 
@@ -141,8 +142,12 @@ export class Lead {
   async #isDue(lane: Lane, others: readonly Lane[], { settings, index }: Newest): Promise<boolean> {
     const { state } = lane
     if (state === undefined) return true
-    if (settings.id !== state.target.id)
-      return isNews(lane, { id: settings.id, index }) && !(await this.#canWait(lane, state, others, settings))
+    if (settings.id !== state.target.id) {
+      if (!isNews(lane, { id: settings.id, index })) return false
+      if (state.failure === undefined) return !(await this.#canWait(lane, state, others, settings))
+      // Just after a restore, this copy may still have a fix that the backup lacks. A round for that would forget the refusal.
+      return !(await isStored(this.#options.client, this.#scope, state.target.id, this.#over.signal))
+    }
     // The keys may have changed and changed back while only other lanes had a lead. Their values must not pass for the later ones.
     const isBetween = (at = 0): boolean => at > state.target.index && at < index
     if (!others.some((other) => isBetween(other.state?.good.index))) return false
