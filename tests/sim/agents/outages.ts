@@ -84,8 +84,10 @@ export class Outages extends Day {
       this.store.lead()
     }, 500)
     await elapse(random.between(2_000, 20_000))
-    const kinds = Array.from({ length: random.whole(1, 4) }, () => random.pick(Object.keys(FAULTS)))
-    rules.isOnlyCutOff = kinds.join() === 'partition of all agents'
+    rules.isOnlyCutOff = random.chance(0.2)
+    const kinds = rules.isOnlyCutOff
+      ? ['partition of all agents']
+      : Array.from({ length: random.whole(1, 4) }, () => random.pick(Object.keys(FAULTS)))
     await Promise.all(kinds.map((kind, at) => this.#inflict(kind, at * random.between(0, 40_000))))
     this.note('== the faults are over')
     await elapse(TTL_MS)
