@@ -120,9 +120,16 @@ export class Http {
     target: string,
     isAnonymous: boolean,
   ): Promise<Pick<Answer, 'text' | 'clusterId'> | undefined> {
-    const ask = { method: 'GET', target, isAnonymous } as const
+    // It may be the only way to learn of other members, so it must get past requests that hang at this one.
+    const ask = { method: 'GET', target, isAnonymous, isUrgent: true } as const
+    const isOnlyWay = this.settings.lean && this.endpoints.count === 1 && endpoint === this.endpoints.current
     try {
-      const open = await this.#wire.send(endpoint, ask, CONNECT_MS_MAX, this.endpoints)
+      const open = await this.#wire.send(
+        endpoint,
+        ask,
+        isOnlyWay ? this.settings.timeoutMs : CONNECT_MS_MAX,
+        this.endpoints,
+      )
       const text = await readAll(open, ask)
       return open.status === 200 ? { text, clusterId: open.clusterId } : undefined
     } catch {
