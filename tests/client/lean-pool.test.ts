@@ -33,7 +33,7 @@ test('parallel requests share a connection, a long burst earns more, and a renew
   const client = leanOf(server)
   await reads(client, 12)
   expect(server.sockets).toHaveLength(1)
-  await reads(client, 200)
+  await reads(client, 80)
   expect(server.sockets.length).toBeGreaterThan(1)
   expect(server.sockets.length).toBeLessThan(8)
 

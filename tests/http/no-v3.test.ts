@@ -26,7 +26,7 @@ test('a proxy passes that on', async () => {
   const proxy = new ProxyServer({
     ...{ isReadonly: false, peerUrls: [url], failureWaitMs: 60_000, refreshMs: 60_000, probeMs: 600_000 },
     ...{ dialMsMax: 5000, writeMsMax: 5000, readMsMax: 0, answerMsMax: 10_000 },
-    list: async () => [{ peerURLs: [url], clientURLs: [url] }],
+    list: async () => ({ members: [{ peerURLs: [url], clientURLs: [url] }] }),
     remember() {},
     log: { debug() {}, info() {}, warn() {}, error() {} },
   })

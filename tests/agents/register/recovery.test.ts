@@ -1,5 +1,5 @@
 /** Instances that have expired come back with one transaction, which takes nothing from anybody. */
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { Agent } from '../../../src/agents/register/agent.ts'
 import { clientStore } from '../../../src/agents/register/client-store.ts'
@@ -23,6 +23,9 @@ async function start(count, layouts = ['registrator']) {
   for (let at = 0; at < count; at++)
     agent.add(settleService({ name: 'web', id: `i${at}`, host: '10.0.0.1', port: 80 }, 30))
   await agent.settled()
+  // A renewal that began earlier lacks some of them.
+  const renew = vi.spyOn(store, 'renew')
+  await eventually('a renewal of all', () => renew.mock.calls.length > 0)
   const below = (node) =>
     [...(node.children?.values() ?? [])].flatMap((one) => [
       `${one.key} ${one.value} ${one.deadlineMs > 0}`,
