@@ -109,6 +109,12 @@ test.each(['memory', 'disk'])('a store without %s takes registrations, up to a r
     false,
     true,
   ])
+  const takesAll = (...values) => {
+    const changes = values.map((value, at) => ({ ...command.set(`/services/db/${at}`, value), ttl }))
+    gate.write({ kind: 'transaction', conditions: [], changes, note: '' }, () => {})
+    return rig.store.tree.find('/services/db') !== undefined
+  }
+  expect([takesAll('h:80', 'text'), takesAll('h:80', 'h:81')]).toEqual([false, true])
   const record = JSON.stringify({ host: 'h', port: 80, text: VALUE })
   for (let at = 0; at < 600; at++) takes(`/skydns/${at}`, record, ttl)
   expect(rig.store.tree.bytes / KIB / KIB).toBeCloseTo(2, 1)
