@@ -257,8 +257,8 @@ export class StateMachine {
     const history = this.#history
     const lost = (index: number): void => history.clear(index)
     const unsaved = this.#level >= Level.transactions ? this.#unsaved.all() : undefined
-    const { purges } = this
-    return { ...this.#settled(), nodes: takeNodes(this.#tree), recent: history.inMemory(), unsaved, purges, lost }
+    const settled = { ...this.#settled(), nodes: takeNodes(this.#tree), purges: this.purges }
+    return { ...settled, recent: history.inMemory(), recentFrom: history.memoryFrom, unsaved, lost }
   }
 
   /** The events that cannot be read from the disk yet, in order, also those that watchers can no longer look back to. */

@@ -44,8 +44,10 @@ export interface Image {
   readonly proof: ProofData
   /** Each directory before what is in it. To be read once. */
   readonly nodes: Iterable<Change>
-  /** The newest events. Older ones after `marks.clearedTo` are on the disk. */
+  /** All events from `recentFrom` on. Older ones after `marks.clearedTo` are on the disk. */
   readonly recent: readonly Event[]
+  /** It may lie before the first of them, since not every index has an event. The disk, which may be gone, is not asked about that gap. */
+  readonly recentFrom: number
   /** All that are not on the disk yet. Undefined: the cluster keeps no events beyond the window. */
   readonly unsaved: readonly Event[] | undefined
   /** As in a cut. */

@@ -88,12 +88,11 @@ export async function* sendState(
 
 /** Each row holds until the next is asked for. */
 async function* rowsOf(image: Image, history: HistoryReader): AsyncGenerator<Iterable<StateRow>, void, void> {
-  const { marks, recent } = image
+  const { marks, recent, recentFrom } = image
   const writer = new ByteWriter()
   yield [[MARKS_KEY, encodeMarks(writer, marks)]]
   if (image.unsaved !== undefined) yield* keptRows(writer, image.unsaved, marks.clearedTo, history, image.purges)
-  const memoryFrom = recent[0]?.index ?? marks.storeIndex + 1
-  for (let from = marks.clearedTo + 1; from < memoryFrom; ) {
+  for (let from = marks.clearedTo + 1; from < recentFrom; ) {
     const events = await history.read(from)
     if ('lostTo' in events) {
       image.lost(events.lostTo)
@@ -102,9 +101,9 @@ async function* rowsOf(image: Image, history: HistoryReader): AsyncGenerator<Ite
     }
     yield eventRows(
       writer,
-      events.filter(({ index }) => index < memoryFrom),
+      events.filter(({ index }) => index < recentFrom),
     )
-    from = (events.at(-1)?.index ?? memoryFrom) + 1
+    from = (events.at(-1)?.index ?? recentFrom) + 1
   }
   yield eventRows(writer, recent)
   yield nodeRows(writer, image)

@@ -49,7 +49,7 @@ test('while the directory cannot be made again, writes wait and a snapshot has e
   await untilAlarm('MUSTER_DATA_GONE')
   const writing = client.set('/keys/held', 'v')
   expect((await fetch(`${server.url}/health`)).status).toBe(503)
-  writeFileSync(`${dataDir}.snap`, await (await fetch(`${server.url}/muster/v1/snapshot?local=true`)).bytes())
+  writeFileSync(`${dataDir}.snap`, await (await fetch(`${server.url}/muster/v1/snapshot?quorum=false`)).bytes())
   expect((await readContents(`${dataDir}.snap`)).store.tree.find('/keys').children.size).toBe(300)
   rmSync(dataDir)
   await writing

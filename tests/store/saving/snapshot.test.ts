@@ -49,6 +49,15 @@ describe('sending', () => {
     expect(pauses).toBeGreaterThan(chunks.length / 3)
   })
 
+  test('needs no disk while memory has all past events, though the first index has none', async () => {
+    const rig = new StoreRig()
+    rig.apply({ kind: 'skipIndex', to: 5 })
+    rig.do(command.set('/k', 'v'))
+    const gone = { read: async () => ({ lostTo: 100 }) }
+    const store = await received(chunksOf(rig.store, gone))
+    expect([store.digest(), store.history.length]).toEqual([rig.store.digest(), 1])
+  })
+
   test('fails once when past events are damaged, and then does without them', async () => {
     const disk = new SavedStore()
     const rig = new StoreRig({ history: limits({ memoryEventsMax: 5 }) })
