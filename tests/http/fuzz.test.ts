@@ -87,7 +87,7 @@ test(`${ROUNDS} connections of nonsense at every path (seed ${SEED}) do no harm`
   })
   expect((await http.ask('GET', '/v2/keys/')).status).toBe(200)
   expect(http.member.store.watchers.count).toBe(0)
-  await eventually('no connection to be left', () => openSockets() === before)
+  await eventually('no connection to be left', () => openSockets() <= before)
 })
 
 test(`${JSON_ROUNDS} bodies of nonsense (seed ${SEED}) do no harm either`, { timeout: 120_000 }, async () => {
@@ -124,7 +124,7 @@ async function withoutFaults(work: (faults: readonly unknown[]) => Promise<void>
   }
 }
 
-/** Sockets of this process, both ends of each connection. */
+/** Sockets of this process, both ends of each connection. Those of earlier test files may close at any time. */
 function openSockets(): number {
   return process.getActiveResourcesInfo().filter((kind) => kind === 'TCPSocketWrap').length
 }

@@ -53,6 +53,11 @@ export function shortClientOf(endpoints: readonly string[], options: Partial<Cli
 
 const PATIENCE = { order: 'given', timeoutMs: 2_000, retry: { delayMsMin: 1, delayMsMax: 20 } } as const
 
+/** For a member that always answers. On a busy machine, a burst of requests can take longer than the short timeout. */
+export function patientClientOf(endpoints: readonly string[]): MusterClient {
+  return clientOf(endpoints, { timeoutMs: 30_000 })
+}
+
 function closedInTheEnd<Client extends ClusterClient>(client: Client): Client {
   onTestFinished(() => client.close())
   return client

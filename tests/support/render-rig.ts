@@ -16,7 +16,7 @@ import type { MusterClient } from '../../src/client/client.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import { FakeMember } from './fake-member.ts'
 import { type HttpMember, startHttp } from './http-member.ts'
-import { clientOf } from './odd-server.ts'
+import { clientOf, patientClientOf } from './odd-server.ts'
 import { scratchDir } from './scratch.ts'
 import { deadPort, TcpProxy } from './tcp-proxy.ts'
 
@@ -100,7 +100,7 @@ export async function startRenderRig(options: RenderRigOptions = {}): Promise<Re
   const path = (name: string): string => join(folder, name)
   return {
     http,
-    client: clientOf([`http://127.0.0.1:${http.port}`]),
+    client: patientClientOf([`http://127.0.0.1:${http.port}`]),
     folder,
     store,
     log,

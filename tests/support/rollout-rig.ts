@@ -8,7 +8,7 @@ import { type Child, NODE } from './child.ts'
 import type { Cluster } from './cluster.ts'
 import { MUSTER } from './commands.ts'
 import { put, wanted } from './documents.ts'
-import { clientOf } from './odd-server.ts'
+import { patientClientOf } from './odd-server.ts'
 import { scratchDir, startChild } from './scratch.ts'
 
 const PROGRAM = 'echo "runs $_VALUE as $$"; [ "$_VALUE" != fatal ] || exit 3; exec sleep 600'
@@ -17,7 +17,7 @@ const PROGRAM = 'echo "runs $_VALUE as $$"; [ "$_VALUE" != fatal ] || exit 3; ex
 export async function startRolloutRig(cluster: Pick<Cluster, 'urls'>, group: string, tool = MUSTER) {
   const folder = await scratchDir()
   const prefix = `/${group}`
-  const client = clientOf([...cluster.urls])
+  const client = patientClientOf([...cluster.urls])
   const env = { MUSTER_ENDPOINTS: cluster.urls.join(), MUSTER_RUNTIME_DIR: join(folder, 'run') }
   const start = (...words: string[]): Child => startChild(NODE, [tool, ...words], { cwd: folder, env, group: true })
   const started = async (child: Child): Promise<Child> => {

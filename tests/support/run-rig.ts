@@ -6,7 +6,7 @@ import { NODE } from './child.ts'
 import { quoted } from './commands.ts'
 import { eventually } from './eventually.ts'
 import { freePort } from './free-port.ts'
-import { clientOf } from './odd-server.ts'
+import { patientClientOf } from './odd-server.ts'
 import { openShell } from './page-shell.ts'
 
 export const WITNESS = quoted(NODE, join(import.meta.dirname, 'witness-server.cjs'))
@@ -14,7 +14,7 @@ export const QUICKLY = '--linger 50ms --settle 100ms --wait 10ms --check-interva
 
 export async function startRunRig({ urls: [url] }, name) {
   const shell = await openShell({ MUSTER_ENDPOINTS: url, STORE_URL: url })
-  const client = clientOf([url])
+  const client = patientClientOf([url])
   const set = (value, key = 'value') => client.set(`/config/${name}/${key}`, value)
   const instances = () => allInstances(client, name, { prefix: '/services' })
   const start = (line) => {

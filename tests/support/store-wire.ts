@@ -6,7 +6,7 @@
 import { onTestFinished } from 'vitest'
 import type { MusterClient } from '../../src/client/client.ts'
 import { startHttp } from './http-member.ts'
-import { clientOf } from './odd-server.ts'
+import { clientOf, patientClientOf } from './odd-server.ts'
 import { deadPort, TcpProxy } from './tcp-proxy.ts'
 
 export interface StoreWire {
@@ -27,7 +27,7 @@ export async function startStoreWire(): Promise<StoreWire> {
   const wire = await new TcpProxy(() => (isAway ? dead : http.port)).listen()
   onTestFinished(() => wire.close())
   return {
-    direct: clientOf([`http://127.0.0.1:${http.port}`]),
+    direct: patientClientOf([`http://127.0.0.1:${http.port}`]),
     client: clientOf([wire.url], { retry: { attemptsMax: 2, delayMsMin: 1, delayMsMax: 20 } }),
     takeStoreAway: () => {
       isAway = true

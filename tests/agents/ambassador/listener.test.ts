@@ -148,24 +148,22 @@ describe('a connection', () => {
   })
 
   test('does not fill the memory when one side does not read', async () => {
+    // Other files share this process, so its memory says nothing. What the instance got rid of lies in the kernel's buffers or in ours.
+    const bytesMax = 64 * 1024 * 1024
+    const piece = Buffer.alloc(65_536)
+    let sent = 0
     const a = await instanceOf('a', (socket) => {
       const more = (): void => {
-        while (socket.write(Buffer.alloc(65_536)));
-        socket.once('drain', more)
+        do sent += piece.length
+        while (socket.write(piece))
+        if (sent < bytesMax) socket.once('drain', more)
       }
       more()
     })
-    const listener = await open({}, a.instance)
-    const socket = consumer(listener)
-    socket.pause()
-    let before = -1
-    await eventually('the flow to stop', () => {
-      const now = process.memoryUsage().arrayBuffers
-      const stopped = before === now && listener.connections === 1
-      before = now
-      return stopped
-    })
-    expect(process.memoryUsage().arrayBuffers).toBeLessThan(64 * 1024 * 1024)
+    consumer(await open({}, a.instance)).pause()
+    const seen: number[] = []
+    await eventually('the flow to stop', () => sent > 0 && seen.push(sent) > 5 && seen.at(-5) === sent)
+    expect(sent).toBeLessThan(bytesMax)
   })
 })
 
