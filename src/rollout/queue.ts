@@ -39,7 +39,7 @@ export function queueOf(lane: Lane, state: State, others: readonly Lane[]): Queu
   if (state.hasMissed === true) waiting.reverse()
   else waiting.sort(([, a], [, b]) => byName(a, b))
   const isSuspect = earlier !== undefined && [...lane.turns.values()].every(({ passed }) => passed === undefined)
-  const isDown = own.length > 0 && own.every(([, { unhealthy }]) => unhealthy !== undefined)
+  const isDown = areDown(own.map(([, report]) => report))
   const healthy = waiting.filter(([id, report]) => isHealthy(report) && (!isSuspect || id === earlier?.judge))
   const sick = waiting.filter(
     ([, report]) => isSick(report) && (isConfirmed(state) || report.abstains !== target.id) && (!isSuspect || isDown),
@@ -73,6 +73,12 @@ export function busyCount({ state, reports, turns }: Lane): number {
 
 export function byName(a: { readonly name: string }, b: { readonly name: string }): number {
   return Number(a.name > b.name) - Number(a.name < b.name)
+}
+
+/** Of copies that are killed again and again, some are always starting. So those count as down once most others are. */
+function areDown(copies: readonly Report[]): boolean {
+  const rest = copies.filter(({ unhealthy }) => unhealthy === undefined)
+  return 2 * rest.length < copies.length && rest.every(({ isStarting }) => isStarting)
 }
 
 function startedIn({ reports }: Lane): readonly Entry[] {

@@ -60,8 +60,12 @@ export function contains(settings: Settings, scope: Scope, changes: Changes): bo
 
 /** Whether both give some key the same value. */
 export function overlap(some: Changes, others: Changes): boolean {
-  const values = new Map(some)
-  return others.some(([key, value]) => values.has(key) && values.get(key) === value)
+  return without(some, others).length < some.length
+}
+
+export function without(some: Changes, others: Changes): Changes {
+  const values = new Map(others)
+  return some.filter(([key, value]) => !values.has(key) || values.get(key) !== value)
 }
 
 /** Shapes count only where nothing else differs, since every new key changes one. */

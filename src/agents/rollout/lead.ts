@@ -41,6 +41,7 @@ import {
   overlap,
   refusalsOf,
   type Scope,
+  without,
 } from '../../rollout/verdicts.ts'
 import { Archive, readValues } from './archive.ts'
 import { isStored } from './freshness.ts'
@@ -192,10 +193,9 @@ export class Lead {
     const catchesUp = earlier === undefined && new Set([groupGood.id, settings.id, state?.good.id]).size === 3
     const base = state === undefined ? (this.#good() ?? settings) : catchesUp ? groupGood : undefined
     const before = base === undefined ? (state as State).good : { id: base.id, index: state?.good.index ?? 0 }
-    const since =
-      earlier === undefined
-        ? await this.#leftoversIn(changesBetween(groupGood, settings), [lane, ...others])
-        : undefined
+    // A refused change is the first suspect only while it is stored. What was written on top of it has to be told apart after that.
+    const refused = earlier === undefined ? [] : await this.#archive.changes(lane, earlier.version)
+    const since = await this.#leftoversIn(without(changesBetween(groupGood, settings), refused), [lane, ...others])
     const target: Version = { id: settings.id, index, since, change: await this.#changeUpTo(index) }
     const fits = ({ text }: Settings): boolean => Buffer.byteLength(text) <= SETTINGS_BYTES_MAX
     const failure = fits(settings) ? undefined : { copy: name, reason: TOO_LARGE }

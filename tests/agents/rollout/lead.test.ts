@@ -32,3 +32,30 @@ test('the values of a change leave the store though it was taken back between tw
   await expect.poll(async () => JSON.parse((await client.get(state)).value).target.index).toBe(3)
   await expect.poll(stored).toEqual([good])
 })
+
+test.each([
+  [['bad 0 0', 'bad 1 0', '0 1 0'], 3],
+  [['bad 0 0', 'bad 1 0', 'bad 1 1', '0 1 1'], 3],
+  [['bad 0 0', 'bad 1 0', 'bad 0 1', '0 0 1'], 4],
+])('after the versions %j, the first suspect is the one at index %i', async (versions, since) => {
+  const { client, log } = await startRenderRig()
+  const key = keysOf(LANE).state
+  const state = async () => JSON.parse((await client.get(key)).value)
+  const versionOf = (values, index) => ({
+    index,
+    settings: settingsOf(new Map([['/app', values.split(' ').map((value, at) => [`/app/${at}`, value])]])),
+  })
+  let now = versionOf('0 0 0', 1)
+  const program = { settled: () => now, newest: () => now }
+  const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
+  const lead = new Lead(options, LANE, () => undefined)
+  onTestFinished(() => lead.close())
+  await expect.poll(state).toMatchObject({ target: { index: 1 } })
+  for (const values of versions) {
+    now = versionOf(values, now.index + 1)
+    lead.poke()
+    await expect.poll(state).toMatchObject({ target: { index: now.index } })
+    await client.set(key, JSON.stringify({ ...(await state()), failure: { copy: 'a', reason: 'it exited' } }))
+  }
+  expect((await state()).target.since).toBe(since)
+})

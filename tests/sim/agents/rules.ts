@@ -130,6 +130,8 @@ export class Rules {
       if (host.isHealthy) this.#see(`${service.name} serves`)
       if (host.isHealthy && !program.isEnding && now() > program.startedMs + SETTLE_MS)
         agent.workedWith = program.values
+      // A copy without a group would have ended here, and forgotten its last good file.
+      if (host.isSick && service.failsFast) agent.workedWith = undefined
       if (service.command === 'render' && (host.hasTypo || store.files('/services/api').length === 0))
         this.#see('broken file')
       this.#noteIfDown(host)
@@ -262,6 +264,7 @@ export class Rules {
     else if (state.earlier === undefined && !news.some(isBad))
       this.broken(3, `a good change was stopped: ${state.failure.reason}`)
     for (const value of news) if (ledger.confirmed.has(value)) this.#see(`${value} is refused by ${state.paths}`)
+    const isFresh = state.earlier === undefined && state.failure.lane === undefined
     const culprits = news.filter(isBad).map((value) => this.#writes.get(value))
     for (const value of isDoubtful ? target : news) {
       const { author: own, atMs } = this.#writes.get(value)
@@ -270,13 +273,13 @@ export class Rules {
       if (isDoubtful || isInseparable) this.#see(`${value} failed`)
       if (
         state.target.since === undefined &&
+        isFresh &&
         isBad(value) &&
         news.includes(value) &&
         news.every((one) => this.#writes.get(one).atMs === atMs)
       )
         this.#see(`${value} failed alone`)
     }
-    const isFresh = state.earlier === undefined && state.failure.lane === undefined
     if (isFresh && news.every((value) => this.#writes.get(value).leftMs === undefined)) ledger.refuse(target)
   }
 

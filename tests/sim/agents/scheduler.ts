@@ -5,7 +5,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import crypto from 'node:crypto'
-import { EventEmitter } from 'node:events'
+import { EventEmitter, getEventListeners } from 'node:events'
 import timers from 'node:timers/promises'
 import { WALL_MS } from '../../support/fake-member.ts'
 import { Prng } from '../prng.ts'
@@ -15,6 +15,8 @@ const context = new AsyncLocalStorage<SimProcess | undefined>()
 const afterPromises = setImmediate
 let timeline = new Timeline()
 let random = new Prng(0)
+/** Node.js keeps such a signal while it has listeners, and with it the whole day. A simulated process never gets to remove its own. */
+const combinedSignals: AbortSignal[] = []
 
 export const now = (): number => timeline.nowMs
 export const current = (): SimProcess => context.getStore()
@@ -57,6 +59,8 @@ export const elapse = (ms: number): Promise<void> => new Promise((resolve) => la
 
 /** Begins time anew, and runs events until the story ends. Promises settle between any two events, as in Node.js. */
 export function simulate(seed: number, story: () => Promise<void>): Promise<void> {
+  for (const signal of combinedSignals.splice(0))
+    for (const listener of getEventListeners(signal, 'abort')) signal.removeEventListener('abort', listener)
   timeline = new Timeline()
   random = new Prng(seed).fork()
   return new Promise((resolve, reject) => {
@@ -126,6 +130,11 @@ export function takeOverTime(): void {
     const over = new AbortController()
     later(ms, () => over.abort(new DOMException('timed out', 'TimeoutError')), current())
     return over.signal
+  }
+  const combine = AbortSignal.any.bind(AbortSignal)
+  AbortSignal.any = (signals) => {
+    combinedSignals.push(combine(signals))
+    return combinedSignals.at(-1)
   }
   performance.now = now
   Date.now = () => WALL_MS + Math.floor(now())
