@@ -24,6 +24,7 @@ export class GoodFiles {
   #run: { readonly texts: Texts; isSettled: boolean } | undefined
   #timer: NodeJS.Timeout | undefined
   #isTrusted = true
+  #hasKept = false
   #isRestoring = false
 
   /** @param restore Puts `good` in place. Never rejects. */
@@ -92,8 +93,11 @@ export class GoodFiles {
     this.#keep()
   }
 
+  /** The first trusted files do not have to settle, also if the copy began with a trial of others. */
   #keep(): void {
-    if (this.#isTrusted && this.#run?.isSettled === true) this.#good = this.#run.texts
+    if (!this.#isTrusted || this.#run === undefined || (this.#hasKept && !this.#run.isSettled)) return
+    this.#good = this.#run.texts
+    this.#hasKept = true
   }
 
   #rescue(status: number): boolean {

@@ -201,7 +201,10 @@ export class Trials {
     await program.use(settings)
     if (!isHealthy(this.report)) return
     const reason = program.problem() ?? (await program.judge(Math.min(settleMs, RECOVERY_MS), this.#over))
-    if (reason !== undefined) log.error({ version }, `the last good version fails too: ${reason}`)
+    if (reason === undefined) return
+    log.error({ version }, `the last good version fails too: ${reason}`)
+    // Also if that version is unconfirmed. Otherwise the copy would pass for healthy, and refuse the next one.
+    this.#condition.update(program.vitals())
   }
 
   #abstain(version: string, reason: string): void {

@@ -260,7 +260,9 @@ export class Rules {
       hasDiedInDoubt ||
       [`doubt in ${group}`, 'network', 'old agent'].some((what) => this.#isRecent(what)) ||
       target.some((value) => this.#isHarmful(value) && !(news.includes(value) && isBad(value)))
-    if (isDoubtful || state.failure.lane !== undefined) this.#excused.add(group)
+    // If another release has confirmed the bad value, the blame falls on those that came with it.
+    const isMisled = news.length > 1 && news.some((value) => isBad(value) && ledger.confirmed.has(value))
+    if (isDoubtful || isMisled || state.failure.lane !== undefined) this.#excused.add(group)
     else if (state.earlier === undefined && !news.some(isBad))
       this.broken(3, `a good change was stopped: ${state.failure.reason}`)
     for (const value of news) if (ledger.confirmed.has(value)) this.#see(`${value} is refused by ${state.paths}`)
@@ -311,7 +313,11 @@ export class Rules {
     const release = this.#world.copies.filter((one) => one.service === service && `${one.paths}` === `${paths}`)
     for (const one of release) if (this.#isAiling(one)) this.#see(`${one.agent.name} ails`)
     // A program that has crashed counts as healthy again only after the settle time.
-    if (release.every(({ agent }) => this.#isRecent(`${agent.name} ails`, 8_000)))
+    const rest = release.filter(({ agent }) => !this.#isRecent(`${agent.name} ails`, 8_000))
+    if (
+      (rest.length === 0 || 2 * rest.length < release.length) &&
+      rest.every(({ agent }) => now() < agent.startedMs + SETTLE_MS)
+    )
       this.#see(`${service.name} ${paths} is down`)
   }
 
