@@ -49,9 +49,11 @@ export function queueOf(lane: Lane, state: State, others: readonly Lane[]): Queu
   const eligible = isConfirmed(state) ? [...sick, ...healthy] : canSpare ? healthy : sick
   const isProven =
     isAccepted || (!isSuspect && own.some(([, report]) => report.runs === target.id && isHealthy(report)))
+  // In a crash loop, those that have reported a failure are mostly dead by now.
+  const starting = waiting.filter(([, one]) => one.isStarting === true && !isSick(one) && one.abstains !== target.id)
   return {
     copies,
-    next: isAccepted ? waiting : expendable(eligible, copies),
+    next: isAccepted ? waiting : [...(isDown && state.hasMissed ? starting : []), ...expendable(eligible, copies)],
     isProven,
     isThrough: isProven && healthy.length === 0,
     isSuspect,

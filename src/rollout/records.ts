@@ -83,7 +83,7 @@ export interface Report {
   readonly unhealthy?: string | undefined
   /** Its program has neither worked nor failed yet. */
   readonly isStarting?: true | undefined
-  /** It is sick, and does not want to try this version for now. */
+  /** It is not healthy, and does not want to try this version for now. */
   readonly abstains?: string | undefined
   /** It takes changes by a reload, and nothing checks the result. */
   readonly isUnchecked?: true | undefined

@@ -2,7 +2,19 @@
 import { expect, test } from 'vitest'
 import { leadStep } from '../../src/rollout/decide.ts'
 
-const CONDITIONS = { H: {}, s: { isStarting: true }, x: { unhealthy: 'it exited' } }
+const CONDITIONS = {
+  H: {},
+  s: { isStarting: true },
+  a: { isStarting: true, abstains: 'new' },
+  x: { unhealthy: 'it exited' },
+}
+const FAILURE = { copy: '0', reason: 'it exited' }
+
+function stepOf(copies, more) {
+  const reports = new Map([...copies].map((one, at) => [`${at}`, { name: `${at}`, runs: 'old', ...CONDITIONS[one] }]))
+  const state = { round: 1, good: { id: 'old' }, target: { id: 'new', index: 1 }, ...more }
+  return leadStep({ directory: '/_rollouts/web/1', state, stateIndex: 1, reports, turns: new Map() }, 1)
+}
 
 test.each([
   ['x', true],
@@ -11,8 +23,14 @@ test.each([
   ['sss', false],
   ['xxxH', false],
 ])('copies %s (healthy, starting, x for sick) try it again: %s', (copies, isTried) => {
-  const reports = new Map([...copies].map((one, at) => [`${at}`, { name: `${at}`, runs: 'old', ...CONDITIONS[one] }]))
-  const state = { round: 1, good: { id: 'old' }, target: { id: 'new', index: 1 }, failure: { copy: '0', reason: 'no' } }
-  const decision = leadStep({ directory: '/_rollouts/web/1', state, stateIndex: 1, reports, turns: new Map() }, 1)
+  const decision = stepOf(copies, { failure: FAILURE })
   expect(decision && JSON.parse(decision.changes[0].value).round).toBe(isTried ? 2 : undefined)
+})
+
+test.each([
+  ['xsx', undefined, '0'],
+  ['xsx', true, '1'],
+  ['xax', true, '2'],
+])('of %s, after a turn for a dead copy (%s), copy %s is next', (copies, hasMissed, next) => {
+  expect(stepOf(copies, { earlier: FAILURE, hasMissed }).changes[1].key.at(-1)).toBe(next)
 })

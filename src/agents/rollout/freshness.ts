@@ -8,7 +8,7 @@ import { indexOf } from '../../client/watch/watch.ts'
 import { hasSeen } from '../../rollout/outcome.ts'
 import { type Lane, SEEN } from '../../rollout/records.ts'
 import { settingsOf } from '../../rollout/settings.ts'
-import type { Scope } from '../../rollout/verdicts.ts'
+import { type Changes, contains, type Scope } from '../../rollout/verdicts.ts'
 import { SILENT } from '../log.ts'
 import { DocumentSource } from '../render/document-source.ts'
 import { readOnce, type Snapshot } from '../render/feed.ts'
@@ -45,14 +45,15 @@ export async function checkLane(
   }
 }
 
-/** Whether the store has the keys of this version now. @throws ClientError */
+/** Whether the store has all of this change now. @throws ClientError */
 export async function isStored(
   client: ClusterClient,
-  { paths, live }: Scope,
-  id: string,
+  scope: Scope,
+  changes: Changes,
   signal: AbortSignal,
 ): Promise<boolean> {
-  return isVersion(await readPaths(client, paths, signal), live, id)
+  const read = await readPaths(client, scope.paths, signal)
+  return contains(settingsOf(new Map(read.map(([path, { values }]) => [path, [...values]]))), scope, changes)
 }
 
 async function readPaths(client: ClusterClient, paths: readonly string[], signal: AbortSignal): Promise<Reading> {

@@ -147,7 +147,9 @@ export class Lead {
       if (!isNews(lane, { id: settings.id, index })) return false
       if (state.failure === undefined) return !(await this.#canWait(lane, state, others, settings))
       // Just after a restore, this copy may still have a fix that the backup lacks. A round for that would forget the refusal.
-      return !(await isStored(this.#options.client, this.#scope, state.target.id, this.#over.signal))
+      const refused = await this.#archive.changes(lane, refusalIn(lane)?.version ?? state.target)
+      if (contains(settings, this.#scope, refused)) return true
+      return !(await isStored(this.#options.client, this.#scope, refused, this.#over.signal))
     }
     // The keys may have changed and changed back while only other lanes had a lead. Their values must not pass for the later ones.
     const isBetween = (at = 0): boolean => at > state.target.index && at < index

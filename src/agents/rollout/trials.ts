@@ -60,7 +60,7 @@ export class Trials {
       isUnchecked: program.isUnchecked() || undefined,
       traffic: traffic?.(),
     }
-    return isSick(report) ? { ...report, abstains: this.#abstains() } : report
+    return isHealthy(report) ? report : { ...report, abstains: this.#abstains() }
   }
 
   get good(): Settings | undefined {

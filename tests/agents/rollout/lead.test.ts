@@ -33,29 +33,54 @@ test('the values of a change leave the store though it was taken back between tw
   await expect.poll(stored).toEqual([good])
 })
 
+/** A lead whose copy reads three keys. A version is their values in one line. */
+async function leading() {
+  const { client, log } = await startRenderRig()
+  const keys = keysOf(LANE)
+  const state = async () => JSON.parse((await client.get(keys.state)).value)
+  let now: { index: number } | undefined
+  const program = { settled: () => now, newest: () => now }
+  const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
+  const lead = new Lead(options, LANE, () => undefined)
+  onTestFinished(() => lead.close())
+  const read = (values) => {
+    const pairs = values.split(' ').map((value, at) => [`/app/${at}`, value])
+    now = { index: (now?.index ?? 0) + 1, settings: settingsOf(new Map([['/app', pairs]])) }
+    lead.poke()
+  }
+  const begun = () => expect.poll(state).toMatchObject({ target: { index: now.index } })
+  const refuse = async (values) => {
+    read(values)
+    await begun()
+    await client.set(keys.state, JSON.stringify({ ...(await state()), failure: { copy: 'a', reason: 'it exited' } }))
+    // Once the lead has removed this turn, it knows of the failure too.
+    await client.set(keys.turn('gone'), '{"name":"gone"}')
+    await expect.poll(() => client.peek(keys.turn('gone'))).toBeUndefined()
+  }
+  read('0 0 0')
+  await begun()
+  return { client, state, read, begun, refuse, seen: async () => Number((await client.get(keys.seen)).value) }
+}
+
 test.each([
   [['bad 0 0', 'bad 1 0', '0 1 0'], 3],
   [['bad 0 0', 'bad 1 0', 'bad 1 1', '0 1 1'], 3],
   [['bad 0 0', 'bad 1 0', 'bad 0 1', '0 0 1'], 4],
 ])('after the versions %j, the first suspect is the one at index %i', async (versions, since) => {
-  const { client, log } = await startRenderRig()
-  const key = keysOf(LANE).state
-  const state = async () => JSON.parse((await client.get(key)).value)
-  const versionOf = (values, index) => ({
-    index,
-    settings: settingsOf(new Map([['/app', values.split(' ').map((value, at) => [`/app/${at}`, value])]])),
-  })
-  let now = versionOf('0 0 0', 1)
-  const program = { settled: () => now, newest: () => now }
-  const options = { client, log, program, group: 'web', name: 'a', paths: ['/app'], live: [], share: 1, ttlSeconds: 15 }
-  const lead = new Lead(options, LANE, () => undefined)
-  onTestFinished(() => lead.close())
-  await expect.poll(state).toMatchObject({ target: { index: 1 } })
-  for (const values of versions) {
-    now = versionOf(values, now.index + 1)
-    lead.poke()
-    await expect.poll(state).toMatchObject({ target: { index: now.index } })
-    await client.set(key, JSON.stringify({ ...(await state()), failure: { copy: 'a', reason: 'it exited' } }))
-  }
+  const { state, refuse } = await leading()
+  for (const values of versions) await refuse(values)
   expect((await state()).target.since).toBe(since)
+})
+
+test('a fix that the store lacks, as after a restore, ends no refusal', async () => {
+  const { client, state, read, begun, refuse, seen } = await leading()
+  await refuse('bad 0 0')
+  await expect.poll(seen).toBe(2)
+  await client.set('/app/0', 'bad')
+  read('fixed 0 0')
+  await expect.poll(seen).not.toBe(2)
+  expect(await state()).toMatchObject({ target: { index: 2 }, failure: { copy: 'a' } })
+  await client.set('/app/0', 'fixed')
+  read('fixed 0 0')
+  await begun()
 })

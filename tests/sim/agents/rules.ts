@@ -233,7 +233,11 @@ export class Rules {
     for (const old of valuesIn(before?.value ?? '')) this.#writes.get(old).leftMs = now()
     if (next !== undefined)
       this.#writes.set(next, { author, atMs: now(), ...this.#writes.get(next), leftMs: undefined })
-    for (const ledger of Object.values(this.#ledgers)) ledger.lift(key)
+    for (const [group, ledger] of Object.entries(this.#ledgers)) {
+      ledger.lift(key)
+      // A value that a revert brings back is a new change.
+      this.#lastMs.delete(`${next} tried in ${group}`)
+    }
   }
 
   #noteState(key: string, text: string, author: string): void {
