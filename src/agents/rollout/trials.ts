@@ -182,7 +182,8 @@ export class Trials {
   async #watch(runs: Settings, signal: AbortSignal): Promise<void> {
     const reason = await this.#options.program.judge(Number.POSITIVE_INFINITY, signal)
     if (reason === undefined || signal.aborted) return
-    this.refuse(this.#round, runs.id, reason)
+    // It may have gone back to this version from a newer one, whose round is not to blame.
+    this.refuse(runs.id === this.#state?.target.id ? this.#round : NO_ROUND, runs.id, reason)
     await this.#switchTo(this.#good as Settings, 'going back to')
   }
 

@@ -5,7 +5,7 @@ import { GoodFiles } from '../../../src/agents/render/good-files.ts'
 import { Trials } from '../../../src/agents/rollout/trials.ts'
 import { NEVER_MS } from '../../support/eventually.ts'
 
-test('a copy is sick once the unconfirmed version that it went back to fails too', async () => {
+test('a copy refuses nothing more once the unconfirmed version that it went back to fails too', async () => {
   let check = 'passing'
   const program = {
     async use() {},
@@ -19,7 +19,9 @@ test('a copy is sick once the unconfirmed version that it went back to fails too
   onTestFinished(() => over.abort())
   const trials = new Trials({ name: 'a', program, settleMs: 0, log: { ...SILENT, error() {} } }, over.signal, () => {})
   const take = async (id, round) => {
-    trials.takeTurn({ round, good: { id: 'one' }, target: { id } }, { id })
+    const state = { round, good: { id: 'one' }, target: { id } }
+    trials.observe(state)
+    trials.takeTurn(state, { id })
     await expect.poll(() => trials.report.trying).toBeUndefined()
   }
   trials.start({ good: { id: 'one' } })
@@ -28,6 +30,9 @@ test('a copy is sick once the unconfirmed version that it went back to fails too
   await take('three', 3)
   await take('four', 4)
   expect(trials.report).toMatchObject({ runs: 'two', unhealthy: expect.any(String), abstains: 'four' })
+  trials.tend()
+  await expect.poll(() => trials.report).toMatchObject({ runs: 'one', trying: undefined })
+  expect(trials.report.refused).toBeUndefined()
 })
 
 test('a copy that began with a trial has files to go back to as soon as it runs a good version', async () => {

@@ -85,6 +85,8 @@ export class Rules {
     for (const value of values)
       if (!this.#lastMs.has(`${value} tried in ${host.service.name}`))
         this.#see(`${value} tried in ${host.service.name}`)
+    if (host.service.command === 'render' && [...ledger.lanes.values()].some(({ state }) => state.isAccepted))
+      host.agent.wasForcedTooEarly ||= values.some((value) => this.#world.revoked.has(value))
     // A fault is noticed only after some failed checks.
     if (now() - host.disturbedMs < 8_000) this.#see(`doubt in ${host.service.name}`)
     if (host.agent.isOld) return

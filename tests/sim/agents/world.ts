@@ -102,6 +102,7 @@ export class World extends Day {
       for (const host of this.copies) if (host.agent.isOld) INCIDENTS.upgrade(this, host)
     for (const endMs = now() + CALM_MS_MAX; now() < endMs; await elapse(2_000)) {
       if ((await this.until(() => rules.laggard() === undefined, 20_000)) && (await rules.askStatus())) return
+      for (const host of this.copies) if (host.agent.wasForcedTooEarly && now() > endMs - CALM_MS_MAX / 4) host.stop()
       for (const service of this.services)
         if (rules.mayNeedRetry(service)) await this.muster(`rollout retry ${service.name}`)
     }
