@@ -24,7 +24,6 @@ export class GoodFiles {
   #run: { readonly texts: Texts; isSettled: boolean } | undefined
   #timer: NodeJS.Timeout | undefined
   #isTrusted = true
-  #hasKept = false
   #isRestoring = false
 
   /** @param restore Puts `good` in place. Never rejects. */
@@ -76,6 +75,7 @@ export class GoodFiles {
   /** With the files that were just placed. @throws as `Supervisor.start`. */
   async restart(): Promise<void> {
     const run = { texts: this.#placed, isSettled: false }
+    this.#keepIfNoOthers()
     this.#run = undefined
     await this.#supervisor.start()
     this.#run = run
@@ -87,17 +87,21 @@ export class GoodFiles {
     }, this.settleMs).unref()
   }
 
-  /** Files of a version that is on trial do not become the last good ones. */
+  /** Files of a version that is on trial do not replace the last good ones. */
   trust(isGood: boolean): void {
     this.#isTrusted = isGood
     this.#keep()
   }
 
-  /** The first trusted files do not have to settle, also if the copy began with a trial of others. */
   #keep(): void {
-    if (!this.#isTrusted || this.#run === undefined || (this.#hasKept && !this.#run.isSettled)) return
-    this.#good = this.#run.texts
-    this.#hasKept = true
+    if (this.#isTrusted && this.#run?.isSettled === true) this.#good = this.#run.texts
+  }
+
+  /** A copy that began with a trial has no trusted files. Those that have worked for the settle time are better than none. */
+  #keepIfNoOthers(): void {
+    if (this.#good.size > 0 || this.#run === undefined) return
+    const { upMs, check } = this.#supervisor.vitals
+    if (upMs >= this.settleMs && (check === 'passing' || check === 'none')) this.#good = this.#run.texts
   }
 
   #rescue(status: number): boolean {

@@ -35,15 +35,14 @@ test('a copy refuses nothing more once the unconfirmed version that it went back
   expect(trials.report.refused).toBeUndefined()
 })
 
-test('a copy that began with a trial has files to go back to as soon as it runs a good version', async () => {
-  const files = new GoodFiles({ async start() {} }, NEVER_MS, async () => {})
-  const run = async (text, start, isGood) => {
-    await files.placing(new Map([['app.conf', text]]), start)
-    files.trust(isGood)
-    return files.good.get('app.conf')
-  }
+test.each([
+  [{ upMs: NEVER_MS, check: 'passing' }, 'on trial'],
+  [{ upMs: NEVER_MS, check: 'failing' }, undefined],
+  [{ upMs: 1, check: 'passing' }, undefined],
+])('a copy that began with a trial, and restarts at %j, can go back to: %s', async (vitals, good) => {
+  const files = new GoodFiles({ vitals, async start() {} }, NEVER_MS, async () => {})
   files.trust(false)
-  expect(await run('on trial', () => files.start(), false)).toBeUndefined()
-  expect(await run('good', () => files.restart(), true)).toBe('good')
-  expect(await run('typo', () => files.restart(), true)).toBe('good')
+  await files.placing(new Map([['app.conf', 'on trial']]), () => files.start())
+  await files.placing(new Map([['app.conf', 'typo']]), () => files.restart())
+  expect(files.good.get('app.conf')).toBe(good)
 })

@@ -7,7 +7,7 @@ export class Ledger {
   /** When each value first became a last good one. */
   readonly confirmed = new Map<string, number>()
   /** Each change that has failed: its new values, and when. */
-  refusals: { values: string[]; atMs: number }[] = []
+  refusals: { values: string[]; atMs: number; knownMs: number }[] = []
   /** The last state of each lane, with the values of its two versions. */
   readonly lanes = new Map()
 
@@ -20,10 +20,10 @@ export class Ledger {
     return state.failure !== undefined && before?.state.failure === undefined
   }
 
-  /** @param values Those of a whole version. */
-  refuse(values: readonly string[], atMs = now()): void {
+  /** @param values Those of a whole version. @param knownMs Until then, another release may confirm them in good faith. */
+  refuse(values: readonly string[], atMs = now(), knownMs = atMs): void {
     const news = values.filter((value) => !this.confirmed.has(value))
-    if (news.some(isBad)) this.refusals.push({ values: news, atMs })
+    if (news.some(isBad)) this.refusals.push({ values: news, atMs, knownMs })
   }
 
   /** Nobody can tell which value of a change was at fault, so to alter any of them is a new attempt. Without a key: a retry. */
@@ -34,7 +34,13 @@ export class Ledger {
   }
 
   isRefused(value: string, beforeMs: number): boolean {
-    return isBad(value) && this.refusals.some(({ values, atMs }) => values.includes(value) && atMs < beforeMs)
+    const confirmedMs = this.confirmed.get(value) ?? Number.POSITIVE_INFINITY
+    return (
+      isBad(value) &&
+      this.refusals.some(
+        ({ values, atMs, knownMs }) => values.includes(value) && atMs < beforeMs && knownMs <= confirmedMs,
+      )
+    )
   }
 
   hears(key: string): boolean {

@@ -6,6 +6,8 @@ import { now } from './scheduler.ts'
 
 /** For news to reach a copy, and for its program to stop. */
 const NEWS_MS = 1_000
+/** How long the report of a killed copy lasts. */
+const REPORT_MS = 15_000
 /** Until the reports of copies that are gone have expired, and those of the others are back. */
 const AFTERMATH_MS = 30_000
 /** How long a group may be down while a copy without a group works. */
@@ -68,13 +70,17 @@ export class Rules {
     this.disturbed(host)
     const { values } = host.program
     for (const value of values) this.#see(`${value} failed`)
+    const hasOtherRelease = this.#world.copies.some(
+      ({ service, paths }) => service === host.service && `${paths}` !== `${host.paths}`,
+    )
+    const knownMs = now() + (hasOtherRelease ? REPORT_MS : 0)
     if (
       !host.agent.isStopping &&
       !this.#isRecent('network') &&
       values.every((value) => this.#world.stored().includes(value))
     )
       for (const { target } of this.#ledgerOf(host).lanes.values())
-        if (isSame(target, values)) this.#ledgerOf(host).refuse(values, now() + LINGER_MS)
+        if (isSame(target, values)) this.#ledgerOf(host).refuse(values, now() + LINGER_MS, knownMs)
   }
 
   starting(host, { values }): void {
