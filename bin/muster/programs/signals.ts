@@ -22,8 +22,10 @@ export class Signals implements Disposable {
 
   /** TERM and INT stop the program. @param again Gets those that come after that. */
   stop(supervisor: Supervisor, again: (signal: NodeJS.Signals) => void): void {
+    // A program that has just exited by itself does not make the first signal a second one.
+    let count = 0
     this.on(ENDING, (signal) => {
-      if (supervisor.ending.aborted) again(signal)
+      if (++count > 1) again(signal)
       else void supervisor.stop({ isDelivered: signal === supervisor.settings.stopSignal && unitHasSignalledAll() })
     })
   }

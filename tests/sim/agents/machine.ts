@@ -1,4 +1,5 @@
 /** What an agent gets from its machine: connections, programs, files, signals and a log. Everything above these is the real command. */
+import assert from 'node:assert'
 import childProcess from 'node:child_process'
 import fs from 'node:fs'
 import { registerHooks, syncBuiltinESMExports } from 'node:module'
@@ -65,6 +66,8 @@ export function takeOverMachine(): void {
     stderr: { value: output },
     on: { value: (...args) => current().on(...args) },
     off: { value: (...args) => current().off(...args) },
+    // It would end the whole search without a word.
+    exit: { value: (status) => assert.fail(`${current().name} exits at once with ${status}`) },
     exitCode: { set: (exitCode) => Object.assign(current(), { exitCode }) },
   })
   Object.assign(globalThis, { STAND_INS, ownProcess })
