@@ -110,7 +110,7 @@ export function isStoreFull(error: ClientError): boolean {
 }
 
 /** muster says of some changes that it has not made them, and what they have to wait for. */
-function isRefusal(message: string): boolean {
+export function isRefusal(message: string): boolean {
   return /\((MUSTER_MEMBERS_UNSETTLED|MUSTER_LAST_MEMBER|MUSTER_OVERLOADED)\)$/.test(message)
 }
 

@@ -11,7 +11,7 @@
 import { addAbortListener } from 'node:events'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { LoginVerdict } from '../errors.ts'
-import { ApiError, ClientError, isStoreFull } from '../errors.ts'
+import { ApiError, ClientError, isRefusal, isStoreFull } from '../errors.ts'
 import { Endpoints } from '../failover/endpoints.ts'
 import { LeaderCheck } from '../failover/leader-check.ts'
 import { OwnCluster } from '../failover/own-cluster.ts'
@@ -267,6 +267,7 @@ export class Http {
     const beganMs = performance.now()
     const tried: string[] = []
     let earlier: ClientError | undefined
+    let refusal: ApiError | undefined
     let rests = 0
     for (let number = 1; ; number += 1) {
       const endpoint = ask.endpoint ?? this.endpoints.pick(tried)
@@ -289,12 +290,15 @@ export class Http {
         const mayRepeat = error.definite || reads || ask.repeatable === true || isNeverSent
         if (!mayRepeat || attemptsMax === 1 || isStoreFull(error)) throw error
         if (!error.definite) earlier ??= error
+        if (error instanceof ApiError && isRefusal(error.sentence)) refusal = error
         tried.push(endpoint)
         const isAllTried = ask.endpoint !== undefined || tried.length >= this.endpoints.count
         if (!isAllTried) continue
-        if (number >= attemptsMax) throw error
+        // A dead server that happens to be asked last must not hide what the others have told the caller to wait for.
+        const verdict = isNeverSent && earlier === undefined ? (refusal ?? error) : error
+        if (number >= attemptsMax) throw verdict
         // Every server was asked: from here on the time is bounded too, or a call would take many times its limit.
-        if (performance.now() - beganMs > (ask.timeoutMs ?? timeoutMs)) throw error
+        if (performance.now() - beganMs > (ask.timeoutMs ?? timeoutMs)) throw verdict
         // What never reached a server has cost it nothing.
         if (!isNeverSent && this.#budget?.take() === false) throw error
         rests += 1
