@@ -9,8 +9,10 @@
  * section; the sections follow in the same order. `from` and `to` are not sent: they are those of the handshake, so
  * that no member can speak for another.
  */
+
 import assert from 'node:assert'
 import { Packr, RESERVE_START_SPACE } from 'msgpackr'
+import { unpooled } from '../platform/unpooled.ts'
 import type { InstallSnapshot, Message } from '../raft/message.ts'
 import type { Entry, MemberId, Proposal, SnapshotMeta } from '../raft/types.ts'
 import { memberId } from '../raft/types.ts'
@@ -326,7 +328,8 @@ class FrameReader {
     const length = countTo(bytes, this.#content.length - this.#at, field)
     const start = this.#at
     this.#at += length
-    return this.#content.subarray(start, this.#at)
+    // The log keeps these bytes, and counts no others.
+    return unpooled(this.#content.subarray(start, this.#at))
   }
 }
 

@@ -85,5 +85,5 @@ test('a host whose name server hangs does not hold up the addresses of the other
   const endpoints = ['hangs.test', '10.0.0.5'].map((host) => ({ host, weight: 1, priority: 1, ttl: 1 }))
   const set = addresses.of({ endpoints, chooses: true }, 4)
   await vi.advanceTimersByTimeAsync(1000)
-  expect((await set).records).toHaveLength(1)
+  expect((await set).count).toBe(1)
 })

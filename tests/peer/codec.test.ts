@@ -330,3 +330,14 @@ describe('codec', () => {
     expect(() => decodeInstallSnapshot(packr.pack(fields), FROM, TO)).toThrow(expect.objectContaining({ field }))
   })
 })
+
+test('an entry does not keep the block alive into which a TLS socket has read it', () => {
+  fc.assert(
+    fc.property(streamMessage, (message) => {
+      const block = Buffer.alloc(1024 * 1024)
+      const [decoded] = decodeFrame(block.subarray(0, encode([message]).copy(block)), FROM, TO)
+      for (const { data } of decoded.entries ?? decoded.proposals ?? [])
+        expect(data.buffer === block.buffer).toBe(false)
+    }),
+  )
+})

@@ -60,7 +60,7 @@ export class Addresses {
     const all = Promise.all(hosts.map(async (each, at) => (looked[at] = await this.#placesOf(each, family, seen))))
     return within(SLOW_HOST_MS, all).then(async () => {
       const early = soFar()
-      if (early.records.length > 0) return early
+      if (early.count > 0) return early
       return (await all).some((each) => each !== undefined) ? soFar() : undefined
     })
   }

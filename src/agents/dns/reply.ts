@@ -6,7 +6,6 @@
  */
 import { encode } from 'dns-packet'
 import { HEAD_BYTES, type Question, RCODE } from './question.ts'
-import type { DnsRecord } from './record.ts'
 import type { RecordSet } from './record-set.ts'
 
 /** What is known of a name. */
@@ -61,17 +60,12 @@ export function writeReply(asked: Question, answer: Answer, options: ReplyOption
   let isCut = false
   const extras: Buffer[] = []
   for (const set of sets) {
-    const { records } = set
     // The same records each time, and only their order changes: HAProxy takes out every server that is missing from an answer.
     const count = set.fitting(room - at)
-    const first = set.first(chance, count)
-    for (let turn = 0; turn < count; turn += 1) {
-      at += (records[(first + turn) % count] as DnsRecord).bytes.copy(reply, at)
-      const { extra } = records[turn] as DnsRecord
-      if (extra !== undefined) extras.push(extra)
-    }
+    at += set.copy(reply, at, set.first(chance, count), count)
+    for (const extra of set.extras.slice(0, count)) if (extra !== undefined) extras.push(extra)
     answers += count
-    isCut = count < records.length
+    isCut = count < set.count
     if (isCut) break
   }
   let authorities = 0

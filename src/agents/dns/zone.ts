@@ -195,7 +195,7 @@ export class Zone {
     if (found === UNKNOWN) return { rcode: RCODE.failed, sets: [] }
     const { type, name, domain } = asked
     const answer = (records: readonly RecordSet[]): Answer => {
-      const sets = records.filter((set) => set.records.length > 0)
+      const sets = records.filter((set) => set.count > 0)
       return sets.length === 0 ? this.#nothing(RCODE.done, asked) : { rcode: RCODE.done, sets }
     }
     const family = type === TYPE.a ? 4 : type === TYPE.aaaa ? 6 : undefined
@@ -267,7 +267,7 @@ export class Zone {
 }
 
 function recordsIn({ sets }: Answer): number {
-  return sets.reduce((sum, { records }) => sum + records.length, 1)
+  return sets.reduce((sum, { count }) => sum + count, 1)
 }
 
 function orNobody(found: Found | undefined): Found {

@@ -14,6 +14,8 @@ const HANDSHAKE = 22
 const MESSAGE_HEAD = 4
 /** Bytes that are waited for. Clients send one or two thousand; one that sends more is not waited for any longer. */
 const MESSAGE_BYTES_MAX = 16 * 1024
+/** Node.js gives a TLS socket 1 KiB to read into. Once a read fills that, it adds 16 KiB for as long as the connection lasts. */
+const PIECE_BYTES = 1000
 
 /**
  * Calls `told` with whether TLS or something else begins, once a byte says so; never when the connection ends before. The socket has no
@@ -41,7 +43,8 @@ export function untilFirstMessage(socket: Socket, whole: (putBack: () => void) =
   let isWhole = false
   const putBack = (): void => {
     socket.off('readable', read)
-    socket.unshift(bytes)
+    for (let end = bytes.length; end > 0; end -= PIECE_BYTES)
+      socket.unshift(bytes.subarray(Math.max(0, end - PIECE_BYTES), end))
   }
   const read = (): void => {
     const chunk = bytes.length < MESSAGE_BYTES_MAX ? (socket.read() as Buffer | null) : null

@@ -52,6 +52,8 @@ export class SecureServer extends Server {
       {
         ...http,
         ...files.material.options,
+        // Node.js would copy a list of protocols for each connection, and that copy would keep a block of 64 KiB alive.
+        ALPNCallback: ({ protocols }) => protocols.find((protocol) => protocol === 'http/1.1'),
         requestCert: demandsCertificate(settings),
         rejectUnauthorized: demandsCertificate(settings),
         handshakeTimeout: limits.handshakeMsMax,
