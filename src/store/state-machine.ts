@@ -201,9 +201,13 @@ export class StateMachine {
   /**
    * When the next key falls due, on the replicated clock. Undefined: none has a TTL, or so much of removed directories has
    * still to be swept that it is not known yet: ask again next turn, there will be one (`sweeping`).
+   *
+   * @param untilMs A time after this may be too early. It spares the sorting of keys that will be renewed before.
    */
-  nextDeadlineMs(): number | undefined {
-    return this.#tree.nextDue()?.deadlineMs
+  nextDeadlineMs(untilMs = Number.POSITIVE_INFINITY): number | undefined {
+    const deadlineMs = this.#tree.nextDue(untilMs)?.deadlineMs
+    const { earliestMs = 0 } = this.#tree.due
+    return deadlineMs ?? (earliestMs > untilMs ? earliestMs : undefined)
   }
 
   /** Counts a read for the statistics. */

@@ -14,8 +14,9 @@ const UNSAVED_MS_MAX = 5_000
 
 /** When an expiry is due: at the next deadline, or earlier in a quiet cluster, for the sake of its stamp. Undefined: no key has a TTL. */
 export function nextExpiryMs(store: Pick<StateMachine, 'nextDeadlineMs' | 'clockMs'>): number | undefined {
-  const deadlineMs = store.nextDeadlineMs()
-  return deadlineMs === undefined ? undefined : Math.min(deadlineMs, store.clockMs + UNSAVED_MS_MAX)
+  const untilMs = store.clockMs + UNSAVED_MS_MAX
+  const deadlineMs = store.nextDeadlineMs(untilMs)
+  return deadlineMs === undefined ? undefined : Math.min(deadlineMs, untilMs)
 }
 
 export class Expirer {

@@ -83,6 +83,12 @@ export class Children<Child extends { readonly key: string; readonly dir: boolea
     this.#file(name, node)
   }
 
+  /** As `hang`, over a child that is known to be there. No names have to be compared then. */
+  replace(name: string, old: Child, node: Child): void {
+    const hash = hashName(name, this.#seed)
+    this.#nodes.set(this.#nodes.get(hash) === old ? hash : name, node)
+  }
+
   /** Makes nodes of up to `countMax` packed files. @returns how many that were. */
   unpack(countMax: number): number {
     let count = 0
@@ -145,7 +151,8 @@ export class Children<Child extends { readonly key: string; readonly dir: boolea
   }
 
   #isNamed({ key }: Child, name: string): boolean {
-    return key.length === this.#nameAt + name.length && key.endsWith(name)
+    // `endsWith` goes through both strings a character at a time, and takes several times as long.
+    return key.length === this.#nameAt + name.length && key.slice(this.#nameAt) === name
   }
 }
 

@@ -179,9 +179,9 @@ export class Keyspace {
   /** Replaces the node where the last walk ended by its renewed record. A checkpoint needs no new row for that (`drainTimed`). */
   renew(cursor: Cursor, node: Node): void {
     const old = cursor.node as Node
-    cursor.directory.children?.hang(cursor.name, node)
+    cursor.directory.children?.replace(cursor.name, old, node)
     cursor.node = node
-    this.due.replace(old, node)
+    this.due.renew(old, node)
     this.proof.remove(old)
     this.proof.add(node)
     this.#renewedFrom ??= node.modifiedIndex
@@ -212,9 +212,9 @@ export class Keyspace {
    * The first node to fall due that is still in the tree. Takes at most `ORPHANS_SKIPPED_MAX` orphans out of its way:
    * undefined as well when there are more of them before it. They are swept away soon, and then it shows.
    */
-  nextDue(): Node | undefined {
+  nextDue(untilMs?: number): Node | undefined {
     for (let skipped = 0; skipped < ORPHANS_SKIPPED_MAX; skipped += 1) {
-      const node = this.due.peek()
+      const node = this.due.peek(untilMs)
       if (node === undefined || this.find(node.key) === node) return node
       this.due.remove(node)
     }
@@ -227,8 +227,8 @@ export class Keyspace {
    */
   dueAt(clockMs: number): Node | undefined {
     for (;;) {
-      const node = this.due.peek()
-      if (node === undefined || node.deadlineMs > clockMs) return undefined
+      const node = this.due.peek(clockMs)
+      if (node === undefined) return undefined
       if (this.find(node.key) === node) return node
       this.due.remove(node)
     }

@@ -27,7 +27,7 @@ export interface Node {
   readonly expirationMs: number
   /** By name. Undefined for a file, and for nothing else. Shared by all records of one directory. */
   readonly children: Children<Node> | undefined
-  /** Position in the expiry heap, which owns this field; -1: not there. */
+  /** Position in the expiry heap or in one of its cohorts. The heap owns this field; -1: not there. */
   dueSlot: number
 }
 

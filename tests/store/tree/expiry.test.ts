@@ -8,20 +8,22 @@ function node(key: number, deadlineMs: number): Node {
   return makeFile(`/${key}`, 'v', 1, 1, deadlineMs, 0)
 }
 
-test('the first to fall due is that of a sorted list, through adding, replacing and removing', () => {
-  const step = fc.record({ key: fc.nat({ max: 40 }), deadlineMs: fc.nat({ max: 60 }), pop: fc.nat({ max: 3 }) })
+test('the first to fall due is that of a sorted list, through adding, replacing, renewing and removing', () => {
+  const time = fc.nat({ max: 24 }).map((quarters) => 250 * quarters)
+  const step = fc.record({ key: fc.nat({ max: 40 }), deadlineMs: time, untilMs: time, pop: fc.nat({ max: 3 }) })
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300, size: 'max' }), (steps) => {
       const heap = new ExpiryHeap()
       const live = new Map<number, Node>()
-      for (const { key, deadlineMs, pop } of steps) {
+      for (const { key, deadlineMs, untilMs, pop } of steps) {
         const old = live.get(key)
         const fresh = node(key, deadlineMs)
         if (pop === 0) {
           if (old !== undefined) heap.remove(old)
           live.delete(key)
         } else if (old !== undefined) {
-          heap.replace(old, fresh)
+          if (pop > 1 && deadlineMs !== 0) heap.renew(old, fresh)
+          else heap.replace(old, fresh)
           live.set(key, fresh)
         } else if (deadlineMs !== 0) {
           heap.add(fresh)
@@ -30,7 +32,14 @@ test('the first to fall due is that of a sorted list, through adding, replacing 
         const due = [...live.values()].filter((one) => one.deadlineMs !== 0)
         due.sort((a, b) => a.deadlineMs - b.deadlineMs || (a.key < b.key ? -1 : 1))
         expect(heap.size).toBe(due.length)
-        expect(heap.peek()).toBe(due[0])
+        expect(
+          heap
+            .all()
+            .map((one) => due.indexOf(one))
+            .sort((a, b) => a - b)
+            .join(),
+        ).toBe([...due.keys()].join())
+        expect(heap.peek(untilMs)).toBe(due[0]?.deadlineMs <= untilMs ? due[0] : undefined)
       }
     }),
   )
