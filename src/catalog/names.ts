@@ -83,6 +83,8 @@ export function formatAddress({ host, port }: HostPort): string {
 
 /** Takes `host:port` apart; undefined when it is none. */
 export function parseAddress(text: string): HostPort | undefined {
+  // The pattern would try every length of the host before it gave up.
+  if (!text.includes(':')) return undefined
   const match = /^(?:\[([0-9A-Fa-f:.%\w]+)\]|([^\s:[\]/]+)):(\d{1,5})$/.exec(text.trim())
   const port = Number(match?.[3])
   const host = match?.[1] ?? match?.[2]

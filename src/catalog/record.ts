@@ -129,7 +129,8 @@ export function renderRecord(instance: ServiceInstance): string {
  * record says. Undefined when it is no record: not JSON, or without a host and a port.
  */
 export function parseRecord(name: string, id: string, text: string): ServiceInstance | undefined {
-  if (text.length > RECORD_CHARS_MAX) return undefined
+  // Most other values are no JSON at all, and an exception costs as much as a whole write.
+  if (text.length > RECORD_CHARS_MAX || !/^\s*\{/.test(text)) return undefined
   let fields: unknown
   try {
     fields = JSON.parse(text)

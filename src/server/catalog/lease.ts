@@ -18,6 +18,8 @@ const RENEWALS_PER_TTL = 3
 const UNKNOWN_PART = 1 / 6
 
 export class Lease {
+  /** Its record is from one of muster's agents. */
+  readonly isOfAgent: boolean
   ttlMs: number
   /** When the key expires, a hold included. */
   deadlineMs = 0
@@ -27,17 +29,17 @@ export class Lease {
   /** The number of the last look that found it. */
   look = 0
   /** It is overdue with less left. */
-  #marginMs: number
+  marginMs: number
   /** `record`: it has one. Otherwise how its key was made, if this member knows. */
   #origin: 'record' | 'set' | 'create' | undefined
   #createdIndex = 0
 
   constructor(instance: ServiceInstance, hasRecord: boolean, leftMs: number) {
     // In a record of somebody else, `ttl` may be that of DNS.
-    const isAgents = instance.ttl > 0 && instance.since !== ''
-    this.ttlMs = isAgents ? instance.ttl * 1000 : leftMs
-    this.#marginMs = isAgents ? marginOf(this.ttlMs, 0) : this.ttlMs * UNKNOWN_PART
-    this.#origin = hasRecord || isAgents ? 'record' : undefined
+    this.isOfAgent = instance.ttl > 0 && instance.since !== ''
+    this.ttlMs = this.isOfAgent ? instance.ttl * 1000 : leftMs
+    this.marginMs = this.isOfAgent ? marginOf(this.ttlMs, 0) : this.ttlMs * UNKNOWN_PART
+    this.#origin = hasRecord || this.isOfAgent ? 'record' : undefined
   }
 
   /** In doubt it is one: a held lock stops its waiters, while an address that is not held just expires as it would in etcd. */
@@ -45,12 +47,23 @@ export class Lease {
     return this.#origin === 'create' || this.#origin === undefined
   }
 
+  /** An address that was written again while nobody looked may have another TTL. */
+  isFor({ createdIndex }: Node): boolean {
+    return this.deadlineMs !== 0 || createdIndex === this.#createdIndex
+  }
+
+  /** Renewals went by unseen, and took it at least so far. So its next deadline says nothing about TTL and interval. */
+  skipTo(deadlineMs: number): void {
+    this.ownDeadlineMs = Math.max(this.ownDeadlineMs, deadlineMs)
+    this.deadlineMs = 0
+  }
+
   isLate(clockMs: number): boolean {
-    return this.deadlineMs - clockMs < this.ttlMs - LATE_PART * (this.ttlMs - this.#marginMs)
+    return this.deadlineMs - clockMs < this.ttlMs - LATE_PART * (this.ttlMs - this.marginMs)
   }
 
   isOverdue(clockMs: number): boolean {
-    return this.deadlineMs - clockMs < this.#marginMs
+    return this.deadlineMs - clockMs < this.marginMs
   }
 
   note({ deadlineMs, createdIndex }: Node, isHeld: boolean, clockMs: number, history: History): void {
@@ -59,12 +72,13 @@ export class Lease {
       const intervalMs = deadlineMs - this.deadlineMs
       // A hold or an expiry in between says nothing about the interval.
       const isRegular = !this.isHeld && intervalMs > 0 && intervalMs < this.ttlMs
-      this.#marginMs = isRegular ? marginOf(this.ttlMs, intervalMs) : Math.min(this.#marginMs, marginOf(this.ttlMs, 0))
+      this.marginMs = isRegular ? marginOf(this.ttlMs, intervalMs) : Math.min(this.marginMs, marginOf(this.ttlMs, 0))
     }
     this.deadlineMs = deadlineMs
     this.isHeld = isHeld
     if (!isHeld) this.ownDeadlineMs = deadlineMs
     if (this.#origin !== 'record' && createdIndex !== this.#createdIndex) this.#noteOrigin(createdIndex, history)
+    this.#createdIndex = createdIndex
   }
 
   /** Only the event tells whether a key was made with `prevExist=false`. */
@@ -76,7 +90,6 @@ export class Lease {
       // It was written again without a condition, which the owner of a lock has no reason to do.
       this.#origin ??= 'set'
     }
-    this.#createdIndex = createdIndex
   }
 }
 

@@ -20,8 +20,8 @@ import type { Census } from './renewals.ts'
 import { Renewals } from './renewals.ts'
 import { SERVICES, servicesBelow } from './service-keys.ts'
 
-/** Between two looks, at least. A large fleet is looked at more seldom, so that this takes a fiftieth of a core. */
-const REST_MS = { min: 250, max: 3_000, perBusyMs: 50 } as const
+/** Between two looks, at least. A large fleet is looked at more seldom. Even in an outage this takes only a fiftieth of a core. */
+const REST_MS = { min: 250, max: 3_000, perBusyMs: 50, perInstance: 1 / 20 } as const
 const SLICE_MS = 2
 /** A service that has lost its instances is reported for so long, unless they come back. */
 const REPORTED_MS = 15 * 60_000
@@ -66,7 +66,11 @@ export class MassExpiry {
 
   begin(busyMs = 0): void {
     if (this.#hasEnded) return
-    const restMs = Math.min(REST_MS.max, Math.max(REST_MS.min, busyMs * REST_MS.perBusyMs))
+    const renewing = [...this.#services.values()].reduce((sum, { census }) => sum + census.renewing, 0)
+    const restMs = Math.min(
+      REST_MS.max,
+      Math.max(REST_MS.min, busyMs * REST_MS.perBusyMs, renewing * REST_MS.perInstance),
+    )
     this.#timer = setTimeout(async () => this.begin(await this.look()), restMs).unref()
   }
 
@@ -88,7 +92,8 @@ export class MassExpiry {
       const renewals = before?.renewals ?? new Renewals()
       const census = renewals.look(directory, this.#clockMs(), replica.store.history)
       const isOfInterest = !renewals.isIdle || before?.stage !== undefined || census.spentMarks.length > 0
-      if (isOfInterest) services.set(directory.key, { ...before, renewals, census })
+      if (isOfInterest)
+        services.set(directory.key, before?.census === census ? before : { ...before, renewals, census })
       if (performance.now() - sliceFromMs < SLICE_MS) continue
       busyMs += performance.now() - sliceFromMs
       await nextPass()

@@ -68,7 +68,6 @@ export class MemberCatalog implements CatalogPort {
     return this.#index
   }
 
-  /** Moves with every change that the listeners hear of. */
   get version(): number {
     return this.#version
   }

@@ -3,11 +3,13 @@
  *
  * Owns: what is a registration, and the count. Leaves to others: the times of one instance (`lease.ts`), what follows (`last-resort.ts`).
  */
+
 import { META_NAME, readInstance, UNCONFIRMED_SUFFIX } from '../../catalog/layouts/services.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { History } from '../../store/events/history.ts'
 import { isHiddenName } from '../../store/tree/children.ts'
 import type { Node } from '../../store/tree/node.ts'
+import { Calm } from './calm.ts'
 import { Lease } from './lease.ts'
 
 /** The name of a key that was created in order. A place in the queue of a lock holds `host:pid`, which looks like an address. */
@@ -45,7 +47,7 @@ export class Census {
 export class Renewals {
   /** By key. Bounded by the keys that the service has, or had within a TTL. */
   readonly #leases = new Map<string, Lease>()
-  /** Keys that are no instances. Finding that out again would cost an exception for each. */
+  /** Keys that are no instances. Finding that out again would mean parsing each. */
   readonly #foreign = new WeakSet<Node>()
   #looks = 0
   #confirmedSinceMs: number | undefined
@@ -53,8 +55,32 @@ export class Renewals {
   #unmarked: { readonly meta: Node | undefined; readonly size: number | undefined } | undefined
   /** The last look found no key with a TTL, and none is remembered. */
   isIdle = true
+  #calm: { readonly proof: Calm; readonly census: Census } | undefined
 
   look(directory: Node, clockMs: number, history: History): Census {
+    if (this.#calm !== undefined) {
+      const { proof, census } = this.#calm
+      if (proof.lasts(directory, clockMs)) return census
+      for (const lease of this.#leases.values()) lease.skipTo(proof.earliestDeadlineMs)
+    }
+    const census = this.#count(directory, clockMs, history)
+    const proof = this.#calmOf(directory, census)
+    this.#calm = proof?.lasts(directory, clockMs) === true ? { proof, census } : undefined
+    return census
+  }
+
+  /** Only with muster's agents, whose records state the TTL. That of others is learnt by watching each renewal. */
+  #calmOf(directory: Node, { renewing, late, givenUp, spentMarks }: Census): Calm | undefined {
+    if (renewing === 0 || renewing < this.#leases.size || late + givenUp + spentMarks.length > 0) return undefined
+    let marginMs = 0
+    for (const lease of this.#leases.values()) {
+      if (!lease.isOfAgent) return undefined
+      marginMs = Math.max(marginMs, lease.marginMs)
+    }
+    return new Calm(directory, marginMs)
+  }
+
+  #count(directory: Node, clockMs: number, history: History): Census {
     this.#looks += 1
     this.isIdle = this.#leases.size === 0
     const marks = this.#marksIn(directory.children?.get(META_NAME))
@@ -63,7 +89,8 @@ export class Renewals {
     for (const address of directory.children?.values() ?? []) {
       if (address.deadlineMs === 0 || address.dir) continue
       this.isIdle = false
-      const lease = this.#leases.get(address.key) ?? this.#meet(directory, address, clockMs)
+      const known = this.#leases.get(address.key)
+      const lease = known?.isFor(address) === true ? known : this.#meet(directory, address, clockMs)
       if (lease === undefined) continue
       const mark = marks.size === 0 ? undefined : metaOf(directory, address, UNCONFIRMED_SUFFIX)
       // A renewal gives the address a later index than its mark has.

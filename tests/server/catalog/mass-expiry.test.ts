@@ -1,10 +1,11 @@
 /** Instances that stop renewing together are reported, and with the option kept for a bounded time. Everything else expires as ever. */
 
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { makeInstance, renderRecord } from '../../../src/catalog/record.ts'
 import { restoredState } from '../../../src/disk/backup/restore.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
+import { Lease } from '../../../src/server/catalog/lease.ts'
 import { MassExpiry } from '../../../src/server/catalog/mass-expiry.ts'
 import { StateMachine } from '../../../src/store/state-machine.ts'
 
@@ -38,6 +39,9 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
     alarm: () => replica.alarms.list()[0]?.text,
     renew(id) {
       const record = renderRecord(makeInstance({ name: 'web', id, host: 'h', port: 80, ttl: 30, since: '2026' }))
+      const paths = [`/services/web/_meta/${id}`, `/services/web/${id}`]
+      if (hasRecords && paths.every((path) => store.tree.find(path)))
+        return apply({ kind: 'renew', renewals: [{ paths, ttl: { ms: 30_000, expirationMs: Date.now() } }] })
       if (hasRecords) set(`/services/web/_meta/${id}`, record)
       set(`/services/web/${id}`, 'h:80')
     },
@@ -250,4 +254,16 @@ test.each([
   expect(rig.listed()).toEqual(FIVE)
   await rig.pass(1)
   expect([rig.listed(), rig.alarm()]).toEqual([[], undefined])
+})
+
+test('while all renew, no instance is looked at, and those that then deregister raise no alarm', async () => {
+  const rig = await fleet(FIVE)
+  using noted = vi.spyOn(Lease.prototype, 'note')
+  await rig.pass(95)
+  expect(noted).not.toHaveBeenCalled()
+  rig.renewing = ['a']
+  for (const id of FIVE.slice(1))
+    rig.apply({ kind: 'delete', path: `/services/web/${id}`, dir: false, recursive: false })
+  await rig.pass(1)
+  expect([noted.mock.calls.length, rig.alarm()]).toEqual([1, undefined])
 })
