@@ -57,6 +57,8 @@ export interface HttpLimits {
   readonly exportsMax: number
   /** Bytes of answers of Consul's API that are being rendered or sent; equal ones count once. More: 503. `consul/shared-bodies.ts`. */
   readonly catalogBytesMax: number
+  /** Bytes of such answers that are kept for the next request, and as many of small listings. More: the oldest go. `response/kept-bodies.ts`. */
+  readonly keptBytesMax: number
   /** Searches of the history at a time, for `history` and `revert`. One more: error 300. `changes/past.ts`. */
   readonly historyReadsMax: number
   /**
@@ -98,6 +100,7 @@ export const HTTP_LIMITS: HttpLimits = {
   listingsMax: 64,
   exportsMax: 4,
   catalogBytesMax: 256 * 1024 * 1024,
+  keptBytesMax: 8 * 1024 * 1024,
   historyReadsMax: 8,
   passwordsWaitingMax: 1000,
   streamBufferBytesMax: 1024 * 1024,

@@ -17,7 +17,7 @@ import { SharedLimit } from './clients/shared-limit.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
 import { Waiters } from './consul/waiters.ts'
 import { registerMemberMetrics } from './etcd/metrics.ts'
-import { plainHandler } from './fast-path/keys.ts'
+import { plainHandler } from './fast-path/handler.ts'
 import { KeysHandler } from './keys/handler.ts'
 import { LargeWork } from './keys/large-work.ts'
 import { Slices } from './keys/slices.ts'
@@ -124,7 +124,7 @@ export class HttpServer {
     const parts = { limits, log, clients, makeSecureServer: options.makeSecureServer, answersHalfClosed: true }
     // Others are told apart by headers that a plain request has no use for.
     const isPlain = !bindsEveryClient(hosts) && (options.cors === undefined || options.cors.length === 0)
-    const servePlain = isPlain ? plainHandler(this.#keys, context) : undefined
+    const servePlain = isPlain ? plainHandler(this.#keys, this.#streams, context) : undefined
     this.#listeners = new Listeners({ ...parts, listener, servePlain })
     this.#metricsListeners = new Listeners({
       ...parts,

@@ -2,7 +2,7 @@
  * For tests that ask by the fast path and by `node:http`: random requests, comparable answers, and a server that tells which way was taken.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import type { Socket } from 'node:net'
+import type { Server } from 'node:net'
 import { onTestFinished } from 'vitest'
 import { HttpServer, type HttpServerOptions } from '../../src/http/server.ts'
 import type { Prng } from '../sim/prng.ts'
@@ -13,8 +13,8 @@ import { parseAnswer, RawConnection } from './raw-http.ts'
 import { scratchDir } from './scratch.ts'
 import { openRig } from './tls-rig.ts'
 
-/** Nobody has a use for it, but a request with it is not plain. */
-export const NOT_PLAIN = ['X-Other: 1']
+/** Nobody has a use for it, but a header that comes twice leaves the connection to `node:http`. */
+export const NOT_PLAIN = ['X-Other: 1', 'X-Other: 2']
 
 export const authority = new TestAuthority()
 
@@ -47,7 +47,7 @@ export async function startBothWays(transport: Transport, options: Partial<HttpS
   const port = Number(server.addresses()[0]?.port)
   const ordinary = { count: 0 }
   const count = (message: unknown): void => {
-    if ((message as { socket: Socket }).socket.localPort === port) ordinary.count += 1
+    if ((message as { server: Server }).server.address()?.port === port) ordinary.count += 1
   }
   subscribe('http.server.request.start', count)
   onTestFinished(() => void unsubscribe('http.server.request.start', count))
@@ -67,6 +67,14 @@ export function pick<T>(random: Prng, all: readonly T[]): T {
 }
 
 export function drawRequest(random: Prng): readonly [method: string, target: string, body: string | undefined] {
+  if (random.below(10) === 0) {
+    const renewal = { keys: pick(random, [['/a', '/b'], ['/d/a'], ['/b'], [''], [1]]), ttl: pick(random, [4, 4, 0]) }
+    return pick(random, [
+      ['POST', '/muster/v1/renew', JSON.stringify(renewal)],
+      ['POST', '/muster/v1/renew', JSON.stringify(renewal).slice(random.below(2))],
+      ['GET', pick(random, ['/version', '/v2/keys//a', '/muster/v1/events?key=', '/muster/v1/events?x=1']), undefined],
+    ])
+  }
   const method = pick(random, ['GET', 'GET', 'PUT', 'PUT', 'POST', 'DELETE'])
   const path = pick(random, [
     '',
@@ -89,6 +97,9 @@ export function drawRequest(random: Prng): readonly [method: string, target: str
     '?dir=true',
     '?quorum=true',
     '?sorted=x',
+    '?recursive=true&sorted=true',
+    '?ttl=3',
+    '?ttl=5&dir=true&prevExist=true',
     '?prevExist=true',
     '?prevValue=v',
     '?noValueOnSuccess=true',
@@ -106,6 +117,42 @@ export function drawRequest(random: Prng): readonly [method: string, target: str
   ])
   const isRead = method === 'GET' || method === 'DELETE'
   return [method, `/v2/keys${path}${query}`, isRead || random.float() < 0.1 ? undefined : `value=${value}`]
+}
+
+const HEADERS = [
+  ...[
+    'Accept-Language: *',
+    'Accept-Language: de',
+    'Sec-Fetch-Mode: cors',
+    'Sec-Fetch-Site: cross-site',
+    'Origin: http://b',
+  ],
+  ...[
+    'User-Agent: Mozilla/5.0',
+    'traceparent: 00-1',
+    '__proto__: 1',
+    'X-Empty: ',
+    'TE: trailers',
+    'Trailer: X',
+    'Range: bytes=0-1',
+  ],
+  ...[
+    'X-Muster-Login: explain',
+    'Connection:  Keep-Alive ',
+    'Keep-Alive: timeout=1',
+    'Content-Encoding: gzip',
+    'Upgrade: h2c',
+  ],
+  ...[
+    'Content-Type: application/x-www-form-urlencoded;charset=UTF-8',
+    'Content-Type: application/json',
+    'Content-Type: a;',
+  ],
+  'Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c',
+]
+
+export function drawHeaders(random: Prng): string[] {
+  return Array.from({ length: random.below(3) }, () => pick(random, HEADERS))
 }
 
 /** Head and text without what may differ: the date, and where chunks end. Long runs are shortened, for the eye. */

@@ -15,7 +15,7 @@ export function isOfBrowser(headers: IncomingHttpHeaders): boolean {
 }
 
 /** Every browser calls itself Mozilla. So does PowerShell, which is none. */
-export function isBrowserAgent(userAgent: string): boolean {
+function isBrowserAgent(userAgent: string): boolean {
   return userAgent.startsWith('Mozilla/') && !userAgent.includes('PowerShell/')
 }
 

@@ -66,13 +66,19 @@ function allByList(hosts: readonly string[]): Rule {
 
 function browsersByOwnNames({ ownNames = [], cors }: BrowserAccess): Rule {
   const own = new Set(['localhost', hostname(), ...ownNames].map(comparable))
+  /** The last one that passed: nearly all requests name the same. */
+  let ownHost: string | undefined = 'localhost'
   return (request) => {
+    if (request.headers.host === ownHost) return undefined
     if (!isOfBrowser(request.headers) || !LOOPBACK.test(request.socket.localAddress ?? '')) return undefined
     if (cors !== undefined && cors.pairs(request).length > 0) return undefined
     const host = hostName(request)
     const name = comparable(host)
     // No DNS server has a say in where an address leads, or a name below `localhost` (RFC 6761).
-    if (own.has(name) || isIP(name) !== 0 || name.endsWith('.localhost')) return undefined
+    if (own.has(name) || isIP(name) !== 0 || name.endsWith('.localhost')) {
+      ownHost = request.headers.host
+      return undefined
+    }
     return (
       `\nA browser asked for ${JSON.stringify(host)}, which is not a name of this server. A web page could do that to reach your data.\n` +
       'Open it as localhost or by its IP address. If the name is yours, list it in --host-whitelist, with all other names that clients use.\n'

@@ -4,7 +4,7 @@
  * Owns: judging them again when users, roles or tokens change, or a token expires. A stream asks before it sends anything, so nothing
  * reaches a client that has lost its right. The idle ones are closed within a second.
  */
-import type { ServerResponse } from 'node:http'
+import type { OpenAnswer } from '../keys/reply.ts'
 import type { Caller } from './caller.ts'
 
 const LOOK_MS = 1000
@@ -32,7 +32,7 @@ export class Standings {
    * @returns whether the response may go on. Once it may not, `end` is called, and its client is told why when it comes back.
    */
   attend(
-    response: ServerResponse,
+    response: OpenAnswer,
     caller: Caller,
     isAllowed: (caller: Caller) => boolean,
     end: () => void = () => response.destroy(),
@@ -53,7 +53,7 @@ export class Standings {
     if (response.destroyed) return holds
     this.#open.add(holds)
     this.#looking ??= setInterval(() => this.#look(), LOOK_MS).unref()
-    response.once('close', () => this.#open.delete(holds))
+    response.on('close', () => this.#open.delete(holds))
     return holds
   }
 

@@ -4,11 +4,13 @@
  * Owns: its place among the requests in flight, and its answer.
  */
 
+import type { Socket } from 'node:net'
 import type { FastifyReply } from 'fastify'
 import { ErrorCode } from '../../api.ts'
 import type { Command, Renewal } from '../../store/commands/command.ts'
 import type { Outcome } from '../../store/commands/outcome.ts'
 import { cleanPath } from '../../store/tree/path.ts'
+import type { Caller } from '../access/caller.ts'
 import { stepsToAccessLevel } from '../access/change-records.ts'
 import { Rights } from '../access/rights.ts'
 import { exceededKeyLimit } from '../keys/key-limits.ts'
@@ -21,19 +23,19 @@ import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { stream } from '../routing/reply.ts'
 
-export class Call {
+export abstract class ClusterCall {
   readonly member: MemberPort
   readonly limits: HttpLimits
-  readonly reply: FastifyReply
   readonly rights: Rights
-  readonly #context: RouteContext
+  protected readonly context: RouteContext
+  readonly #socket: Socket
 
-  constructor(context: RouteContext, reply: FastifyReply) {
+  constructor(context: RouteContext, caller: Caller) {
     this.member = context.member
     this.limits = context.limits
-    this.reply = reply
-    this.rights = new Rights(reply.request.caller)
-    this.#context = context
+    this.#socket = caller.socket
+    this.rights = new Rights(caller)
+    this.context = context
   }
 
   /** Resolves when this member has all that was acknowledged before. */
@@ -44,7 +46,7 @@ export class Call {
 
   async write(command: Command, author: string): Promise<Outcome> {
     const answer = await this.#inFlight<WriteAnswer>((done) => this.member.write(command, done, author))
-    this.#context.large.decided(this.reply.raw)
+    this.decided()
     if ('condition' in answer) throw new Refused(ErrorCode.raftInternal, causeOf(answer))
     return answer
   }
@@ -54,13 +56,38 @@ export class Call {
     const answer = await this.#inFlight<RenewAnswer | NonNullable<LevelAnswer>>((done) =>
       this.member.reachAccessLevel((obstacle) => (obstacle ? done(obstacle) : this.member.renew(renewal, done))),
     )
-    this.#context.large.decided(this.reply.raw)
+    this.decided()
     if ('members' in answer) throw new Refused(ErrorCode.upgradeRequired, stepsToAccessLevel(answer.members))
     if ('condition' in answer) throw new Refused(ErrorCode.raftInternal, causeOf(answer))
     return answer
   }
 
-  /** As `answer`, for a body about as long as that of its request. It is sent at once unless `making` yields. */
+  /** For a body about as long as that of its request. It is sent at once unless `making` yields. */
+  abstract answerShort(index: number, making: Generator<'', string, void>): void
+
+  /** The cluster has decided on its write. */
+  protected decided(): void {}
+
+  async #inFlight<T>(begin: (done: (result: T) => void) => void): Promise<T> {
+    const { inFlight } = this.context
+    if (!inFlight.take(this.#socket)) throw overloaded('inFlightMax')
+    try {
+      return await new Promise<T>(begin)
+    } finally {
+      inFlight.give(this.#socket)
+    }
+  }
+}
+
+/** A request that came through its route. */
+export class Call extends ClusterCall {
+  readonly reply: FastifyReply
+
+  constructor(context: RouteContext, reply: FastifyReply) {
+    super(context, reply.request.caller)
+    this.reply = reply
+  }
+
   answerShort(index: number, making: Generator<'', string, void>): void {
     const { done, value } = making.next()
     if (done === true) stream(this.reply, (response) => send(response, 200, successPairs(this.member, index), value))
@@ -69,19 +96,13 @@ export class Call {
 
   /** @param index The store index that it speaks of. */
   answer(index: number, pieces: Pieces): void {
-    const { member, slices, limits } = this.#context
+    const { member, slices, limits } = this.context
     const options = { pairs: successPairs(member, index), slices, stallMsMax: limits.stallMsMax, isSmall: true }
     stream(this.reply, (response) => sendPieces(response, pieces, options, () => {}))
   }
 
-  async #inFlight<T>(begin: (done: (result: T) => void) => void): Promise<T> {
-    const { inFlight } = this.#context
-    if (!inFlight.take(this.reply.request.socket)) throw overloaded('inFlightMax')
-    try {
-      return await new Promise<T>(begin)
-    } finally {
-      inFlight.give(this.reply.request.socket)
-    }
+  protected override decided(): void {
+    this.context.large.decided(this.reply.raw)
   }
 }
 

@@ -5,17 +5,19 @@
  * there has been sent. So a client has all of a transaction once it has read an `index` of its `lastIndex` or more.
  */
 
-import type { ServerResponse } from 'node:http'
 import type { Event } from '../../store/events/event.ts'
 import type { Watcher, WatchRequest } from '../../store/watches/watcher.ts'
+import type { OpenAnswer } from '../keys/reply.ts'
 import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { closeIfUnread } from '../response/send.ts'
 import { renderStreamed } from './event-json.ts'
+import { Heartbeats } from './heartbeats.ts'
 
 /** The streams that have something to send, and the event that they are being handed. */
 export class Flushes {
+  readonly heartbeats = new Heartbeats<EventStream>((stream) => this.add(stream))
   readonly #slices: Slices
   readonly #due = new Set<EventStream>()
   #rendered: { readonly event: Event; readonly text: string } | undefined
@@ -47,18 +49,18 @@ export class Flushes {
 }
 
 export interface EventStreamParts extends Pick<HttpLimits, 'streamBufferBytesMax' | 'stallMsMax'> {
-  /** See `access/standing.ts`. */
-  readonly holds: () => boolean
   readonly flushes: Flushes
   readonly member: Pick<MemberPort, 'freshness' | 'membersVersion'>
 }
 
 export class EventStream {
-  readonly #response: ServerResponse
+  /** These two come with `begin`, before the store delivers anything. */
+  #response!: OpenAnswer
+  #holds!: () => boolean
   readonly #parts: EventStreamParts
   #membersVersion: number
   #watcher: Watcher | undefined
-  #heartbeat: NodeJS.Timeout | undefined
+  #heartbeatMs = 0
   #events: string[] = []
   #chars = 0
   /** Lets a watcher go on that waits for room. */
@@ -83,19 +85,20 @@ export class EventStream {
     joined: () => this.#parts.flushes.add(this),
   }
 
-  constructor(response: ServerResponse, parts: EventStreamParts) {
-    this.#response = response
+  constructor(parts: EventStreamParts) {
     this.#parts = parts
     this.#membersVersion = parts.member.membersVersion
   }
 
-  /** Sends a first line at once. The head has to be written by now. */
-  begin(watcher: Watcher, heartbeatMs: number): void {
+  /** Sends a first line at once. @param holds See `access/standing.ts`. */
+  begin(response: OpenAnswer, holds: () => boolean, watcher: Watcher, heartbeatMs: number): void {
+    this.#response = response
+    this.#holds = holds
     this.#watcher = watcher
-    this.#heartbeat = setInterval(() => this.#parts.flushes.add(this), heartbeatMs)
+    this.#heartbeatMs = heartbeatMs
     this.#response.on('drain', () => this.#parts.flushes.add(this))
     this.#response.on('close', () => {
-      clearInterval(this.#heartbeat)
+      this.#parts.flushes.heartbeats.cancel(this)
       watcher.cancel()
       this.#wake?.()
     })
@@ -105,11 +108,11 @@ export class EventStream {
   flush(): void {
     const response = this.#response
     if (response.destroyed || response.writableEnded || response.writableNeedDrain) return
-    if (!this.#parts.holds()) return
+    if (!this.#holds()) return
     const line = `{"index":${this.#watcher?.position()},"events":[${this.#events.join(',')}]${this.#news()}}\n`
     this.#events = []
     this.#chars = 0
-    this.#heartbeat?.refresh()
+    this.#parts.flushes.heartbeats.postpone(this, this.#heartbeatMs)
     if (!response.write(line)) closeIfUnread(response, this.#parts.stallMsMax)
     this.#wake?.()
     this.#wake = undefined

@@ -4,7 +4,6 @@
  * Owns: the query, and the streams of one server. Leaves to others: the lines of one stream (`event-stream.ts`).
  */
 
-import type { ServerResponse } from 'node:http'
 import { ErrorCode, STREAM_KEYS_MAX } from '../../api.ts'
 import type { Caller } from '../access/caller.ts'
 import { Rights } from '../access/rights.ts'
@@ -12,7 +11,7 @@ import type { Standings } from '../access/standing.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import { invalidField, overloaded, Refused } from '../keys/refused.ts'
-import { successPairs } from '../keys/reply.ts'
+import { type Answer, type OpenAnswer, successPairs } from '../keys/reply.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { sendHead } from '../response/send.ts'
@@ -29,7 +28,7 @@ export class EventStreams {
   readonly #member: MemberPort
   readonly #limits: HttpLimits
   readonly #flushes: Flushes
-  readonly #open = new Map<ServerResponse, EventStream>()
+  readonly #open = new Map<OpenAnswer, EventStream>()
   readonly #places: SharedLimit
   readonly #standings: Standings
   #isEnded = false
@@ -58,39 +57,54 @@ export class EventStreams {
   }
 
   /** @throws Refused */
-  serve({ reply, rights }: Call, { key, recursive = false, waitIndex: since = 0, heartbeatMs }: EventsQuery): void {
+  serve({ reply }: Call, query: EventsQuery): void {
     const response = reply.raw
+    if (this.#isEnded || response.destroyed) return void response.destroy()
+    this.start(reply.request.caller, query, (pairs) => {
+      reply.hijack()
+      sendHead(response, 200, pairs)
+      response.req.resume()
+      endWithClient(response)
+      return response
+    })
+  }
+
+  /** @param open Sends the head. @throws Refused before that. */
+  start(caller: Caller, query: EventsQuery, open: (pairs: Answer['pairs']) => OpenAnswer): void {
+    const { key, recursive = false, waitIndex: since = 0, heartbeatMs } = query
+    const { socket } = caller
+    const rights = new Rights(caller)
     const [path = '/', ...morePaths] = new Set(key.map((each) => pathOf(each, 'the query', this.#limits)))
     if (morePaths.length >= STREAM_KEYS_MAX)
       throw invalidField(`the query: at most ${STREAM_KEYS_MAX} keys are allowed`)
     for (const each of [path, ...morePaths]) rights.demand('read', each, recursive)
-    if (this.#isEnded || response.destroyed) return void response.destroy()
-    if (!this.#places.take(response.req.socket)) throw overloaded('watchersMax')
-    response.once('close', () => this.#places.give(response.req.socket))
+    if (!this.#places.take(socket)) throw overloaded('watchersMax')
 
     const { store } = this.#member
-    const mayRead = (caller: Caller): boolean =>
-      [path, ...morePaths].every((each) => new Rights(caller).may('read', each, recursive))
-    const stream: EventStream = new EventStream(response, {
-      ...this.#limits,
+    const mayRead = (now: Caller): boolean =>
+      [path, ...morePaths].every((each) => new Rights(now).may('read', each, recursive))
+    const stream = new EventStream({
+      streamBufferBytesMax: this.#limits.streamBufferBytesMax,
+      stallMsMax: this.#limits.stallMsMax,
       member: this.#member,
-      holds: this.#standings.attend(response, reply.request.caller, mayRead, () => stream.end()),
       flushes: this.#flushes,
     })
     const paths = morePaths.length === 0 ? { path } : { path, morePaths }
     const answer = store.watchers.watch({ ...paths, recursive, since, stream: true, ...stream.sink })
+    if (answer.kind !== 'registered') this.#places.give(socket)
     if (answer.kind === 'cleared') {
       const cause = `the requested history has been cleared [${answer.oldest}/${answer.requested}]`
       throw new Refused(ErrorCode.eventIndexCleared, cause, { index: answer.storeIndex })
     }
     if (answer.kind !== 'registered') throw overloaded('watchersMax')
-    reply.hijack()
-    this.#open.set(response, stream)
-    response.on('close', () => this.#open.delete(response))
     // The first pair of a success is its type.
-    sendHead(response, 200, [...STREAM_PAIRS, ...successPairs(this.#member, answer.index).slice(2)])
-    response.req.resume()
-    endWithClient(response)
-    stream.begin(answer.watcher, heartbeatMs)
+    const response = open([...STREAM_PAIRS, ...successPairs(this.#member, answer.index).slice(2)])
+    this.#open.set(response, stream)
+    response.on('close', () => {
+      this.#open.delete(response)
+      this.#places.give(socket)
+    })
+    const holds = this.#standings.attend(response, caller, mayRead, () => stream.end())
+    stream.begin(response, holds, answer.watcher, heartbeatMs)
   }
 }

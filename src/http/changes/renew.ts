@@ -8,7 +8,7 @@ import { ERRORS, ErrorCode } from '../../api.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { makeTtl } from '../keys/parse.ts'
 import { unauthorized } from '../keys/refused.ts'
-import { type Call, pathOf } from './call.ts'
+import { type ClusterCall, pathOf } from './call.ts'
 import type { RenewBody } from './schemas.ts'
 
 /** Other requests get a turn after this many characters of values were read. */
@@ -21,7 +21,7 @@ interface Result {
 }
 
 /** @param isCaughtUp The member has the latest roles. Until then it calls no single key forbidden. */
-export async function serveRenewal(call: Call, { keys, ttl }: RenewBody, isCaughtUp: boolean): Promise<void> {
+export async function serveRenewal(call: ClusterCall, { keys, ttl }: RenewBody, isCaughtUp: boolean): Promise<void> {
   const { member, limits, rights } = call
   const paths = keys.map((key, at) => pathOf(key, `keys[${at}]`, limits))
   const isAllowed = paths.map((path) => rights.may('write', path))

@@ -12,7 +12,9 @@ import { createServer, type Server, type ServerOptions } from 'node:http'
 import { type AddressInfo, Socket } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
 import type { ClientTable } from '../clients/client-table.ts'
-import { PlainConnections, type PlainHandler, type Successor } from '../fast-path/connections.ts'
+import type { PlainHandler, Successor } from '../fast-path/connection.ts'
+import { PlainConnections } from '../fast-path/connections.ts'
+import { Detour } from '../fast-path/detour.ts'
 import type { HttpLimits } from '../limits.ts'
 import type { HttpLog } from '../ports.ts'
 import { EtcdResponse } from '../response/etcd-response.ts'
@@ -20,8 +22,9 @@ import { logFailures } from '../response/internal-errors.ts'
 import type { Listener } from '../routing/request-listener.ts'
 import { ConnectionLimit } from './connection-limit.ts'
 import { allowHalfClose, allowsHalfClose, answerBeforeEnd } from './half-close.ts'
-import { handleParseErrors, httpEvent, isReparsed, readAgain } from './parser-fallback.ts'
+import { handleParseErrors, httpEvent, readAgain } from './parser-fallback.ts'
 import { inOrder } from './pipelining.ts'
+import { RelayedConnection } from './relayed-connection.ts'
 
 /** TCP asks a silent client after this long whether it is still there. Milliseconds. */
 const KEEP_ALIVE_PROBE_MS = 30_000
@@ -73,7 +76,11 @@ export class Listeners {
     answersHalfClosed = false,
   }: ListenersOptions) {
     this.#answersHalfClosed = answersHalfClosed
-    this.#listener = inOrder(listener, limits.pipelinedMax)
+    const ordered = inOrder(listener, limits.pipelinedMax)
+    this.#listener = (request, response) => {
+      if (request.socket instanceof Detour) request.socket.attend(response)
+      ordered(request, response)
+    }
     this.#limits = limits
     this.#log = log
     this.#connections = new ConnectionLimit(limits, log, clients)
@@ -200,7 +207,7 @@ export class Listeners {
       ? this.#secureServer(options, protocols.has('http:'))
       : createServer(options, this.#listener)
     server.on('connection', (socket: Socket) => {
-      if (!isReparsed(socket) && !this.#inner.has(socket)) this.#connections.take(socket)
+      if (!(socket instanceof RelayedConnection) && !this.#inner.has(socket)) this.#connections.take(socket)
     })
     // Before it listens, whoever waits for that hears of it. Later it is a connection that could not be accepted, and with nobody to
     // hear of it the process would end.
@@ -231,8 +238,7 @@ function portOf({ port, protocol }: URL): number {
 }
 
 /**
- * Takes connections before `node:http` does, after their handshake if there is one. They may be half-closed, and they begin with `plain`
- * until a request is not plain.
+ * Takes connections before `node:http` does, after their handshake if there is one. They may be half-closed, and they begin with `plain`.
  */
 function receiveConnections(server: Server, plain: PlainConnections | undefined): void {
   const event = httpEvent(server)
@@ -245,6 +251,7 @@ function receiveConnections(server: Server, plain: PlainConnections | undefined)
     if (allowsHalfClose(server)) answerBeforeEnd(socket)
   }
   const successor: Successor = {
+    serve: serveOrdinary,
     takeOver: (socket, packet) => {
       // Nothing can be put back into a stream that has ended.
       if (socket.readableEnded) {

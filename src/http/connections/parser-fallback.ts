@@ -7,14 +7,14 @@
  * A request that only the parser refuses is written out again in a way that it accepts, and the connection goes on as a new
  * one that begins with those bytes.
  */
+
 import { type IncomingMessage, METHODS, type Server, type ServerResponse } from 'node:http'
 import { Server as SecureServer } from 'node:https'
-import type { Socket } from 'node:net'
-import { Duplex } from 'node:stream'
-import { type PeerCertificate, TLSSocket } from 'node:tls'
+import type { Duplex } from 'node:stream'
 import { httpDate } from '../response/date.ts'
 import { allowsHalfClose } from './half-close.ts'
 import { answerOf, endAfterAnswers, endAfterLast } from './pipelining.ts'
+import { RelayedConnection } from './relayed-connection.ts'
 
 const REQUEST_LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]{1,64}) ([^\x00-\x20\x7f]+) HTTP\/1\.[01]\r\n/
 /** Methods that the parser knows. Any other is as good as one that nothing here serves. */
@@ -63,11 +63,6 @@ export function handleParseErrors(server: Server): void {
   })
 }
 
-/** Whether this is a connection that goes on, and no new one. */
-export function isReparsed(socket: Duplex): boolean {
-  return socket instanceof SecondReading
-}
-
 /** The event by which a server takes a connection that speaks HTTP: behind https that is one whose handshake is done, or needs none. */
 export function httpEvent(server: Server): 'connection' | 'secureConnection' {
   return server instanceof SecureServer ? 'secureConnection' : 'connection'
@@ -99,104 +94,16 @@ function rewritten({ code, rawPacket }: ParseError, socket: Duplex): Buffer | un
 /** Lets `server` read the connection anew, beginning with `first`. */
 export function readAgain(server: Server, socket: Duplex, first: Buffer): void {
   taken.add(socket)
-  const base = socket instanceof SecondReading ? socket.release() : socket
-  base.removeAllListeners('data')
-  base.removeAllListeners('end')
-  const again = base instanceof TLSSocket ? new SecureSecondReading(base, first) : new SecondReading(base, first)
+  const base = socket instanceof RelayedConnection ? socket.release() : socket
+  const again = new RelayedConnection(base)
+  again.push(first)
+  if (base.readableEnded) again.receive(null)
+  base.removeAllListeners('data').on('data', (chunk: Buffer) => again.receive(chunk))
+  base.removeAllListeners('end').on('end', () => again.receive(null))
+  const close = (): void => void again.destroy()
+  base.on('close', close).off('error', ignore).on('error', ignore)
+  again.on('close', () => base.off('close', close))
   server.emit(httpEvent(server), again)
-}
-
-/** A connection seen from the middle on: bytes that were put back, then those of the socket. */
-class SecondReading extends Duplex {
-  readonly #socket: Duplex
-  readonly #onData = (chunk: Buffer): void => {
-    if (!this.push(chunk)) this.#socket.pause()
-  }
-  readonly #onEnd = (): void => {
-    this.push(null)
-  }
-  readonly #onClose = (): void => {
-    this.destroy()
-  }
-  #released = false
-
-  constructor(socket: Duplex, first: Buffer) {
-    super()
-    this.#socket = socket
-    this.push(first)
-    if (socket.readableEnded) this.push(null)
-    socket.on('data', this.#onData)
-    socket.on('end', this.#onEnd)
-    socket.on('close', this.#onClose)
-    socket.on('error', ignore)
-  }
-
-  /** Gives the socket to somebody else, and ends without closing it. */
-  release(): Duplex {
-    this.#released = true
-    this.#socket.off('data', this.#onData)
-    this.#socket.off('end', this.#onEnd)
-    this.#socket.off('close', this.#onClose)
-    this.#socket.off('error', ignore)
-    this.destroy()
-    return this.#socket
-  }
-
-  /** Whose requests these are is asked of the socket. */
-  get remoteAddress(): string | undefined {
-    return (this.#socket as Socket).remoteAddress
-  }
-
-  /** On loopback a browser's `Host` is checked. */
-  get localAddress(): string | undefined {
-    return (this.#socket as Socket).localAddress
-  }
-
-  /** As a socket does it: closes both sides once all is written. Without it a client could keep its side open for ever. */
-  destroySoon(): void {
-    if (this.writableFinished) {
-      this.destroy()
-      return
-    }
-    this.end()
-    this.once('finish', () => this.destroy())
-  }
-
-  override _read(): void {
-    if (!this.#released) this.#socket.resume()
-  }
-
-  override _write(chunk: Buffer, encoding: BufferEncoding, done: (error?: Error | null) => void): void {
-    this.#socket.write(chunk, encoding, done)
-  }
-
-  override _final(done: (error?: Error | null) => void): void {
-    this.#socket.end(() => done())
-  }
-
-  override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    if (!this.#released) this.#socket.destroy()
-    done(error)
-  }
-}
-
-/** The same over TLS: whoever asks a request for its certificate hears of that of the socket. */
-class SecureSecondReading extends SecondReading {
-  readonly encrypted = true
-  readonly #secure: TLSSocket
-
-  constructor(socket: TLSSocket, first: Buffer) {
-    super(socket, first)
-    this.#secure = socket
-  }
-
-  get authorized(): boolean {
-    return this.#secure.authorized
-  }
-
-  getPeerCertificate(): PeerCertificate {
-    return this.#secure.getPeerCertificate()
-  }
 }
 
 function ignore(): void {}

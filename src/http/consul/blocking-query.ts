@@ -82,17 +82,12 @@ export async function answerListing(
     ...['X-Consul-Lastcontact', `${isFresh ? 0 : member.freshness.ageMs}`],
   ]
   const audience = name === undefined ? reader.key : reader.mayRead(name)
-  const key = JSON.stringify([
-    path,
-    changedAt,
-    audience,
-    query.tags,
-    query.filter?.text,
-    query.isPassingOnly,
-    query.isPretty,
-  ])
+  const version = `${name === undefined ? catalog.version : catalog.indexOf(name)} ${store.auth.index}`
+  const question = JSON.stringify([path, audience, query.tags, query.filter?.text, query.isPassingOnly, query.isPretty])
   const render = (): Iterable<string> => listing.render({ services: visible(catalog, name, reader), query, datacenter })
-  await new Promise<void>((sent, fail) => parts.bodies.send(key, render, { reply, pairs, sent, fail }))
+  await new Promise<void>((sent, fail) =>
+    parts.bodies.send({ question, version }, render, { reply, pairs, sent, fail }),
+  )
 }
 
 /**

@@ -32,6 +32,8 @@ export interface CatalogPort {
   readonly index: number
   /** The same for one service, which need not exist. */
   indexOf(name: string): number
+  /** Moves with every change that the listeners hear of. */
+  readonly version: number
   service(name: string): ListedService | undefined
   /** Those without an instance too. */
   services(): Iterable<ListedService>

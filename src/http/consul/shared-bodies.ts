@@ -1,17 +1,19 @@
 /**
  * Bodies of answers that many clients want at the same moment, as after a change that wakes them all.
  *
- * Owns: rendering each once and sending the same bytes to all, in slices of the loop; the bound of those bytes. A body is kept only while
- * somebody is receiving it.
+ * Owns: rendering each once and sending the same bytes to all, in slices of the loop; the bound of those bytes. A body counts against that
+ * while somebody is receiving it. Leaves to others: keeping it for later (`../response/kept-bodies.ts`).
  */
 
 import type { FastifyReply } from 'fastify'
+import { unpooled } from '../../platform/unpooled.ts'
 import type { HeaderPairs } from '../access/cors.ts'
 import type { Peer } from '../clients/client-table.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
-import { closeIfUnread, sendHead } from '../response/send.ts'
+import { type BodyKey, KeptBodies } from '../response/kept-bodies.ts'
+import { closeIfUnread, LARGE_BYTES, sendHead } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 
@@ -26,7 +28,13 @@ export interface Receiver {
   fail(error: unknown): void
 }
 
+interface RenderedBody {
+  readonly chunks: readonly Buffer[]
+  readonly bytes: number
+}
+
 interface Body {
+  readonly key: BodyKey
   /** Who asked first. Its bytes count for that client. */
   readonly owner: Peer
   /** Undefined: it is complete. */
@@ -45,17 +53,23 @@ export class SharedBodies {
   readonly #limits: HttpLimits
   readonly #bodies = new Map<string, Body>()
   readonly #memory: SharedLimit
+  readonly #kept: KeptBodies<RenderedBody>
 
   constructor({ slices, limits, share }: RouteContext) {
     this.#memory = share('catalogBytesMax')
+    this.#kept = new KeptBodies(limits.keptBytesMax)
     this.#slices = slices
     this.#limits = limits
   }
 
-  /** @param key Equal for equal bodies only. */
-  send(key: string, render: () => Iterable<string>, receiver: Receiver): void {
+  /** @throws HttpError */
+  send(bodyKey: BodyKey, render: () => Iterable<string>, receiver: Receiver): void {
     if (receiver.reply.raw.destroyed) return
-    const body = this.#bodies.get(key) ?? newBody(render(), receiver.reply.request.socket)
+    const kept = this.#kept.find(bodyKey)
+    // The kernel takes so much at once. So it needs no place, as the answer for one key needs none.
+    if (kept !== undefined && kept.bytes <= LARGE_BYTES && this.#writeAtOnce(kept, receiver)) return
+    const key = `${bodyKey.version} ${bodyKey.question}`
+    const body = this.#bodies.get(key) ?? this.#begin(bodyKey, kept ?? render, receiver.reply.request.socket)
     this.#bodies.set(key, body)
     body.users += 1
     receiver.reply.raw.on('close', () => {
@@ -66,6 +80,21 @@ export class SharedBodies {
     if (body.waiting.size > 1) return
     const work = (pause: () => boolean): boolean => this.#work(key, body, pause)
     if (!this.#slices.first(work)) this.#slices.add(work)
+  }
+
+  /** False: this pass of the loop has sent enough. */
+  #writeAtOnce(body: RenderedBody, receiver: Receiver): boolean {
+    return this.#slices.first(() => {
+      this.#write(body, receiver)
+      return true
+    })
+  }
+
+  #begin(key: BodyKey, source: RenderedBody | (() => Iterable<string>), owner: Peer): Body {
+    const body: Body = { key, owner, pieces: undefined, text: '', chunks: [], bytes: 0, waiting: new Set(), users: 0 }
+    if (typeof source === 'function') body.pieces = source()[Symbol.iterator]()
+    else this.#append(body, source)
+    return body
   }
 
   #work(key: string, body: Body, pause: () => boolean): boolean {
@@ -92,16 +121,21 @@ export class SharedBodies {
     if (next.done === true) body.pieces = undefined
     else body.text += next.value
     if (next.done !== true && body.text.length < CHUNK_CHARS) return
-    const chunk = Buffer.from(body.text)
+    const chunk = unpooled(Buffer.from(body.text))
     body.text = ''
-    if (!this.#memory.take(body.owner, chunk.length)) {
-      throw new HttpError(503, 'this member has no memory for the answer now: retry, or ask for fewer instances')
-    }
-    body.chunks.push(chunk)
-    body.bytes += chunk.length
+    this.#append(body, { chunks: [chunk], bytes: chunk.length })
+    if (next.done === true) this.#kept.keep(body.key, { chunks: body.chunks, bytes: body.bytes }, body.bytes)
   }
 
-  #write({ chunks, bytes }: Body, { reply, pairs, sent }: Receiver): void {
+  #append(body: Body, { chunks, bytes }: RenderedBody): void {
+    if (!this.#memory.take(body.owner, bytes)) {
+      throw new HttpError(503, 'this member has no memory for the answer now: retry, or ask for fewer instances')
+    }
+    body.chunks.push(...chunks)
+    body.bytes += bytes
+  }
+
+  #write({ chunks, bytes }: RenderedBody, { reply, pairs, sent }: Receiver): void {
     const response = reply.hijack().raw
     sent()
     if (response.destroyed) return
@@ -116,8 +150,4 @@ export class SharedBodies {
     this.#bodies.delete(key)
     this.#memory.give(body.owner, body.bytes)
   }
-}
-
-function newBody(pieces: Iterable<string>, owner: Peer): Body {
-  return { owner, pieces: pieces[Symbol.iterator](), text: '', chunks: [], bytes: 0, waiting: new Set(), users: 0 }
 }

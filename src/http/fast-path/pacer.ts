@@ -18,7 +18,7 @@ export interface Paced {
 }
 
 export class Pacer {
-  /** In order of arrival. A connection is here once at most, so `connectionsMax` bounds it. */
+  /** In order of arrival. A connection has one request at a time, so `connectionsMax` bounds what is to be sent. */
   readonly #waiting: Paced[] = []
   #isScheduled = false
   #hasAccepted = false

@@ -12,6 +12,7 @@
 import type { ServerResponse } from 'node:http'
 import type { Event } from '../../store/events/event.ts'
 import { renderEvent } from './json.ts'
+import type { OpenAnswer } from './reply.ts'
 
 /** After so long a slice ends. A shorter one is followed by no rest. About a hundred streams take so long. */
 const SLICE_MS = 2
@@ -55,7 +56,7 @@ export class FanOut {
   #roundFrom = 0
   /** Those of the next round. */
   #dirty: StreamSink[] = []
-  #ended: { readonly response: ServerResponse; readonly event: Event }[] = []
+  #ended: { readonly response: OpenAnswer; readonly event: Event }[] = []
   #isOutrun = false
   #scheduled = false
   #rest: NodeJS.Timeout | undefined
@@ -109,7 +110,7 @@ export class FanOut {
   }
 
   /** Ends a long poll with its event. */
-  finish(response: ServerResponse, event: Event): void {
+  finish(response: OpenAnswer, event: Event): void {
     this.#ended.push({ response, event })
     this.#schedule()
   }

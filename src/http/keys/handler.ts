@@ -4,8 +4,6 @@
  * Errors come in etcd's order: the parameters, the login, the store. This is the hot path, so only a denial makes a promise.
  */
 
-import type { ServerResponse } from 'node:http'
-import type { Socket } from 'node:net'
 import type { KeyQuestion } from '../../auth/access.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
@@ -13,14 +11,15 @@ import type { Caller } from '../access/caller.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { Refusal, WriteAnswer } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
+import type { PlainClient, RoutedClient } from './client.ts'
 import { isShort, renderEvent, renderEventInPieces, renderFileInPieces } from './json.ts'
 import { exceededKeyLimit, withinValueLimit } from './key-limits.ts'
-import { isSmallListing, isTinyListing, sendListing } from './listing.ts'
+import { isSmallListing, sendListing } from './listing.ts'
 import type { KeysMethod, ReadRequest, WatchKeyRequest, WriteRequest } from './parse.ts'
 import { parseKeysRequest } from './parse.ts'
 import type { Pieces } from './pieces.ts'
 import { sendPieces } from './pieces.ts'
-import type { Answer } from './reply.ts'
+import type { Answer, OpenAnswer } from './reply.ts'
 import {
   deniedAnswer,
   errorAnswer,
@@ -30,6 +29,7 @@ import {
   refusedAnswer,
   successPairs,
 } from './reply.ts'
+import { TinyListings, tinyNodes } from './tiny-listings.ts'
 import { Watches } from './watch.ts'
 
 export interface KeysInput {
@@ -40,23 +40,6 @@ export interface KeysInput {
   readonly query: string
   /** A form as Latin-1 text; empty where there is none. */
   readonly body: string
-}
-
-interface Client {
-  readonly socket: Socket
-  answer(answer: Answer): void
-  /** The code behind the request threw. */
-  fail(error: unknown): void
-}
-
-export interface RoutedClient extends Client {
-  stream(write: (response: ServerResponse) => void): void
-}
-
-/** A client of the fast path, which sends only whole answers. */
-export interface PlainClient extends Client {
-  /** Sends the request to its route. Nothing may have been done for it. */
-  decline(): void
 }
 
 interface Exchange<C = RoutedClient | PlainClient> {
@@ -72,11 +55,13 @@ export class KeysHandler {
   readonly watches: Watches
   readonly #context: RouteContext
   readonly #listings: SharedLimit
+  readonly #tiny: TinyListings
 
   constructor(context: RouteContext) {
     this.#context = context
     this.watches = new Watches(context.member, context.limits, context.share('watchersMax'))
     this.#listings = context.share('listingsMax')
+    this.#tiny = new TinyListings(context.limits.keptBytesMax)
   }
 
   handle({ method, path, query, body }: KeysInput, caller: Caller, client: RoutedClient | PlainClient): void {
@@ -111,23 +96,32 @@ export class KeysHandler {
 
   /** Long values go in pieces, also where an answer shows what was there before. */
   #willStream(request: ReadRequest | WriteRequest): boolean {
+    // Such a read finds out by itself, and has waited for nothing by then.
+    if (request.kind === 'read' && !request.quorum) return false
     const found = this.#context.member.store.tree.get(request.kind === 'read' ? request.path : request.command.path)
-    return !('ok' in found) && (found.dir ? request.kind === 'read' : !isShort(found.value))
+    if ('ok' in found) return false
+    return found.dir ? request.kind === 'read' && !tinyNodes(found, request.recursive) : !isShort(found.value)
   }
 
   #watch({ client }: Exchange, request: WatchKeyRequest, caller: Caller, question: KeyQuestion): void {
-    if ('decline' in client) return client.decline()
-    this.#context.meter.watched()
-    // One whose login was checked while the server began to close comes too late to be told to end.
+    const { meter, clients, guard, closing } = this.#context
+    if ('decline' in client && (request.stream || closing.aborted)) return client.decline(true)
+    meter.watched()
+    // etcd judges a watch only when it begins, and so it stays for those that have no token.
+    const attend = (open: OpenAnswer): (() => boolean) | undefined =>
+      caller.token && guard.standings.attend(open, caller, (now) => now.may(question))
+    if ('decline' in client) {
+      clients.asked(client.socket)
+      return this.watches.poll(client, request, attend)
+    }
     client.stream((response) => {
-      if (this.#context.closing.aborted) return void response.destroy()
-      // etcd judges a watch only when it begins, and so it stays for those that have no token.
-      const holds = caller.token && this.#context.guard.standings.attend(response, caller, (now) => now.may(question))
-      this.watches.start(response, request, holds)
+      // One whose login was checked while the server began to close comes too late to be told to end.
+      if (closing.aborted) response.destroy()
+      else this.watches.start(response, request, attend(response))
     })
   }
 
-  /** @param hasTurn Whether this pass of the loop has no other large listing to begin. */
+  /** @param hasTurn Whether this is its slice, in which a large listing may begin. */
   #read(exchange: Exchange, request: ReadRequest, hasTurn = false): void {
     const { member } = this.#context
     const { store } = member
@@ -137,7 +131,7 @@ export class KeysHandler {
       store.countGet(false)
       return this.#finish(exchange, refusedAnswer(member, found))
     }
-    const whole = found.dir ? undefined : fileAnswer(member, found)
+    const whole = found.dir ? this.#tinyAnswer(found, request) : fileAnswer(member, found)
     if (whole !== undefined) this.#finish(exchange, whole)
     else if ('decline' in client) return client.decline()
     else if (found.dir) return this.#list({ ...exchange, client }, request, found, hasTurn)
@@ -145,20 +139,24 @@ export class KeysHandler {
     store.countGet(true)
   }
 
+  #tinyAnswer(directory: Node, request: ReadRequest): Answer | undefined {
+    const { member } = this.#context
+    const body = this.#tiny.textOf(directory, request, member.clockNowMs())
+    return body === undefined ? undefined : { status: 200, pairs: successPairs(member, member.store.storeIndex), body }
+  }
+
   #list(exchange: Exchange<RoutedClient>, request: ReadRequest, directory: Node, hasTurn: boolean): void {
     const { member, slices, limits } = this.#context
     const { recursive, sorted } = request
-    const isTiny = isTinyListing(directory, recursive)
-    if (!isTiny && !this.#listings.take(exchange.client.socket))
+    if (!this.#listings.take(exchange.client.socket))
       return this.#finish(exchange, overloadAnswer(member, 'listingsMax'))
-    if (!isTiny && !hasTurn && !isSmallListing(directory, recursive))
-      return slices.add(() => this.#readInTurn(exchange, request))
+    if (!hasTurn && !isSmallListing(directory, recursive)) return slices.add(() => this.#readInTurn(exchange, request))
     member.store.countGet(true)
     const pairs = successPairs(member, member.store.storeIndex)
     const listing = { directory, recursive, sorted, clockMs: member.clockNowMs(), pairs }
     exchange.client.stream((response) => {
       sendListing(response, listing, slices, limits.stallMsMax, () => {
-        if (!isTiny) this.#listings.give(exchange.client.socket)
+        this.#listings.give(exchange.client.socket)
         if (!response.destroyed) this.#count(exchange, 200)
       })
     })

@@ -40,9 +40,23 @@ function escapeSpecial(char: string): string {
   }
 }
 
+/** Seconds whose dates are remembered. Then all are forgotten. */
+const DATES_MAX = 4096
+/** Formatting a date costs more than all the rest of a node. */
+const dates = new Map<number, string>()
+const FRACTIONS = Array.from({ length: 1000 }, (_, ms) => `${`${ms / 1000}`.slice(1)}Z`)
+
 /** Wall time as RFC 3339 in UTC, trailing zeros of the fraction removed. */
 export function jsonTime(wallMs: number): string {
-  return new Date(wallMs).toISOString().replace(/\.?0+Z$/, 'Z')
+  const wholeMs = Math.trunc(wallMs)
+  const second = Math.floor(wholeMs / 1000)
+  let date = dates.get(second)
+  if (date === undefined) {
+    if (dates.size >= DATES_MAX) dates.clear()
+    date = new Date(wholeMs).toISOString().slice(0, -'.000Z'.length)
+    dates.set(second, date)
+  }
+  return date + FRACTIONS[wholeMs - second * 1000]
 }
 
 /** Everything of a node before its children: an object without its closing brace, at least `{`. */

@@ -15,9 +15,6 @@ import type { Slices } from './slices.ts'
 
 /** A directory of so many children is listed in well under a millisecond. */
 const SMALL_NODES_MAX = 1000
-const TINY_CHARS_MAX = 16 * 1024
-/** About what a node takes in JSON, beside its key and value. */
-const NODE_CHARS = 100
 /** Nodes rendered between two looks at the clock. */
 const NODES_PER_LOOK = 64
 /** A piece also ends after so much text, or a few long values would be copied all at once. */
@@ -34,27 +31,11 @@ export interface ListingRequest {
   readonly pairs: HeaderPairs
 }
 
-/** Whether references to what is listed are taken in next to no time. Others are taken one directory a pass. */
+/** Whether references to what is listed are taken in next to no time. Others wait for a slice. */
 export function isSmallListing(directory: Node, recursive: boolean): boolean {
   const { children } = directory
   if (children === undefined || children.size > SMALL_NODES_MAX) return false
   return !recursive || children.directories === undefined
-}
-
-/** Whether it takes no more memory than the answer for one key may, and so needs no place among the listings. */
-export function isTinyListing(directory: Node, recursive: boolean): boolean {
-  let leftChars = TINY_CHARS_MAX
-  const directories = [directory]
-  // The list grows while it is gone through.
-  for (const { children } of directories) {
-    leftChars -= (children?.size ?? 0) * NODE_CHARS
-    if (leftChars < 0) return false
-    for (const node of children?.visible() ?? []) {
-      leftChars -= node.key.length + (node.value?.length ?? 0)
-      if (node.dir && recursive) directories.push(node)
-    }
-  }
-  return leftChars >= 0
 }
 
 /**
@@ -74,7 +55,17 @@ export function sendListing(
   sendPieces(response, renderListing(request, listing), { pairs, slices, stallMsMax, isSmall }, done)
 }
 
-function* renderListing(request: ListingRequest, listing: Listing): Pieces {
+/** The whole answer at once. Only for a tiny listing. */
+export function listingText(request: Omit<ListingRequest, 'pairs'>): string {
+  const pieces = renderListing(request, takeListing(request.directory, request))
+  for (let text = ''; ; ) {
+    const { done, value } = pieces.next()
+    text += value
+    if (done === true) return text
+  }
+}
+
+function* renderListing(request: Omit<ListingRequest, 'pairs'>, listing: Listing): Pieces {
   if (request.sorted) {
     for (const _ of sortListing(listing)) yield ''
   }

@@ -6,6 +6,7 @@
  */
 
 import type { ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { ACCESS_UNCONFIRMED, ERRORS, ErrorCode } from '../../api.ts'
 import type { KeyQuestion } from '../../auth/access.ts'
 import type { Failure } from '../../store/commands/outcome.ts'
@@ -15,7 +16,7 @@ import type { Caller } from '../access/caller.ts'
 import type { HeaderPairs } from '../access/cors.ts'
 import { denialPairs, UNCONFIRMED_PAIRS } from '../access/denial.ts'
 import type { MemberPort, Refusal } from '../ports.ts'
-import { send } from '../response/send.ts'
+import { send, sendHead } from '../response/send.ts'
 import { isShort, renderError, renderEvent, renderNode } from './json.ts'
 
 /** What clients of etcd read as the cause of error 300. They are told that the fate of a write is unknown by "timed out". */
@@ -38,6 +39,23 @@ export interface Answer {
   /** Flat: name, value, name, value. */
   readonly pairs: HeaderPairs
   readonly body: string
+  /** However short it is. etcd answers a watch so. */
+  readonly isChunked?: boolean
+}
+
+/** An answer whose head was sent, and whose body waits for events. */
+export interface OpenAnswer {
+  readonly destroyed: boolean
+  readonly socket: Socket | null
+  readonly writableEnded: boolean
+  readonly writableNeedDrain: boolean
+  /** False: wait for `drain`. */
+  write(text: string): boolean
+  end(text?: string): void
+  /** Closes its connection. */
+  destroy(): void
+  /** `close`: it has ended, in whichever way. */
+  on(event: 'close' | 'drain', listener: () => void): void
 }
 
 /** Headers of a success: `index` is the store index it speaks of. */
@@ -99,8 +117,10 @@ export function deniedAnswer(member: MemberPort, caller: Caller, question?: KeyQ
   return { ...answer, pairs: [...answer.pairs, ...denialPairs(caller, question)] }
 }
 
-export function sendAnswer(response: ServerResponse, { status, pairs, body }: Answer): void {
-  send(response, status, pairs, body)
+export function sendAnswer(response: ServerResponse, { status, pairs, body, isChunked }: Answer): void {
+  if (isChunked !== true) return send(response, status, pairs, body)
+  sendHead(response, status, pairs)
+  response.end(body)
 }
 
 export function errorPairs({ clusterId, freshness }: MemberPort, index: number): string[] {

@@ -13,7 +13,7 @@ import type { KeysHandler } from './handler.ts'
 import { exceededKeyLimit } from './key-limits.ts'
 import type { KeysMethod } from './parse.ts'
 import { asKeyError, Refused } from './refused.ts'
-import { errorAnswer } from './reply.ts'
+import { errorAnswer, sendAnswer } from './reply.ts'
 
 export async function keysRoutes(
   app: FastifyInstance,
@@ -51,7 +51,8 @@ export async function keysRoutes(
       socket: request.socket,
       answer: (answer) => {
         if (closing.aborted) reply.raw.shouldKeepAlive = false
-        replyWith(reply, answer)
+        // The answer is in its final form, which fastify would take apart and put together again.
+        stream(reply, (response) => sendAnswer(response, answer))
       },
       stream: (write) => stream(reply, write),
       fail: (error) => failReply(reply, error),

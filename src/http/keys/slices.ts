@@ -40,14 +40,23 @@ export class Slices {
     return over
   }
 
+  /** Work that ends early leaves the rest of the slice to the next. Otherwise short listings would each wait for a pass of their own. */
+  #runSlice(): void {
+    const pause = pauseAt(performance.now() + this.#sliceMsMax)
+    for (let left = this.#queue.length; left > 0; left -= 1) {
+      const work = this.#queue.shift() as SlicedWork
+      if (!work(pause)) return void this.#queue.push(work)
+      if (pause()) return
+    }
+  }
+
   #schedule(): void {
     if (this.#scheduled || (this.#queue.length === 0 && this.#spentMs === 0)) return
     this.#scheduled = true
     setImmediate(() => {
       this.#scheduled = false
       this.#spentMs = 0
-      const work = this.#queue.shift()
-      if (work !== undefined && !work(pauseAt(performance.now() + this.#sliceMsMax))) this.#queue.push(work)
+      this.#runSlice()
       this.#schedule()
     })
   }

@@ -6,7 +6,9 @@
  */
 
 import type { ServerResponse } from 'node:http'
+import type { Socket } from 'node:net'
 import { ErrorCode } from '../../api.ts'
+import type { WatchAnswer } from '../../store/watches/watch.ts'
 import type { Watcher } from '../../store/watches/watcher.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
@@ -14,17 +16,18 @@ import type { HttpLimits } from '../limits.ts'
 import type { MemberPort } from '../ports.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { sendHead } from '../response/send.ts'
+import type { PlainClient } from './client.ts'
 import { FanOut, StreamSink } from './fan-out.ts'
 import { renderEvent } from './json.ts'
 import type { WatchKeyRequest } from './parse.ts'
-import { errorAnswer, overloadAnswer, sendAnswer, successPairs } from './reply.ts'
+import { type Answer, errorAnswer, type OpenAnswer, overloadAnswer, sendAnswer, successPairs } from './reply.ts'
 
 /** The watches of one server. */
 export class Watches {
   readonly #member: MemberPort
   readonly #places: SharedLimit
   readonly #fanOut: FanOut
-  readonly #open = new Set<ServerResponse>()
+  readonly #open = new Set<OpenAnswer>()
 
   constructor(member: MemberPort, limits: HttpLimits, places: SharedLimit) {
     this.#member = member
@@ -67,25 +70,40 @@ export class Watches {
       closed: () => response.destroy(),
       ready: () => this.#fanOut.ready(sink),
     })
-    if (answer.kind !== 'registered') this.#places.give(response.req.socket)
-    switch (answer.kind) {
-      case 'cleared': {
-        const cause = `the requested history has been cleared [${answer.oldest}/${answer.requested}]`
-        sendAnswer(response, errorAnswer(member, ErrorCode.eventIndexCleared, cause, answer.storeIndex))
-        return
-      }
-      case 'full':
-        sendAnswer(response, overloadAnswer(member, 'watchersMax'))
-        return
-      case 'found':
-        sendHead(response, 200, successPairs(member, answer.index))
-        response.end(renderEvent(answer.event))
-        return
-      case 'registered':
-        sendHead(response, 200, successPairs(member, answer.index))
-        response.flushHeaders()
-        this.#attend(response, answer.watcher)
-    }
+    const { socket } = response.req
+    if (answer.kind !== 'registered') return sendAnswer(response, this.#answerAtOnce(answer, socket))
+    sendHead(response, 200, successPairs(member, answer.index))
+    response.flushHeaders()
+    // A body means nothing here. Left unread, it would stop the reading of the connection, and its end would never be seen.
+    response.req.resume()
+    endWithClient(response)
+    this.#keep(response, answer.watcher, socket)
+  }
+
+  /** The same for a long poll of the fast path. @param attend Gives `holds`. */
+  poll(client: PlainClient, request: WatchKeyRequest, attend: (open: OpenAnswer) => (() => boolean) | undefined): void {
+    const member = this.#member
+    const { socket } = client
+    if (!this.#places.take(socket)) return client.answer(overloadAnswer(member, 'watchersMax'))
+    const answer = member.store.watchers.watch({
+      path: request.path,
+      recursive: request.recursive,
+      stream: false,
+      since: request.since,
+      deliver: (event) => {
+        try {
+          if (holds?.() !== false) this.#fanOut.finish(open, event)
+        } catch (error) {
+          client.fail(error)
+        }
+        return true
+      },
+      closed: () => socket.destroy(),
+    })
+    if (answer.kind !== 'registered') return client.answer(this.#answerAtOnce(answer, socket))
+    const open = client.open(successPairs(member, answer.index))
+    const holds = attend(open)
+    this.#keep(open, answer.watcher, socket)
   }
 
   /** Closes the connections of all watches. Clients take that for "ask again". */
@@ -93,14 +111,26 @@ export class Watches {
     for (const response of this.#open) response.destroy()
   }
 
-  #attend(response: ServerResponse, watcher: Watcher): void {
-    this.#open.add(response)
-    // A body means nothing here. Left unread, it would stop the reading of the connection, and its end would never be seen.
-    response.req.resume()
-    endWithClient(response)
-    response.on('close', () => {
-      this.#open.delete(response)
-      this.#places.give(response.req.socket)
+  #answerAtOnce(answer: Exclude<WatchAnswer, { kind: 'registered' }>, socket: Socket): Answer {
+    const member = this.#member
+    this.#places.give(socket)
+    if (answer.kind === 'full') return overloadAnswer(member, 'watchersMax')
+    if (answer.kind === 'found')
+      return {
+        status: 200,
+        pairs: successPairs(member, answer.index),
+        body: renderEvent(answer.event),
+        isChunked: true,
+      }
+    const cause = `the requested history has been cleared [${answer.oldest}/${answer.requested}]`
+    return errorAnswer(member, ErrorCode.eventIndexCleared, cause, answer.storeIndex)
+  }
+
+  #keep(open: OpenAnswer, watcher: Watcher, socket: Socket): void {
+    this.#open.add(open)
+    open.on('close', () => {
+      this.#open.delete(open)
+      this.#places.give(socket)
       watcher.cancel()
     })
   }

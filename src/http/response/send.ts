@@ -45,7 +45,7 @@ export function send(
 }
 
 /** Closes the connection of a client that leaves the end of a large answer unread. Call after `end`. */
-export function closeIfUnread({ socket }: ServerResponse, stallMsMax: number): void {
+export function closeIfUnread({ socket }: Pick<ServerResponse, 'socket'>, stallMsMax: number): void {
   if (socket !== null) closeSocketIfUnread(socket, stallMsMax)
 }
 

@@ -1,7 +1,6 @@
 /** A fastify instance without routes, which answers errors, unknown paths and wrong methods as etcd does. */
 
 import { METHODS } from 'node:http'
-import { parse } from 'node:querystring'
 import Fastify, { type FastifyInstance } from 'fastify'
 import { jsonString } from '../keys/json.ts'
 import { HTTP_LIMITS } from '../limits.ts'
@@ -9,7 +8,7 @@ import { FORM } from '../request/media-type.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import { HttpError } from './errors.ts'
 import { failReply, replyNotAllowed, replyNotFound, replyWithError } from './reply.ts'
-import { compileValidator } from './validation.ts'
+import { compileValidator, parseQuery } from './validation.ts'
 
 /** The prefixes that etcd's v3 gateway has had. */
 const V3 = /^\/v3(alpha|beta)?([/?]|$)/
@@ -24,8 +23,7 @@ export function baseApp(): FastifyInstance {
     pluginTimeout: 0,
     routerOptions: {
       maxParamLength: HTTP_LIMITS.headBytesMax,
-      // fastify's own leaves a value undecoded if one escape is no UTF-8, so it would name another key than a path does.
-      querystringParser: (text) => parse(text, '&', '=', { maxKeys: 0 }),
+      querystringParser: parseQuery,
     },
     schemaController: {
       compilersFactory: { buildValidator: () => compileValidator, buildSerializer: () => () => serialize } as never,

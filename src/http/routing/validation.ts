@@ -1,5 +1,6 @@
 /** Checks queries and bodies against the schemas of their routes, and says in plain words what is wrong. */
 
+import { parse } from 'node:querystring'
 import { Ajv, type ErrorObject, type Options, type SchemaObject, type ValidateFunction } from 'ajv'
 import type { FastifySchemaCompiler } from 'fastify'
 import { Rejection } from './errors.ts'
@@ -19,9 +20,16 @@ const OPTIONS: Options = {
   logger: false,
 }
 
+/** fastify's own parser leaves a value undecoded if one escape is no UTF-8, so it would name another key than a path does. */
+export function parseQuery(text: string): Record<string, unknown> {
+  return parse(text, '&', '=', { maxKeys: 0 })
+}
+
+export const compileValidator: FastifySchemaCompiler<SchemaObject> = ({ schema, httpPart }) =>
+  validatorOf(schema, httpPart === 'querystring')
+
 /** A schema is compiled at its first request. */
-export const compileValidator: FastifySchemaCompiler<SchemaObject> = ({ schema, httpPart }) => {
-  const isQuery = httpPart === 'querystring'
+export function validatorOf(schema: SchemaObject, isQuery: boolean): ReturnType<typeof compileValidator> {
   let validate: ValidateFunction | undefined
   return (data) => {
     validate ??= new Ajv({ ...OPTIONS, coerceTypes: isQuery && 'array' }).compile(schema)

@@ -46,6 +46,7 @@ export function buildHttpServer(
     limits: {
       bodyBytesMax: config.maxRequestBytes,
       bodiesBytesMax: Math.min(HTTP_LIMITS.bodiesBytesMax, memorySharesOf(memoryBytes).queue),
+      keptBytesMax: Math.min(HTTP_LIMITS.keptBytesMax, memorySharesOf(memoryBytes).queue / 8),
       catalogBytesMax: Math.min(HTTP_LIMITS.catalogBytesMax, memorySharesOf(memoryBytes).queue),
       valueBytesMax: config.maxValueBytes,
       openFilesMax: share.filesMax,

@@ -1,7 +1,9 @@
 /** Requests that node:http cannot read are read again, on the connection they came on, and none of that outlives it. */
+
 import { once } from 'node:events'
 import { createConnection } from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { NOT_PLAIN } from '../../support/both-ways.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer } from '../../support/raw-http.ts'
@@ -85,7 +87,7 @@ describe('a connection ends', () => {
     for (const behind of [RAW, FOO, CONNECT, CONNECT + FOO, 'nonsense\r\n\r\n']) {
       const connection = await http.connect()
       http.member.holds = true
-      connection.send(requestText('PUT', '/v2/keys/k', 'value=1', ['X-Not: plain']))
+      connection.send(requestText('PUT', '/v2/keys/k', 'value=1', NOT_PLAIN))
       await eventually('the write', () => http.member.held.length === 1)
       connection.send(behind)
       // An answer on another connection says that the bytes have been read by now.

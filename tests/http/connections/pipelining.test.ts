@@ -1,8 +1,10 @@
 /** Requests that a client sends without waiting for the answers before: each is carried out after the one before. */
+
 import { createServer, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { inOrder } from '../../../src/http/connections/pipelining.ts'
+import { NOT_PLAIN } from '../../support/both-ways.ts'
 import { isEtcdInstalled, startEtcd } from '../../support/etcd.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
@@ -135,7 +137,7 @@ test.each([
 test('an answer that has begun when nonsense comes is finished, and the connection ends', async () => {
   const http = await server()
   const connection = await http.connect()
-  connection.send(requestText('GET', '/v2/keys/f?wait=true'))
+  connection.send(requestText('GET', '/v2/keys/f?wait=true', undefined, NOT_PLAIN))
   await connection.until('the head of the answer', (text) => text.includes('\r\n\r\n'))
   connection.send('nonsense\r\n\r\n')
   await http.ask('GET', '/version')

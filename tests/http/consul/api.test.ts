@@ -1,6 +1,6 @@
 /** Consul's API on one member: what it lists, what it refuses, when it answers, and to whom. */
 
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
 import type { HttpLimits } from '../../../src/http/limits.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
@@ -18,6 +18,7 @@ async function rig(limits: Partial<HttpLimits> = {}) {
   onTestFinished(() => http.close().then(() => catalog.drop()))
   return {
     ...http,
+    catalog,
     get: (target: string, init?: RequestInit) => askConsul(`http://127.0.0.1:${http.port}`, target, init),
     announce: (name: string, id: string, more?: Partial<ServiceInstance>) => {
       for (const { path, value } of instanceKeys(name, id, more)) {
@@ -221,4 +222,21 @@ test('more queries than may be in flight are woken and confirmed together', asyn
   announce('web', 'b')
   for (const { headers } of await Promise.all(answers))
     expect(headers.get('x-consul-effective-consistency')).toBe('consistent')
+})
+
+test.for([1, 200])('an unchanged service of %i is rendered once, and every change shows at once', async (size) => {
+  const { get, announce, catalog } = await rig()
+  for (let id = 0; id < size; id++) announce('web', `i${id}`)
+  const passing = async () => (await get('health/service/web?passing')).body
+  const first = await passing()
+  const read = vi.spyOn(catalog.service('web').instances[0], 'read')
+  announce('other', 'a')
+  announce('web', 'i0')
+  expect([await passing(), read.mock.calls]).toEqual([first, []])
+  expect((await get('health/state/critical')).body).toEqual([])
+  announce('web', 'i0', { status: 'critical' })
+  expect([(await passing()).length, (await get('health/state/critical')).body.length]).toEqual([size - 1, 1])
+  catalog.drop()
+  announce('web', 'i0')
+  expect([(await passing()).length, (await get('health/state/critical')).body.length]).toEqual([size, 0])
 })

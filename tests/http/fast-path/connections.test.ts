@@ -4,49 +4,63 @@
  * `TEST_SEED=n` plays a failed run again.
  */
 
+import { setImmediate as nextPass } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Prng } from '../../sim/prng.ts'
-import { comparable, drawRequest, NOT_PLAIN, startBothWays } from '../../support/both-ways.ts'
+import { comparable, drawHeaders, drawRequest, NOT_PLAIN, pick, startBothWays } from '../../support/both-ways.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { parseAnswer } from '../../support/raw-http.ts'
 import { cases, SEED } from '../../support/search.ts'
 
-const ROUNDS = cases(500)
+const ROUNDS = cases(1500)
 
 let http: HttpMember
-let other: HttpMember
 
 beforeEach(async () => {
   http = await startHttp()
-  other = await startHttp()
 })
 
 afterEach(async () => {
   await http.close()
-  await other.close()
 })
 
-test(`${ROUNDS} requests from seed ${SEED} on have the same answers both ways`, async () => {
-  const random = new Prng(SEED)
-  let connection = await http.connect()
-  let control = await other.connect()
-  for (let round = 0; round < ROUNDS; round++) {
-    const [method, target, body] = drawRequest(random)
-    const answer = await connection.send(requestText(method, target, body)).answer()
-    const wanted = await control.send(requestText(method, target, body, NOT_PLAIN)).answer()
-    expect(comparable(answer), `TEST_SEED=${SEED}, request ${round}: ${method} ${target}`).toBe(comparable(wanted))
-    // What was not plain stays with node:http.
-    if (random.float() < 0.3) {
-      connection.close()
-      control.close()
-      connection = await http.connect()
-      control = await other.connect()
+test.for(['tcp', 'tls'] as const)(
+  `over %s, ${ROUNDS} requests from seed ${SEED} on have the same answers both ways`,
+  { timeout: 120_000 },
+  async (transport) => {
+    const random = new Prng(SEED)
+    // The control renders every listing anew.
+    const sides = [await startBothWays(transport), await startBothWays(transport, { limits: { keptBytesMax: 0 } })]
+    for (const { member } of sides) member.upgraded()
+    let connections = []
+    for (let round = 0; round < ROUNDS; round++) {
+      if (connections.length === 0) connections = await Promise.all(sides.map((side) => side.connect()))
+      const isPoll = random.below(10) === 0
+      const index = sides[0].member.store.storeIndex + random.below(2)
+      const [method, target, body] = isPoll
+        ? ['GET', `/v2/keys/?wait=true&recursive=true&waitIndex=${index}`]
+        : drawRequest(random)
+      const [headers, passedMs, lateBytes] = [drawHeaders(random), random.below(100), pick(random, [0, 0, 1, Infinity])]
+      const answers = []
+      for (const [at, { member }] of sides.entries()) {
+        member.elapsedMs += passedMs
+        const text = requestText(method, target, body, at === 0 ? headers : [...headers, ...NOT_PLAIN])
+        const cut = text.length - Math.min(lateBytes, body?.length ?? 0)
+        const connection = connections[at].send(text.slice(0, cut))
+        await nextPass().then(nextPass)
+        await connection.send(text.slice(cut)).until('a head', (received) => received.includes('\r\n\r\n'))
+        if (isPoll) member.apply({ kind: 'set', path: '/polled', value: 'é', dir: false, refresh: false })
+        answers.push(comparable(await connection.answer()))
+      }
+      expect(answers[0], `TEST_SEED=${SEED}, request ${round}: ${method} ${target} ${headers}`).toBe(answers[1])
+      if (random.below(4) === 0 || /^connection: close/im.test(answers[0]))
+        for (const one of connections.splice(0)) one.close()
     }
-  }
-  const metrics = async ({ member }: HttpMember) => member.store.stats
-  expect(await metrics(http)).toEqual(await metrics(other))
-})
+    expect(sides[0].member.store.stats).toEqual(sides[1].member.store.stats)
+    expect(sides[1].ordinary.count - sides[0].ordinary.count).toBeGreaterThan(ROUNDS / 10)
+  },
+)
 
 test('what comes behind a write waits for it, plain or not', async () => {
   const { member } = http

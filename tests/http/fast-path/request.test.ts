@@ -26,7 +26,7 @@ test.each([
     { method: 'DELETE', path: '/a/', query: '', body: '' },
   ],
 ])('%j is plain', (text, request) => {
-  expect(read(text)).toEqual({ ...request, authorization: '', isLast: false })
+  expect(read(text)).toEqual({ ...request, kind: 'keys', authorization: '', isLast: false })
 })
 
 test('credentials are those of each request, and not those of the one before', () => {
@@ -37,11 +37,7 @@ test('credentials are those of each request, and not those of the one before', (
 })
 
 test.each([
-  ['another method', `HEAD /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
   ['another version', `GET /v2/keys/a HTTP/1.0\r\n${HEAD}\r\n`],
-  ['another path', `GET /v2/keysa HTTP/1.1\r\n${HEAD}\r\n`],
-  ['a path that has to be cleaned', `GET /v2/keys//a HTTP/1.1\r\n${HEAD}\r\n`],
-  ['a path that leads out', `GET /v2/keys/../members HTTP/1.1\r\n${HEAD}\r\n`],
   ['a byte that no target has', `GET /v2/keys/\xe9 HTTP/1.1\r\n${HEAD}\r\n`],
   ['a target in full', `GET http://a/v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
   ['no host', 'GET /v2/keys/a HTTP/1.1\r\nAccept: */*\r\n\r\n'],
@@ -49,30 +45,24 @@ test.each([
   ['two hosts', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Host: b\r\n\r\n`],
   ['two logins', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Authorization: a\r\nAuthorization: b\r\n\r\n`],
   ['a host that is none', 'GET /v2/keys/a HTTP/1.1\r\nHost: a/b\r\n\r\n'],
-  ['a header that may mean something', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Origin: http://b\r\n\r\n`],
   ['a header over two lines', `GET /v2/keys/a HTTP/1.1\r\n${HEAD} more\r\n\r\n`],
   ['a header without a blank', 'GET /v2/keys/a HTTP/1.1\r\nHost:a\r\n\r\n'],
   ['a blank before the colon', 'GET /v2/keys/a HTTP/1.1\r\nHost : a\r\n\r\n'],
   ['line feeds alone', 'GET /v2/keys/a HTTP/1.1\nHost: a\n\n'],
   ['another wish for the connection', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: close, TE\r\n\r\n`],
   ['half a head', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}`],
-  ['half a body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 7\r\n\r\nvalue=`],
   ['a second request', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\nGET /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
   ['a body in chunks', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n`],
   ['two lengths', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 1\r\nContent-Length: 1\r\n\r\na`],
   ['a length that is none', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: +1\r\n\r\na`],
-  [
-    'a body that is no form',
-    `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Type: text/plain\r\nContent-Length: 1\r\n\r\na`,
-  ],
-  ['a body of no type', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Length: 1\r\n\r\na`],
   ['a body that means nothing', `DELETE /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 1\r\n\r\na`],
   [
     'a client that waits to be asked',
     `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Expect: 100-continue\r\nContent-Length: 1\r\n\r\na`,
   ],
-  ['a large body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 30000\r\n\r\n${'a'.repeat(30_000)}`],
-])('%s is not', (_, text) => {
+  ['another protocol', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n`],
+  ['a wish to a proxy', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Proxy-Connection: close\r\n\r\n`],
+])('%s leaves the connection to node:http', (_, text) => {
   expect(read(text)).toBeUndefined()
 })
 
@@ -84,4 +74,20 @@ test('a head that came before is known again, and no other is taken for it', () 
   expect(put(7, 'value=b')?.body).toBe('value=b')
   expect(put(7, 'value=bc')).toBeUndefined()
   expect(put(8, 'value=bc')?.body).toBe('value=bc')
+})
+
+test.each([
+  ['another method', `HEAD /v2/keys/a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['another path', `GET /v2/keysa HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a path that has to be cleaned', `GET /v2/keys//a HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a path that leads out', `GET /v2/keys/../members HTTP/1.1\r\n${HEAD}\r\n`],
+  ['a header that may mean something', `GET /v2/keys/a HTTP/1.1\r\n${HEAD}Origin: http://b\r\n\r\n`],
+  [
+    'a body that is no form',
+    `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Type: text/plain\r\nContent-Length: 1\r\n\r\na`,
+  ],
+  ['a body of no type', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}Content-Length: 1\r\n\r\na`],
+  ['a large body', `PUT /v2/keys/a HTTP/1.1\r\n${HEAD}${FORM}Content-Length: 30000\r\n\r\n${'a'.repeat(30_000)}`],
+])('%s takes a detour', (_, text) => {
+  expect(read(text)).toMatchObject({ kind: 'routed', missingBytes: 0 })
 })

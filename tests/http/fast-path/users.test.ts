@@ -46,6 +46,7 @@ function change({ member }: BothWays, ...puts: AuthPut[]): void {
 
 async function startWithUsers(transport: Transport): Promise<BothWays> {
   const ways = await startBothWays(transport)
+  ways.member.upgraded()
   change(
     ways,
     putUser({ user: 'root', hash: hashOf('pw'), roles: ['root'] }),
@@ -72,7 +73,7 @@ test.for<Transport>(['tcp', 'tls', 'certificates'])(
     for (let round = 0; round < ROUNDS; ) {
       const cn = pick(random, ['al', 'root', 'stranger'])
       const [connection, control] = [await fast.connect(cn), await other.connect(cn)]
-      // What was not plain stays with node:http.
+      // Some requests leave their connection to node:http, or end it.
       for (const before = fast.ordinary.count; fast.ordinary.count === before; round++) {
         const [method, target, body] = drawRequest(random)
         const headers = pick(random, [[], login('al'), login('root'), login('root'), pick(random, odd)])

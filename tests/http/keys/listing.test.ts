@@ -100,9 +100,9 @@ describe('a large listing', () => {
     })
   })
 
-  test('begins in a pass of the loop of its own, however many are asked for at once', async () => {
+  test('begins in a pass of the loop of its own if that fills a slice, however many are asked for at once', async () => {
     await http.close()
-    http = await startHttp()
+    http = await startHttp({ limits: { sliceMsMax: 0 } })
     for (let key = 0; key < 2000; key++) put(`/flat/k${key}`, 'v')
     const { children } = http.member.store.tree.find('/flat') as Node
     let pass = 0

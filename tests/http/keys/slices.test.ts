@@ -6,12 +6,15 @@ import { Slices } from '../../../src/http/keys/slices.ts'
 const SLICE_MS = 5
 
 test('what is added gets one slice a pass, in turns', async () => {
+  let nowMs = 0
+  using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
   const slices = new Slices(SLICE_MS)
   const order: string[] = []
   for (const name of ['a', 'b']) {
     let left = 2
     slices.add(() => {
       order.push(name)
+      nowMs += SLICE_MS
       left -= 1
       return left === 0
     })
@@ -45,4 +48,15 @@ test('what may begin at once shares one slice with the others of that pass', asy
   expect(begun).toBe(false)
   await nextPass()
   expect(slices.first(begin)).toBe(true)
+})
+
+test('short pieces of work share a slice', async () => {
+  let nowMs = 0
+  using _clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs)
+  const slices = new Slices(SLICE_MS)
+  for (let count = 0; count < 2 * SLICE_MS; count++) slices.add(() => ++nowMs > 0)
+  for (const passes of [1, 2]) {
+    await nextPass()
+    expect(nowMs).toBe(passes * SLICE_MS)
+  }
 })
