@@ -90,6 +90,8 @@ class MemberProcess implements ClusterMember {
 /** A running cluster of three. */
 export class Cluster {
   readonly contender: Contender
+  /** For asking who leads, where that needs a login. */
+  token: string | undefined
   readonly #members: readonly MemberProcess[]
 
   private constructor(contender: Contender, members: readonly MemberProcess[]) {
@@ -145,7 +147,7 @@ export class Cluster {
   async leader(): Promise<ClusterMember> {
     const deadline = Date.now() + START_MS_MAX
     while (Date.now() < deadline) {
-      const states = await Promise.all(this.#members.map((member) => stateOf(member)))
+      const states = await Promise.all(this.#members.map((member) => stateOf(member, this.token)))
       const leaders = this.#members.filter((_, at) => states[at] === 'StateLeader')
       const [leader] = leaders
       if (leader !== undefined && leaders.length === 1) return leader
@@ -199,9 +201,9 @@ export class Cluster {
   }
 }
 
-async function stateOf(member: ClusterMember): Promise<string> {
+async function stateOf(member: ClusterMember, token: string | undefined): Promise<string> {
   try {
-    const { status, text } = await getText(`${member.clientUrl}/v2/stats/self`)
+    const { status, text } = await getText(`${member.clientUrl}/v2/stats/self`, token)
     return status === 200 ? String(JSON.parse(text).state) : ''
   } catch {
     return ''

@@ -43,6 +43,16 @@ export function contender(name: string): Contender {
   return muster(root, name === 'muster' ? 'muster' : 'other muster')
 }
 
+/** The same contender with more flags. Each replaces a flag of the same name. */
+export function withFlags(plain: Contender, flags: readonly string[]): Contender {
+  const names = flags.map((flag) => flag.split('=')[0])
+  const command: Contender['command'] = (options, nodeArgs) => {
+    const { file, args } = plain.command(options, nodeArgs)
+    return { file, args: [...args.filter((arg) => !names.includes(arg.split('=')[0])), ...flags] }
+  }
+  return { ...plain, command }
+}
+
 /** Whether a program is on PATH. */
 export function isInstalled(program: string): boolean {
   const folders = (process.env['PATH'] ?? '').split(':')

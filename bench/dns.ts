@@ -7,20 +7,18 @@
  * under way at a time.
  */
 import { spawn } from 'node:child_process'
-import { createSocket } from 'node:dgram'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import process from 'node:process'
-import { encode, type RecordType } from 'dns-packet'
+import type { RecordType } from 'dns-packet'
 import { startServer } from '../src/entry/server.ts'
 import { cpuMicros } from './cpu.ts'
+import { answered } from './dns-load.ts'
 
 const SERVICES = 200
 const INSTANCES = 10
 const WINDOW = 100
 const WARM_MS = 2_000
-/** Beyond this a lost datagram is made up for. Milliseconds. */
-const LOST_MS = 250
 const seconds = Number(process.argv[2] ?? 5)
 
 interface Row {
@@ -35,35 +33,6 @@ const ROWS: readonly Row[] = [
   { title: 'A, one instance by its tag', type: 'A', name: (at) => `i3.s${at}.service.muster` },
   { title: 'A, no such name', type: 'A', name: (at) => `no${at}.service.muster` },
 ]
-
-/** Answers of one kind, for so long. */
-async function answered(port: number, { type, name }: Row, ms: number): Promise<number> {
-  const edns = { type: 'OPT', name: '.', udpPayloadSize: 1232, extendedRcode: 0, ednsVersion: 0, flags: 0 } as const
-  const packets = Array.from({ length: SERVICES }, (_, at) =>
-    encode({
-      ...{ type: 'query', id: at, flags: 0x100, questions: [{ type, name: name(at) }] },
-      additionals: [{ ...edns, flag_do: false, options: [] }],
-    }),
-  )
-  const socket = createSocket('udp4')
-  socket.connect(port, '127.0.0.1')
-  await once(socket, 'connect')
-  let [answers, sent, lastMs] = [0, 0, performance.now()]
-  const send = (): void => socket.send(packets[sent++ % SERVICES] as Buffer, () => {})
-  socket.on('message', () => {
-    answers += 1
-    lastMs = performance.now()
-    send()
-  })
-  for (let at = 0; at < WINDOW; at += 1) send()
-  const watchdog = setInterval(() => {
-    if (performance.now() - lastMs > LOST_MS) for (let at = 0; at < WINDOW; at += 1) send()
-  }, LOST_MS)
-  await new Promise((done) => setTimeout(done, ms))
-  clearInterval(watchdog)
-  socket.close()
-  return answers
-}
 
 await using server = await startServer()
 await using client = server.client()
@@ -91,10 +60,12 @@ async function measure(words: readonly string[], rows: readonly Row[]): Promise<
     while (!address.test(said)) said += (await once(child.stderr, 'data'))[0]
     const port = Number(address.exec(said)?.[1])
     for (const row of rows) {
-      await answered(port, row, WARM_MS)
+      const questions = Array.from({ length: SERVICES }, (_, at) => ({ type: row.type, name: row.name(at) }))
+      const load = { port, questions, window: WINDOW }
+      await answered(load, WARM_MS)
       const pids = [child.pid as number]
       const [beganMs, before] = [performance.now(), cpuMicros(pids)]
-      const answers = await answered(port, row, seconds * 1000)
+      const answers = await answered(load, seconds * 1000)
       const rate = Math.round((answers * 1000) / (performance.now() - beganMs))
       const cost = (cpuMicros(pids) - before) / answers
       process.stdout.write(`${row.title}: ${rate.toLocaleString('en')} answers/s, ${cost.toFixed(1)} us of CPU each\n`)

@@ -1,9 +1,10 @@
 /** All rows, in the order in which they run: those that share a cluster first, those that kill it last. */
 
-import type { Job, Row } from './row.ts'
+import type { Job, Row, SiteJob } from './row.ts'
 import { bulkJob } from './rows/bulk.ts'
 import { burstJob } from './rows/burst.ts'
 import { catalogJob } from './rows/catalog.ts'
+import { discoveryJobs } from './rows/discovery.ts'
 import { failoverJobs } from './rows/failover.ts'
 import { fleetJobs } from './rows/fleet.ts'
 import { recoveryJobs } from './rows/recovery.ts'
@@ -17,10 +18,11 @@ import { ttlJob } from './rows/ttl.ts'
 import { watchJob } from './rows/watch.ts'
 
 /** What can be measured. */
-export const JOBS: readonly Job[] = [
+export const JOBS: readonly (Job | SiteJob)[] = [
   ...requestJobs,
   watchJob,
   ttlJob,
+  ...discoveryJobs,
   ...longValueJobs,
   freshJob,
   startJob,

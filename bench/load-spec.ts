@@ -35,3 +35,14 @@ export interface LoadResult {
   /** Answers of 400 and above, timeouts, and failures of connections. */
   readonly errors: number
 }
+
+/** A load of prepared requests. */
+export interface ReplaySpec extends Pick<LoadSpec, 'url' | 'connections' | 'seconds'> {
+  /** Connections open at once, but the load and its seconds begin at this time of `Date.now`. */
+  readonly fromMs: number
+}
+
+export interface ReplayResult extends LoadResult {
+  /** Of all answers, with their heads. */
+  readonly bytes: number
+}

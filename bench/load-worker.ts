@@ -7,7 +7,7 @@ import process from 'node:process'
 import { Client } from 'undici'
 import type { LoadResult, LoadSpec } from './load-spec.ts'
 import { FORM_HEADERS, fillerOf, formOf, REQUEST_MS_MAX } from './requests.ts'
-import { percentile } from './statistics.ts'
+import { latenciesOf } from './statistics.ts'
 
 /** Keys of one directory where they are nested. */
 const KEYS_PER_DIRECTORY = 1000
@@ -28,15 +28,7 @@ const begin = performance.now()
 const end = begin + spec.seconds * 1000
 await Promise.all(Array.from({ length: spec.connections }, loop))
 const seconds = (performance.now() - begin) / 1000
-latenciesMs.sort((a, b) => a - b)
-const result: LoadResult = {
-  operations: latenciesMs.length,
-  seconds,
-  p50Ms: percentile(latenciesMs, 50),
-  p99Ms: percentile(latenciesMs, 99),
-  p999Ms: percentile(latenciesMs, 99.9),
-  errors,
-}
+const result: LoadResult = { operations: latenciesMs.length, seconds, ...latenciesOf(latenciesMs), errors }
 process.stdout.write(`${JSON.stringify(result)}\n`)
 
 async function loop(): Promise<void> {

@@ -1,11 +1,12 @@
 /**
- * Load from a process of its own: wrk where it is installed, else our worker on undici. Owns the choice and the reading of
- * their results; the worker is load-worker.ts, wrk's script is wrk/keys.lua.
+ * Load from a process of its own: wrk where it is installed, else a worker of ours. Owns the choice and the reading of
+ * their results; the workers are load-worker.ts and replay-worker.ts, and wrk's scripts are in wrk/.
  */
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { isInstalled } from './contenders.ts'
-import type { LoadResult, LoadSpec } from './load-spec.ts'
+import type { LoadResult, LoadSpec, ReplayResult, ReplaySpec } from './load-spec.ts'
 import type { Workspace } from './workspace.ts'
 
 /** wrk counts whole seconds. */
@@ -24,6 +25,31 @@ export function generatorName(): string {
 export async function runLoad(workspace: Workspace, spec: LoadSpec): Promise<LoadResult> {
   const useWrk = spec.operationsMax === undefined && isInstalled('wrk')
   const [file, args] = useWrk ? ['wrk', wrkArguments(spec)] : [process.execPath, workerArguments(spec)]
+  return resultOf(workspace, file, args)
+}
+
+/** The same with prepared requests. Each group has an equal share of the connections to itself, and is sent in turn. */
+export function runReplay(
+  workspace: Workspace,
+  spec: ReplaySpec,
+  groups: readonly (readonly string[])[],
+): Promise<ReplayResult> {
+  const folder = workspace.folder('requests')
+  const files = groups.map((requests, at) => {
+    const file = join(folder, String(at))
+    writeFileSync(file, requests.join('\0'))
+    return file
+  })
+  if (isInstalled('wrk')) {
+    const seconds = spec.seconds + Math.max(0, spec.fromMs - Date.now()) / 1000
+    const flags = wrkFlags({ ...spec, seconds }, 'replay.lua', files.length)
+    return resultOf(workspace, 'wrk', [...flags, String(spec.fromMs), ...files])
+  }
+  const worker = join(import.meta.dirname, 'replay-worker.ts')
+  return resultOf(workspace, process.execPath, [worker, JSON.stringify(spec), ...files])
+}
+
+async function resultOf<Result>(workspace: Workspace, file: string, args: readonly string[]): Promise<Result> {
   const child = workspace.spawn(file, args, { output: 'capture' })
   let text = ''
   child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
@@ -32,15 +58,19 @@ export async function runLoad(workspace: Workspace, spec: LoadSpec): Promise<Loa
   await new Promise<void>((resolve, reject) => child.once('error', reject).once('close', () => resolve()))
   const line = text.split('\n').findLast((one) => one.startsWith('{'))
   if (line === undefined) throw new Error(`the load generator gave no result: ${text.slice(-500)}`)
-  return JSON.parse(line) as LoadResult
+  return JSON.parse(line) as Result
 }
 
 function wrkArguments(spec: LoadSpec): readonly string[] {
-  const seconds = Math.max(WRK_SECONDS_MIN, Math.round(spec.seconds))
-  const script = join(import.meta.dirname, 'wrk', 'keys.lua')
   const { method, keys, valueBytes, query, authorization = '', form = '', closes } = spec
   const own = [method, keys, valueBytes, query, authorization, form, closes ? 'close' : ''].map(String)
-  return ['-t1', `-c${spec.connections}`, `-d${seconds}s`, '--timeout', '10s', '-s', script, spec.url, '--', ...own]
+  return [...wrkFlags(spec, 'keys.lua', 1), ...own]
+}
+
+function wrkFlags(spec: LoadSpec | ReplaySpec, scriptName: string, threads: number): readonly string[] {
+  const seconds = Math.max(WRK_SECONDS_MIN, Math.round(spec.seconds))
+  const script = join(import.meta.dirname, 'wrk', scriptName)
+  return [`-t${threads}`, `-c${spec.connections}`, `-d${seconds}s`, '--timeout', '10s', '-s', script, spec.url, '--']
 }
 
 function workerArguments(spec: LoadSpec): readonly string[] {

@@ -9,12 +9,13 @@ import { writeFileSync } from 'node:fs'
 import process from 'node:process'
 import { parseArgs } from 'node:util'
 import { Cluster } from './cluster.ts'
-import { contender, ROOT } from './contenders.ts'
+import { type Contender, contender, ROOT } from './contenders.ts'
+import { startSite } from './discovery/sites.ts'
 import { INSPECTED, Inspector } from './inspector.ts'
 import { JOBS } from './jobs.ts'
 import { FULL_EFFORT } from './options.ts'
 import { type CpuProfile, renderProfile } from './profile-table.ts'
-import type { Effort, Sample } from './row.ts'
+import type { Effort, Job, Sample, SiteJob } from './row.ts'
 import { Workspace } from './workspace.ts'
 
 const SAMPLE_MICROS = 200
@@ -40,17 +41,18 @@ if (job === undefined || (values.on !== 'leader' && values.on !== 'follower')) {
 }
 
 const workspace = new Workspace()
-const cluster = await Cluster.start(contender(values.subject), workspace, INSPECTED)
+const subject = contender(values.subject)
+const inspected: Contender = { ...subject, command: (options) => subject.command(options, INSPECTED) }
+const site = 'site' in job ? await startSite(job.site, inspected, workspace) : undefined
+const cluster = site?.cluster ?? (await Cluster.start(inspected, workspace))
 // The follower that the rows use is the first one.
 const member = values.on === 'leader' ? await cluster.leader() : (await cluster.followers())[0]
 if (member === undefined) throw new Error('the cluster has no follower')
-const effort: Effort = { ...FULL_EFFORT, seconds: Number(values.seconds), warmUpSeconds: 1 }
-await run({ ...effort, seconds: 2 })
+const effort: Effort = { ...FULL_EFFORT, seconds: Number(values.seconds) }
 const inspector = await Inspector.of(member)
 await inspector.call('Profiler.enable')
 await inspector.call('Profiler.setSamplingInterval', { interval: SAMPLE_MICROS })
-await inspector.call('Profiler.start')
-const samples = await run(effort)
+const samples = await ('site' in job ? runAtSite(job) : run(job))
 const { profile } = (await inspector.call('Profiler.stop')) as { readonly profile: CpuProfile }
 inspector.close()
 await cluster.stop()
@@ -63,7 +65,19 @@ process.stdout.write(`\n${renderProfile(profile, ROOT, Number(values.top))}\n`)
 if (values.out !== undefined) writeFileSync(values.out, JSON.stringify(profile))
 process.exit(0)
 
-function run(effortNow: Effort): Promise<readonly Sample[]> {
-  if (job === undefined) throw new Error('there is no job')
-  return job.run({ cluster, workspace, effort: effortNow, wanted: new Set([rowName]) })
+async function startProfiler(): Promise<void> {
+  await inspector.call('Profiler.start')
+}
+
+async function run(one: Job): Promise<readonly Sample[]> {
+  const runFor = (seconds: number) =>
+    one.run({ cluster, workspace, effort: { ...effort, seconds, warmUpSeconds: 1 }, wanted: new Set([rowName]) })
+  await runFor(2)
+  await startProfiler()
+  return runFor(effort.seconds)
+}
+
+async function runAtSite({ measure }: SiteJob): Promise<readonly Sample[]> {
+  if (site === undefined) throw new Error(`${subject.label} cannot run this row`)
+  return [{ row: rowName, values: await measure({ site, workspace, effort, onWarm: startProfiler }), errors: [] }]
 }

@@ -13,12 +13,12 @@ import { setTimeout as rest } from 'node:timers/promises'
 import { Client } from 'undici'
 import { keysOf, type PlacedKey } from '../src/catalog/layouts/keys.ts'
 import { makeInstance } from '../src/catalog/record.ts'
-import { freePort } from '../tests/support/free-port.ts'
 import { Cluster } from './cluster.ts'
+import { type Servers, startConsul } from './consul.ts'
 import { contender } from './contenders.ts'
 import { cpuMicros } from './cpu.ts'
-import { FORM_HEADERS, getText } from './requests.ts'
-import { signalGroup, Workspace } from './workspace.ts'
+import { FORM_HEADERS } from './requests.ts'
+import { Workspace } from './workspace.ts'
 
 const AGENTS = 1000
 const PER_AGENT = 10
@@ -27,15 +27,8 @@ const STEP_MS = 10
 const WARM_UP_MS = 10_000
 /** Longer than registering all of them takes. It changes nothing about the cost of a renewal. */
 const TTL_S = 600
-const LEADER_LOOKS_MAX = 300
 const seconds = Number(process.argv[2] ?? 30)
 const workspace = new Workspace()
-
-interface Servers {
-  readonly urls: readonly string[]
-  readonly pids: readonly number[]
-  stop(): Promise<void>
-}
 
 /** Registers the instances of one agent. @returns what renews them all. */
 type Register = (url: string, ids: readonly number[]) => Promise<() => Promise<void>>
@@ -105,7 +98,7 @@ const SYSTEMS: Readonly<Record<string, readonly [() => Promise<Servers>, Registe
   'muster, one request for each agent': [() => startKeys('muster'), byKeys(true)],
   'etcd v2, a refresh for each of two keys': [() => startKeys('etcd'), byKeys(false)],
   'etcd v3, a lease for each instance': [() => startKeys('etcd'), byLeases],
-  'Consul, a TTL check for each instance': [startConsul, byChecks, AGENTS / 10],
+  'Consul, a TTL check for each instance': [() => startConsul(workspace, 3), byChecks, AGENTS / 10],
 }
 
 for (const [title, [start, register, agents = AGENTS]] of Object.entries(SYSTEMS)) {
@@ -153,31 +146,4 @@ function senderTo(url: string): (method: 'PUT' | 'POST', path: string, body: str
 async function startKeys(name: string): Promise<Servers> {
   const cluster = await Cluster.start(contender(name), workspace)
   return { urls: cluster.members.map(({ clientUrl }) => clientUrl), pids: cluster.pids, stop: () => cluster.stop() }
-}
-
-async function startConsul(): Promise<Servers> {
-  const ports = await Promise.all([0, 1, 2].map(() => Promise.all([freePort(), freePort(), freePort()])))
-  const pids = ports.map(([http, lan, server], at) => {
-    const settings = `ports { http=${http} serf_lan=${lan} server=${server} serf_wan=-1 dns=-1 grpc=-1 }
-      limits { http_max_conns_per_client=${AGENTS} } disable_update_check=true`
-    const own = [
-      `-node=c${at}`,
-      `-data-dir=${workspace.folder('consul')}`,
-      `-retry-join=127.0.0.1:${ports[0]?.[1]}`,
-      `-hcl=${settings}`,
-    ]
-    return workspace.spawn(
-      'consul',
-      ['agent', '-server', '-bootstrap-expect=3', '-bind=127.0.0.1', '-log-level=error', ...own],
-      { output: 'drop' },
-    ).pid as number
-  })
-  const urls = ports.map(([http]) => `http://127.0.0.1:${http}`)
-  const hasLeader = async (url: string): Promise<boolean> =>
-    (await getText(`${url}/v1/status/leader`).catch(() => undefined))?.text.includes(':') === true
-  for (let looks = 1; (await Promise.all(urls.map(hasLeader))).includes(false); looks += 1) {
-    if (looks === LEADER_LOOKS_MAX) throw new Error('Consul has elected no leader')
-    await rest(200)
-  }
-  return { urls, pids, stop: async () => pids.forEach((pid) => void signalGroup(pid, 'SIGKILL')) }
 }

@@ -35,8 +35,12 @@ export async function put(
 }
 
 /** Reads an address. @throws Error when there was no answer. */
-export async function getText(url: string): Promise<{ readonly status: number; readonly text: string }> {
-  const answer = await request(url, { dispatcher: agent })
+export async function getText(
+  url: string,
+  token?: string,
+): Promise<{ readonly status: number; readonly text: string }> {
+  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` }
+  const answer = await request(url, { dispatcher: agent, headers })
   return { status: answer.statusCode, text: await answer.body.text() }
 }
 

@@ -1,6 +1,7 @@
 /**
  * The shapes that rows, the runner and the table share: what is measured, in which unit, and which goal it has.
  */
+import type { Login } from './clients/requests.ts'
 import type { Cluster } from './cluster.ts'
 import type { Workspace } from './workspace.ts'
 
@@ -28,11 +29,13 @@ export interface Row {
   readonly measures: readonly Measure[]
 }
 
+/** By the measure's id. */
+export type Values = Readonly<Record<string, number>>
+
 /** What a row measured once. */
 export interface Sample {
   readonly row: string
-  /** By the measure's id. */
-  readonly values: Readonly<Record<string, number>>
+  readonly values: Values
   /** What went wrong, in words; empty when all went well. */
   readonly errors: readonly string[]
   /** The row is not for this contender. */
@@ -74,6 +77,40 @@ export interface Job {
   /** It needs what etcd and older releases lack, so only this checkout is measured. */
   readonly isOursOnly?: boolean
   run(context: JobContext): Promise<readonly Sample[]>
+}
+
+export interface SiteKind {
+  /** `keys`: three members. `catalog`: one server, and Consul takes etcd's place. */
+  readonly api: 'keys' | 'catalog'
+  readonly hasTls: boolean
+}
+
+/** Running servers that hold services. */
+export interface Site {
+  readonly label: string
+  /** Of the server that gets the load. It led at the start. */
+  readonly url: string
+  readonly login?: Login | undefined
+  readonly dns?: { readonly port: number; readonly domain: string } | undefined
+  /** Missing for Consul. */
+  readonly cluster?: Cluster
+  readonly pids: readonly number[]
+  isLeading(): Promise<boolean>
+  stop(): Promise<void>
+}
+
+export interface SiteContext extends Pick<JobContext, 'workspace' | 'effort'> {
+  readonly site: Site
+  /** Awaited between the warm-up and the measurement, where a profile begins. */
+  readonly onWarm?: () => Promise<void>
+}
+
+/** A row that needs servers with services. Neighbours with the same `site` share them. */
+export interface SiteJob {
+  readonly rows: readonly [Row]
+  readonly site: SiteKind
+  /** @throws Error when an answer is wrong. */
+  measure(context: SiteContext): Promise<Values>
 }
 
 /** A goal in short: `at least 2x`, `at most 50`. */

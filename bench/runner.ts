@@ -4,8 +4,9 @@
  */
 import { Cluster } from './cluster.ts'
 import type { Contender } from './contenders.ts'
+import { startSite } from './discovery/sites.ts'
 import type { BenchOptions } from './options.ts'
-import type { Job, Sample } from './row.ts'
+import type { Job, Sample, Site, SiteJob } from './row.ts'
 import { settle } from './rows/requests.ts'
 import type { Samples } from './table.ts'
 import type { Workspace } from './workspace.ts'
@@ -18,6 +19,8 @@ export class Runner {
   readonly #say: (line: string) => void
   /** Clusters that jobs share within a round, by the contender's place. */
   readonly #shared = new Map<number, Cluster>()
+  /** The same for the sites of the kind that is in use. */
+  readonly #sites = new Map<number, Site>()
   /** By contender, then by round. */
   readonly #samples: Sample[][][]
 
@@ -35,15 +38,15 @@ export class Runner {
   }
 
   /** Runs all wanted jobs in all rounds. A job that fails becomes a sample with an error and no numbers. */
-  async run(jobs: readonly Job[]): Promise<void> {
+  async run(jobs: readonly (Job | SiteJob)[]): Promise<void> {
     const wanted = jobs.filter((job) => job.rows.some((row) => this.#options.wanted.has(row.name)))
     for (let round = 0; round < this.#options.rounds; round++) {
       for (const job of wanted) {
         const order = this.#contenders.map((_, at) => at)
         if (round % 2 === 1) order.reverse()
-        for (const at of order) await this.#runJob(job, at, round)
-        const isLastShared = wanted.findLast((one) => !one.ownCluster) === job
-        if (isLastShared) await this.#stopShared()
+        for (const at of order) await ('site' in job ? this.#runAtSite(job, at, round) : this.#runJob(job, at, round))
+        const isLastShared = wanted.findLast((one) => sharedBy(one) === sharedBy(job)) === job
+        if (isLastShared && sharedBy(job) !== undefined) await this.#stopShared()
       }
     }
   }
@@ -55,11 +58,7 @@ export class Runner {
 
   async #runJob(job: Job, at: number, round: number): Promise<void> {
     const { label } = this.#contender(at)
-    if (job.isOursOnly === true && label !== 'muster') {
-      for (const row of job.rows)
-        this.#samples[at]?.[round]?.push({ row: row.name, values: {}, errors: [], isSkipped: true })
-      return
-    }
+    if (job.isOursOnly === true && label !== 'muster') return this.#skip(job, at, round)
     try {
       const cluster = job.ownCluster ? await this.#start(at) : await this.#sharedCluster(at)
       const { effort, wanted } = this.#options
@@ -77,11 +76,33 @@ export class Runner {
     }
   }
 
+  async #runAtSite(job: SiteJob, at: number, round: number): Promise<void> {
+    const [{ name: row }] = job.rows
+    try {
+      const site = this.#sites.get(at) ?? (await startSite(job.site, this.#contender(at), this.#workspace))
+      if (site === undefined) return this.#skip(job, at, round)
+      this.#sites.set(at, site)
+      const values = await job.measure({ site, workspace: this.#workspace, effort: this.#options.effort })
+      if (!(await site.isLeading())) throw new Error('the leader changed under load')
+      this.#note(at, round, { row, values, errors: [] })
+    } catch (error) {
+      this.#note(at, round, { row, values: {}, errors: [error instanceof Error ? error.message : String(error)] })
+      await this.#sites.get(at)?.stop()
+      this.#sites.delete(at)
+    }
+  }
+
+  #skip({ rows }: Job | SiteJob, at: number, round: number): void {
+    for (const { name } of rows)
+      this.#samples[at]?.[round]?.push({ row: name, values: {}, errors: [], isSkipped: true })
+  }
+
   #note(at: number, round: number, sample: Sample): void {
     this.#samples[at]?.[round]?.push(sample)
     const numbers = Object.entries(sample.values).map(([id, value]) => `${id} ${value.toFixed(value < 100 ? 2 : 0)}`)
     const errors = sample.errors.map((error) => ` ERROR ${error}`).join('')
-    this.#say(`round ${round + 1} ${sample.row} ${this.#contender(at).label}: ${numbers.join(', ')}${errors}`)
+    const { label } = this.#sites.get(at) ?? this.#contender(at)
+    this.#say(`round ${round + 1} ${sample.row} ${label}: ${numbers.join(', ')}${errors}`)
   }
 
   async #sharedCluster(at: number): Promise<Cluster> {
@@ -94,7 +115,8 @@ export class Runner {
   }
 
   async #stopShared(): Promise<void> {
-    await Promise.all([...this.#shared.values()].map((cluster) => cluster.stop()))
+    await Promise.all([...this.#shared.values(), ...this.#sites.values()].map((servers) => servers.stop()))
+    this.#sites.clear()
     this.#shared.clear()
   }
 
@@ -107,6 +129,12 @@ export class Runner {
     if (found === undefined) throw new Error(`there is no contender ${at}`)
     return found
   }
+}
+
+/** The same for all jobs that share their servers. */
+function sharedBy(job: Job | SiteJob): SiteJob['site'] | 'cluster' | undefined {
+  if ('site' in job) return job.site
+  return job.ownCluster ? undefined : 'cluster'
 }
 
 /** How much was done, for the head of the table. */

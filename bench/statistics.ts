@@ -14,3 +14,9 @@ export function median(numbers: readonly number[]): number {
   if (sorted.length % 2 === 1) return sorted[half] ?? Number.NaN
   return ((sorted[half - 1] ?? Number.NaN) + (sorted[half] ?? Number.NaN)) / 2
 }
+
+/** The percentiles that a load reports, of unsorted latencies. */
+export function latenciesOf(allMs: readonly number[]): Record<'p50Ms' | 'p99Ms' | 'p999Ms', number> {
+  const sorted = allMs.toSorted((a, b) => a - b)
+  return { p50Ms: percentile(sorted, 50), p99Ms: percentile(sorted, 99), p999Ms: percentile(sorted, 99.9) }
+}

@@ -1,8 +1,8 @@
 /**
  * One simulated agent. Its heartbeat, its choice of member and its retries are the code of `muster register`.
  *
- * Simulated are its connections, its stream of drains, and its instances, which have no checks. They are first written in one transaction,
- * since the real way takes a fleet on one machine many minutes. `tests/e2e/services/fleet.test.ts` holds the rest against a real agent.
+ * Simulated are its connections, its stream of drains, and its instances, which have no checks. `tests/e2e/services/fleet.test.ts`
+ * holds its requests against those of a real agent.
  */
 import type { SecureContext, TLSSocket } from 'node:tls'
 import { clientStore, requestTimeoutMs } from '../../src/agents/register/client-store.ts'
@@ -15,7 +15,7 @@ import { settleAnnouncing } from '../../src/catalog/settings.ts'
 import { Members } from '../../src/client/cluster/members.ts'
 import { ClientError } from '../../src/client/errors.ts'
 import { EndpointSync } from '../../src/client/failover/endpoint-sync.ts'
-import { Keys } from '../../src/client/keys/keys.ts'
+import { isNothingThere, Keys } from '../../src/client/keys/keys.ts'
 import { Prefix } from '../../src/client/keys/prefix.ts'
 import type { ClientOptions } from '../../src/client/options.ts'
 import { asClientError } from '../../src/client/transport/failures.ts'
@@ -33,6 +33,9 @@ const ATTEMPTS_MAX = 20
 class Instance implements Renewable {
   readonly ttl = SETTINGS.ttl
   readonly service: number
+  readonly id: string
+  /** The directory of its service's drains. */
+  readonly drains: string
   aliveKeys: readonly PlacedKey[]
   /** How often a heartbeat did not find its keys as they were written. */
   lost = 0
@@ -43,6 +46,8 @@ class Instance implements Renewable {
   constructor(number: number, instances: number) {
     this.#number = number
     this.service = serviceOf(number, instances)
+    this.id = `machine-${Math.floor(number / PER_AGENT)}:service-${this.service}:8080`
+    this.drains = drainDirectory(SETTINGS.prefix, `service-${this.service}`)
     this.aliveKeys = this.keysWhen('passing')
   }
 
@@ -51,7 +56,7 @@ class Instance implements Renewable {
     const host = `10.${this.#number >> 16}.${(this.#number >> 8) & 255}.${this.#number & 255}`
     const instance = makeInstance({
       name,
-      id: `${agent}:${name}:8080`,
+      id: this.id,
       host,
       port: 8080,
       ttl: this.ttl,
@@ -100,11 +105,18 @@ export class SimulatedAgent {
   }
 
   async begin(): Promise<void> {
-    const keys = this.instances.flatMap(({ aliveKeys }) => aliveKeys)
-    const changes = keys.map(({ path, value }) => ({ action: 'set', key: path, value, ttl: SETTINGS.ttl }) as const)
-    const { index } = await persist(() => this.#client.txn({ changes }))
     const heartbeat = new Heartbeat(this.#store, SETTINGS.refreshMs)
-    for (const instance of this.instances) this.#ends.defer(heartbeat.join(instance))
+    let index = 0
+    for (const instance of this.instances) {
+      await persist(() => this.#store.read(`${instance.drains}/${instance.id}`, NEVER))
+      for (const key of instance.aliveKeys) index = await this.#write(key)
+      this.#ends.defer(heartbeat.join(instance))
+    }
+    for (const { drains } of this.instances) {
+      await persist(() => this.#client.get(drains, { recursive: true, quorum: true })).catch((error) => {
+        if (!isNothingThere(error)) throw error
+      })
+    }
     this.#ends.adopt(new EndpointSync(this.#http, new Members(this.#http), this.#options), (sync) => sync.close())
     await new Promise<void>((opened) => void this.#watchDrains(index + 1, opened))
   }
@@ -118,7 +130,7 @@ export class SimulatedAgent {
   /** As `watchBatches` of the client does, for directories in which nothing happens. */
   async #watchDrains(from: number, opened: () => void): Promise<void> {
     const http = this.#http
-    const paths = this.instances.map(({ service }) => drainDirectory(SETTINGS.prefix, `service-${service}`))
+    const paths = this.instances.map(({ drains }) => drains)
     for (let next = from, failures = 0; !this.#ends.disposed; ) {
       const endpoint = http.endpoints.pick([])
       const target = streamTarget(paths, { recursive: true, waitIndex: next, pollMs: POLL_MS_DEFAULT }, true)
@@ -151,14 +163,18 @@ export class SimulatedAgent {
     const change = { service: instance.service, index: 0, sentMs: 0 }
     instance.doubtedUntilMs = Number.POSITIVE_INFINITY
     await persist(() => this.#store.read(record.path, NEVER))
-    for (const { path, value } of keys) {
+    for (const key of keys) {
       change.sentMs = nowMs()
-      change.index = (await persist(() => this.#client.set(path, value, { ttl: instance.ttl, brief: true }))).index
+      change.index = await this.#write(key)
     }
     if (address !== undefined) await persist(() => this.#store.removeIf(address.path, address.value, NEVER))
     instance.aliveKeys = keys
     instance.doubtedUntilMs = nowMs() + SETTINGS.refreshMs
     return change
+  }
+
+  async #write({ path, value }: PlacedKey): Promise<number> {
+    return (await persist(() => this.#client.set(path, value, { ttl: SETTINGS.ttl, brief: true }))).index
   }
 }
 

@@ -7,15 +7,14 @@ import { SimulatedAgent } from './agent.ts'
 import { type Change, type FleetSpec, PER_AGENT, type Report } from './spec.ts'
 
 /** Agents that begin side by side. */
-const AT_ONCE = 3
+const AT_ONCE = 48
 /** Of the instances, each minute. */
 const CHANGING_SHARE = 1 / 100
 /** Instances that are critical at a time. */
 const CRITICAL_MAX = 10
 
 const [spec] = (await once(process, 'message')) as [FleetSpec]
-// The real agent adds ML-KEM, which would more than double the CPU that the agents take from the members during a failover.
-const trust = createSecureContext({ ca: spec.ca, ecdhCurve: 'X25519' })
+const trust = createSecureContext({ ca: spec.ca })
 const agents = spec.tokens.map((token, at) => new SimulatedAgent(spec.first + at, token, trust, spec))
 const changes: Change[] = []
 const waiting = agents.values()

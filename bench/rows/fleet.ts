@@ -10,7 +10,7 @@ import process from 'node:process'
 import { setTimeout as rest } from 'node:timers/promises'
 import { settleAnnouncing } from '../../src/catalog/settings.ts'
 import type { Cluster, ClusterMember } from '../cluster.ts'
-import { cpuMicros, peakResidentBytes } from '../cpu.ts'
+import { cpuMicros, peakResidentBytes, residentBytes } from '../cpu.ts'
 import { Readers } from '../fleet/readers.ts'
 import { MEMORY_BYTES, startSecure } from '../fleet/secure-cluster.ts'
 import { ask, PER_AGENT, PER_SERVICE, type Report } from '../fleet/spec.ts'
@@ -19,6 +19,8 @@ import type { Goal, Job, JobContext, Measure, Sample } from '../row.ts'
 import { enable, inBatches, tokenOf } from './tokens.ts'
 
 const WORKERS = 2
+/** What `muster init` sets beside TLS. Its `--enforce-login` only keeps authentication from being disabled. */
+const INIT_FLAGS = ['--require-login', '--hold-mass-expiry']
 const USERS = 1000
 const { refreshMs } = settleAnnouncing({})
 /** Shares of the whole time. After the last restart the rest of it passes, in which a lost instance would expire. */
@@ -38,6 +40,7 @@ const STEADY: readonly Measure[] = [
   { id: 'cores', label: 'cores of all members', digits: 2, ...atMost(1) },
   { id: 'cpuMicros', label: 'CPU us/instance and renewal', digits: 1 },
   { id: 'p99Ms', label: 'a change reaches its reader, p99 ms', digits: 0, ...atMost(100) },
+  { id: 'kbEach', label: 'kB/instance, beyond an empty member', digits: 1 },
   { id: 'peakMib', label: 'peak MiB of a member', digits: 0, ...atMost(MEMORY_BYTES / 2 ** 20) },
 ]
 const RESTARTS: readonly Measure[] = [
@@ -52,10 +55,11 @@ export const fleetJobs: readonly Job[] = [
 
 function jobOf(name: string, title: string, instancesMax: number, measures: readonly Measure[]): Job {
   const run = async (context: JobContext): Promise<readonly Sample[]> => {
+    if (context.cluster.contender.label === 'etcd') return [{ row: name, values: {}, errors: [], isSkipped: true }]
     const instances = Math.min(instancesMax, context.effort.fleetInstances)
     return [{ row: name, ...(await measure(context, instances, measures !== STEADY)) }]
   }
-  return { rows: [{ name, title, measures }], ownCluster: true, isOursOnly: true, run }
+  return { rows: [{ name, title, measures }], ownCluster: true, run }
 }
 
 async function measure(
@@ -65,10 +69,12 @@ async function measure(
 ): Promise<Omit<Sample, 'row'>> {
   await plain.stop()
   await using stack = new AsyncDisposableStack()
-  const { cluster, dnsPorts, ...access } = await startSecure(plain.contender, workspace)
+  const { cluster, dnsPorts, ...access } = await startSecure(plain.contender, workspace, () => INIT_FLAGS)
   stack.defer(() => cluster.stop())
+  const emptyBytes = Math.min(...cluster.pids.map(residentBytes))
   const users = Array.from({ length: instances / PER_AGENT }, (_, at) => `team-${at % USERS}`)
   const root = stack.use(await enable(cluster, [...new Set(users)], '/services/*'))
+  cluster.token = await tokenOf(root, 'root')
   const tokens = await inBatches(users, (user) => tokenOf(root, user))
   const workers = Array.from({ length: WORKERS }, () =>
     workspace.spawn(process.execPath, [join(import.meta.dirname, '../fleet/worker.ts')], {
@@ -102,6 +108,7 @@ async function measure(
     instances,
     cores,
     cpuMicros: (cores * refreshMs * 1000) / instances,
+    kbEach: (Math.max(...cluster.pids.map(peakResidentBytes)) - emptyBytes) / 1000 / instances,
     p99Ms: await p99Of(await reports()),
   }
   const peaks = restarts ? await restartAll(cluster, pass) : []

@@ -239,6 +239,7 @@ function measuresOf({ goals, load }: Work): readonly Measure[] {
   ]
 }
 
-function goal(limit: number | undefined, bound: 'min' | 'max'): { readonly goal?: Goal } {
+/** A bound on the ratio, to be spread into a measure. */
+export function goal(limit: number | undefined, bound: 'min' | 'max'): { readonly goal?: Goal } {
   return limit === undefined ? {} : { goal: { of: 'ratio', bound, limit } }
 }

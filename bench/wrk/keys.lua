@@ -1,6 +1,7 @@
 -- Requests for wrk: one method, or nine GETs to a PUT, to keys in random order. Prints one line of JSON at the end.
 -- Arguments: method, number of keys, bytes of the value, query string, Authorization header, body of a PUT instead of a value,
 -- Connection header. The last four may be empty. With 0 keys, each request names a new one.
+dofile(debug.getinfo(1, 'S').source:match('^@(.*/)') .. 'result.lua')
 
 local LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 -- Values are slices of so many random letters. That is far more than a compressor looks back.
@@ -45,13 +46,4 @@ function request()
   local key = math.random(keys) - 1
   uses[key] = (uses[key] or 0) + 1
   return requests[key + keys * (uses[key] % ROUNDS)]
-end
-
-function done(summary, latency)
-  local e = summary.errors
-  io.write(string.format(
-    '\n{"operations":%d,"seconds":%.6f,"p50Ms":%.4f,"p99Ms":%.4f,"p999Ms":%.4f,"errors":%d}\n',
-    summary.requests, summary.duration / 1e6, latency:percentile(50) / 1e3, latency:percentile(99) / 1e3,
-    latency:percentile(99.9) / 1e3,
-    e.connect + e.read + e.write + e.status + e.timeout))
 end
