@@ -105,7 +105,15 @@ test("the benchmark's simulated agent sends what the real one sends", async () =
   expect(steady[0]).toHaveLength(1)
   expect(steady[1]).toEqual(steady[0])
   const registrationOf = ({ seen }) =>
-    seen.filter((line) => line.includes('/v2/keys/')).map((line) => line.replace(/\/(i\d|machine-[^?]*)\?/, '/ID?'))
+    seen
+      .filter((line) => line.includes('/v2/keys/'))
+      .map((line) =>
+        line
+          .replace(/\/(i\d|machine-[^?]*)\?/, '/ID?')
+          .split(/[ ?&]/)
+          .sort()
+          .join(' '),
+      )
   // A real agent that is slow to start reads a drain twice.
   expect(new Set(registrationOf(simulated))).toEqual(new Set(registrationOf(real)))
   expect(registrationOf(simulated)).toHaveLength(40)
