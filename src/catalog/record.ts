@@ -129,7 +129,7 @@ export function renderRecord(instance: ServiceInstance): string {
  * record says. Undefined when it is no record: not JSON, or without a host and a port.
  */
 export function parseRecord(name: string, id: string, text: string): ServiceInstance | undefined {
-  // Most other values are no JSON at all, and an exception costs as much as a whole write.
+  // Most other values are no JSON at all, and an exception for each would slow writes.
   if (text.length > RECORD_CHARS_MAX || !/^\s*\{/.test(text)) return undefined
   let fields: unknown
   try {

@@ -96,7 +96,7 @@ export class KeysHandler {
 
   /** Long values go in pieces, also where an answer shows what was there before. */
   #willStream(request: ReadRequest | WriteRequest): boolean {
-    // Such a read finds out by itself, and has waited for nothing by then.
+    // Without quorum, `#read` can decline just as early. That saves a second lookup.
     if (request.kind === 'read' && !request.quorum) return false
     const found = this.#context.member.store.tree.get(request.kind === 'read' ? request.path : request.command.path)
     if ('ok' in found) return false

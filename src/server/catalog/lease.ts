@@ -52,7 +52,7 @@ export class Lease {
     return this.deadlineMs !== 0 || createdIndex === this.#createdIndex
   }
 
-  /** Renewals went by unseen, and took it at least so far. So its next deadline says nothing about TTL and interval. */
+  /** Unseen renewals have moved it to `deadlineMs` or later. TTL and interval cannot be learnt from its next deadline. */
   skipTo(deadlineMs: number): void {
     this.ownDeadlineMs = Math.max(this.ownDeadlineMs, deadlineMs)
     this.deadlineMs = 0

@@ -20,7 +20,7 @@ import type { Census } from './renewals.ts'
 import { Renewals } from './renewals.ts'
 import { SERVICES, servicesBelow } from './service-keys.ts'
 
-/** Between two looks, at least. A large fleet is looked at more seldom. Even in an outage this takes only a fiftieth of a core. */
+/** Between two looks, at least. A large fleet is looked at more seldom. Up to `max`, that keeps the cost at a fiftieth of a core. */
 const REST_MS = { min: 250, max: 3_000, perBusyMs: 50, perInstance: 1 / 20 } as const
 const SLICE_MS = 2
 /** A service that has lost its instances is reported for so long, unless they come back. */
