@@ -33,6 +33,8 @@ export class Lease {
   /** `record`: it has one. Otherwise how its key was made, if this member knows. */
   #origin: 'record' | 'set' | 'create' | undefined
   #createdIndex = 0
+  /** The last look noted it, so a new deadline shows its TTL and interval. */
+  #isFollowed = false
 
   constructor(instance: ServiceInstance, hasRecord: boolean, leftMs: number) {
     // In a record of somebody else, `ttl` may be that of DNS.
@@ -49,13 +51,13 @@ export class Lease {
 
   /** An address that was written again while nobody looked may have another TTL. */
   isFor({ createdIndex }: Node): boolean {
-    return this.deadlineMs !== 0 || createdIndex === this.#createdIndex
+    return this.#isFollowed || createdIndex === this.#createdIndex
   }
 
   /** Unseen renewals have moved it to `deadlineMs` or later. TTL and interval cannot be learnt from its next deadline. */
   skipTo(deadlineMs: number): void {
     this.ownDeadlineMs = Math.max(this.ownDeadlineMs, deadlineMs)
-    this.deadlineMs = 0
+    this.#isFollowed = false
   }
 
   isLate(clockMs: number): boolean {
@@ -67,7 +69,7 @@ export class Lease {
   }
 
   note({ deadlineMs, createdIndex }: Node, isHeld: boolean, clockMs: number, history: History): void {
-    if (this.deadlineMs !== 0 && deadlineMs !== this.deadlineMs && !isHeld) {
+    if (this.#isFollowed && deadlineMs !== this.deadlineMs && !isHeld) {
       this.ttlMs = deadlineMs - clockMs
       const intervalMs = deadlineMs - this.deadlineMs
       // A hold or an expiry in between says nothing about the interval.
@@ -75,6 +77,7 @@ export class Lease {
       this.marginMs = isRegular ? marginOf(this.ttlMs, intervalMs) : Math.min(this.marginMs, marginOf(this.ttlMs, 0))
     }
     this.deadlineMs = deadlineMs
+    this.#isFollowed = true
     this.isHeld = isHeld
     if (!isHeld) this.ownDeadlineMs = deadlineMs
     if (this.#origin !== 'record' && createdIndex !== this.#createdIndex) this.#noteOrigin(createdIndex, history)

@@ -22,6 +22,8 @@ import { SERVICES, servicesBelow } from './service-keys.ts'
 
 /** Between two looks, at least. A large fleet is looked at more seldom. Up to `max`, that keeps the cost at a fiftieth of a core. */
 const REST_MS = { min: 250, max: 3_000, perBusyMs: 50, perInstance: 1 / 20 } as const
+/** Looks between an instance becoming overdue and its expiry. A short TTL needs them in a large fleet too. */
+const LOOKS_PER_MARGIN = 4
 const SLICE_MS = 2
 /** A service that has lost its instances is reported for so long, unless they come back. */
 const REPORTED_MS = 15 * 60_000
@@ -66,11 +68,7 @@ export class MassExpiry {
 
   begin(busyMs = 0): void {
     if (this.#hasEnded) return
-    const renewing = [...this.#services.values()].reduce((sum, { census }) => sum + census.renewing, 0)
-    const restMs = Math.min(
-      REST_MS.max,
-      Math.max(REST_MS.min, busyMs * REST_MS.perBusyMs, renewing * REST_MS.perInstance),
-    )
+    const restMs = restMsAfter([...this.#services.values()], busyMs)
     this.#timer = setTimeout(async () => this.begin(await this.look()), restMs).unref()
   }
 
@@ -168,6 +166,17 @@ export class MassExpiry {
     if (others > 0) names.push(`${others} ${others === 1 ? 'service' : 'services'} named in the log`)
     return names.join(', ')
   }
+}
+
+function restMsAfter(services: readonly Watched[], busyMs: number): number {
+  let renewing = 0
+  let marginMs = Number.POSITIVE_INFINITY
+  for (const { census } of services) {
+    renewing += census.renewing
+    marginMs = Math.min(marginMs, census.shortestMarginMs)
+  }
+  const bySizeMs = Math.min(renewing * REST_MS.perInstance, marginMs / LOOKS_PER_MARGIN)
+  return Math.min(REST_MS.max, Math.max(REST_MS.min, busyMs * REST_MS.perBusyMs, bySizeMs))
 }
 
 function nameOf(path: string): string {

@@ -32,6 +32,8 @@ export class Census {
   others = 0
   /** For how long it has had a confirmed instance, without a break. */
   confirmedForMs = 0
+  /** The least time that one of the renewing or overdue has between becoming overdue and expiring. */
+  shortestMarginMs = Number.POSITIVE_INFINITY
   readonly overdue: SilentInstance[] = []
   readonly held: SilentInstance[] = []
   /** Of these, those whose own TTL still runs. The others are no evidence of what happens now. */
@@ -158,6 +160,7 @@ export class Renewals {
 }
 
 function count(census: Census, directory: Node, address: Node, lease: Lease, clockMs: number): void {
+  if (!lease.isHeld && !lease.mayBeLock) census.shortestMarginMs = Math.min(census.shortestMarginMs, lease.marginMs)
   if (lease.isHeld) {
     census.held.push(silentOf(directory, address, lease))
     if (clockMs < lease.ownDeadlineMs) census.newlyHeld += 1

@@ -267,3 +267,28 @@ test('while all renew, no instance is looked at, and those that then deregister 
   await rig.pass(1)
   expect([noted.mock.calls.length, rig.alarm()]).toEqual([1, undefined])
 })
+
+test('a large fleet is looked at more seldom, but in time to hold a service with a short TTL', async () => {
+  const rig = await fleet([])
+  const register = (name, count, ttl) => {
+    const set = (path, value) =>
+      rig.apply({ kind: 'set', path, value, dir: false, ttl: { ms: ttl * 1000, expirationMs: Date.now() } })
+    for (let id = 0; id < count; id++) {
+      const instance = makeInstance({ name, id: `${id}`, host: 'h', port: 80, ttl, since: '2026' })
+      set(`/services/${name}/_meta/${id}`, renderRecord(instance))
+      set(`/services/${name}/${id}`, 'h:80')
+    }
+  }
+  const restMs = async () => {
+    const watch = rig.newWatch()
+    await watch.look()
+    using timer = vi.spyOn(globalThis, 'setTimeout')
+    watch.begin()
+    watch.end()
+    return timer.mock.lastCall[1]
+  }
+  register('many', 10_000, 30)
+  expect(await restMs()).toBe(500)
+  register('quick', 2, 3)
+  expect(await restMs()).toBe(375)
+})
