@@ -40,7 +40,8 @@ export class PatternSet {
    * any other covers just that key.
    */
   covers(key: string): boolean {
-    return this.#keys.has(key) || this.coversBelow(key)
+    // In this order, because a Set has V8 copy the key into its table of strings.
+    return this.coversBelow(key) || this.#keys.has(key)
   }
 
   /** Whether a pattern covers a key with all that is below it: only one that ends in `*` can. */
