@@ -1,8 +1,9 @@
 /** Where the first message of a TLS client ends. */
 
+import { PassThrough } from 'node:stream'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { isFirstMessage } from '../../../src/server/tls/client-hello.ts'
+import { isFirstMessage, untilFirstMessage } from '../../../src/server/tls/client-hello.ts'
 import { cpuMs } from '../../support/cpu-time.ts'
 import { cases } from '../../support/search.ts'
 
@@ -46,4 +47,16 @@ test('however small its records are, a look at them is cheap: who sends them may
   for (let end = 6; end < all.length; end += 6) answers.add(isFirstMessage(all.subarray(0, end)))
   expect(cpuMs() - began).toBeLessThan(1000)
   expect([...answers]).toEqual([false])
+})
+
+test('it is put back in pieces below 1 KiB, since a larger one would cost its connection 16 KiB', async () => {
+  const [socket, hello] = [new PassThrough(), records(2500, 16_384)]
+  socket.write(hello)
+  const putBack = await new Promise((whole) => untilFirstMessage(socket, whole))
+  putBack()
+  // As a TLS socket takes what was read before it.
+  const pieces = []
+  for (let piece = socket.read(); piece !== null; piece = socket.read()) pieces.push(piece)
+  expect(Buffer.concat(pieces)).toEqual(hello)
+  expect(Math.max(...pieces.map(({ length }) => length))).toBeLessThan(1024)
 })
