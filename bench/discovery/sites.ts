@@ -4,9 +4,7 @@
  * With TLS, muster also checks the token of a user who is not root. etcd and Consul get no login: etcd's v2 API would check a bcrypt hash
  * for every request, and the rows would measure nothing else.
  */
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { TestAuthority, writePair } from '../../tests/support/certificates.ts'
+
 import { freePort } from '../../tests/support/free-port.ts'
 import type { Login } from '../clients/requests.ts'
 import { Cluster } from '../cluster.ts'
@@ -14,16 +12,11 @@ import { startConsul } from '../consul.ts'
 import { type Contender, isInstalled, withFlags } from '../contenders.ts'
 import type { Site, SiteKind } from '../row.ts'
 import { enable, tokenOf } from '../rows/tokens.ts'
+import { certificates, startWithTls } from '../tls-cluster.ts'
 import type { Workspace } from '../workspace.ts'
 import { fillCatalog, fillConsul, fillKeys } from './services.ts'
 
 const USER = 'shop'
-
-interface Members {
-  readonly cluster: Cluster
-  /** Those with TLS, in the order of the members. */
-  readonly endpoints: readonly string[]
-}
 
 /** Undefined where it would take Consul, and that is not installed. */
 export async function startSite(
@@ -37,11 +30,9 @@ export async function startSite(
   const dns = api === 'catalog' ? { port: await freePort(), domain: 'muster' } : undefined
   const own = withFlags(contender, dns === undefined ? [] : [`--listen-dns=127.0.0.1:${dns.port}`])
   const count = api === 'catalog' ? 1 : 3
-  const start = async (): Promise<Members> => {
-    if (!hasTls) return { cluster: await Cluster.start(own, workspace, [], count), endpoints: [] }
-    return startWithTls(own, workspace, count)
-  }
-  const { cluster, endpoints } = await start()
+  const { cluster, endpoints } = hasTls
+    ? await startWithTls(own, workspace, count)
+    : { cluster: await Cluster.start(own, workspace, [], count), endpoints: [] }
   try {
     const leader = await cluster.leader()
     await (api === 'catalog' ? fillCatalog : fillKeys)(leader.clientUrl)
@@ -58,23 +49,6 @@ export async function startSite(
 async function logIn(cluster: Cluster): Promise<Login> {
   await using root = await enable(cluster, [USER], '/services/*')
   return { user: USER, token: await tokenOf(root, USER) }
-}
-
-/** TLS for clients and between members, with the same flags for etcd and muster. */
-async function startWithTls(plain: Contender, workspace: Workspace, count: number): Promise<Members> {
-  const { certFile, keyFile, caFile } = await certificates(workspace)
-  const endpoints = await Promise.all(
-    Array.from({ length: count }, async () => `https://127.0.0.1:${await freePort()}`),
-  )
-  const files = ['', 'peer-'].flatMap((side) => [`--${side}cert-file=${certFile}`, `--${side}key-file=${keyFile}`])
-  const secure = withFlags(plain, [...files, `--peer-trusted-ca-file=${caFile}`, '--peer-client-cert-auth'])
-  const command: Contender['command'] = (options, nodeArgs) => {
-    const clientUrl = `${options.clientUrl},${endpoints[Number(options.name.slice(1)) - 1]}`
-    const peerUrl = options.peerUrl.replace('http:', 'https:')
-    const initialCluster = options.initialCluster.replaceAll('http:', 'https:')
-    return secure.command({ ...options, clientUrl, peerUrl, initialCluster }, nodeArgs)
-  }
-  return { cluster: await Cluster.start({ ...plain, command }, workspace, [], count), endpoints }
 }
 
 async function consulSite(hasTls: boolean, workspace: Workspace): Promise<Site> {
@@ -94,12 +68,4 @@ async function consulSite(hasTls: boolean, workspace: Workspace): Promise<Site> 
   }
   const url = hasTls ? `https://127.0.0.1:${tlsPort}` : plainUrl
   return { label: 'Consul', url, dns: { port, domain: 'consul' }, pids, isLeading: async () => true, stop }
-}
-
-async function certificates(workspace: Workspace): Promise<Record<'certFile' | 'keyFile' | 'caFile', string>> {
-  const folder = workspace.folder('tls')
-  const authority = new TestAuthority()
-  const caFile = join(folder, 'ca.pem')
-  writeFileSync(caFile, authority.cert)
-  return { ...(await writePair(folder, authority.issue())), caFile }
 }

@@ -1,0 +1,50 @@
+/** A cluster with TLS for clients and between members, from the same flags for etcd and muster. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { TestAuthority, writePair } from '../tests/support/certificates.ts'
+import { freePort } from '../tests/support/free-port.ts'
+import { Cluster } from './cluster.ts'
+import { type Contender, withFlags } from './contenders.ts'
+import type { Workspace } from './workspace.ts'
+
+export interface TlsCluster {
+  /** Each member also has a port without TLS, through which the benchmark steers it. */
+  readonly cluster: Cluster
+  /** Those with TLS, in the order of the members. */
+  readonly endpoints: readonly string[]
+  readonly ca: string
+}
+
+/** @param flagsFor More flags for a member, by its URL without TLS and its place among the members. */
+export async function startWithTls(
+  plain: Contender,
+  workspace: Workspace,
+  count: number,
+  flagsFor: (url: string, at: number) => readonly string[] = () => [],
+): Promise<TlsCluster> {
+  const { certFile, keyFile, caFile, ca } = await certificates(workspace)
+  const endpoints = await Promise.all(
+    Array.from({ length: count }, async () => `https://127.0.0.1:${await freePort()}`),
+  )
+  const files = ['', 'peer-'].flatMap((side) => [`--${side}cert-file=${certFile}`, `--${side}key-file=${keyFile}`])
+  const flags = [...files, `--peer-trusted-ca-file=${caFile}`, '--peer-client-cert-auth']
+  const command: Contender['command'] = (options, nodeArgs) => {
+    const at = Number(options.name.slice(1)) - 1
+    const clientUrl = `${options.clientUrl},${endpoints[at]}`
+    const peerUrl = options.peerUrl.replace('http:', 'https:')
+    const initialCluster = options.initialCluster.replaceAll('http:', 'https:')
+    const secure = withFlags(plain, [...flags, ...flagsFor(options.clientUrl, at)])
+    return secure.command({ ...options, clientUrl, peerUrl, initialCluster }, nodeArgs)
+  }
+  return { cluster: await Cluster.start({ ...plain, command }, workspace, [], count), endpoints, ca }
+}
+
+export async function certificates(
+  workspace: Workspace,
+): Promise<Record<'certFile' | 'keyFile' | 'caFile' | 'ca', string>> {
+  const folder = workspace.folder('tls')
+  const authority = new TestAuthority()
+  const caFile = join(folder, 'ca.pem')
+  writeFileSync(caFile, authority.cert)
+  return { ...(await writePair(folder, authority.issue())), caFile, ca: authority.cert }
+}
