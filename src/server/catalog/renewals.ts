@@ -32,7 +32,7 @@ export class Census {
   others = 0
   /** For how long it has had a confirmed instance, without a break. */
   confirmedForMs = 0
-  /** The least time that one of the renewing or overdue has between becoming overdue and expiring. */
+  /** The smallest `Lease.marginMs` among the instances that may still need a hold. */
   shortestMarginMs = Number.POSITIVE_INFINITY
   readonly overdue: SilentInstance[] = []
   readonly held: SilentInstance[] = []
