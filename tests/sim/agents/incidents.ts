@@ -142,12 +142,12 @@ export const INCIDENTS = {
     steps[1]()
   },
   async restore(world) {
-    const backup = world.store.log.length
+    const [backup, backupMs] = [world.store.log.length, now()]
     await aWhile(world)
     world.note('== the backup is restored')
     world.store = world.store.restored(backup)
     world.store.put('/services/api/1', '10.0.0.9:80')
-    world.rules.restored()
+    world.rules.restored(backupMs)
   },
   retry: (world, { service }) => world.muster(`rollout retry ${service.name}`),
   accept: (world, { service }) => world.muster(`rollout accept ${service.name}`),

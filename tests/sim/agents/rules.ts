@@ -13,6 +13,7 @@ const AFTERMATH_MS = 30_000
 /** How long a group may be down while a copy without a group works. */
 const OUTAGE_MS_MAX = 90_000
 const NEVER = Number.NEGATIVE_INFINITY
+const STORED = { leftMs: undefined, isUndone: false }
 
 export class Rules {
   readonly violations = new Map<number, string>()
@@ -20,8 +21,8 @@ export class Rules {
   readonly judged = [0, 0, 0, 0, 0, 0]
   readonly #world
   #ledgers = { web: new Ledger(), jobs: new Ledger() }
-  /** Of each value: who wrote it and when, and when it last left the store. */
-  readonly #writes = new Map<string, { author: string; atMs: number; leftMs?: number }>()
+  /** Of each value: who wrote it and when, when it last left the store, and whether a restore has undone the write. */
+  readonly #writes = new Map<string, { author: string; atMs: number; leftMs?: number; isUndone?: boolean }>()
   /** The values with which each host has started a program. */
   readonly #had = new Map<object, Set<string>>()
   /** When each thing was last seen. */
@@ -46,11 +47,12 @@ export class Rules {
     }
   }
 
-  restored(): void {
+  restored(backupMs: number): void {
+    for (const write of this.#writes.values()) write.isUndone ||= write.atMs > backupMs
     this.#ledgers = { web: new Ledger(), jobs: new Ledger() }
     for (const what of ['restore', 'network']) this.#see(what)
     for (const { name } of this.#world.services) this.#excused.add(name)
-    for (const value of this.#world.stored()) this.#writes.get(value).leftMs = undefined
+    for (const value of this.#world.stored()) Object.assign(this.#writes.get(value), STORED)
     for (const { key: path, value } of this.#world.store.files('/_rollouts'))
       if (path.endsWith('/state')) this.#noteState(path, value, 'backup')
   }
@@ -239,8 +241,7 @@ export class Rules {
     this.#world.note(`${author} writes ${next ?? `nothing to ${key}`}`)
     this.#changedMs = now()
     for (const old of valuesIn(before?.value ?? '')) this.#writes.get(old).leftMs = now()
-    if (next !== undefined)
-      this.#writes.set(next, { author, atMs: now(), ...this.#writes.get(next), leftMs: undefined })
+    if (next !== undefined) this.#writes.set(next, { author, atMs: now(), ...this.#writes.get(next), ...STORED })
     for (const [group, ledger] of Object.entries(this.#ledgers)) {
       ledger.lift(key)
       // A value that a revert brings back is a new change.
@@ -313,6 +314,7 @@ export class Rules {
         confirmedMs < agent.startedMs &&
         !this.#lastMs.has(`${other} is refused by ${paths}`) &&
         this.#writes.get(other).atMs >= leftMs &&
+        !this.#writes.get(other).isUndone &&
         !this.#lastMs.has(`${other} failed`),
     )
   }
