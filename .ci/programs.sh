@@ -2,7 +2,7 @@
 # The programs of others that tests need.
 
 install_packages() {
-  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap default-jdk-headless dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish gcc git haproxy iproute2 iptables ldnsutils libatomic1 libc6-dev libfaketime locales nginx-light openssl patchelf patroni postgresql procps prometheus python3-etcd systemd systemd-container unbound wrk zsh' policy=
+  local wanted='binutils-aarch64-linux-gnu binutils-x86-64-linux-gnu bind9-dnsutils ca-certificates caddy chromium curl debootstrap default-jdk-headless dnsmasq-base docker-compose docker.io e2fsprogs etcd-client etcd-server ethtool fish gcc git haproxy iproute2 iptables ldnsutils libatomic1 libc6-dev libfaketime locales nginx-light openssl patchelf patroni postgresql procps prometheus python3-consul2 python3-etcd systemd systemd-container unbound wrk zsh' policy=
   # A machine with Google's tools has it from there, and the two packages do not go together.
   command -v kubectl >/dev/null || wanted="$wanted kubernetes-client"
   # Their services are not wanted, only their programs.
@@ -26,6 +26,7 @@ programs_present() {
   unshare -n ip link set lo up || missing="$missing namespaces"
   unshare -rn ip link set lo up || missing="$missing network-namespaces"
   unshare -rnm ip link set lo up || missing="$missing mount-namespaces"
+  /usr/bin/python3 -c 'import consul' || missing="$missing python3-consul2"
   /usr/bin/python3 -c 'import etcd' || missing="$missing python3-etcd"
   [ -z "$missing" ] || { echo "missing:$missing"; return 1; }
 }

@@ -4,7 +4,7 @@ info:
   version: "1"
   summary: The HTTP API on the client port of a member.
   description: |
-    etcd's v2 API, muster's additions under `/muster/v1`, and the part of Consul's API that discovery clients read.
+    etcd's v2 API, muster's additions under `/muster/v1`, and the part of Consul's API that reads services and keys.
     api-v2.md, api-muster.md and consul.md explain them with examples. Ignore fields that you do not know: later releases may add some.
 
     - A key in a path has no leading slash. Its other slashes may be sent as they are, or as `%2F`.
@@ -12,7 +12,7 @@ info:
       generated clients send every body as JSON. Like etcd, muster ignores such a body, and would write an empty value.
     - While a member loads its data, it answers most routes with status 500 and error 301.
     - A write that a browser sends from an origin that `--cors` does not list gets status 403.
-    - Consul's other routes, such as `/v1/kv`, answer with status 501.
+    - Consul's other routes, and writes to `/v1/kv`, answer with status 501.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
 servers:
   - url: http://127.0.0.1:2379
@@ -24,7 +24,7 @@ tags:
   - { name: auth, description: "Users and roles. With authentication enabled, most of these need root." }
   - { name: monitoring, description: "Health, status and statistics. They need no login." }
   - { name: backup, description: "Exports, snapshots and migration. With authentication enabled, they need root." }
-  - { name: consul, description: "Registered services, in the shapes of Consul's catalog." }
+  - { name: consul, description: "Registered services and keys, in the shapes of Consul's API." }
   - { name: legacy, description: Routes of etcd 0.4. Served only with `--legacy-endpoints`. }
 
 paths:
@@ -1299,6 +1299,49 @@ paths:
         "429": { $ref: "#/components/responses/Text" }
         "500": { $ref: "#/components/responses/Text" }
         "503": { $ref: "#/components/responses/Text" }
+  /v1/kv/{key}:
+    get:
+      tags: [consul]
+      operationId: consulKeys
+      summary: Read a key, or all keys with a prefix
+      security: [{}, { basic: [] }, { certificate: [] }, { consulToken: [] }, { consulBearer: [] }]
+      parameters:
+        - { $ref: "#/components/parameters/key" }
+        - { name: recurse, in: query, description: "If present, all keys with this prefix.", schema: { type: boolean } }
+        - { name: keys, in: query, description: "If present, only their names.", schema: { type: boolean } }
+        - { name: separator, in: query, description: Cut each name of `keys` after this., schema: { type: string } }
+        - { name: raw, in: query, description: "If present, only the value of one key.", schema: { type: boolean } }
+        - { $ref: "#/components/parameters/index" }
+        - { $ref: "#/components/parameters/wait" }
+        - { $ref: "#/components/parameters/stale" }
+        - { $ref: "#/components/parameters/consistent" }
+        - { $ref: "#/components/parameters/max_stale" }
+        - { $ref: "#/components/parameters/cached" }
+        - { $ref: "#/components/parameters/near" }
+        - { $ref: "#/components/parameters/token" }
+        - { $ref: "#/components/parameters/dc" }
+        - { $ref: "#/components/parameters/pretty" }
+      responses:
+        "200":
+          description: The entries or names that you may read, or the value.
+          headers:
+            X-Consul-Index: { $ref: "#/components/headers/ConsulIndex" }
+            X-Consul-Effective-Consistency: { $ref: "#/components/headers/ConsulConsistency" }
+          content:
+            application/json:
+              schema: { type: array, items: { oneOf: [{ $ref: "#/components/schemas/ConsulKey" }, { type: string }] } }
+            text/plain: { schema: { type: string } }
+        "400": { $ref: "#/components/responses/Text" }
+        "403": { $ref: "#/components/responses/Text" }
+        "404":
+          description: There is no such key, or none with this prefix that you may read.
+          headers:
+            X-Consul-Index: { $ref: "#/components/headers/ConsulIndex" }
+            X-Consul-Effective-Consistency: { $ref: "#/components/headers/ConsulConsistency" }
+        "413": { $ref: "#/components/responses/Text" }
+        "429": { $ref: "#/components/responses/Text" }
+        "500": { $ref: "#/components/responses/Text" }
+        "503": { $ref: "#/components/responses/Text" }
   /v1/agent/self:
     get:
       tags: [consul]
@@ -1575,12 +1618,12 @@ components:
     consistent:
       { name: consistent, in: query, description: Fail if no leader confirms the answer., schema: { type: boolean } }
     max_stale:
-      { name: max_stale, in: query, description: Any duration above 0 acts as `consistent`., schema: { type: string } }
+      { name: max_stale, in: query, description: Fail if the answer may be older than this., schema: { type: string } }
     cached: { name: cached, in: query, description: "Accepted, and without effect.", schema: { type: boolean } }
     filter:
       { name: filter, in: query, description: "An expression on names, tags and metadata.", schema: { type: string } }
     near: { name: near, in: query, description: "Accepted, and without effect.", schema: { type: string } }
-    token: { name: token, in: query, description: "`USER:PASSWORD`. Prefer the header.", schema: { type: string } }
+    token: { name: token, in: query, description: "A token, or `USER:PASSWORD`.", schema: { type: string } }
     dc: { name: dc, in: query, description: Must be the name of this datacenter., schema: { type: string } }
     pretty:
       { name: pretty, in: query, description: Indent the JSON if this parameter is present., schema: { type: boolean } }
@@ -2098,6 +2141,16 @@ components:
         fromMs: { type: number }
         everyMs: { type: number }
         values: { type: object, additionalProperties: { type: array, items: { type: [number, "null"] } } }
+    ConsulKey:
+      type: object
+      required: [LockIndex, Key, Flags, Value, CreateIndex, ModifyIndex]
+      properties:
+        LockIndex: { type: integer, description: Always 0. }
+        Key: { type: string }
+        Flags: { type: integer, description: Always 0. }
+        Value: { type: [string, "null"], description: In base64. Null if the value is empty. }
+        CreateIndex: { $ref: "#/components/schemas/Index" }
+        ModifyIndex: { $ref: "#/components/schemas/Index" }
     ConsulNode:
       type: object
       required: [Node, Address, Datacenter]

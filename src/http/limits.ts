@@ -57,6 +57,8 @@ export interface HttpLimits {
   readonly exportsMax: number
   /** Bytes of answers of Consul's API that are being rendered or sent; equal ones count once. More: 503. `consul/shared-bodies.ts`. */
   readonly catalogBytesMax: number
+  /** Keys in one answer of Consul's key-value API. More: 413. `consul/kv.ts`. */
+  readonly consulKeysMax: number
   /** Bytes of such answers that are kept for the next request, and as many of small listings. More: the oldest go. `response/kept-bodies.ts`. */
   readonly keptBytesMax: number
   /** Searches of the history at a time, for `history` and `revert`. One more: error 300. `changes/past.ts`. */
@@ -100,6 +102,7 @@ export const HTTP_LIMITS: HttpLimits = {
   listingsMax: 64,
   exportsMax: 4,
   catalogBytesMax: 256 * 1024 * 1024,
+  consulKeysMax: 100_000,
   keptBytesMax: 8 * 1024 * 1024,
   historyReadsMax: 8,
   passwordsWaitingMax: 1000,

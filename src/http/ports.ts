@@ -11,6 +11,7 @@ import type { Durations } from '../platform/metrics.ts'
 import type { Command, Renewal } from '../store/commands/command.ts'
 import type { Outcome } from '../store/commands/outcome.ts'
 import type { Event } from '../store/events/event.ts'
+import type { AuthTable } from '../store/tree/auth-table.ts'
 import type { Keyspace } from '../store/tree/keyspace.ts'
 import type { Node } from '../store/tree/node.ts'
 import type { WatchHub } from '../store/watches/watch.ts'
@@ -43,8 +44,10 @@ export interface StoreView {
   readonly tree: Keyspace
   readonly watchers: WatchHub
   /** Users, roles, and whether requests are judged by them. */
-  readonly auth: AuthSource
+  readonly auth: AuthSource & Pick<AuthTable, 'writtenAt'>
   readonly storeIndex: number
+  /** The end of the gap, if a forced recovery has skipped this store index. */
+  gapAround(index: number): number | undefined
   countGet(ok: boolean): void
   /**
    * A digest of tree, marks and members at this moment; equal at equal applied index. Each `next` does a millisecond of work

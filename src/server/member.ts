@@ -7,6 +7,7 @@
 import { IdentityFile } from '../disk/identity-file.ts'
 import { EntryKind } from '../raft/types.ts'
 import { isOfKind } from '../store/commands/command-codec.ts'
+import { KeyIndexes } from './catalog/key-indexes.ts'
 import { MemberCatalog } from './catalog/member-catalog.ts'
 import { buildMemberPort } from './clients/build-port.ts'
 import { MemberDns } from './clients/dns.ts'
@@ -62,7 +63,8 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const cluster = new ClusterView({ replica, own, transport, identity: handshakes.identity, tls: tls.peer })
   const peerServer = buildPeerServer(context, replication, health, own)
   const catalog = new MemberCatalog(replica.store)
-  const http = buildHttpServer(context, { member: port, cluster, catalog, metrics: telemetry.metrics })
+  const keyIndexes = new KeyIndexes(replica.store)
+  const http = buildHttpServer(context, { member: port, cluster, catalog, keyIndexes, metrics: telemetry.metrics })
   const dns = new MemberDns(config, log, {
     catalog,
     store: replica.store,

@@ -31,6 +31,7 @@ import { HISTORY_LIMITS_DEFAULT, type KeptBounds, keptBoundsOf, type StoreOption
 import { type Cut, type Image, takeNodes } from './saving/cut.ts'
 import { type Counters, type Marks, zeroMarks } from './saving/rows.ts'
 import { AuthTable, putAuth } from './tree/auth-table.ts'
+import { gapBefore } from './tree/index-gaps.ts'
 import { Keyspace } from './tree/keyspace.ts'
 import { MemberList, putMember, removeMember } from './tree/members.ts'
 import { type Node, viewNode } from './tree/node.ts'
@@ -74,7 +75,7 @@ export class StateMachine {
   readonly members = new MemberList(() => this.#tree)
   /** Users, roles, and whether requests are judged by them. */
   readonly auth: AuthTable
-  observer: StoreObserver | undefined
+  readonly observers = new Set<StoreObserver>()
   #tree: Keyspace
   #history: History
   #eventWindow: EventWindow
@@ -210,6 +211,11 @@ export class StateMachine {
     return deadlineMs ?? (earliestMs > untilMs ? earliestMs : undefined)
   }
 
+  /** The end of the gap, if a forced recovery has skipped this store index. */
+  gapAround(index: number): number | undefined {
+    return gapBefore(this.#tree, index + 1)
+  }
+
   /** Counts a read for the statistics. */
   countGet(ok: boolean): void {
     if (ok) this.#counters.getsSuccess += 1
@@ -300,7 +306,7 @@ export class StateMachine {
     this.members.refresh()
     this.auth.refresh()
     this.watchers.resume(missedFrom)
-    this.observer?.replaced()
+    for (const observer of this.observers) observer.replaced()
     this.#awaited.applied(this.#appliedIndex)
   }
 
@@ -359,7 +365,7 @@ export class StateMachine {
   #authChanged(command: AuthCommand | AccessCommand): Outcome {
     if (!putAuth(this.#tree, command)) return this.#tree.fail(ErrorCode.compareFailed, 'auth')
     this.auth.refresh()
-    this.observer?.rightsChanged()
+    for (const observer of this.observers) observer.rightsChanged()
     return this.#quietly(this.#tree.find('0/auth'))
   }
 
@@ -384,6 +390,6 @@ export class StateMachine {
     this.#history.record(event)
     this.#unsaved.add(event, this.#appliedIndex)
     this.watchers.notify(event, removed)
-    this.observer?.happened(event, removed)
+    for (const observer of this.observers) observer.happened(event, removed)
   }
 }

@@ -1,5 +1,5 @@
 /**
- * One request for a listing of the catalog, which may wait for a change.
+ * One request for services or keys, which may wait for a change.
  *
  * Owns: how fresh the answer is, when it is due, and its index. `X-Consul-Index` is a store index since which the answer has not changed.
  * Store indexes are the same on all members, so a client may take it to any of them.
@@ -7,16 +7,15 @@
 
 import type { Socket } from 'node:net'
 import type { FastifyReply } from 'fastify'
+import type { Caller } from '../access/caller.ts'
 import type { Guard } from '../access/guard.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import type { MemberPort } from '../ports.ts'
+import type { BodyKey } from '../response/kept-bodies.ts'
 import { HttpError } from '../routing/errors.ts'
-import type { Listing } from './listings.ts'
-import type { CatalogPort, ListedService } from './ports.ts'
 import type { ConsulQuery } from './query.ts'
-import { type Reader, readerOf } from './reader.ts'
-import type { SharedBodies } from './shared-bodies.ts'
+import type { Head, Render, SharedBodies } from './shared-bodies.ts'
 import type { Waiters } from './waiters.ts'
 
 /** As in Consul, a wait is longer by up to this share, so that clients that began together do not come back together. */
@@ -25,69 +24,104 @@ const JITTER = 1 / 16
 export interface QueryParts {
   readonly member: MemberPort
   readonly guard: Guard
-  readonly catalog: CatalogPort
-  readonly datacenter: string
   readonly waiters: Waiters
   readonly bodies: SharedBodies
   readonly inFlight: SharedLimit
 }
 
-/** @param path Of the request. @throws HttpError */
-export async function answerListing(
+/** What a query asks for. */
+export interface Subject {
+  /** Resolves when its views show all that this member has applied. */
+  current?(): Promise<void>
+  viewOf(caller: Caller): View
+}
+
+/** A subject, as far as one caller may see it. */
+export interface View {
+  /** They may see none of it. */
+  readonly isDenied: boolean
+  /** A store index since which neither the subject nor their rights have changed. */
+  index(): number
+  /** Has `look` called when the index, or anybody's rights, may have changed. @returns what ends that. */
+  listen(look: () => void): () => void
+  /** @throws HttpError */
+  answer(): Answer
+}
+
+export interface Answer extends BodyKey {
+  readonly render: Render
+  headOf(bodyBytes: number): Head
+}
+
+export const JSON_HEAD: Head = { status: 200, pairs: ['Content-Type', 'application/json'] }
+
+/** @throws HttpError */
+export async function answerQuery(
   parts: QueryParts,
-  { path, listing, query }: { readonly path: string; readonly listing: Listing; readonly query: ConsulQuery },
+  subject: Subject,
+  query: ConsulQuery,
   reply: FastifyReply,
 ): Promise<void> {
-  const { member, guard, catalog, datacenter } = parts
+  const { member, guard } = parts
   const { raw: response, request } = reply
-  const { name } = listing
   const { store } = member
-  const judgedAt = store.auth.index
-  let reader = readerOf(request.caller, catalog.directory)
-  let isFresh = await catchUp(parts, query, request.socket)
-  await catalog.current()
-
-  const indexNow = (): number => {
-    const own = name === undefined ? catalog.index : reader.mayRead(name) ? catalog.indexOf(name) : 1
-    // Other rights make another answer.
-    return Math.max(own, store.auth.index)
+  let judgedAt = store.auth.index
+  const currentView = async (): Promise<View> => {
+    await subject.current?.()
+    if (store.auth.index !== judgedAt || request.caller.token?.expiresMs !== undefined) {
+      judgedAt = store.auth.index
+      await guard.admitAgain(request, 'reader')
+    }
+    return subject.viewOf(request.caller)
   }
+  let isFresh = await catchUp(parts, query, request.socket)
+  let view = await currentView()
+
+  // A client whose index a forced recovery has skipped may have seen changes that no longer exist.
+  const indexNow = (): number => Math.max(view.index(), store.gapAround(query.index) ?? 0)
   // The index of another cluster, or of this one before it was restored from a backup, would not be reached for a long time.
   const isForeign = isFresh && query.index > store.storeIndex
-  const isDue = (): boolean => indexNow() > query.index || member.freshness.isStale
   if (indexNow() <= query.index && !isForeign) {
+    const isRevoked = (): boolean => store.auth.index !== judgedAt && guard.renew(request.caller).identity === 'wrong'
+    const isDue = (): boolean => indexNow() > query.index || member.freshness.isStale || isRevoked()
     endWithClient(response)
-    await parts.waiters.wait(catalog, name, { response, ms: query.waitMs * (1 + JITTER * Math.random()), isDue })
+    await parts.waiters.wait({ response, ms: query.waitMs * (1 + JITTER * Math.random()), listen: view.listen, isDue })
     if (response.destroyed) return
     isFresh = query.consistency !== 'stale' && (await parts.waiters.confirm(member))
     const needsProof = query.consistency === 'consistent' || member.freshness.ageMs > query.ageMsMax
     if (!isFresh && needsProof) isFresh = await catchUp(parts, query, request.socket)
-    await catalog.current()
+    view = await currentView()
   }
-  // An empty list is how this API denies a service.
-  if (!isFresh && name !== undefined && !reader.mayRead(name)) await guard.admitAfterCatchUp(request)
-  if (store.auth.index !== judgedAt || request.caller.token?.expiresMs !== undefined) {
-    await guard.admitAgain(request, 'reader')
-    reader = readerOf(request.caller, catalog.directory)
+  // The right may have been granted through another member.
+  if (!isFresh && view.isDenied) {
+    await guard.admitAfterCatchUp(request)
+    view = await currentView()
   }
 
   const changedAt = indexNow()
   // Another member may have told a later index for the same answer. Clients start over when theirs goes back.
   const index = query.index > store.storeIndex ? changedAt : Math.max(changedAt, query.index)
-  const pairs = [
-    ...['Content-Type', 'application/json', 'X-Consul-Index', `${index}`],
+  await send(parts, view.answer(), { index, isFresh }, reply)
+}
+
+function send(
+  { member, bodies }: QueryParts,
+  answer: Answer,
+  { index, isFresh }: { readonly index: number; readonly isFresh: boolean },
+  reply: FastifyReply,
+): Promise<void> {
+  const consulPairs = [
+    ...['X-Consul-Index', `${index}`],
     ...['X-Consul-Effective-Consistency', isFresh ? 'consistent' : 'stale'],
     // Go's client fails without these two.
     ...['X-Consul-Knownleader', `${member.leader() !== undefined && !member.freshness.isStale}`],
     ...['X-Consul-Lastcontact', `${isFresh ? 0 : member.freshness.ageMs}`],
   ]
-  const audience = name === undefined ? reader.key : reader.mayRead(name)
-  const version = `${name === undefined ? catalog.version : catalog.indexOf(name)} ${store.auth.index}`
-  const question = JSON.stringify([path, audience, query.tags, query.filter?.text, query.isPassingOnly, query.isPretty])
-  const render = (): Iterable<string> => listing.render({ services: visible(catalog, name, reader), query, datacenter })
-  await new Promise<void>((sent, fail) =>
-    parts.bodies.send({ question, version }, render, { reply, pairs, sent, fail }),
-  )
+  const headOf = (bodyBytes: number): Head => {
+    const { status, pairs } = answer.headOf(bodyBytes)
+    return { status, pairs: [...pairs, ...consulPairs] }
+  }
+  return new Promise((sent, fail) => bodies.send(answer, answer.render, { reply, headOf, sent, fail }))
 }
 
 /**
@@ -112,11 +146,5 @@ async function catchUp(
     throw new HttpError(500, 'No cluster leader: retry, or leave out consistent and max_stale')
   } finally {
     inFlight.give(socket)
-  }
-}
-
-function* visible(catalog: CatalogPort, name: string | undefined, reader: Reader): Generator<ListedService> {
-  for (const service of name === undefined ? catalog.services() : [catalog.service(name)]) {
-    if (service !== undefined && reader.mayRead(service.name)) yield service
   }
 }

@@ -1,5 +1,6 @@
-/** What the routes of this folder need to know of registered services. `server/catalog/` fills it. Types only. */
+/** What the routes of this folder need to know of services and keys. `server/catalog/` fills it. Types only. */
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
+import type { KeyRange } from './key-range.ts'
 
 /** One instance. It never changes: a change makes a new one. */
 export interface ListedInstance {
@@ -39,4 +40,17 @@ export interface CatalogPort {
   services(): Iterable<ListedService>
   /** @returns what ends the listening. */
   listen(listener: CatalogListener): () => void
+}
+
+export interface KeyIndexesPort {
+  /** A store index since which no key of the range has come, gone or got another value. It covers all that this member has applied. */
+  indexOf(range: KeyRange): number
+  /** @param listener Called soon after one of the ranges, or anybody's rights, may have changed. @returns what ends the listening. */
+  listen(ranges: readonly KeyRange[], listener: () => void): () => void
+}
+
+export interface ConsulSources {
+  readonly catalog: CatalogPort
+  readonly keyIndexes: KeyIndexesPort
+  readonly datacenter: string
 }

@@ -9,7 +9,7 @@ import { HttpError } from '../routing/errors.ts'
 import type { InstanceFilter } from './filter.ts'
 import { parseFilters } from './filter.ts'
 
-export type Filter = 'tag' | 'passing' | 'filter'
+export type Filter = 'tag' | 'passing' | 'filter' | 'recurse' | 'keys' | 'separator' | 'raw'
 
 export interface ConsulQuery {
   /** In lower case. An instance needs all of them. */

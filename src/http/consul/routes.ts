@@ -1,5 +1,5 @@
 /**
- * The part of Consul's HTTP API that discovery clients read.
+ * The part of Consul's HTTP API that reads services and keys.
  *
  * Owns: the paths, errors as plain sentences, and what is said of the rest of Consul. Leaves to others: each answer.
  */
@@ -12,15 +12,20 @@ import type { RouteContext } from '../routing/context.ts'
 import { FOR_ANYONE, queryOf, wildcardOf } from '../routing/declarations.ts'
 import { AccessUnconfirmed, HttpError, Rejection } from '../routing/errors.ts'
 import { replyNotFound, replyWithError } from '../routing/reply.ts'
-import { answerListing, type QueryParts } from './blocking-query.ts'
+import { answerQuery, type QueryParts } from './blocking-query.ts'
 import { CLUSTER_ANSWERS } from './cluster.ts'
+import { KV_FILTERS, keysSubject } from './kv.ts'
 import { jsonText, LISTINGS } from './listings.ts'
+import type { ConsulSources } from './ports.ts'
 import type { ConsulQuery, Filter } from './query.ts'
 import { readQuery } from './query.ts'
 import { tokenAsLogin } from './reader.ts'
+import { ServiceSubjects } from './services.ts'
 import { SharedBodies } from './shared-bodies.ts'
 
-type ConsulContext = RouteContext & Pick<QueryParts, 'catalog' | 'datacenter' | 'waiters'>
+type ConsulContext = RouteContext & ConsulSources & Pick<QueryParts, 'waiters'>
+
+const FOR_READERS = { config: { access: 'reader', bodyBytesMax: 0 } } as const
 
 const REGISTER = 'use "muster register" and "muster drain"'
 const READ = 'read /v1/health/service/NAME instead'
@@ -29,7 +34,8 @@ const READ = 'read /v1/health/service/NAME instead'
  * shows a sentence only if it has fewer than 80 characters.
  */
 const INSTEAD: Readonly<Record<string, string>> = {
-  kv: 'keep keys at /v2/keys',
+  'kv/': 'write keys with "muster set" or at /v2/keys',
+  kv: 'read keys below /v1/kv/, with the slash',
   txn: 'send transactions to /muster/v1/txn',
   session: 'use "muster lock", or keys with a TTL',
   acl: 'use "muster token" and "muster access"',
@@ -54,6 +60,7 @@ const UNCONFIRMED = { status: 500, pairs: [...TEXT_PAIRS, ...UNCONFIRMED_PAIRS],
 /** Register it with the prefix `/v1`. */
 export async function consulRoutes(app: FastifyInstance, context: ConsulContext): Promise<void> {
   const parts = { ...context, bodies: new SharedBodies(context) }
+  const services = new ServiceSubjects(context)
   const read = (request: FastifyRequest, filters: readonly Filter[]): ConsulQuery =>
     readQuery(new URLSearchParams(queryOf(request)), filters, context.datacenter)
 
@@ -70,12 +77,18 @@ export async function consulRoutes(app: FastifyInstance, context: ConsulContext)
     replyNotFound(reply)
   })
   for (const [path, listingOf] of Object.entries(LISTINGS)) {
-    app.get(path, { config: { access: 'reader', bodyBytesMax: 0 } }, (request, reply) => {
+    app.get(path, FOR_READERS, (request, reply) => {
       const rest = wildcardOf(request) ?? ''
       const listing = listingOf(rest)
-      return answerListing(parts, { path: path + rest, listing, query: read(request, listing.filters) }, reply)
+      const query = read(request, listing.filters)
+      return answerQuery(parts, services.subjectOf(path + rest, listing, query), query, reply)
     })
   }
+  app.get('/kv/*', { config: { ...FOR_READERS.config, passesOtherMethods: true } }, (request, reply) => {
+    const params = new URLSearchParams(queryOf(request))
+    const query = readQuery(params, KV_FILTERS, context.datacenter)
+    return answerQuery(parts, keysSubject(context, wildcardOf(request) ?? '', params, query), query, reply)
+  })
   for (const [path, answerOf] of Object.entries(CLUSTER_ANSWERS)) {
     app.get(path, FOR_ANYONE, (request, reply) => {
       reply.type(JSON_TYPE).send(`${jsonText(answerOf(context), read(request, []))}\n`)

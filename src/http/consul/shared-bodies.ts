@@ -20,9 +20,17 @@ import { HttpError } from '../routing/errors.ts'
 /** Characters that are gathered before they become bytes. */
 const CHUNK_CHARS = 256 * 1024
 
+/** Called at once, while its pieces are taken later. @param reserve Counts memory that it needs beside the body. May throw an HttpError. */
+export type Render = (reserve: (bytes: number) => void) => Iterable<string>
+
+export interface Head {
+  readonly status: number
+  readonly pairs: HeaderPairs
+}
+
 export interface Receiver {
   readonly reply: FastifyReply
-  readonly pairs: HeaderPairs
+  headOf(bodyBytes: number): Head
   sent(): void
   /** Answers with an error instead. */
   fail(error: unknown): void
@@ -42,6 +50,8 @@ interface Body {
   text: string
   readonly chunks: Buffer[]
   bytes: number
+  /** What it has taken of the bound. */
+  reservedBytes: number
   /** Have not been sent anything yet. */
   readonly waiting: Set<Receiver>
   /** Answers that have not ended. */
@@ -63,7 +73,7 @@ export class SharedBodies {
   }
 
   /** @throws HttpError */
-  send(bodyKey: BodyKey, render: () => Iterable<string>, receiver: Receiver): void {
+  send(bodyKey: BodyKey, render: Render, receiver: Receiver): void {
     if (receiver.reply.raw.destroyed) return
     const kept = this.#kept.find(bodyKey)
     // The kernel takes so much at once. So it needs no place, as the answer for one key needs none.
@@ -90,9 +100,19 @@ export class SharedBodies {
     })
   }
 
-  #begin(key: BodyKey, source: RenderedBody | (() => Iterable<string>), owner: Peer): Body {
-    const body: Body = { key, owner, pieces: undefined, text: '', chunks: [], bytes: 0, waiting: new Set(), users: 0 }
-    if (typeof source === 'function') body.pieces = source()[Symbol.iterator]()
+  #begin(key: BodyKey, source: RenderedBody | Render, owner: Peer): Body {
+    const body: Body = {
+      key,
+      owner,
+      pieces: undefined,
+      text: '',
+      chunks: [],
+      bytes: 0,
+      reservedBytes: 0,
+      waiting: new Set(),
+      users: 0,
+    }
+    if (typeof source === 'function') body.pieces = source((bytes) => this.#reserve(body, bytes))[Symbol.iterator]()
     else this.#append(body, source)
     return body
   }
@@ -127,19 +147,25 @@ export class SharedBodies {
     if (next.done === true) this.#kept.keep(body.key, { chunks: body.chunks, bytes: body.bytes }, body.bytes)
   }
 
-  #append(body: Body, { chunks, bytes }: RenderedBody): void {
+  #reserve(body: Body, bytes: number): void {
     if (!this.#memory.take(body.owner, bytes)) {
-      throw new HttpError(503, 'this member has no memory for the answer now: retry, or ask for fewer instances')
+      throw new HttpError(503, 'this member has no memory for the answer now: retry, or ask for less')
     }
+    body.reservedBytes += bytes
+  }
+
+  #append(body: Body, { chunks, bytes }: RenderedBody): void {
+    this.#reserve(body, bytes)
     body.chunks.push(...chunks)
     body.bytes += bytes
   }
 
-  #write({ chunks, bytes }: RenderedBody, { reply, pairs, sent }: Receiver): void {
+  #write({ chunks, bytes }: RenderedBody, { reply, headOf, sent }: Receiver): void {
     const response = reply.hijack().raw
     sent()
     if (response.destroyed) return
-    sendHead(response, 200, [...pairs, 'Content-Length', `${bytes}`])
+    const { status, pairs } = headOf(bytes)
+    sendHead(response, status, [...pairs, 'Content-Length', `${bytes}`])
     for (const chunk of chunks.slice(0, -1)) response.write(chunk)
     response.end(chunks.at(-1))
     closeIfUnread(response, this.#limits.stallMsMax)
@@ -148,6 +174,6 @@ export class SharedBodies {
   #forget(key: string, body: Body): void {
     if (this.#bodies.get(key) !== body) return
     this.#bodies.delete(key)
-    this.#memory.give(body.owner, body.bytes)
+    this.#memory.give(body.owner, body.reservedBytes)
   }
 }

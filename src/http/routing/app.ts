@@ -5,7 +5,7 @@ import { denialPairs } from '../access/denial.ts'
 import type { EventStreams } from '../changes/event-streams.ts'
 import { changeRoutes } from '../changes/routes.ts'
 import { clientRoutes } from '../clients/routes.ts'
-import type { CatalogPort } from '../consul/ports.ts'
+import type { ConsulSources } from '../consul/ports.ts'
 import { consulRoutes } from '../consul/routes.ts'
 import type { Waiters } from '../consul/waiters.ts'
 import { authRoutes } from '../etcd/auth.ts'
@@ -46,7 +46,7 @@ export interface OptionalResources {
   /** Tells of all members. */
   readonly cluster?: ClusterPort
   /** What Consul's API is answered from. */
-  readonly consul?: { readonly catalog: CatalogPort; readonly datacenter: string }
+  readonly consul?: ConsulSources
 }
 
 interface Resources extends OptionalResources {

@@ -10,6 +10,13 @@ import { HttpError } from './errors.ts'
 import { failReply, replyNotAllowed, replyNotFound, replyWithError } from './reply.ts'
 import { compileValidator, parseQuery } from './validation.ts'
 
+declare module 'fastify' {
+  interface FastifyContextConfig {
+    /** Other methods at this path go to its plugin's handler of unknown paths, instead of getting status 405. */
+    readonly passesOtherMethods?: boolean
+  }
+}
+
 /** The prefixes that etcd's v3 gateway has had. */
 const V3 = /^\/v3(alpha|beta)?([/?]|$)/
 const NO_V3 =
@@ -68,7 +75,8 @@ function serialize(payload: unknown): string {
 /** fastify knows no 405. @returns what finds the methods of a path, in the order in which they were registered. */
 function trackMethods(app: FastifyInstance): (url: string) => readonly string[] | undefined {
   const paths = new Map<string, { readonly pattern: RegExp; readonly methods: readonly string[] }>()
-  app.addHook('onRoute', ({ url, method }) => {
+  app.addHook('onRoute', ({ url, method, config }) => {
+    if (config?.passesOtherMethods === true) return
     const pattern = new RegExp(`^${url.replaceAll('.', '\\.').replace(/:\w+/g, '[^/?]+').replace('*', '.*')}(\\?|$)`)
     paths.set(url, { pattern, methods: (paths.get(url)?.methods ?? []).concat(method) })
   })

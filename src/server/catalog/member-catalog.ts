@@ -76,7 +76,7 @@ export class MemberCatalog implements CatalogPort {
     this.#wasAsked = true
     if (this.#idleTimer === undefined) {
       this.#idleTimer = setInterval(() => this.#dropIfIdle(), IDLE_MS).unref()
-      this.#store.observer = this.#observer
+      this.#store.observers.add(this.#observer)
       this.#readAll()
     }
     return this.#work?.promise ?? Promise.resolve()
@@ -108,7 +108,7 @@ export class MemberCatalog implements CatalogPort {
   drop(): void {
     clearInterval(this.#idleTimer)
     this.#idleTimer = undefined
-    this.#store.observer = undefined
+    this.#store.observers.delete(this.#observer)
     this.#services.clear()
     this.#touched.clear()
   }

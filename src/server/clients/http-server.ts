@@ -1,6 +1,6 @@
 /** Builds the server for clients from the member's options and bounds. */
 import { join } from 'node:path'
-import type { CatalogPort } from '../../http/consul/ports.ts'
+import type { CatalogPort, KeyIndexesPort } from '../../http/consul/ports.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import type { MemberPort } from '../../http/ports.ts'
 import { HttpServer } from '../../http/server.ts'
@@ -15,12 +15,13 @@ interface Served {
   readonly member: MemberPort
   readonly cluster: ClusterView
   readonly catalog: CatalogPort
+  readonly keyIndexes: KeyIndexesPort
   readonly metrics: Metrics
 }
 
 export function buildHttpServer(
   { config, log, tls, share, version, memoryBytes, home, overload }: MemberContext,
-  { member, cluster, catalog, metrics }: Served,
+  { member, cluster, catalog, keyIndexes, metrics }: Served,
 ): HttpServer {
   const secure = tls.client
   return new HttpServer({
@@ -28,7 +29,7 @@ export function buildHttpServer(
     version,
     cluster,
     member,
-    consul: { catalog, datacenter: config.dnsDatacenter },
+    consul: { catalog, keyIndexes, datacenter: config.dnsDatacenter },
     log,
     // No log level silences the audit log, except in a program that brings its own logger.
     auditLog: home.isEmbedded === true ? log : log.child({}, { level: 'info' }),

@@ -48,6 +48,11 @@ export class AuthTable {
     return this.#tree().find(`${ROOT}/${section}/${name}`)?.value
   }
 
+  /** Store index at which the flag or a record was last written. Undefined: there is no such record. */
+  writtenAt(key: typeof ENABLED | `${AuthSection}/${string}`): number | undefined {
+    return this.#tree().find(`${ROOT}/${key}`)?.modifiedIndex
+  }
+
   /** All names of a section, in no particular order. */
   names(section: AuthSection): readonly string[] {
     return [...(this.#tree().find(`${ROOT}/${section}`)?.children?.keys() ?? [])]

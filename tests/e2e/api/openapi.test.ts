@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ERRORS, TRANSACTION_LIMITS } from '../../../src/api.ts'
 import { type EmbeddedServer, startServer } from '../../../src/entry/server.ts'
+import { KV_FILTERS } from '../../../src/http/consul/kv.ts'
 import { LISTINGS } from '../../../src/http/consul/listings.ts'
 import { emptyForm } from '../../../src/http/request/form.ts'
 import { allRoutes } from '../../support/all-routes.ts'
@@ -42,8 +43,9 @@ test('it has every route but the files of the console, and no other', async () =
 })
 
 test('each route has the methods that a member allows there', async () => {
-  // It answers every method alike.
-  for (const path of sorted(OPERATIONS.map((each) => each.path)).filter((each) => each !== '/metrics')) {
+  // The first answers every method alike, and the second all others with status 501.
+  const withoutAllow = ['/metrics', '/v1/kv/{key}']
+  for (const path of sorted(OPERATIONS.map((each) => each.path)).filter((each) => !withoutAllow.includes(each))) {
     const answer = await fetch(server.url + filled(path), { method: 'PATCH' })
     await answer.text()
     const same = OPERATIONS.filter((each) => (MEMBERS.test(path) ? MEMBERS.test(each.path) : each.path === path))
@@ -108,6 +110,7 @@ test("Consul's listings have the parameters that their sources know", () => {
     const { path = route } = OPERATIONS.find((each) => filled(each.path) === filled(`/v1${route}`)) ?? {}
     expect(queryOf(path), route).toEqual(sorted([...found(list, /'(\w+)'/g), ...listingOf('any').filters]))
   }
+  expect(queryOf('/v1/kv/{key}')).toEqual(sorted([...found(list, /'(\w+)'/g), ...KV_FILTERS]))
 })
 
 test('the document and the page have every error code, the page with its status and message', () => {

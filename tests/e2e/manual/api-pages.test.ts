@@ -80,9 +80,14 @@ test("openapi.yaml describes what the pages do not show: Consul's routes, a foll
     return exchange.body
   }
   for (const { path } of OPERATIONS.filter((each) => each.path.startsWith('/v1/'))) {
-    const target = path.replace('{name}', registered.status.name).replace('{state}', 'any')
+    const target = path
+      .replace('{name}', registered.status.name)
+      .replace('{state}', 'any')
+      .replace('{key}', 'services?recurse')
     expect(await answers(200, leader, 'GET', target), 'an empty answer would fit any schema').not.toMatch(/^(\[]|{})/)
   }
+  await answers(200, leader, 'GET', '/v1/kv/services?keys')
+  await answers(404, leader, 'GET', '/v1/kv/none')
   await answers(400, leader, 'GET', '/v1/health/state/wrong')
   await answers(200, leader, 'GET', '/v2/keys/')
   await answers(200, leader, 'GET', '/v2/stats/leader')

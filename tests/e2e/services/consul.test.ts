@@ -7,9 +7,8 @@ import { startServer } from '../../../src/entry/server.ts'
 import { startCluster } from '../../support/cluster.ts'
 import { askConsul, idsOf, instanceKeys } from '../../support/consul-rig.ts'
 import { eventually } from '../../support/eventually.ts'
-import { freePort } from '../../support/free-port.ts'
 import { isInstalled } from '../../support/installed.ts'
-import { startChild } from '../../support/scratch.ts'
+import { startConsul } from '../../support/real-consul.ts'
 
 async function announce(urls: readonly string[], name: string, id: string, more?: Partial<ServiceInstance>) {
   await using client = new MusterClient({ endpoints: urls })
@@ -22,7 +21,7 @@ async function startOne(): Promise<string> {
   return server.url
 }
 
-test('the npm package lists and watches, and is told what to use for keys', async () => {
+test('the npm package lists and watches services', async () => {
   const url = await startOne()
   const consul = new Consul({ host: '127.0.0.1', port: Number(new URL(url).port) })
   await announce([url], 'web', 'a', { tags: ['v2'] })
@@ -35,7 +34,6 @@ test('the npm package lists and watches, and is told what to use for keys', asyn
   expect(await consul.catalog.datacenters()).toEqual(['dc1'])
   expect(await consul.status.peers()).toEqual([await consul.status.leader()])
   expect(await consul.agent.self()).toMatchObject({ Config: { Datacenter: 'dc1' } })
-  await expect(consul.kv.get('a')).rejects.toThrow(/\/v2\/keys/)
   const seen: unknown[] = []
   const watch = consul.watch({ method: consul.health.service, options: { service: 'web', passing: true } })
   onTestFinished(() => watch.end())
@@ -74,18 +72,7 @@ function shapeOf(value: unknown, path = ''): readonly string[] {
 test.skipIf(!isInstalled('consul'))(
   'answers have the shapes and statuses of the real Consul (skipped without it)',
   async () => {
-    const [http, serf, server] = [await freePort(), await freePort(), await freePort()]
-    const ports = `ports { http=${http} serf_lan=${serf} server=${server} dns=-1 grpc=-1 serf_wan=-1 }`
-    startChild('consul', [
-      'agent',
-      '-dev',
-      '-bind',
-      '127.0.0.1',
-      '-hcl',
-      `${ports} disable_update_check=true connect { enabled=false }`,
-    ])
-    const [theirs, ours] = [`http://127.0.0.1:${http}`, await startOne()]
-    await eventually('Consul', async () => (await askConsul(theirs, 'catalog/service/consul')).body.length === 1)
+    const [theirs, ours] = [await startConsul(), await startOne()]
     for (const [id, status] of [
       ['a', 'passing'],
       ['b', 'warning'],

@@ -19,6 +19,7 @@ const ALLOWED = [
   [/^GET \/(v2\/stats\/.*|debug\/vars|muster\/v1\/(status|cluster))$/, USERS, ALL],
   [/^PUT \/config\/local\/log$/, ROOT, ALL],
   // Whoever may read no service gets an empty list.
+  [/^GET \/v1\/kv\//, ROOT],
   [/^GET \/v1\//, ['guest', ...USERS]],
   [/^GET \/muster\/v1\/user$/, USERS],
   // Every caller here has a token, which is refused with 403 after the login.

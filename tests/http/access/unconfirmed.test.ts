@@ -7,6 +7,7 @@ import { decideSecuring } from '../../../src/auth/flag.ts'
 import { AuthRecords } from '../../../src/auth/records.ts'
 import { hashOf, newToken } from '../../../src/auth/token-text.ts'
 import { CatchUp } from '../../../src/http/access/catch-up.ts'
+import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
 import { MemberCatalog } from '../../../src/server/catalog/member-catalog.ts'
 import { Level } from '../../../src/store/commands/level.ts'
 import { resolverAt } from '../../support/dns-rig.ts'
@@ -22,7 +23,10 @@ async function startMember() {
   const member = new FakeMember().upgraded()
   member.apply({ kind: 'raiseLevel', to: Level.access })
   const catalog = new MemberCatalog(member.store)
-  const http = await startHttp({ consul: { catalog, datacenter: 'dc1' }, legacyEndpoints: true }, member)
+  const http = await startHttp(
+    { consul: { catalog, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' }, legacyEndpoints: true },
+    member,
+  )
   onTestFinished(() => http.close().then(() => catalog.drop()))
   const url = `http://127.0.0.1:${http.port}`
   const send = (authorization, method, path, body) =>
@@ -69,6 +73,7 @@ test.each([
   ['right', 'PUT', '/v2/keys/services/web/a'],
   ['right', 'GET', '/v2/auth/users'],
   ['right', 'GET', '/v1/health/service/web?stale'],
+  ['right', 'GET', '/v1/kv/services/?recurse&stale'],
   ['right', 'GET', '/muster/v1/events?key=/services'],
   ['right', 'POST', '/mod/v2/lock/job?ttl=5'],
   ['right', 'POST', '/muster/v1/renew', { keys: ['/old', '/new'], ttl: 5 }],

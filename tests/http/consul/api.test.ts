@@ -79,7 +79,6 @@ test('what is not supported gets a sentence, and is never ignored', async () => 
     ['catalog/services?tag=v2', 400, /"tag"/],
     ['health/service/', 400, /name of the service/],
     ['health/state/fine', 400, /any, passing/],
-    ['kv/a', 501, /\/v2\/keys/],
     ['health/connect/web', 501, /health\/service/],
   ] as const) {
     expect(await get(target), target).toMatchObject({ status, body: expect.stringMatching(sentence) })

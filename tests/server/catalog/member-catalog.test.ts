@@ -150,14 +150,14 @@ test('the store has no observer until somebody asks, and none once nobody does',
   onTestFinished(() => void vi.useRealTimers())
   const member = new FakeMember()
   const catalog = catalogOf(member)
-  expect(member.store.observer).toBeUndefined()
+  expect(member.store.observers.size).toBe(0)
   await catalog.current()
   const stop = catalog.listen(() => {})
   vi.advanceTimersByTime(3_600_000)
-  expect(member.store.observer).toBeDefined()
+  expect(member.store.observers.size).toBe(1)
   stop()
   vi.advanceTimersByTime(1_200_000)
-  expect(member.store.observer).toBeUndefined()
+  expect(member.store.observers.size).toBe(0)
 })
 
 test('DNS sees what guests may read, from the moment at which that changes', async () => {

@@ -1,0 +1,56 @@
+/**
+ * What a caller may read of a range of keys, and since when.
+ *
+ * A pattern of a role is a range too. So a query is narrowed before it looks at any key, and keys that the caller may not read neither
+ * wake it nor show in its index.
+ */
+
+import { type AuthRecords, GUEST } from '../../auth/records.ts'
+import type { Caller } from '../access/caller.ts'
+import { Rights } from '../access/rights.ts'
+import type { StoreView } from '../ports.ts'
+import { covers, type KeyRange } from './key-range.ts'
+
+/** No two of them overlap. */
+export function readableRanges(records: AuthRecords, caller: Caller, asked: KeyRange): readonly KeyRange[] {
+  if (caller.identity === 'unchecked') return [asked]
+  if (!asked.isPrefix) return new Rights(caller).may('read', asked.path) ? [asked] : []
+  const granted = rolesOf(caller)
+    .flatMap((name) => records.role(name)?.permissions.kv.read ?? [])
+    .map(rangeOf)
+  if (granted.some(({ path, isPrefix }) => isPrefix && asked.path.startsWith(path))) return [asked]
+  const ranges: KeyRange[] = []
+  // A pattern may hold half a surrogate pair, which no path does.
+  for (const range of granted.filter(({ path }) => covers(asked, path) && path.isWellFormed()).sort(widerFirst)) {
+    const last = ranges.at(-1)
+    if (last === undefined || !covers(last, range.path)) ranges.push(range)
+  }
+  return ranges
+}
+
+/** A store index since which their rights have not changed. Other users and new tokens do not move it: Spring reloads at every new index. */
+export function rightsIndex({ auth }: StoreView, records: AuthRecords, caller: Caller): number {
+  const { user } = caller
+  const roles = rolesOf(caller).filter((name) => !records.isBuiltIn(name))
+  const indexes = roles.map((name) => auth.writtenAt(`roles/${name}`))
+  if (user !== undefined) indexes.push(auth.writtenAt(`users/${user.user}`))
+  // A missing record may have been removed by the last change.
+  return indexes.reduce<number>(
+    (latest, index) => Math.max(latest, index ?? records.index),
+    auth.writtenAt('enabled') ?? 0,
+  )
+}
+
+function rolesOf({ identity, user }: Caller): readonly string[] {
+  return identity === 'guest' ? [GUEST] : (user?.roles ?? [])
+}
+
+function rangeOf(pattern: string): KeyRange {
+  const isPrefix = pattern.endsWith('*')
+  return { path: isPrefix ? pattern.slice(0, -1) : pattern, isPrefix }
+}
+
+function widerFirst(one: KeyRange, other: KeyRange): number {
+  if (one.path === other.path) return Number(other.isPrefix) - Number(one.isPrefix)
+  return one.path < other.path ? -1 : 1
+}

@@ -1,0 +1,156 @@
+/** Consul's key-value API on one member: what it shows, when it answers, and to whom. */
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { putRole, putToken, putUser } from '../../../src/auth/records.ts'
+import { hashOf, newToken } from '../../../src/auth/token-text.ts'
+import { claimIn } from '../../../src/auth/tokens.ts'
+import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
+import { leaveGap } from '../../../src/store/tree/index-gaps.ts'
+import { askConsul } from '../../support/consul-rig.ts'
+import { eventually } from '../../support/eventually.ts'
+import { FakeMember } from '../../support/fake-member.ts'
+import { startHttp } from '../../support/http-member.ts'
+import { command, ttl } from '../../support/store-rig.ts'
+
+async function rig(keys, limits = {}) {
+  const member = new FakeMember().upgraded()
+  const http = await startHttp(
+    { consul: { keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' }, limits },
+    member,
+  )
+  onTestFinished(() => http.close())
+  const set = (...args) => member.apply(command.set(...args))
+  for (const key of keys) set(key, 'v')
+  const get = (target, init) => askConsul(`http://127.0.0.1:${http.port}`, `kv/${target}`, init)
+  /** The answer to a query that was waiting when `act` ran. */
+  const after = async (target, act) => {
+    const blocked = get(`${target}&index=${(await get(target)).index}`)
+    await eventually('it to wait', () => http.server.watchers === 1)
+    await act()
+    return blocked
+  }
+  return { ...http, set, get, after }
+}
+
+const transaction = (changes) => ({ kind: 'transaction', conditions: [], changes, note: '' })
+
+test('directories are no keys, and a hidden name shows only if it is spelled out', async () => {
+  const { get, set } = await rig(['/a/b', '/a/_h/x', '/a/_h/_y', '/a/_hh', '/a/only/_z', '/a_b', '/_top'])
+  set('/a/empty', '', { dir: true })
+  for (const [target, expected] of [
+    ['?keys', ['a/b', 'a_b']],
+    ['a?keys', ['a/b', 'a_b']],
+    ['a%2F?keys&separator=/', ['a/b']],
+    ['a/_h?keys', ['a/_h/x']],
+    ['_top?raw', 'v'],
+    ...['a', 'a?raw', 'a/b/', 'a/_?keys', 'a/empty/?recurse', '0/?keys'].map((missing) => [missing, 404]),
+  ]) {
+    const { status, body } = await get(target)
+    expect(status === 200 ? body : status, target).toEqual(expected)
+  }
+})
+
+test('a raw value is never a page', async () => {
+  const { get, set } = await rig([])
+  set('/page.html', '<html><p>hello')
+  expect(Object.fromEntries((await get('page.html?raw')).headers)).toMatchObject({
+    'content-type': 'text/plain; charset=utf-8',
+    'x-content-type-options': 'nosniff',
+    'content-security-policy': 'sandbox',
+  })
+})
+
+test('writes are told what to use, and only consistent reads need a leader', async () => {
+  const { get, member } = await rig(['/a'])
+  for (const method of ['PUT', 'DELETE']) {
+    expect(await get('a?cas=0', { method, body: 'x' })).toMatchObject({
+      status: 501,
+      body: expect.stringMatching(/muster set/),
+    })
+  }
+  Object.assign(member, { knowsLeader: false, refusal: 'MUSTER_NO_LEADER' })
+  const answers = await Promise.all(['a', 'a?stale', 'a?consistent', 'a?filter=x'].map((target) => get(target)))
+  expect(answers.map(({ status }) => status)).toEqual([200, 200, 500, 400])
+})
+
+test('a query waits through renewals and other keys, and ends at a write, an expiry and the removal of a parent', async () => {
+  const { get, set, after, member, server } = await rig(['/c/shop/a'])
+  const target = 'c/shop/?keys'
+  const { index } = await get(target)
+  const written = await after(target, async () => {
+    set('/c/shop/a', 'v', { ttl: ttl(1000) })
+    set('/c/shop/a', '', { ttl: ttl(1000), refresh: true })
+    for (const key of ['/c/shopping', '/c/shop/_hidden']) set(key, 'v')
+    member.apply(command.remove('/c/shopping'))
+    expect([(await get(`${target}&index=${index}&wait=1ms`)).index, server.watchers]).toEqual([index, 1])
+    member.apply(transaction([command.set('/c/shop/b'), command.set('/c/shop/c')]))
+  })
+  expect(written).toMatchObject({ body: ['c/shop/a', 'c/shop/b', 'c/shop/c'], index: member.storeIndex })
+  // Spring would skip the change if another of its prefixes had that index.
+  expect((await get('c/application/?recurse')).index).toBe(1)
+  member.elapsedMs += 1000
+  expect((await after(target, () => member.expire())).body).toEqual(['c/shop/b', 'c/shop/c'])
+  const removed = await after(target, () => member.apply(command.remove('/c', { dir: true, recursive: true })))
+  expect(removed).toMatchObject({ status: 404, index: member.storeIndex })
+  expect((await after('c/new?raw', () => set('/c/new', 'here'))).body).toBe('here')
+})
+
+test('an answer shows one moment, though keys change while it is rendered', async () => {
+  const keys = ['/a/1', '/a/2', '/a/z/3']
+  const { get, member } = await rig(keys)
+  const stringify = JSON.stringify
+  const spy = vi.spyOn(JSON, 'stringify').mockImplementation((value, ...rest) => {
+    if (value?.Key === 'a/1') member.apply(transaction(keys.map((key) => command.set(key, 'new'))))
+    return stringify(value, ...rest)
+  })
+  onTestFinished(() => spy.mockRestore())
+  for (const value of ['v', 'new']) {
+    expect((await get('a/?recurse')).body.map(({ Value }) => atob(Value))).toEqual([value, value, value])
+  }
+})
+
+test('an index that a forced recovery has skipped is answered at once', async () => {
+  const { get, member } = await rig(['/a/b'])
+  leaveGap(member.store.tree, 1000)
+  expect((await get('a/?recurse&index=500')).index).toBe(1000)
+})
+
+test('keys, bytes and waiting queries are bounded, and a stop answers those that wait', async () => {
+  const { get, set, after, server } = await rig(['/a/1', '/a/2', '/a/3'], {
+    consulKeysMax: 3,
+    catalogBytesMax: 500,
+    watchersMax: 1,
+  })
+  set('/large', 'x'.repeat(1000))
+  expect([(await get('?recurse')).status, (await get('large')).status]).toEqual([413, 503])
+  expect((await get('?keys&separator=/')).body).toEqual(['a/', 'large'])
+  // Each gives its memory back.
+  for (let at = 0; at < 10; at += 1) expect((await get(`a?keys&separator=x${at}`)).status).toBe(200)
+  const last = await after('a?recurse', async () => {
+    expect((await get('none?index=1')).status).toBe(429)
+    await server.close(10_000)
+  })
+  expect(last.body).toHaveLength(3)
+})
+
+test('a token sees and waits for only the keys of its user, and loses them at once', async () => {
+  const { get, set, after, member } = await rig(['/c/shop/a', '/c/shop-admin/a', '/c/one', '/c/one2', '/c/_h'])
+  const change = (...puts) => member.apply({ kind: 'access', prevAuthIndex: member.store.auth.index, puts })
+  const role = (name, ...read) => putRole({ role: name, permissions: { kv: { read, write: [] } } })
+  const token = newToken()
+  const stored = putToken({ id: claimIn(`Bearer ${token}`).id, user: 'al', hash: hashOf(token), createdMs: 0 })
+  change(role('own', '/c/shop/a', '/c/shop/a*', '/c/shop/*', '/c/one', '/c/_h'), role('guest', '/c/one2'), stored)
+  change(putUser({ user: 'al', hash: '', roles: ['own'] }), { key: 'enabled', value: 'true' })
+  const target = `c/?keys&token=${token}`
+  const { body, index } = await get(target)
+  expect([body, (await get('c/?keys')).body]).toEqual([['c/one', 'c/shop/a'], ['c/one2']])
+  set('/c/shop-admin/a', 'new')
+  change(role('other', '/*'))
+  expect((await get(target)).index).toBe(index)
+  expect(await get(`c/shop-admin/?recurse&token=${token}`)).toMatchObject({ status: 404, index })
+  for (const key of ['c/one2', 'c/none']) expect((await get(`${key}?raw&token=${token}`)).status).toBe(403)
+  expect((await after(target, () => set('/c/shop/b'))).body).toHaveLength(3)
+  expect((await after(target, () => change(role('own', '/c/o*')))).body).toEqual(['c/one', 'c/one2'])
+  expect((await after(target, () => change({ key: 'roles/own' }))).status).toBe(404)
+  change(role('own', '/*'))
+  expect((await after(target, () => change({ key: stored.key }))).status).toBe(403)
+})

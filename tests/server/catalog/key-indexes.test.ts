@@ -1,0 +1,94 @@
+/** The index of a key or prefix never leaves a client waiting with old values, and does not move without a reason. */
+import fc from 'fast-check'
+import { expect, test, vi } from 'vitest'
+import { covers } from '../../../src/http/consul/key-range.ts'
+import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
+import { FakeMember } from '../../support/fake-member.ts'
+import { cases } from '../../support/search.ts'
+import { command, ttl } from '../../support/store-rig.ts'
+
+const KEYS = ['/a', '/a/b', '/a/bc', '/a/b-', '/a/b/c', '/a/b/c/d', '/a/_h', '/a/_h/x', '/ab/c']
+const RANGES = ['/', ...KEYS, ...KEYS.map((key) => `${key}/`)].flatMap((path) =>
+  [true, false].map((isPrefix) => ({ path, isPrefix })),
+)
+const prefix = (path) => ({ path, isPrefix: true })
+const forgetHistory = ({ store }) => store.history.clear(store.storeIndex)
+
+const writes = fc
+  .constantFrom(...KEYS)
+  .chain((key) =>
+    fc.constantFrom(
+      command.set(key, '1'),
+      command.set(key, '2', { ttl: ttl(3000) }),
+      command.set(key, '', { dir: true, ttl: ttl(5000) }),
+      command.update(key, '', { ttl: ttl(2000) }),
+      command.update(key, '', { ttl: ttl(2000), refresh: true }),
+      command.remove(key, { dir: true, recursive: true }),
+    ),
+  )
+
+test('nothing has changed since the index of a range, whether it was followed, forgotten or never asked for', () => {
+  const steps = fc.array(fc.tuple(writes, fc.boolean()), { minLength: 10, maxLength: 30 })
+  fc.assert(
+    fc.property(steps, fc.nat(12), (all, upgradeAt) => {
+      const member = new FakeMember()
+      const { store } = member
+      const sources = [new KeyIndexes(store), new KeyIndexes(store, 0)]
+      const valuesOf = (range) => JSON.stringify(KEYS.map((key) => covers(range, key) && store.tree.find(key)?.value))
+      const changedAfter = RANGES.map(() => -1)
+      for (const [step, [write, isForgotten]] of all.entries()) {
+        if (step === upgradeAt) member.upgraded()
+        const [before, index] = [RANGES.map(valuesOf), store.storeIndex]
+        member.apply(write)
+        member.elapsedMs += 1000
+        member.expire()
+        if (isForgotten) forgetHistory(member)
+        const wrong = RANGES.filter((range, at) => {
+          if (valuesOf(range) !== before[at]) changedAfter[at] = index
+          return sources
+            .map((each) => each.indexOf(range))
+            .some((told) => told <= changedAfter[at] || told > store.storeIndex)
+        })
+        expect(wrong).toEqual([])
+      }
+    }),
+    { numRuns: cases(150) },
+  )
+})
+
+test('a member that was not asked before tells the same index for a directory, even without the history', () => {
+  const member = new FakeMember().upgraded()
+  for (const key of ['a', 'db/b']) member.apply(command.set(`/config/shop/${key}`, '1'))
+  member.apply(command.remove('/config/shop/db/b'))
+  const index = member.storeIndex
+  member.apply(command.set('/config/other', '1'))
+  member.apply(command.remove('/config/other'))
+  forgetHistory(member)
+  expect(new KeyIndexes(member.store).indexOf(prefix('/config/shop/'))).toBe(index)
+})
+
+test('beyond its bound it forgets the oldest ranges, but none that is waited for', () => {
+  const member = new FakeMember()
+  const indexes = new KeyIndexes(member.store, 700)
+  const [waited, old, ...recent] = ['/a', '/b', '/c', '/d'].map(prefix)
+  indexes.listen([waited], () => {})
+  for (const range of [waited, old, ...recent]) indexes.indexOf(range)
+  member.apply(command.set('/other'))
+  forgetHistory(member)
+  expect([waited, ...recent, old].map((range) => indexes.indexOf(range))).toEqual([0, 0, 0, member.storeIndex])
+})
+
+test('a snapshot wakes listeners, and moves only the indexes of what it changes', async () => {
+  const [member, leader] = [new FakeMember().upgraded(), new FakeMember().upgraded()]
+  for (const each of [member, leader]) for (const key of ['/same/a', '/gone/a']) each.apply(command.set(key))
+  leader.apply(command.remove('/gone', { dir: true, recursive: true }))
+  forgetHistory(leader)
+  const indexes = new KeyIndexes(member.store)
+  const ranges = ['/same/', '/gone/'].map(prefix)
+  const [same] = ranges.map((range) => indexes.indexOf(range))
+  const heard = vi.fn()
+  indexes.listen(ranges, heard)
+  member.store.install(leader.store)
+  await expect.poll(() => heard).toHaveBeenCalledOnce()
+  expect(ranges.map((range) => indexes.indexOf(range))).toEqual([same, leader.storeIndex])
+})
