@@ -53,7 +53,8 @@ test('bash takes its script, and offers commands, their options, and values', as
 
 test('every command that is offered is one, so the table of commands names them all', async () => {
   const offered = offeredBy(await scriptOf('bash'), ['']).filter((word) => !word.startsWith('-'))
-  const listed = [...muster('--help').matchAll(/^ {2}([a-z][\w-]*)/gm)].map(([, name]) => name)
+  const [, all = ''] = /All commands:(.*?)\n\n/s.exec(muster('--help')) ?? []
+  const listed = [...all.matchAll(/\S {2,}(.+)/g)].flatMap(([, names = '']) => names.split(', '))
   expect(listed.filter((name) => name !== 'help').sort()).toEqual([...offered].sort())
   const source = execFileSync('sed', ['-n', '/^const FILES/,/^]/p', `${ROOT}/bin/muster/main.ts`], { encoding: 'utf8' })
   const inTable = [...source.matchAll(/commands: \[([^\]]*)\]/g)].flatMap(([, names = '']) =>

@@ -25,12 +25,12 @@ function adviceOn(line: string): string | undefined {
   return adviceOnFlag(reading.command, reading.flag)
 }
 
-test('the overview lists every command once, in small groups, with the everyday ones first', () => {
-  const groups = overview(program)
-    .split('\n\n')
-    .map((part) => [...part.matchAll(/^ {2}([a-z][\w-]*) +\S/gm)].map(([, name]) => name))
+test('the overview describes a few commands first, and then names every command once, in small groups', () => {
+  const [, , first = '', all = ''] = overview(program).split('\n\n')
+  const described = [...first.matchAll(/^ {2}(\S+) +\S/gm)].map(([, name]) => name)
+  expect(described).toEqual(['set', 'get', 'ls', 'run', 'discover', 'apply', 'status', 'console', 'init'])
+  const groups = [...all.matchAll(/\S {2,}(.+)/g)].map(([, names = '']) => names.split(', '))
   expect(groups.flat().sort()).toEqual(program.commands.map((command) => command.name()).sort())
-  expect(groups.flat().slice(0, 6)).toEqual(['get', 'set', 'ls', 'rm', 'watch', 'discover'])
   expect(Math.max(...groups.map((names) => names.length))).toBeLessThanOrEqual(8)
   expect(
     program.commands.filter((command) => command.description().length > 64).map((command) => command.name()),

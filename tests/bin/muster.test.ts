@@ -159,9 +159,7 @@ test('a command that it does not know ends it with status 3, as etcdctl, an opti
 test('whatever is wrong before the name of a command is answered with the help about all of them, and status 1', async () => {
   const { code, stdout, stderr } = await muster(['-x', 'get', '/a'])
   expect([code, stderr]).toEqual([1, 'flag provided but not defined: -x\n'])
-  expect(stdout).toMatch(
-    /^Incorrect Usage\. flag provided but not defined: -x\n\nUsage: muster [\s\S]*\n {2}healthcheck /,
-  )
+  expect(stdout).toMatch(/^Incorrect Usage\. flag provided but not defined: -x\n\nUsage: muster [\s\S]* healthcheck,/)
 })
 
 test('--help and --version end it with status 0', async () => {

@@ -1,12 +1,17 @@
 /**
- * `muster --help`: the commands grouped by job, then the flags that all of them take.
+ * `muster --help`: the few commands that a newcomer needs, the names of all by job, and the flags that all of them take.
  *
  * Owns: the groups and their order. commander's own layout would begin with the flags. Leaves to others: each command's own help.
  */
 import type { Command } from 'commander'
 
-/** Everyday jobs first. A test checks that every command is listed once. */
-const JOBS: readonly (readonly [string, readonly string[]])[] = [
+type Row = readonly [term: string, text: string]
+
+/** In the order in which a newcomer meets them. */
+const FIRST = ['set', 'get', 'ls', 'run', 'discover', 'apply', 'status', 'console', 'init']
+
+/** Everyday jobs first. `docs/commands.md` has the same order. A test checks that every command is listed once. */
+export const JOBS: readonly (readonly [string, readonly string[]])[] = [
   ['Read and write keys', ['get', 'set', 'ls', 'rm', 'watch']],
   ['Find services', ['discover', 'dns', 'ambassador']],
   [
@@ -24,24 +29,23 @@ const JOBS: readonly (readonly [string, readonly string[]])[] = [
 
 /** The text, for a program that has all its commands. */
 export function overview(program: Command): string {
-  const help = program.createHelp()
-  const section = (title: string, rows: readonly (readonly [string, string])[], width: number): string =>
-    `${title}:\n${rows.map(([term, text]) => `  ${term.padEnd(width)}  ${text}`).join('\n')}`
   const described = new Map(program.commands.map((command) => [command.name(), command.description()]))
-  const nameWidth = Math.max(...[...described.keys()].map((name) => name.length))
-  const flags = help.visibleOptions(program).map(({ flags, description }) => [flags, description] as const)
+  const first = FIRST.map((name): Row => [name, described.get(name) ?? ''])
+  const all = JOBS.map(([job, names]): Row => [job, names.join(', ')])
+  const options = program.createHelp().visibleOptions(program)
+  const shared = options.map(({ flags, description }): Row => [flags, description])
   const parts = [
     `Usage: muster ${program.usage()}`,
     program.description(),
-    ...JOBS.map(([job, names]) =>
-      section(
-        job,
-        names.map((name) => [name, described.get(name) ?? '']),
-        nameWidth,
-      ),
-    ),
-    section('Options of every command', flags, Math.max(...flags.map(([term]) => term.length))),
-    'Run "muster COMMAND --help" for the options of a command, with examples.',
+    section('Start with these', first),
+    section('All commands', all),
+    section('Options of every command', shared),
+    'Run "muster COMMAND --help" for what a command does, with options and examples. docs/commands.md has them all.',
   ]
   return `${parts.join('\n\n')}\n`
+}
+
+function section(title: string, rows: readonly Row[]): string {
+  const width = Math.max(...rows.map(([term]) => term.length))
+  return `${title}:\n${rows.map(([term, text]) => `  ${term.padEnd(width)}  ${text}`).join('\n')}`
 }
