@@ -47,7 +47,7 @@ const FILE_HELP = 'a file or a pipe; - reads standard input'
 
 /** The options of a member that say what it is called and who the others are: those of etcdctl's command, too. */
 const MEMBER_OPTIONS = [
-  ['config-file', 'FOLDER', "the member's folder from muster init, which has all of the following"],
+  ['config-file', 'FOLDER', "the member's folder from muster init, instead of the options below"],
   ['data-dir', 'DIR', 'the data directory to create; must be empty or missing'],
   ['name', 'NAME', 'name of this member'],
   ['initial-cluster', 'NAME=URL,…', 'all members of the new cluster with their peer URLs (default: this one alone)'],

@@ -64,13 +64,13 @@ interface TlsTexts {
 /** Adds the options that all commands share. They are taken before the command's name and after it. */
 export function addGlobalOptions(program: Command): Command {
   const options = [
-    new Option('--connection <FILE>', 'endpoints, CA and token, as muster init writes them (or MUSTER_CONNECTION)'),
+    new Option('--connection <FILE>', 'file with endpoints, CA and token, from muster init (or MUSTER_CONNECTION)'),
     new Option('--endpoints <URLS>', 'client URLs, comma-separated (default: 127.0.0.1, ports 2379 and 4001)'),
     new Option('-C, --peers <URLS>', 'the same as --endpoints').hideHelp(),
     new Option('--endpoint <URLS>', 'the same as --endpoints').hideHelp(),
     new Option('-u, --username <USER[:PASSWORD]>', 'log in as this user; prompts if the password is missing'),
     new Option('--user <USER[:PASSWORD]>', 'the same as --username').hideHelp(),
-    new Option('--password-file <FILE>', "that user's password; read again when it changes"),
+    new Option('--password-file <FILE>', "file with that user's password; read again when it changes"),
     new Option('--token-file <FILE>', 'log in with the token in this file; read again when it changes'),
     new Option('--cacert, --ca-file <FILE>', 'CA certificate that verifies the servers (PEM)'),
     new Option('--cert, --cert-file <FILE>', 'client certificate (PEM)'),

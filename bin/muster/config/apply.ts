@@ -30,7 +30,7 @@ const RACES_MAX = 5
 const HELP = `
 FILE is YAML, JSON, TOML, .env or properties, or a directory whose files become keys. It may also be a recursive v2
 listing, or what etcd-dump, consul kv export or the console wrote. Values are stored exactly as written.
-A list is replaced whole. muster export gives the document back.
+A list is replaced completely, not merged. muster export --format turns the keys into a file again.
 
 It shows the difference, asks for confirmation on a terminal, and then writes all changes or none.
 
@@ -48,7 +48,7 @@ export function addApply(program: Command): void {
   const command = program
     .command('apply')
     .description('write a configuration file to a prefix, in one transaction')
-    .argument('<FILE...>', 'a file or a directory; - reads standard input; later ones are laid over earlier ones')
+    .argument('<FILE...>', 'a file or a directory; - reads standard input; later files override earlier ones')
     .option('--prefix <PATH>', 'the directory in the store that receives the keys', keyPath)
     .addOption(
       new Option('--format <FORMAT>', 'format of FILE, if its name does not show it').choices([

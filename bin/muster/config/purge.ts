@@ -7,7 +7,7 @@ import { ask } from '../users/access-api.ts'
 import { agrees, canAsk, print, withClient } from './run.ts'
 
 const HELP = `
-First delete or overwrite the secret: present values stay. Then every change of the key, and of the keys below it, leaves
+First delete or overwrite the secret, because current values stay. Every change at or below KEY is then removed from
 the history of all members and later backups. It cannot be undone, and those changes cannot be reverted afterwards.
 Earlier backups and whoever has read the secret still have it, so replace the secret too.
 

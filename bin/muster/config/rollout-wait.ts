@@ -39,10 +39,10 @@ const REVERT_MS_MAX = 30_000
 
 export function addWaitOptions(command: Command): void {
   command
-    .option('--wait', 'follow the rollout to the copies that run with --group, and fail if it stops')
-    .option('--revert-on-failure', 'wait, and take the change back if a copy refuses it')
+    .option('--wait', 'wait until the change is rolled out, and fail if the rollout stops')
+    .option('--revert-on-failure', 'like --wait, and revert the change if a copy refuses it')
     .option('--group <NAME>', 'wait for this group only, and fail if it has no copy', groupName)
-    .option('--wait-timeout <DURATION>', 'wait, but no longer than this (default: 30m)', spanMs)
+    .option('--wait-timeout <DURATION>', 'like --wait, with this timeout (default: 30m)', spanMs)
 }
 
 export class RolloutWait {

@@ -19,7 +19,8 @@ import { print, ROLLOUT_FAILED, timeText, withClient } from './run.ts'
 const ATTEMPTS = { max: 40, patient: 6, pauseMs: 500 } as const
 
 const HELP = `
-Copies of muster run take a change in turns. So do those of muster render and muster env with the same --group.
+A copy is one running muster run, or a muster render or muster env with --group. The copies of a group get a change
+gradually: first one, the canary, and then the others.
 
 Examples:
   muster rollout status
@@ -33,14 +34,14 @@ Examples:
   muster rollout status web --json`
 
 const RETRY_HELP = `
-Use it when the failure was not the change's fault. A fix or a revert starts anew by itself.
+Use it when the failure was not the change's fault. After a fix or a revert, a new rollout starts by itself.
 
 Examples:
   muster rollout retry web`
 
 const ACCEPT_HELP = `
-For emergencies. The newest version becomes the last good one. Copies take it a share at a time, whatever their health and
---min-healthy say, and do not go back.
+For emergencies. The newest version becomes the last good one. Copies take it in batches of --share, whatever their health and
+--min-healthy say, and do not roll back.
 
 Examples:
   muster rollout accept web`
@@ -49,7 +50,7 @@ Examples:
 export function addRollout(program: Command): void {
   const rollout = program
     .command('rollout')
-    .description('show which copy runs which configuration')
+    .description('inspect or resume the rollout of a configuration change')
     .addHelpText('after', HELP)
   const status = rollout
     .command('status')
@@ -68,7 +69,7 @@ export function addRollout(program: Command): void {
     .action((group: string) => withClient(retry, (client) => tryAgain(client, group)))
   const accept = rollout
     .command('accept')
-    .description('give all copies the newest version, without a trial')
+    .description('force the newest version on all copies, without a canary')
     .argument('<GROUP>', 'the group', groupName)
     .addHelpText('after', ACCEPT_HELP)
     .action((group: string) => withClient(accept, (client) => acceptNewest(client, group)))

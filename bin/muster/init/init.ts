@@ -29,7 +29,7 @@ const HELP = `
 Each member gets TLS on both ports, authentication from the first request, no rights for guests, and protection against
 mass expiry. The folder "admin" gets the keys of the CAs and root's token: keep it secret, and keep a copy.
 
-Without members, it makes all folders agree with admin/cluster.yaml, and says what to copy where. See docs/init.md.
+Without arguments, it updates all folders to match admin/cluster.yaml, and says what to copy where. See docs/init.md.
 
 Examples:
   muster init a=10.0.0.1 b=10.0.0.2 c=10.0.0.3
@@ -46,10 +46,10 @@ export function addInit(program: Command): void {
     .command('init')
     .description('set up a secure cluster, and keep its folders up to date')
     .argument('[NAME=HOST...]', 'the members; HOST may end in :CLIENT_PORT or :CLIENT_PORT:PEER_PORT', oneMoreSeat)
-    .option('--dir <DIR>', 'where the folders are', 'muster-cluster')
+    .option('--dir <DIR>', 'directory for the folders of the members and the administrator', 'muster-cluster')
     .option(
       '--days <N>',
-      'how long new certificates are valid (default: 365, or as described)',
+      'how long new certificates are valid (default: certificate-days in cluster.yaml, or 365)',
       wholeNumber(1, DAYS_MAX),
     )
   const jobs = [

@@ -29,18 +29,23 @@ const SHARE_DEFAULT = 0.25
 const NAME_CHARS_MAX = 200
 
 export const GROUP_HELP = `
-With --group, copies take a change in turns: one first, then --share at a time. The first copy that fails goes back and
-stops the rollout. CHECK is http://HOST:PORT/PATH, https://…, tcp://HOST:PORT or cmd:COMMAND. See muster rollout status.`
+With --group, a change is rolled out gradually to the running copies of the program: first to one, the canary, then to
+--share of them at a time. A copy that fails rolls back, and that stops the rollout.
+CHECK is http://HOST:PORT/PATH, https://…, tcp://HOST:PORT or cmd:COMMAND. See muster rollout status.`
 
 export function addGroupOptions(command: Command): void {
   command
-    .option('--group <NAME>', 'take changes in turns with the other copies of this name', groupName)
-    .option('--name <NAME>', 'name of this copy in the status (default: HOST:PID)')
-    .option('--settle <DURATION>', 'how long the program has to work with a change (default: 10s)', durationOf)
-    .option('--share <PERCENT>', 'copies that change at once, after the first (default: 25%)', shareOf)
+    .option('--group <NAME>', 'rollout group: the copies of a program that get a change one after another', groupName)
+    .option('--name <NAME>', 'name of this copy in muster rollout status (default: HOST:PID)')
+    .option(
+      '--settle <DURATION>',
+      'how long the program must stay healthy before a change counts as good (default: 10s)',
+      durationOf,
+    )
+    .option('--share <PERCENT>', 'how many copies change at once, after the canary (default: 25%)', shareOf)
     .option(
       '--live <PATH>',
-      'keys that never wait for a turn, beside service instances; may be repeated',
+      'apply changes below this path at once, without a rollout; may be repeated',
       (path: string, before: readonly string[] = []) => [...before, keyPath(path)],
     )
     .option('--start-timeout <DURATION>', 'how long --check may take to pass after a change (default: 30s)', durationOf)

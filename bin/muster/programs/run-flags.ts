@@ -24,10 +24,12 @@ export interface RunFlags extends AgentFlags, InstanceFlags, GroupFlags, KillFla
 }
 
 const HELP = `
-It registers NAME, passes the keys below /config/NAME as variables, and takes changes in turns with the other copies of
-NAME. It needs the rights of "muster service add NAME". Without --port, the program is a worker and is not listed.
+It registers NAME, passes the keys below /config/NAME as variables, and restarts COMMAND when they change. A change
+reaches one copy of the service first, as a canary, and then the others.
+It needs the rights of "muster service add NAME". Without --port, the program is a worker and is not listed.
 
-A start goes: start, pass the check, list. A stop or restart goes: unlist, linger, signal once, wait for the exit.
+The address is listed once the check passes. To stop or restart COMMAND, muster removes the address, waits for --linger,
+sends --kill-signal once, and waits for the exit.
 CHECK is /path, http://…, tcp, tcp://HOST:PORT or cmd:COMMAND. With a TCP port, the default is tcp.
 
 Signals: TERM and INT stop the program, and a further INT kills it. HUP, QUIT, USR1, USR2 and WINCH are passed on.
@@ -51,11 +53,11 @@ export function addRunOptions(command: Command): Command {
       signalOf,
     ),
     cacheOption(),
-    new Option('--linger <DURATION>', 'time for readers to notice that the address is gone')
+    new Option('--linger <DURATION>', 'how long to wait between removing the address and stopping COMMAND')
       .argParser(durationOf)
       .default(LINGER_MS_DEFAULT, '5s'),
     ...killOptions(KILL_SECONDS_DEFAULT),
-    new Option('--min-healthy <N|PERCENT>', 'copies that a rollout leaves in traffic')
+    new Option('--min-healthy <N|PERCENT>', 'how many copies must keep serving during a rollout')
       .argParser(minHealthyOf)
       .default(0.5, '50%'),
   ]

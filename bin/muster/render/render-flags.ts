@@ -128,7 +128,7 @@ export function addRenderOptions(command: Command): Command {
     new Option('--client-insecure', 'accept any server certificate').hideHelp(),
     new Option('--password <PASSWORD>', 'password for --username; safer in confd.toml'),
     new Option('--basic-auth', 'has no effect: --username is enough').hideHelp(),
-    new Option('--backend <NAME>', 'only etcd').hideHelp(),
+    new Option('--backend <NAME>', 'must be etcd').hideHelp(),
     new Option('--scheme <SCHEME>', 'http or https, for servers found with --srv-domain').hideHelp(),
     new Option('--srv-domain <DOMAIN>', 'find the servers through the record _etcd._tcp.DOMAIN').hideHelp(),
     new Option('--srv-record <NAME>', 'find the servers through this SRV record').hideHelp(),

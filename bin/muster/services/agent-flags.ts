@@ -62,7 +62,7 @@ export function addListingOptions(command: Command, seconds?: (text: string) => 
     )
     .option(
       '--resync <SECONDS>',
-      'how often the keys are compared with the store; 0: never',
+      'how often to check the registered keys and repair them; 0: never',
       seconds ?? wholeSeconds(0, DAY_S),
       RESYNC_S_DEFAULT,
     )

@@ -11,7 +11,7 @@ import { say } from '../cli/exit.ts'
 import { runtimeFolder } from './agent-flags.ts'
 
 const HELP = `
-Agents are the muster register and muster registrator processes that run as this user. Their sockets are in
+Agents are the muster run, register and registrator processes that run as this user. Their sockets are in
 $MUSTER_RUNTIME_DIR, otherwise in $XDG_RUNTIME_DIR/muster, otherwise in /tmp/muster-UID.
 
 This drain works while the store is unreachable, and ends with the agent. "muster drain" works from any machine, and
@@ -27,7 +27,7 @@ Examples:
 export function addAgent(program: Command): void {
   const agent = program
     .command('agent')
-    .description('control the register and registrator processes on this machine')
+    .description('control the agents that register services on this machine')
     .addHelpText('after', HELP)
   for (const verb of ['drain', 'undrain'] as const) {
     agent
@@ -41,7 +41,7 @@ export function addAgent(program: Command): void {
   }
   agent
     .command('resync')
-    .description('compare all keys with the store now')
+    .description('check the registered keys now, and repair them')
     .action(() =>
       ending(async () => {
         process.stdout.write(`${await resyncAll(runtimeFolder())} agents were told\n`)

@@ -35,7 +35,11 @@ const COUNT_MAX = 1_000
 export function addCheckOptions(command: Command): Command {
   return addHealthOptions(command, '10s')
     .option('--initial-status <STATUS>', 'status before the first check: passing or critical (default: critical)')
-    .option('--deregister-after <DURATION>', 'remove its record too after it was critical for this long', spanMs)
+    .option(
+      '--deregister-after <DURATION>',
+      'deregister the instance completely once it has been critical for this long',
+      spanMs,
+    )
 }
 
 /** Adds those that say nothing of a registration. */
@@ -51,8 +55,16 @@ export function addHealthOptions(command: Command, intervalDefault: string): Com
     .option('--check-server-name <NAME>', 'name that the certificate of an HTTPS check must have')
     .option('--check-ca <FILE>', "CA that signed that certificate (default: this machine's CAs)")
     .option('--check-skip-verify', 'accept any certificate in an HTTPS check')
-    .option('--rise <N>', 'successes in a row that make it passing (default: 1)', wholeNumber(1, COUNT_MAX))
-    .option('--fall <N>', 'failures in a row that make it critical (default: 2)', wholeNumber(1, COUNT_MAX))
+    .option(
+      '--rise <N>',
+      'successes in a row before the check counts as passing (default: 1)',
+      wholeNumber(1, COUNT_MAX),
+    )
+    .option(
+      '--fall <N>',
+      'failures in a row before the check counts as critical (default: 2)',
+      wholeNumber(1, COUNT_MAX),
+    )
 }
 
 /** Undefined: there is none. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */

@@ -12,8 +12,8 @@ import { failureText, say } from '../cli/exit.ts'
 const EXIT = { done: 0, failed: 1, nobody: 4 } as const
 
 const HELP = `
-Members with --hold-mass-expiry keep instances listed when all of a service stop renewing. This removes them now. An
-instance that has renewed meanwhile stays, and one whose agent comes back registers again.
+Members with --hold-mass-expiry keep instances listed as "unconfirmed" when a whole service stops renewing.
+This command removes them now. An instance that has renewed meanwhile stays. An agent that comes back registers again.
 
 Exit status: 0 removed; 1 no server answered, or it refused; 4 there is no such unconfirmed instance.
 
@@ -24,7 +24,7 @@ Examples:
 export function addExpire(program: Command): void {
   program
     .command('expire')
-    .description('remove the unconfirmed instances of a service')
+    .description('remove instances that --hold-mass-expiry keeps listed')
     .argument('<NAME>', 'name of the service')
     .argument('[ID]', 'only this instance')
     .addHelpText('after', HELP)

@@ -20,7 +20,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { Draft } from '../../../src/platform/replace-file.ts'
 import { type ConnectionFlags, connectionOf, keyPath, wholeSeconds } from '../cli/connection.ts'
-import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
+import { EXIT, fail, interruptible } from '../cli/exit.ts'
 import { group, ProgressDisplay } from '../cli/progress.ts'
 import { isAuthEnabled } from './auth-enabled.ts'
 
@@ -50,7 +50,8 @@ Examples:
   muster export --endpoints http://10.0.0.1:2379 --prefix /services | gzip >services.jsonl.gz
   muster export --from-data-dir /var/lib/etcd -o etcd.jsonl
   muster export --from-snapshot backup.snap --prefix /services
-${EXIT_HELP}`
+
+Exit status: 0 done; 1 failed (a server is unreachable, a file is damaged); 2 usage error; 130 interrupted.`
 
 /** Adds the command. */
 export function addExport(program: Command): void {
@@ -64,12 +65,14 @@ export function addExport(program: Command): void {
     .option('--from-snapshot <FILE>', 'read a snapshot file, or standard input with -; needs no server')
     .option('-o, --output <FILE>', 'file to write (default: standard output)')
     .addOption(
-      new Option('--format <FORMAT>', 'write the document as muster apply got it, without keys that have a TTL')
+      new Option('--format <FORMAT>', 'write a configuration file for muster apply, without keys that have a TTL')
         .choices(['yaml', 'json', 'toml', 'env', 'properties', 'dotenv', 'shell'])
         .conflicts(['fromDataDir', 'fromSnapshot', 'hidden', 'json']),
     )
     .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeSeconds(0, 86_400), 30)
-    .addOption(new Option('--patience <SECONDS>', 'its name in 1.0.0').argParser(wholeSeconds(0, 86_400)).hideHelp())
+    .addOption(
+      new Option('--patience <SECONDS>', 'the same as --retry-timeout').argParser(wholeSeconds(0, 86_400)).hideHelp(),
+    )
     .option('--json', 'print progress and result as JSON lines; only with --output')
     .addHelpText('after', HELP)
     .action(async (flags: ExportFlags) => {

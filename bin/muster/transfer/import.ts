@@ -104,7 +104,9 @@ export function addImport(program: Command): void {
     .option('--delete', 'remove keys from the target that the source does not have')
     .option('--concurrency <N>', 'parallel writes', wholeNumber(1, 1024), 32)
     .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeSeconds(0, 86_400), 30)
-    .addOption(new Option('--patience <SECONDS>', 'its name in 1.0.0').argParser(wholeSeconds(0, 86_400)).hideHelp())
+    .addOption(
+      new Option('--patience <SECONDS>', 'the same as --retry-timeout').argParser(wholeSeconds(0, 86_400)).hideHelp(),
+    )
     .option('--quiet-for <SECONDS>', 'how long the source must be idle for --cut-over', wholeSeconds(0, 86_400), 2)
     .option('--json', 'print progress and result as JSON lines')
   addOtherOptions(command)

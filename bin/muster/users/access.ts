@@ -42,7 +42,7 @@ export function addAccess(program: Command): void {
     .command('access')
     .description('manage users, roles and services in a file')
     .command('apply')
-    .description('make users and roles what a file says, in one step')
+    .description('change users and roles to match a file, in one transaction')
     .argument('<FILE>', 'YAML or JSON; - reads standard input')
     .option('--prune', 'also remove the users and roles that the file lacks, except root')
     .option('--dry-run', 'only show the difference')

@@ -53,7 +53,7 @@ export function addRoleCommands(program: Command): void {
       '<role>',
     )
       .option('--path <PATH>', 'a key, or a prefix that ends in *; may be repeated', collect)
-      .option('--dir <PATH>', 'a directory with all below it, and nothing beside it; may be repeated', collect)
+      .option('--dir <PATH>', 'a directory and everything below it; may be repeated', collect)
       .option('--read', 'read access')
       .option('--write', 'write access')
       .option('--rw, --readwrite', 'read and write access')

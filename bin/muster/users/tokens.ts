@@ -44,8 +44,8 @@ export function addTokenCommands(program: Command): void {
   const token = program.command('token').description('make, list and revoke tokens')
   const add = withTokenOptions(token.command('add'))
     .description('make a token for a user')
-    .argument('<USER>', 'whose rights it has')
-    .option('--role <ROLE>', 'add the user with this role, if it does not exist; may be repeated', collect)
+    .argument('<USER>', 'the user that the token logs in as')
+    .option('--role <ROLE>', 'if USER does not exist, create it with this role; may be repeated', collect)
     .addHelpText('after', ADD_HELP)
     .action((user: string, flags: TokenFlags) =>
       withClient(add, (client, options) =>
@@ -63,8 +63,8 @@ export function addTokenCommands(program: Command): void {
     )
   const revoke = token
     .command('revoke')
-    .description('revoke a token at once, for open watches too')
-    .argument('<ID>', 'as muster token list shows it')
+    .description('revoke a token, and close the watches that use it')
+    .argument('<ID>', 'the id that muster token list shows')
     .addHelpText('after', '\nExamples:\n  muster token revoke 3f9a1c0d5e7b2a64')
     .action((id: string) =>
       withClient(revoke, async (client) => {
@@ -86,7 +86,7 @@ export function withTokenOptions(command: Command): Command {
       'how long the token is valid, such as 30d (default: until it is revoked)',
       wholeSeconds(1, TTL_SECONDS_MAX),
     )
-    .option('--note <TEXT>', 'what it is for')
+    .option('--note <TEXT>', 'a note on its purpose, shown by muster token list')
 }
 
 export async function addToken(

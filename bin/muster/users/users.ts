@@ -35,7 +35,7 @@ export function addUserCommands(program: Command): void {
     .addHelpText('after', examples('user get ann'))
     .action(acting(get))
   command(user, 'list', 'list all users').addHelpText('after', examples('user list')).action(acting(list))
-  command(user, 'remove', 'remove a user', '<user>')
+  command(user, 'remove', 'remove a user and revoke its tokens', '<user>')
     .addHelpText('after', examples('user remove ann'))
     .action(acting(remove))
   command(user, 'grant', 'grant roles to a user', '<user>')
