@@ -15,8 +15,9 @@ musterd --name a --data-dir /var/lib/musterd
 MUSTER_NAME=a MUSTER_DATA_DIR=/var/lib/musterd musterd
 \`\`\`
 
-- A flag wins over a \`MUSTER_\` variable, and that over an \`ETCD_\` variable. With \`--config-file\`, only that file counts.
-- Write \`--name a\` or \`--name=a\`, with two dashes or one. Of a repeated flag the last value counts, with a warning.
+- A flag wins over a \`MUSTER_\` variable, and that over an \`ETCD_\` variable. If \`--config-file\` names a YAML file, all other flags and
+  variables are ignored. If it names a folder from \`muster init\`, flags and \`MUSTER_\` variables override the folder.
+- Write \`--name a\` or \`--name=a\`, with two dashes or one. If you repeat a flag, its last value is used, with a warning.
 - Durations are in milliseconds, or have a unit: \`1500\` or \`1.5s\`.
 - An empty variable counts as not set. An unknown one with these prefixes is reported and ignored.
 - An unknown flag, or a flag whose value cannot be read, ends musterd with status 2. Any other invalid setting ends it with status 1.

@@ -27,6 +27,6 @@ export const ACCESS_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: 'Before serving, enable authentication if it is off, and take their rights from guests who have all keys. Refuse to disable it. Needs --initial-root-token-hash; muster init writes both.',
+    help: 'Keep authentication enabled. At startup, enable it if it is off, and revoke the permissions of guests if they have access to all keys. Requests to disable it are refused. Needs --initial-root-token-hash; muster init writes both.',
   },
 } as const satisfies Readonly<Record<string, Option>>

@@ -68,7 +68,7 @@ export const CLUSTER_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: 'Keep the cluster open to members of older releases after an upgrade. While any member runs with this, no feature is enabled that they lack. Features in use stay. See upgrade.md.',
+    help: 'Keep a downgrade possible after an upgrade. While any member runs with this, the cluster enables no feature that older releases lack. Features that are already in use stay enabled. See upgrade.md.',
   },
   updatePeerUrls: {
     flag: 'update-peer-urls',

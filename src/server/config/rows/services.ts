@@ -9,7 +9,7 @@ export const SERVICE_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: 'When all instances of a service stop renewing, keep them listed as unconfirmed until it has a confirmed one again. The only instance of a service is kept if most of the fleet is silent too. The leader decides, so set it on every member.',
+    help: 'When all instances of a service stop renewing, keep them listed as unconfirmed until one of its instances renews or registers again. A service with a single instance is kept only if most other instances have stopped renewing too. The leader decides, so set it on every member.',
   },
   holdMassExpiryMs: {
     flag: 'hold-mass-expiry-for',
