@@ -1,13 +1,14 @@
 /** docs/users.md is true: its commands run, in order, and what it says of their effect holds. */
 import { expect, test } from 'vitest'
 import { eventually } from '../../support/eventually.ts'
+import { initCluster, stop } from '../../support/init-cluster.ts'
 import { startMachines } from '../../support/muster-machines.ts'
 import { commandBlocks, fileBlocks } from '../../support/page-blocks.ts'
 
-test('authentication is enabled, a service and a person get rights, a secret is purged, and root gets back in', async () => {
+test('authentication is enabled, a service and a person get rights, she loses them, a secret is purged, and root gets back in', async () => {
   const blocks = commandBlocks('docs/users.md').map(({ commands }) => commands)
-  expect(blocks, 'run the new block here').toHaveLength(6)
-  const [on, tokens, role, apply, purge, lost] = blocks
+  expect(blocks, 'run the new block here').toHaveLength(8)
+  const [on, tokens, role, change, leave, apply, purge, lost] = blocks
   const [machine] = await startMachines(['a'])
   const { run, url } = machine
   const status = async (method, key, login = undefined) => {
@@ -38,6 +39,7 @@ test('authentication is enabled, a service and a person get rights, a secret is 
   expect(await run(asAnn)).toBe('/config/shop/colour\nblue\n')
   for (const [path, expected] of [
     ['/config/shop', [401, 401, 401]],
+    ['/config/shop/*', [401, 200, 401]],
     ['/config/shop*', [200, 200, 404]],
   ]) {
     await asRoot(
@@ -47,9 +49,28 @@ test('authentication is enabled, a service and a person get rights, a secret is 
     await asRoot('muster user remove u; muster role remove r')
   }
 
+  expect(await asRoot(change)).toMatch(/User: ann\nRoles: +deployer\n[\s\S]*Role deployer removed/)
+  expect(await status('GET', '/config/shop/colour', ann)).toBe(401)
+
   const [{ path, text }] = fileBlocks('docs/users.md')
   expect(await asRoot(`cat > ${path} <<'END'\n${text}END\n${apply}`)).toContain('+ user billing')
   expect(await status('PUT', '/config/other?value=1', ann)).toBe(201)
+
+  const logins = [ann, `ann:${(await asRoot('muster token add ann')).trim()}`]
+  const reads = () => Promise.all(logins.map((login) => status('GET', '/config/other', login)))
+  const watch = (login) =>
+    fetch(`${url}/v2/keys/config/other?wait=true`, { headers: { authorization: `Basic ${btoa(login)}` } })
+  expect(await reads()).toEqual([200, 200])
+  const [byPassword, byToken] = await Promise.all(logins.map(watch))
+  await asRoot(`${leave}\nmuster set /config/other later`)
+  expect(await reads()).toEqual([401, 401])
+  expect(await byToken.text().catch(() => '')).toBe('')
+  expect(await byPassword.text(), 'the exception of which the page warns').toContain('later')
+
+  await asRoot('muster auth disable')
+  expect(await status('GET', '/services')).toBe(200)
+  await run('muster auth enable')
+  expect(await status('GET', '/services')).toBe(401)
 
   expect(await asRoot(`${purge}\nmuster history /config`)).toMatch(/Purged the history(?![\s\S]*by-mistake)[\s\S]*blue/)
   await eventually('the rewrite', async () =>
@@ -60,4 +81,28 @@ test('authentication is enabled, a service and a person get rights, a secret is 
   await eventually('root to be in', async () => (await status('GET', '/services', 'root:NEW-PASSWORD')) === 200)
   expect(await status('GET', '/services', 'root:ROOT-PASSWORD')).toBe(401)
   expect(await machine.log()).toContain('root has a new password')
+})
+
+test("the steps for an administrator make a copy of the cluster's folders worthless", async () => {
+  const { run, attempt, startMembers, seats } = await initCluster(['a'])
+  const [member] = await startMembers()
+  await run('cp -r muster-cluster old')
+  const opens = async (folder) => {
+    const asRoot = `muster --connection ${folder}/admin/connection.json --cacert muster-cluster/admin/ca.pem user list`
+    const asMember = `curl -fk --cert ${folder}/a/peer.pem https://127.0.0.1:${seats[0].peerPort}/members`
+    return [(await attempt(asRoot)).code === 0, (await attempt(asMember)).code === 0]
+  }
+  // The member runs from the folder that the tool writes, so there is nothing to copy.
+  const follow = (word) => {
+    const blocks = commandBlocks('docs/init.md').filter(({ commands }) => commands.includes(word))
+    return run(['copy_folders() { :; }', ...blocks.map(({ commands }) => commands)].join('\n'))
+  }
+  expect(await opens('old')).toEqual([true, true])
+
+  await follow('--replace-ca')
+  await stop(member)
+  await startMembers()
+  await follow('token add root')
+  expect(await opens('old')).toEqual([false, false])
+  expect(await opens('muster-cluster')).toEqual([true, true])
 })
