@@ -84,8 +84,8 @@ test('registrator.md: a container is announced under the key that the page shows
 test('find-services.md: a list, variables for a shell, and changes', async () => {
   await put('/services/web/host1:web:80', '10.0.0.5:8080')
   await put('/services/db/host1:db:5432', '10.0.0.7:5432')
-  const { blocks, start, run } = await openPage('find-services.md', 5, member())
-  const [list = '', variables = '', follow = ''] = blocks
+  const { blocks, start, run } = await openPage('find-services.md', 8, member())
+  const [list = '', , , , variables = '', follow = ''] = blocks
   expect(await run(list)).toMatch(/^ID +ADDRESS +STATUS +TAGS\nhost1:web:80 +10\.0\.0\.5:8080 +passing$/m)
   expect(await run(variables)).toBe('1 instances, the first at 10.0.0.7 port 5432\n')
   const following = start(follow)
@@ -96,6 +96,18 @@ test('find-services.md: a list, variables for a shell, and changes', async () =>
   expect((await following.exited).code).toBe(0)
 })
 
+test('find-services.md: one service calls another', async () => {
+  const { blocks, start, addFile } = await openPage('find-services.md', 8, member(), { no_proxy: '*' })
+  await addFile('invoice', 'paid\n')
+  await addFile('billing', '#!/bin/sh\nexec python3 -m http.server --bind 127.0.0.1 $MUSTER_SERVICE_PORT\n', 0o755)
+  await addFile('shop', '#!/bin/sh\nexec curl -fsS "$BILLING_URL/invoice"\n', 0o755)
+  const [, billing, ambassador, shop] = blocks
+  start(billing)
+  await eventually('billing', () => firstIn('/services/billing'))
+  await start(ambassador).untilOutput(/listening/)
+  await start(shop).untilOutput(/^paid$/m)
+})
+
 test('find-services.md: a fixed address leads to an instance', async () => {
   const database = createServer((socket) => socket.end('from the instance'))
   await new Promise<void>((done) => database.listen(0, '127.0.0.1', done))
@@ -103,8 +115,8 @@ test('find-services.md: a fixed address leads to an instance', async () => {
   const address = database.address()
   if (address === null || typeof address === 'string') throw new Error('it has no port')
   for (const name of ['db', 'web']) await put(`/services/${name}/host1:${name}:1`, `127.0.0.1:${address.port}`)
-  const { blocks, start, map } = await openPage('find-services.md', 5, member())
-  for (const block of blocks.slice(3)) {
+  const { blocks, start, map } = await openPage('find-services.md', 8, member())
+  for (const block of blocks.slice(6)) {
     const serving = start(block)
     await serving.untilOutput(/listening/)
     const port = (await map('--listen :5432')).split(':')[1]
