@@ -1,7 +1,9 @@
 /** docs/programs.md is true: each of its ways reads the configuration and is found by `muster discover`, also on a secure cluster. */
 import { writeFile } from 'node:fs/promises'
+import { createServer } from 'node:http'
 import { join } from 'node:path'
-import { expect, onTestFailed, test } from 'vitest'
+import { expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { startServer } from '../../../src/entry/server.ts'
 import { startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
@@ -16,7 +18,7 @@ const SHOP = `#!/bin/sh\necho "greeting: $GREETING"\nexec python3 -m http.server
 async function openPrograms(url, env = {}) {
   const page = await openPage('programs.md', 6, url, { no_proxy: '*', ...env })
   for (const { path, text } of fileBlocks('docs/programs.md')) {
-    const faster = text.replace('sleep(10)', 'sleep(0.1)').replace('sleep(10_000)', 'sleep(100)')
+    const faster = text.replace('wait(10)', 'wait(0.1)').replace('10, TimeUnit.SECONDS', '100, TimeUnit.MILLISECONDS')
     await writeFile(join(page.folder, path), await page.map(faster))
   }
   const [set, wrapped, discover, python, java, secure] = page.blocks
@@ -47,25 +49,54 @@ test('a program that knows nothing of muster is found, and restarted with a new 
 test.each([
   ['python', 'py1'],
   ['java', 'java1'],
-])('the %s program reads its setting, is found, renews, and comes back after it expired', async (language, id) => {
-  const { urls, client } = await startCluster({ members: 1 })
-  const [url] = urls
-  const page = await openPrograms(url)
-  const greeting = ` say "hi" \\u0041 <&>\t\b\n${'a "long" line '.repeat(2000)}`
-  await client.put(url, '/config/shop/greeting', { value: greeting })
-  const program = page.start(page[language])
-  await program.untilOutput(/line \n/, START_MS_MAX)
-  await page.isFound(id)
+])(
+  'the %s program reads its setting, renews, returns after expiry, and deregisters on Ctrl-C',
+  async (language, id) => {
+    const { urls, client } = await startCluster({ members: 1 })
+    const [url] = urls
+    const page = await openPrograms(url)
+    const greeting = ` say "hi" \\u0041 <&>\t\b\n${'a "long" line '.repeat(2000)}`
+    await client.put(url, '/config/shop/greeting', { value: greeting })
+    const program = page.start(`exec ${page[language]}`)
+    await program.untilOutput(/line \n/, START_MS_MAX)
+    await page.isFound(id)
 
-  const key = `/services/shop/${id}`
-  const renewed = await eventually('a renewal', async () => {
-    const { node } = (await client.get(url, key)).body
-    return node.modifiedIndex !== node.createdIndex && node
+    const key = `/services/shop/${id}`
+    const renewed = await eventually('a renewal', async () => {
+      const { node } = (await client.get(url, key)).body
+      return node.modifiedIndex !== node.createdIndex && node
+    })
+    expect(renewed.ttl).toBeGreaterThan(0)
+    await client.delete(url, key)
+    await page.isFound(id)
+
+    program.kill('SIGINT')
+    await program.exited
+    expect((await client.get(url, key)).status).toBe(404)
+    expect(program.stdout + program.stderr).toBe(`${greeting}\nstopping\n`)
+  },
+)
+
+test.each(['python', 'java'])('on SIGTERM during a renewal, the %s program deletes its key last', async (language) => {
+  await using member = await startServer()
+  await member.client().set('/config/shop/greeting', 'hello')
+  const answered = []
+  const relay = createServer(async ({ method, url }, response) => {
+    // The first renewal finds no key, so the program goes on to write one after the signal.
+    if (url.includes('refresh')) {
+      program.kill('SIGTERM')
+      await program.untilOutput(/^stopping$/m)
+    }
+    const answer = await fetch(member.url + url, { method })
+    answered.push(`${method} ${answer.status}`)
+    response.writeHead(answer.status).end(await answer.text())
   })
-  expect(renewed.ttl).toBeGreaterThan(0)
-  await client.delete(url, key)
-  await page.isFound(id)
-  expect(program.stdout).toBe(`${greeting}\n`)
+  await new Promise((done) => relay.listen(0, '127.0.0.1', done))
+  onTestFinished(() => void relay.close())
+  const page = await openPrograms(`http://127.0.0.1:${relay.address().port}`)
+  const program = page.start(`exec ${page[language]}`)
+  await program.exited
+  expect(answered).toEqual(['GET 200', 'PUT 404', 'PUT 201', 'DELETE 200'])
 })
 
 test('all three work on a cluster from muster init, with the rights of a service', async () => {
@@ -79,8 +110,11 @@ test('all three work on a cluster from muster init, with the rights of a service
   await run(`${asRoot}${set}\nmuster service add shop --out shop.json`)
 
   await start(`export MUSTER_CONNECTION=shop.json\n${wrapped}`).untilOutput(/^greeting: hello$/m)
-  await start(`${asRoot}${secure}\n${python} &\n${java}`).untilOutput(/^hello\nhello$/m, START_MS_MAX)
+  const both = start(`${asRoot}${secure}\n${python} &\n${java}`)
+  await both.untilOutput(/^hello\nhello$/m, START_MS_MAX)
   for (const id of ['\\S+:shop:\\d+', 'py1', 'java1']) await isFound(id, asRoot)
+  both.kill('SIGTERM')
+  await expect.poll(() => run(`${asRoot}muster discover shop`), { timeout: 20_000 }).not.toMatch(/py1|java1/)
 
   const casIn = async (store) =>
     Number(await run(`keytool -list ${store} -storepass changeit | grep -c trustedCertEntry`))
