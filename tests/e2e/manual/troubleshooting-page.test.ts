@@ -6,10 +6,13 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ROOT } from '../../support/child.ts'
 import { eventually } from '../../support/eventually.ts'
+import { freePort } from '../../support/free-port.ts'
+import { initCluster, stop } from '../../support/init-cluster.ts'
 import { type Machine, startMachines } from '../../support/muster-machines.ts'
 import { commandBlocks } from '../../support/page-blocks.ts'
 
 const PAGE = 'docs/troubleshooting.md'
+const [ON_SERVICES, ON_MEMBERS] = readFileSync(join(ROOT, PAGE), 'utf8').split('## Writes fail')
 const RUN = 'set -a; . /etc/default/musterd; set +a; '
 
 /** Quoted in a first column, and made where the text behind it says. */
@@ -19,11 +22,22 @@ const MADE_ELSEWHERE: Readonly<Record<string, string>> = {
   'etcdserver: too many requests': 'tests/http/keys',
 }
 /** What the reader asks, not what is answered. */
-const QUESTIONS = ['/health', 'muster', 'muster status', 'musterd', 'reason', 'get', '_', 'waitIndex']
+const QUESTIONS = [
+  '/health',
+  'muster',
+  'muster apply',
+  'muster discover',
+  'muster status',
+  'musterd',
+  'reason',
+  'get',
+  '_',
+  'waitIndex',
+]
 
 /** What the first columns quote. */
-function quoted(): readonly string[] {
-  const rows = readFileSync(join(ROOT, PAGE), 'utf8').matchAll(/^\| ([^|]*) \|/gm)
+function quoted(part: string): readonly string[] {
+  const rows = part.matchAll(/^\| ([^|]*) \|/gm)
   const all = [...rows].flatMap(([, cell = '']) => [...cell.matchAll(/`([^`]+)`/g)].map(([, text = '']) => text))
   return [...new Set(all)].filter((text) => !QUESTIONS.includes(text) && MADE_ELSEWHERE[text] === undefined)
 }
@@ -35,7 +49,83 @@ async function said(machine: Machine, commands: string): Promise<string> {
   return child.stdout + child.stderr
 }
 
-test('each trouble of the page looks as it says', async () => {
+test('each trouble with services, changes, DNS and logins looks as the page says', async () => {
+  const { run, start, attempt, startMembers, seats } = await initCluster(['a'])
+  const [memberDns, agentDns] = [await freePort(), await freePort()]
+  const [member] = await startMembers(['a'], `--listen-dns 127.0.0.1:${memberDns}`)
+  const unheard = new Set(quoted(ON_SERVICES))
+  /** Waits until a command prints these phrases, or an agent has logged them. */
+  const says = async (source, ...phrases) => {
+    const read = async () => (typeof source === 'string' ? (await attempt(source)).text : source.stderr)
+    await eventually(phrases.join(), async () => {
+      const text = await read()
+      for (const phrase of phrases) expect(text).toContain(phrase)
+      return true
+    })
+    for (const phrase of phrases) unheard.delete(phrase)
+  }
+  const program = `sh -c '[ "$MODE" != bad ] && exec python3 -m http.server --bind 127.0.0.1 $MUSTER_SERVICE_PORT'`
+  const copy = async (words, command = program) =>
+    start(
+      `exec muster --connection shop.json run ${words} --host 127.0.0.1 --port ${await freePort()} --linger 0s -- ${command}`,
+    )
+  const dig = (port, domain = 'muster') => `dig -p ${port} @127.0.0.1 shop.service.${domain}`
+  const serveDns = () => start(`exec muster --connection dns.json dns --listen 127.0.0.1:${agentDns}`)
+  await run('muster service add shop --out shop.json; muster token add shop --ttl 1s --out expired.json')
+  await run('muster token add dns --role muster:discovery --out dns.json')
+  const dns = serveDns()
+
+  // Not listed.
+  await says('muster discover shop', 'there is no service "shop" below /services')
+  await (await copy('shop', 'false')).exited
+  const broken = [await copy('shop', 'sleep 600'), await copy('shop --check /missing'), await copy('billing')]
+  await says('muster discover shop --all', 'ECONNREFUSED', 'status 404', 'crash: the program exited with status 1')
+  await says('muster discover shop', 'no instance of "shop" is healthy')
+  await says(broken[0], 'does not exist: the command gets no variables from it')
+  await says(broken[2], 'the store refuses this key', 'needs write permission on', 'cannot take part in the group')
+  await says(dig(agentDns), 'status: NXDOMAIN')
+  await Promise.all(broken.map(stop))
+
+  // A change that waits, and then stops.
+  const copies = [await copy('shop --id one --min-healthy 2'), await copy('shop --id two')]
+  await says('muster discover shop', 'one', 'two')
+  await says('muster rollout status', '2 of 2')
+  await says(dig(agentDns), 'IN\tA\t127.0.0.1')
+  await says(dig(memberDns), 'status: NXDOMAIN')
+  await says(dig(agentDns, 'consul'), 'status: REFUSED')
+  const apply = 'echo "mode: bad" >bad.yaml; muster apply bad.yaml --yes --wait --prefix'
+  await says(`${apply} /shop`, 'No copy is listening to')
+  const applying = attempt(`${apply} /config/shop`)
+  await says('muster rollout status', 'waiting for more healthy copies')
+  await says('muster drain shop one', 'draining')
+  await says({ stderr: (await applying).text }, 'the rollout of shop has stopped at')
+  await says('muster rollout status', 'held back')
+  await stop(copies[1])
+  await says(dig(agentDns), 'status: NOERROR', 'ANSWER: 0')
+
+  // Logins.
+  const get = `muster get /x --connection '' --endpoints ${seats[0].url}`
+  await says(get, 'certificate signed by unknown authority')
+  await says(get.replace('https', 'http'), 'if that port uses TLS, give the endpoint as')
+  await says(`${get} --ca-file muster-cluster/admin/ca.pem`, 'authentication is enabled: log in with')
+  await says('muster get /x -u root:wrong', 'the user or the password is wrong')
+  await says('muster get /x --connection shop.json', 'needs read permission on')
+  await says('muster get /x --connection expired.json', 'has expired')
+  await run('muster service remove shop')
+  await says(
+    'muster get /x --connection shop.json',
+    'is unknown: it was revoked, is newer than a restored backup, or is for another cluster',
+  )
+
+  // No member.
+  await Promise.all([member, dns].map(stop))
+  await says(copies[0], 'the store does not answer')
+  serveDns()
+  await says(dig(agentDns), 'status: SERVFAIL')
+  expect([...unheard]).toEqual([])
+})
+
+test('each trouble with members looks as the page says', async () => {
   const blocks = commandBlocks(PAGE).map(({ commands }) => commands)
   expect(blocks, 'run the new block here').toHaveLength(1)
   const [look = ''] = blocks
@@ -101,6 +191,6 @@ test('each trouble of the page looks as it says', async () => {
 
   // Lines of tables are folded.
   const text = heard.join('\n').replaceAll(/\s+/g, ' ')
-  expect(quoted().filter((phrase) => !text.includes(phrase))).toEqual([])
-  expect(quoted().length).toBeGreaterThanOrEqual(15)
+  expect(quoted(ON_MEMBERS).filter((phrase) => !text.includes(phrase))).toEqual([])
+  expect(quoted(ON_MEMBERS).length).toBeGreaterThanOrEqual(15)
 })
