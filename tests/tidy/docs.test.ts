@@ -72,12 +72,14 @@ function documents(): readonly string[] {
   return names.map((name) => `docs/${name}`)
 }
 
-test('the README lists every page, and each page of its two paths leads to the next', () => {
-  expect(documents().filter((page) => !linksOf('README.md').includes(page))).toEqual([])
-  const paths = read('README.md').match(/(^\d\. \[.*\n)+/gm) ?? []
+test('the index lists every page, and each page of its two paths leads to the next', () => {
+  const index = 'docs/README.md'
+  expect(linksOf('README.md')).toContain(index)
+  expect(documents().filter((page) => page !== index && !linksOf(index).includes(page))).toEqual([])
+  const paths = read(index).match(/(^\d\. \[.*\n)+/gm) ?? []
   expect(paths).toHaveLength(2)
   for (const path of paths) {
-    const pages = [...path.matchAll(/^\d\. \[.*?\]\((.*?)\)/gm)].map(([, page = '']) => page)
+    const pages = [...path.matchAll(/^\d\. \[.*?\]\((.*?)\)/gm)].map(([, page = '']) => join('docs', page))
     for (const [at, next] of pages.slice(1).entries()) expect(linksOf(pages[at] ?? ''), pages[at]).toContain(next)
   }
 })

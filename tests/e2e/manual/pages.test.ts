@@ -46,6 +46,7 @@ const RUN_ELSEWHERE: Readonly<Record<string, string>> = {
   'api-muster.md': 'tests/e2e/manual/api-pages.test.ts',
   'api-v2.md': 'tests/e2e/manual/api-pages.test.ts',
   'backup.md': 'tests/e2e/manual/backup-page.test.ts',
+  'concepts.md': 'tests/e2e/manual/concepts-page.test.ts',
   'configuration.md': 'tests/e2e/manual/render-pages.test.ts',
   'connect.md': 'tests/e2e/manual/connect-page.test.ts',
   'console.md': 'tests/e2e/manual/render-pages.test.ts',

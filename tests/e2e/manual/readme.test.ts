@@ -7,13 +7,14 @@
  * With NEW_MACHINE=yes they run in a fresh clone of the last commit, on Node.js 20, and the commands are those that the README installs.
  */
 import { execFileSync } from 'node:child_process'
-import { join } from 'node:path'
+import { mkdir, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Child, ChildOptions } from '../../support/child.ts'
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { newMachine } from '../../support/new-machine.ts'
-import { commandBlocks } from '../../support/page-blocks.ts'
+import { commandBlocks, fileBlocks } from '../../support/page-blocks.ts'
 import { openShell } from '../../support/page-shell.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 
@@ -26,8 +27,15 @@ const ONLY_WHEN_NEW: Readonly<Record<string, string>> = {
   'npm test': ' -- tests/raft/election.test.ts',
 }
 
+/** Blocks that keep running in a terminal of their own. */
+const AGENT = /^muster (run|render) /m
+
+/** The columns of a table are as wide as its ports. */
 function masked(output: string): string {
-  return output.trim().replaceAll(/"expiration":"[^"]+"/g, '"expiration":"T"')
+  return output
+    .trim()
+    .replaceAll(/ +/g, ' ')
+    .replaceAll(/"expiration":"[^"]+"/g, '"expiration":"T"')
 }
 
 /** Starts `npm …` with more arguments for what it runs. */
@@ -75,15 +83,24 @@ async function startThree(
 test('every command of the README works, and prints what the README shows', { timeout: 2 * START_MS_MAX }, async () => {
   const folder = await scratchDir()
   const ports = [await freePort(), await freePort(), await freePort()]
-  const shopPort = `${await freePort()}`
+  const servicePorts = { 8080: await freePort(), 8000: await freePort() }
   const withPorts = (text: string) =>
     text
-      .replaceAll('8080', shopPort)
+      .replaceAll(/\b(8080|8000)\b/g, (port) => servicePorts[port])
       .replaceAll(/\b(2379|22379|32379)\b/g, (port) => String(ports[['2379', '22379', '32379'].indexOf(port)]))
   const machine: ChildOptions = IS_NEW_MACHINE ? await newMachine() : {}
-  const { run } = await openShell({ ...machine.env, MUSTER_ENDPOINTS: `http://127.0.0.1:${ports[0]}` })
+  const {
+    run,
+    start,
+    folder: cwd,
+  } = await openShell({ ...machine.env, MUSTER_ENDPOINTS: `http://127.0.0.1:${ports[0]}` })
   if (IS_NEW_MACHINE) expect(await run('node --version; command -v muster || echo none')).toMatch(/^v20\..*\nnone\n$/)
+  for (const { path, text } of fileBlocks('README.md')) {
+    await mkdir(dirname(join(cwd, path)), { recursive: true })
+    await writeFile(join(cwd, path), withPorts(text))
+  }
   let running: Child | undefined
+  const agents: Child[] = []
 
   for (const { commands, shown } of commandBlocks('README.md')) {
     if (commands in ONLY_WHEN_NEW) {
@@ -96,12 +113,20 @@ test('every command of the README works, and prints what the README shows', { ti
       // To npm alone, as a supervisor would send it. The port is free again only if it reached the member.
       await stop(running, ({ pid }) => process.kill(pid, 'SIGTERM'))
       running = await startThree(commands, folder, ports, machine)
+    } else if (AGENT.test(commands)) {
+      agents.push(start(`PATH=$PATH:/usr/sbin\n${withPorts(commands).replace(AGENT, 'exec $&')}`))
+    } else if (agents.length > 0 && shown !== undefined) {
+      await expect
+        .poll(async () => masked(await run(withPorts(commands))), { timeout: 30_000 })
+        .toBe(masked(withPorts(shown)))
     } else {
       const output = await run(withPorts(commands))
       if (shown !== undefined) expect(masked(output), commands).toBe(masked(withPorts(shown)))
       else expect(output, commands).not.toContain('errorCode')
     }
   }
+  for (const agent of agents) agent.kill('SIGINT')
+  await Promise.all(agents.map((agent) => agent.exited))
   await stop(running, (child) => child.kill('SIGINT'))
   if (IS_NEW_MACHINE)
     expect(execFileSync('git', ['status', '--porcelain'], { cwd: machine.cwd, encoding: 'utf8' })).toBe('')
