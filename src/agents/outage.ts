@@ -17,10 +17,10 @@ export class Outage {
     this.#field = field
   }
 
-  failed(reason: string): void {
+  failed(reason: string, message = this.#message): void {
     if (this.#reasons.has(reason) || this.#reasons.size >= REASONS_MAX) return
     this.#reasons.add(reason)
-    this.#log.warn({ [this.#field]: reason }, this.#message)
+    this.#log.warn({ [this.#field]: reason }, message)
   }
 
   end(): void {

@@ -4,6 +4,7 @@
  * Owns: what the client's hooks say of it, and saying so when it changes.
  */
 
+import { ApiError } from '../client/errors.ts'
 import type { ClientHooks } from '../client/options.ts'
 import { staleError } from '../client/transport/failures.ts'
 import type { AgentLog } from './log.ts'
@@ -11,6 +12,7 @@ import { Outage } from './outage.ts'
 
 export class StoreHealth {
   readonly #outage: Outage
+  readonly #denied: string
   #reachable: boolean | undefined
   #sinceMs = Date.now()
   #error: string | undefined
@@ -19,14 +21,15 @@ export class StoreHealth {
     request: ({ status, target, endpoint, stale }) => {
       // The list of members needs no login, and says nothing of keys.
       if (status === 0 || status >= 500 || status === 401 || target.startsWith('/v2/members')) return
-      if (stale === true) this.#turn(false, staleError(endpoint).message)
-      else this.#turn(true, undefined)
+      if (stale === true) this.#turn(staleError(endpoint))
+      else this.#turn(undefined)
     },
-    retry: ({ error }) => this.#turn(false, error.message),
+    retry: ({ error }) => this.#turn(error),
   }
 
   constructor(log: AgentLog, next = 'everything stays as it is') {
     this.#outage = new Outage(log, `the store does not answer: ${next}`, 'error')
+    this.#denied = `the store denies access (check the token or password): ${next}`
   }
 
   /** Undefined: it was not asked yet. Times in milliseconds since 1970. */
@@ -38,10 +41,12 @@ export class StoreHealth {
     return { reachable: this.#reachable, sinceMs: this.#sinceMs, error: this.#error }
   }
 
-  #turn(reachable: boolean, error: string | undefined): void {
-    this.#error = error
+  #turn(error: Error | undefined): void {
+    const reachable = error === undefined
+    this.#error = error?.message
     if (error === undefined) this.#outage.end()
-    else this.#outage.failed(error)
+    else if (error instanceof ApiError && error.status === 401) this.#outage.failed(error.message, this.#denied)
+    else this.#outage.failed(error.message)
     if (this.#reachable === reachable) return
     this.#reachable = reachable
     this.#sinceMs = Date.now()

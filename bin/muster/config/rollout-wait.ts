@@ -146,7 +146,7 @@ function problemOf(outcome: Outcome, { prefix }: Applied, { group, values }: Wai
     case 'unheard':
       if (group !== undefined) return `no copy of ${group} is listening to ${prefix}`
       return void print([
-        `No copy is listening to ${prefix}: only muster render and muster env with --group report back.`,
+        `No copy is listening to ${prefix}: only muster run, and muster render or muster env with --group, report back.`,
       ])
     case 'timeout':
       return 'the rollout has not ended within --wait-timeout, and goes on; see muster rollout status'

@@ -53,7 +53,7 @@ export class OutageLog {
     this.#log.warn(
       { path, reason: error.message },
       error.login === 'refused'
-        ? `the store refuses the login: check the password. Retrying. ${EXPIRY}`
+        ? `the store refuses the login: check the password or token. Retrying. ${EXPIRY}`
         : 'the store refuses this key: continuing with the others, and trying again',
     )
   }

@@ -116,6 +116,7 @@ test('each trouble with services, changes, DNS and logins looks as the page says
     'muster get /x --connection shop.json',
     'is unknown: it was revoked, is newer than a restored backup, or is for another cluster',
   )
+  await says(copies[0], 'the store denies access')
 
   // No member.
   await Promise.all([member, dns].map(stop))
