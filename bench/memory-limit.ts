@@ -1,5 +1,5 @@
 /**
- * How many keys fit into so much memory, and what members really take then: the table of `docs/capacity.md`.
+ * How many keys fit into so much memory, and what members really take then. It checks the sizing in `docs/capacity.md`.
  *
  * `npm run build && node bench/memory-limit.ts [MIB [SHAPE …]]`, on Linux. Leaves the steps to `tests/support/memory-trial.ts`.
  */
