@@ -70,6 +70,9 @@ export class FileTree implements Tree {
   async *#nodes(): AsyncGenerator<readonly TreeNode[], void, void> {
     const agedS = Math.max(0, Math.round((Date.now() - this.#header.takenAtMs) / 1000))
     let batch: TreeNode[] = []
+    // The file has no line for the root, but below a prefix of the target it is a directory like any other.
+    const { from, to } = this.#paths
+    if (from === '/' && to !== '/') batch.push({ path: to, dir: true, value: '', ttlSeconds: undefined })
     // All of them: what is hidden in a directory may stand far behind it.
     const due = new Set<string>()
     let number = 0

@@ -110,6 +110,13 @@ test('a prefix of which the file holds nothing is refused before anything is don
   }
 })
 
+test.for([false, true])('the directory that takes a whole file is not left over (mirror: %s)', async (mirror) => {
+  const rig = await startTransferRig()
+  const { verdict } = await importInto(rig, await exported(treeOf('/a=1')), { toPrefix: '/old', mirror })
+  expect(verdict).toMatchObject({ equal: true, extras: 0 })
+  expect(await rig.show()).toEqual(['/old/', '/old/a=1'])
+})
+
 test('an export of nothing can be imported', async () => {
   const rig = await startTransferRig()
   for (const prefix of [undefined, '/']) {
