@@ -38,7 +38,7 @@ test.for([
   },
 )
 
-test('an upgrade from 1.1.0 in which the agents go first', { timeout: 900_000 }, () => {
-  const [members, agents, shared] = Object.keys(UPGRADES)
-  return play(new OldSite(), [[agents], [members], [shared]])
+test.for(['members', 'agents'])('an upgrade from 1.1.0 in which the %s go first', { timeout: 900_000 }, (first) => {
+  const [members, agents, shared] = Object.keys(UPGRADES).map((name) => [name])
+  return play(new OldSite(), first === 'members' ? [members, agents, shared] : [agents, members, shared])
 })

@@ -5,7 +5,6 @@ import { test } from 'vitest'
 import { isInstalled } from '../../support/installed.ts'
 import { BY_HAND, BY_INIT, CONDITIONS, EVENTS, play } from './faults.ts'
 import { InitSite } from './init-site.ts'
-import { OldSite, UPGRADES } from './old-site.ts'
 import { Site } from './site.ts'
 
 const day = test.runIf(isInstalled('traefik') && process.getuid?.() === 0)
@@ -16,7 +15,3 @@ day('a game day on a cluster from muster init takes no healthy service offline',
 )
 
 day('nor do a new password and client certificate', { timeout: 900_000 }, () => play(new Site(), once(BY_HAND)))
-
-day('nor does the upgrade from 1.1.0, one process at a time', { timeout: 900_000 }, () =>
-  play(new OldSite(), once(UPGRADES)),
-)

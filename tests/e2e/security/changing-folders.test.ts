@@ -1,57 +1,20 @@
 /** `muster init` changes a cluster while it serves: its members, its CAs, and from plain to secure. */
 import { X509Certificate } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { MusterClient } from '../../../src/entry/client.ts'
 import { issue } from '../../../src/server/tls/issue.ts'
 import { isEtcdInstalled } from '../../support/etcd.ts'
 import { startEtcdCluster } from '../../support/etcd-cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { initCluster, seatOf, stop } from '../../support/init-cluster.ts'
+import { keepWriting } from '../../support/keep-writing.ts'
 import { commandBlocks } from '../../support/page-blocks.ts'
 import { visit } from '../../support/tls-rig.ts'
 
 const DAY_MS = 86_400_000
 const CA = '-addext keyUsage=critical,keyCertSign -nodes -days 900'
 const EC = 'ec -pkeyopt ec_paramgen_curve:P-384'
-
-/**
- * Writes until it is told to stop. A member that stops may close an idle connection just as a write leaves on it. The client cannot know
- * what became of that write, so it is repeated here, at most once for each stop.
- *
- * @returns what ends that, and checks that no other write failed and none was lost. It takes the number of stops.
- */
-function keepWriting(client, directory) {
-  const failures = []
-  let [count, cuts, isOver] = [0, 0, false]
-  onTestFinished(() => {
-    isOver = true
-  })
-  const writing = eventually(
-    'the end of the writes',
-    async () => {
-      count += 1
-      const write = () => client.set(`${directory}/${count}`, 'v')
-      const repeatIfCut = (error) => {
-        if (!/other side closed|ECONNRESET|EPIPE/.test(error.message)) throw error
-        cuts += 1
-        return write()
-      }
-      await write()
-        .catch(repeatIfCut)
-        .catch((error) => failures.push(error.message))
-      return isOver
-    },
-    600_000,
-  )
-  return async (stops) => {
-    isOver = true
-    await writing
-    expect(failures).toEqual([])
-    expect(cuts).toBeLessThanOrEqual(stops)
-    expect((await client.get(directory, { quorum: true })).node.nodes).toHaveLength(count)
-  }
-}
 
 const opens = async ({ peerPort }, pem) =>
   (await visit(peerPort, { cert: pem, key: pem, rejectUnauthorized: false })).body !== ''
