@@ -49,11 +49,11 @@ test('a hold outlasts the leader of 1.2.0, and members and agents of 1.2.0 follo
 test("a purge through a new member takes a secret out of a 1.2.0 group's versions, on all members", async () => {
   const { old, admin, clients, upgraded, urlOf, run, start } = await startHalfway()
   const key = '/config/web/password'
-  const program = `sh -c 'echo "runs with $PASSWORD"; exec sleep 600'`
+  const program = `sh -c 'echo "runs with $POOL $PASSWORD;"; exec sleep 600'`
   const startCopy = () =>
     start(`${old.muster} --connection web.json env /config/web --group web --settle 100ms -- ${program}`)
   const rolledOut = async (copies, value) => {
-    for (const copy of copies) await copy.untilOutput(new RegExp(`runs with ${value}`))
+    for (const copy of copies) await copy.untilOutput(new RegExp(`runs with ${value};`))
     await eventually('the rollout', async () => /done/.test(await run('muster rollout status web')))
   }
   const holders = async () => {
@@ -64,18 +64,21 @@ test("a purge through a new member takes a secret out of a 1.2.0 group's version
     ])
     return (await Promise.all(reads)).filter((read) => JSON.stringify(read).includes('leaked')).length
   }
+  await admin.set('/config/web/pool', '1')
   await admin.set(key, 'leaked')
   const copy = startCopy()
-  await rolledOut([copy], 'leaked')
-  await admin.set(key, 'replaced')
-  await rolledOut([copy], 'replaced')
+  await rolledOut([copy], '1 leaked')
   expect(await holders()).toBe(3)
 
+  // The purge comes before the rollout, so the secret is still in the last good version, and in the agent's memory.
+  copy.kill('SIGSTOP')
+  await admin.delete(key)
   await run(`muster --no-sync --endpoints ${urlOf(upgraded)} purge ${key}`)
-  const late = startCopy()
-  await rolledOut([late], 'replaced')
-  // The next rollout removes old versions, which would put their values into the history.
-  await admin.set(key, 'later')
-  await rolledOut([copy, late], 'later')
+  copy.kill('SIGCONT')
+  const copies = [copy, startCopy()]
+  await rolledOut(copies, '1 ')
+  // A rollout removes old versions, which puts their values into the history.
+  await admin.set('/config/web/pool', '2')
+  await rolledOut(copies, '2 ')
   expect(await holders()).toBe(0)
 })

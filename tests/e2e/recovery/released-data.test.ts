@@ -42,7 +42,8 @@ test('keys, TTLs, documents, users, tokens and history of 1.2.0 are read from it
   const { old, admin, members, run, restart, connect } = site
   await fill(site)
   const keysOf = (client) => answersOf(client, TREES, ['createdIndex', 'modifiedIndex', 'expiration'])
-  const historyOf = async (client) => (await client.history('/')).events
+  // Changes of keys with a TTL are kept only for watchers, so they go at some checkpoint after the purge.
+  const historyOf = async (client) => (await client.history('/')).events.filter(({ node }) => node.ttl === undefined)
   const [keys, history] = [await keysOf(admin), await historyOf(admin)]
   const answers = await answersOf(admin, [...TREES, ...ACCESS])
   expect(history.length).toBeGreaterThan(3)
