@@ -57,7 +57,7 @@ export function adviceOn(message: string): string | undefined {
   if (/Insufficient credentials|status 401\b|status code 401\b/.test(message)) {
     if (given.denial !== undefined) return given.denial
     return given.hasLogin && !given.hasSource
-      ? 'check the password or token, and the roles of the user: muster whoami'
+      ? 'check the password or token. If it is valid, muster whoami shows what its user may do'
       : `authentication is enabled: log in with ${flagNames('username')}${given.hasSource ? '' : ', --connection or --token-file'}`
   }
   const [, closedAt] = /(http:\/\/\S+): (?:other side closed|socket hang up|read ECONNRESET)/.exec(message) ?? []
