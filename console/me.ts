@@ -4,6 +4,7 @@
  * Nobody's roles are known for a guest, who is asked to log in when a request is refused, and on etcd, which does not tell them.
  */
 import { computed, effect, signal } from '@preact/signals'
+import { groupsNamedIn } from '../src/attention/groups.ts'
 import { askJson } from './api/http.ts'
 import { ROOT, type Role, reasonOfUser } from './pages/users/rights.ts'
 import { cluster, isReadOnly, logins, user } from './state.ts'
@@ -51,9 +52,7 @@ export function mayWriteBelow(directory: string): boolean {
 const readPatterns = computed(() => roles.value?.flatMap(({ permissions }) => permissions.kv.read ?? []) ?? [])
 
 /** The rollout groups that their roles name one by one. */
-export const readableGroups = computed(() => [
-  ...new Set(readPatterns.value.flatMap((pattern) => /^\/_rollouts\/([^/*]+)\/\*$/.exec(pattern)?.[1] ?? [])),
-])
+export const readableGroups = computed(() => groupsNamedIn(readPatterns.value))
 
 /** The paths that their roles name for reading, without those below another one, and without muster's own. */
 export const readablePaths = computed(() => {

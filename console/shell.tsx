@@ -15,6 +15,8 @@ import { cluster, clusters, hrefOf, isReadOnly, logins, logOut, page, user } fro
 interface PageEntry {
   readonly name: string
   readonly title: string
+  /** The page that leads to it, if the navigation does not. It has that page's styles. */
+  readonly parent?: string
   load(): Promise<ComponentType>
 }
 
@@ -22,6 +24,12 @@ const PAGES: readonly PageEntry[] = [
   { name: 'cluster', title: 'Cluster', load: async () => (await import('./pages/cluster/page.tsx')).ClusterPage },
   { name: 'keys', title: 'Keys', load: async () => (await import('./pages/keys/page.tsx')).KeysPage },
   { name: 'services', title: 'Services', load: async () => (await import('./pages/services/page.tsx')).ServicesPage },
+  {
+    name: 'service',
+    title: 'Service',
+    parent: 'services',
+    load: async () => (await import('./pages/services/one/page.tsx')).ServicePage,
+  },
   { name: 'rollouts', title: 'Rollouts', load: async () => (await import('./pages/rollouts/page.tsx')).RolloutsPage },
   { name: 'live', title: 'Live', load: async () => (await import('./pages/live/page.tsx')).LivePage },
   { name: 'users', title: 'Users', load: async () => (await import('./pages/users/page.tsx')).UsersPage },
@@ -56,6 +64,7 @@ export function Shell() {
     }
   })
   const current = shown.value
+  const section = current?.entry.parent ?? current?.entry.name
   return (
     <>
       {/* No link: the address after # says which page is open. */}
@@ -69,8 +78,8 @@ export function Shell() {
         </a>
         {clusters.value.length > 1 && <ClusterChoice />}
         <nav aria-label="Pages">
-          {PAGES.map(({ name, title }) => (
-            <a key={name} href={hrefOf(name)} aria-current={current?.entry.name === name ? 'page' : undefined}>
+          {PAGES.filter(({ parent }) => parent === undefined).map(({ name, title }) => (
+            <a key={name} href={hrefOf(name)} aria-current={section === name ? 'page' : undefined}>
               {title}
             </a>
           ))}
@@ -78,7 +87,7 @@ export function Shell() {
         <Who />
       </header>
       <StaleWarning />
-      <main id="main" data-page={current?.entry.name} data-stale={isStale.value ? '' : undefined} tabIndex={-1}>
+      <main id="main" data-page={section} data-stale={isStale.value ? '' : undefined} tabIndex={-1}>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
         {current !== undefined && (
           <Fence key={`${cluster.value.base} ${current.entry.name} ${beginnings.value}`}>
@@ -141,7 +150,8 @@ function ClusterChoice() {
       value={cluster.value.name}
       onChange={({ currentTarget }) => {
         const chosen = clusters.value.find(({ name }) => name === currentTarget.value)
-        if (chosen !== undefined) location.hash = hrefOf(page.value, [], chosen)
+        if (chosen !== undefined)
+          location.hash = hrefOf(PAGES.find(({ name }) => name === page.value)?.parent ?? page.value, [], chosen)
       }}
     >
       {clusters.value.map(({ name }) => (

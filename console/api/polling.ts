@@ -7,13 +7,18 @@
 /** Between an answer and the next question. */
 const PAUSE_MS = 1500
 
-/** Calls `look` until `signal` is aborted. It must not throw. */
-export async function whileLookedAt(signal: AbortSignal, look: () => Promise<void>): Promise<void> {
+/** Calls `look` until `signal` is aborted. It must not throw. @param pauseMs Gets the time that the last call took. */
+export async function whileLookedAt(
+  signal: AbortSignal,
+  look: () => Promise<void>,
+  pauseMs: (tookMs: number) => number = () => PAUSE_MS,
+): Promise<void> {
   while (!signal.aborted) {
     await untilVisible(signal)
     if (signal.aborted) return
+    const startMs = performance.now()
     await look()
-    await pause(signal)
+    await pause(pauseMs(performance.now() - startMs), signal)
   }
 }
 
@@ -31,14 +36,14 @@ function untilVisible(signal: AbortSignal): Promise<void> {
   })
 }
 
-function pause(signal: AbortSignal): Promise<void> {
+function pause(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((done) => {
     const settle = (): void => {
       clearTimeout(timer)
       signal.removeEventListener('abort', settle)
       done()
     }
-    const timer = setTimeout(settle, PAUSE_MS)
+    const timer = setTimeout(settle, ms)
     signal.addEventListener('abort', settle)
   })
 }

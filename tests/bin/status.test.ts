@@ -101,6 +101,7 @@ describe('three members of which one', () => {
     const two = await status(urls.slice(0, 2))
     expect(two.code).toBe(5)
     expect(two.stdout).toMatch(/^! member m2 cannot be asked: /m)
+    expect(two.stdout).toMatch(/^Start m2, .*^Not checked: services/ms)
     expect(two.stdout).not.toContain('leader:')
     const alone = await status(urls.slice(1, 2), '--no-sync')
     expect([alone.code, alone.stdout.match(/ not asked /g)?.length]).toEqual([0, 2])

@@ -25,10 +25,11 @@ const DESKTOP = { width: 1400, height: 760 }
 
 /** Name, address, and a text that has to be in view at every width without scrolling. */
 const PAGES = [
-  ['cluster', 'cluster', 'Healthy.'],
+  ['cluster', 'cluster', 'The rollout of web has stopped'],
   ['directory', 'keys/config/checkout', 'postgres://db1'],
   ['keys', 'keys/config/checkout/limits.json', 'perSecond'],
   ['services', 'services', '10.0.1.2:8080'],
+  ['service', 'service/web', '10.0.4.1:8080'],
   ['rollouts', 'rollouts', 'the program exited with status 3'],
   ['live', 'live', 'products-8'],
   ['users', 'users', 'Authentication is'],
@@ -51,6 +52,7 @@ const INSTANCES = [
   ['search', 1, 'warning', 'HTTP 429'],
   ['search', 2, 'draining', 'kernel upgrade'],
   ['search', 3, 'passing', undefined],
+  ...[1, 2, 3, 4].map((n) => ['web', n, 'passing', undefined] as const),
 ] as const
 
 test('every page fits every width, and shows what stands in the manual', { timeout: 600_000 }, async () => {
@@ -60,20 +62,25 @@ test('every page fits every width, and shows what stands in the manual', { timeo
   await work(cluster)
   await stopRollout(cluster)
   await fill(cluster)
+  // What needs attention is read at once, and otherwise only after a pause.
+  await page.reload()
   await page.getByText('Writes per second').first().waitFor()
   for (const [name, address, text] of PAGES) {
     await page.goto(`${url}/muster/console/#/${address}`)
-    if (name === 'services') await page.getByText('3 deregistered, 9 registered').waitFor()
+    if (name === 'services') await page.getByText('3 deregistered, 13 registered').waitFor()
+    if (name === 'service') await page.getByText('db1.internal').waitFor()
     await atEveryWidth(page, name, page.getByText(text).first())
     await page.setViewportSize(DESKTOP)
     const times = (await page.locator('main').allInnerTexts()).join().match(/\S* ?\b\d\d:\d\d\b\S*/g) ?? []
-    expect(times.length > 0, `times on ${name}`).toBe(['cluster', 'services', 'rollouts', 'live'].includes(name))
+    expect(times.length > 0, `times on ${name}`).toBe(
+      ['cluster', 'services', 'service', 'rollouts', 'live'].includes(name),
+    )
     for (const time of times) expect(time).toMatch(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.?$/)
   }
 
   await page.goto(`${url}/muster/console/#/services`)
   await page.locator('.instance').first().waitFor()
-  expect(await page.locator('.service .name').allTextContents()).toEqual(['mail', 'checkout', 'search', 'api'])
+  expect(await page.locator('.service .name').allTextContents()).toEqual(['mail', 'checkout', 'search', 'api', 'web'])
   expect(await page.locator('.instance .id').first().textContent()).toBe('checkout-2')
   const looks = await page.evaluate<string[][]>(`[...document.querySelectorAll('.instance .tag')].map((tag) =>
     [getComputedStyle(tag).backgroundColor, getComputedStyle(tag, '::before').content])`)
@@ -134,10 +141,11 @@ async function work({ client, urls }: Cluster): Promise<void> {
 
 async function stopRollout(cluster: Cluster): Promise<void> {
   const rig = await startRolloutRig(cluster, 'web')
-  await rig.apply('one')
+  const others = '\ndatabase: { host: db1.internal, password: secret }\npool-size:'
+  await rig.apply(`one${others} 50`)
   await Promise.all([1, 2, 3, 4].map((n) => rig.env(`web-${n}`)))
   await rig.until({ updated: 4 })
-  await rig.apply('fatal', '--wait', '--note', 'a larger pool')
+  await rig.apply(`fatal${others} 5000`, '--wait', '--note', 'a larger pool')
 }
 
 async function fill({ client, urls }: Cluster): Promise<void> {
@@ -145,7 +153,7 @@ async function fill({ client, urls }: Cluster): Promise<void> {
   for (const [key, value] of Object.entries(CONFIG)) await client.put(url, `/config/${key}`, { value })
   const since = new Date().toISOString()
   for (const [name, n, status, reason] of INSTANCES) {
-    const host = `10.0.${['api', 'checkout', 'search'].indexOf(name)}.${n}`
+    const host = `10.0.${['api', 'checkout', 'search', 'mail', 'web'].indexOf(name)}.${n}`
     const record = { host, port: 8080, status, reason, since, tags: ['v2', n === 1 ? 'eu' : 'us'], ttl: 900 }
     const address = `/services/${name}/${name}-${n}`
     await client.put(url, `/services/${name}/_meta/${name}-${n}`, { value: JSON.stringify(record), ttl: 900 })

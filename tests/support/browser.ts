@@ -20,6 +20,8 @@ export interface PageOptions {
   readonly width?: number
   readonly height?: number
   readonly dark?: boolean
+  /** For a member whose CA the browser does not know. */
+  readonly anyCertificate?: boolean
   /** For a proxy: what the user types when the browser asks, and the value of a cookie `session`. */
   readonly login?: { readonly username: string; readonly password: string }
   readonly session?: string
@@ -31,6 +33,7 @@ export async function openConsole(memberUrl: string, hash = '', options: PageOpt
   const browser = await started
   const context = await browser.newContext({
     viewport: { width: options.width ?? 1280, height: options.height ?? 800 },
+    ignoreHTTPSErrors: options.anyCertificate === true,
     colorScheme: options.dark === true ? 'dark' : 'light',
     ...(options.login === undefined ? {} : { httpCredentials: options.login }),
   })

@@ -133,6 +133,14 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     says: 'catalog/ imports client/, and never an agent or the server',
   },
   {
+    folder: 'src/attention/',
+    values: ['src/platform/expiry.ts', 'src/catalog/', 'src/rollout/'],
+    types: ['src/api.ts'],
+    node: [],
+    packages: [],
+    says: 'attention/ imports catalog/ and rollout/, and nothing of Node.js: the tool and the console share it',
+  },
+  {
     folder: 'src/agents/',
     values: [
       'src/api.ts',
@@ -186,6 +194,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
       'src/agents/',
       'src/document/',
       'src/rollout/',
+      'src/attention/',
       'src/disk/backup/',
       'src/disk/etcd/',
       'src/server/config/',

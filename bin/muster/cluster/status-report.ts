@@ -38,6 +38,6 @@ export interface ClusterReport {
   readonly members: readonly MemberReport[]
   /** A sentence for everything that is not as it should be. */
   readonly alarms: readonly string[]
-  /** What needs attention, though the cluster is healthy. */
+  /** How many tokens are due, by the members' count. */
   readonly warnings?: readonly string[]
 }

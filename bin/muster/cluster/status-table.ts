@@ -12,7 +12,7 @@ import type { ClusterReport, MemberReport } from './status-report.ts'
 /** The problem of members behind none of the endpoints that were given, with `--no-sync`. It is no alarm. */
 export const NOT_ASKED = 'was not asked'
 
-const WIDTH = 80
+export const WIDTH = 80
 const GAP = '  '
 const NAME_CHARS_MIN = 6
 const HEADS = ['NAME', 'ID', 'ROLE', 'RAFT', 'STORE', 'LAG', 'MEMORY', 'DISK'] as const
@@ -35,7 +35,6 @@ export function renderStatus(report: ClusterReport): string {
   })
   if (report.alarms.length > 0) lines.push('')
   for (const alarm of report.alarms) lines.push(...wrapped(`! ${printable(alarm)}`).map((line) => paint('red', line)))
-  for (const warning of report.warnings ?? []) lines.push('', ...wrapped(`warning: ${warning}`))
   return lines.map((line) => `${line}\n`).join('')
 }
 
@@ -81,7 +80,7 @@ function lineOf(cells: readonly string[], widths: readonly number[]): string {
 }
 
 /** Broken at blanks; a word that is longer than a line stays whole. */
-function wrapped(text: string): readonly string[] {
+export function wrapped(text: string): readonly string[] {
   const lines: string[] = []
   let line = ''
   for (const word of text.split(' ')) {
@@ -93,6 +92,6 @@ function wrapped(text: string): readonly string[] {
   return [...lines, line]
 }
 
-function paint(style: 'bold' | 'red' | 'green', text: string): string {
+export function paint(style: 'bold' | 'red' | 'green', text: string): string {
   return styleText(style, text, { stream: process.stdout })
 }

@@ -1,7 +1,8 @@
 /**
  * `muster status`: how every member is, by its own account.
  *
- * Owns: whom to ask what, what counts as an alarm, exit status. Leaves to others: the table (status-table).
+ * Owns: whom to ask what, what counts as an alarm, exit status. Leaves to others: the table (status-table), and what needs
+ * attention beyond the members (status-attention).
  *
  * Works in part against etcd, which tells less: no term without a key, no memory of a member that hides its metrics.
  */
@@ -17,6 +18,7 @@ import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { PublishedUrls } from '../cli/endpoints.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { examples } from '../etcdctl/command.ts'
+import { attentionIn, renderAttention } from './status-attention.ts'
 import { renderClients } from './status-clients.ts'
 import type { ClusterReport, MemberReport } from './status-report.ts'
 import { splitAmong } from './status-split.ts'
@@ -41,6 +43,9 @@ const HELP = `
 LAG is how many Raft entries a member is behind the most advanced one. MEMORY is what its process uses, and DISK is the size
 of its data. A learner has not caught up yet and does not vote.
 
+"Needs attention" lists failing services, stopped rollouts and expiring tokens, as far as you may read them. The first line
+and the exit status are about the members alone.
+
 Exit status: 0 healthy; 5 unhealthy (the lines below the table say why); 2 no member answers; 1 any other error.
 ${examples('status', 'status --endpoints http://10.0.0.1:2379 --json', 'status >/dev/null || page-somebody')}`
 
@@ -48,7 +53,7 @@ ${examples('status', 'status --endpoints http://10.0.0.1:2379 --json', 'status >
 export function addStatus(program: Command): void {
   const command = program
     .command('status')
-    .description('show the members, the leader and any problems')
+    .description('show the members, the leader and what needs attention')
     .option('--json', 'print one line of JSON; the same as -o json')
     .option('--clients', 'also list the busiest clients of each member; for root and monitors')
     .addHelpText('after', HELP)
@@ -67,9 +72,12 @@ async function run(flags: StatusFlags): Promise<number> {
     }
     await using client = new ClusterClient(options, (settings) => new ShortWire(settings))
     const report = await reportOn(client, flags.sync === false ? undefined : new PublishedUrls(client.endpoints))
+    const attention = await attentionIn(client, report)
     const asJson = flags.json === true || flags.output === 'json'
     process.stdout.write(
-      asJson ? `${JSON.stringify(report)}\n` : renderStatus(report) + renderClients(report, flags.clients === true),
+      asJson
+        ? `${JSON.stringify({ ...report, attention })}\n`
+        : renderStatus(report) + renderAttention(report, attention) + renderClients(report, flags.clients === true),
     )
     return report.healthy ? EXIT.healthy : EXIT.unhealthy
   } catch (error) {

@@ -1,5 +1,5 @@
 /**
- * The first page: what is wrong with the cluster, who its members are, and their last hour.
+ * The first page: what needs attention, who the members are, and their last hour.
  *
  * Owns: asking for all of it, and what follows from having no answer. Leaves to others: each part of the page.
  */
@@ -15,6 +15,7 @@ import { hasRole, mayAdminister } from '../../me.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { isStale } from '../../parts/stale.tsx'
 import { cluster, logins } from '../../state.ts'
+import { AttentionList } from './attention.tsx'
 import { type Change, ChangeDialog } from './changes.tsx'
 import { Charts } from './charts.tsx'
 import { Clients } from './clients.tsx'
@@ -77,6 +78,7 @@ export function ClusterPage() {
       {shown !== undefined && (
         <>
           {problem.value === '' && <Findings report={shown.report} />}
+          {problem.value === '' && <AttentionList areMembersWell={findings(shown.report).length === 0} />}
           <MemberTable report={shown.report} offer={offer} />
           <Charts report={shown.report} history={history} />
           {hasRole(BUILT_IN_ROLES.monitor) && <Clients />}

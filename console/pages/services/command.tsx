@@ -2,7 +2,7 @@
 import { useSignal } from '@preact/signals'
 import { Fragment } from 'preact'
 import { useRef } from 'preact/hooks'
-import { commandLine, quoted } from './shell.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 
 export function Command({ words }: { readonly words: readonly string[] }) {
   const text = useRef<HTMLElement>(null)
@@ -24,7 +24,7 @@ export function Command({ words }: { readonly words: readonly string[] }) {
           // A line may end between words and not within an option.
           <Fragment key={at}>
             {at > 0 && ' '}
-            <span>{quoted(word)}</span>
+            <span>{commandLine([word])}</span>
           </Fragment>
         ))}
       </code>

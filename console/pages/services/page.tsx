@@ -95,6 +95,7 @@ function Registered({ directory }: { readonly directory: readonly string[] }) {
                       line={line}
                       isChosen={line.kind === 'instance' && line.instance === present}
                       keysHref={hrefOf('keys', [...directory, ...name.split('/')])}
+                      pageHref={path === '/services' ? hrefOf('service', name.split('/')) : undefined}
                       onChoose={choose}
                     />
                   )

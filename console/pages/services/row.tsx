@@ -3,17 +3,19 @@
 import { moment } from '../../format.ts'
 import { Status } from './detail.tsx'
 import type { Line } from './lines.ts'
-import { type Counts, WORST_FIRST } from './registry.ts'
+import { type Counts, type Instance, WORST_FIRST } from './registry.ts'
 
 export interface LineRowProps {
   readonly line: Line
   readonly isChosen: boolean
   /** Where the keys of its service are. */
   readonly keysHref: string
+  /** The page of its service. Undefined: it has none, since it is not below /services. */
+  readonly pageHref: string | undefined
   readonly onChoose: (line: Line) => void
 }
 
-export function LineRow({ line, isChosen, keysHref, onChoose }: LineRowProps) {
+export function LineRow({ line, isChosen, keysHref, pageHref, onChoose }: LineRowProps) {
   const choose = (): void => onChoose(line)
   if (line.kind === 'nobody') {
     return (
@@ -27,18 +29,33 @@ export function LineRow({ line, isChosen, keysHref, onChoose }: LineRowProps) {
   if (line.kind === 'service') {
     const { name, counts } = line.service
     return (
-      <li>
+      <li class="service-line">
         <button type="button" class="service" aria-expanded={line.isOpen} onClick={choose}>
           <span class="name">{name}</span>
           <CountTags counts={counts} />
         </button>
+        {pageHref !== undefined && (
+          <a href={pageHref} aria-label={`Open ${name}`}>
+            Open
+          </a>
+        )}
       </li>
     )
   }
-  const { id, address, status, tags, since, reason } = line.instance
+  return <InstanceRow instance={line.instance} isChosen={isChosen} onChoose={choose} />
+}
+
+interface InstanceRowProps {
+  readonly instance: Instance
+  readonly isChosen: boolean
+  readonly onChoose: () => void
+}
+
+export function InstanceRow({ instance, isChosen, onChoose }: InstanceRowProps) {
+  const { id, address, status, tags, since, reason } = instance
   return (
     <li>
-      <button type="button" class="instance" aria-pressed={isChosen} onClick={choose}>
+      <button type="button" class="instance" aria-pressed={isChosen} onClick={onChoose}>
         <Status status={status} />
         <span class="id">{id}</span>
         <code>{address}</code>

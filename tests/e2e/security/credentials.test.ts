@@ -71,12 +71,13 @@ test('a service with a nested name is told why it is refused, until it is remove
 test('the status warns of a token that expires soon, and stays healthy', async () => {
   const { run, start, startMembers } = await initCluster(['a'])
   const [member] = await startMembers()
-  await run('muster service add shop --ttl 30d; muster service add other --ttl 90d')
+  await run('muster service add shop --ttl 30d; muster service add other --ttl 90d --out other.json')
   expect(await run('muster status')).not.toContain('warning')
   await stop(member)
   const later = `NODE_OPTIONS="$NODE_OPTIONS --import=data:text/javascript,Date.now=(now=>()=>now()+25*864e5)(Date.now)" exec`
   await start(`${later} musterd --config-file muster-cluster/a`).untilOutput(/is ready/)
-  expect(await run('muster status')).toContain('warning: tokens that expire soon: 1.')
+  expect(await run(`${later} muster status`)).toMatch(/warning: Token \w+ of shop expires in 5 days/)
+  expect(await run('muster --connection other.json status')).toContain('warning: tokens that expire soon: 1.')
   expect(await run(`${later} muster token list 2>&1 >/dev/null`)).toMatch(
     /^muster: the token \w+ of shop expires soon.*\n$/,
   )

@@ -4,7 +4,7 @@ export function commandLine(words: readonly string[]): string {
   return words.map(quoted).join(' ')
 }
 
-export function quoted(word: string): string {
+function quoted(word: string): string {
   if (/^[\w@%+=:,./-]+$/.test(word)) return word
   // A terminal obeys control characters even within quotes, so these are spelt out, as bash and zsh read them.
   if (/[\x00-\x1f\x7f-\x9f]/.test(word)) {

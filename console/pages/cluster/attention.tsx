@@ -1,0 +1,81 @@
+/** The list "Needs attention": the same items as in `muster status`, each with a link to its page. */
+import { useSignal } from '@preact/signals'
+import { useEffect } from 'preact/hooks'
+import { type Attention, findAttention } from '../../../src/attention/attention.ts'
+import type { Item } from '../../../src/attention/item.ts'
+import { printable } from '../../../src/platform/printable.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
+import { ApiError, type Cluster, loginOf, open } from '../../api/http.ts'
+import { whileLookedAt } from '../../api/polling.ts'
+import { isStale } from '../../parts/stale.tsx'
+import { cluster, hrefOf, logins } from '../../state.ts'
+
+/** In a large system the reads take longer, and are made less often. */
+const pauseMs = (tookMs: number): number => Math.max(5_000, 20 * tookMs)
+
+export function AttentionList({ areMembersWell }: { readonly areMembersWell: boolean }) {
+  const attention = useSignal<Attention | undefined>(undefined)
+  const of = cluster.value
+  useEffect(() => {
+    const end = new AbortController()
+    const look = async (): Promise<void> => {
+      const found = await findAttention((target, signal) => get(of, target, AbortSignal.any([signal, end.signal])))
+      if (!end.signal.aborted) attention.value = found
+    }
+    void whileLookedAt(end.signal, look, pauseMs)
+    return () => end.abort()
+  }, [of, logins.value, areMembersWell])
+  const { items = [], omitted = 0, unchecked = [] } = attention.value ?? {}
+  const isClear = attention.value !== undefined && items.length + unchecked.length === 0
+  return (
+    <section class="attention" aria-label="Needs attention">
+      {attention.value === undefined && <p class="quiet">Checking services, rollouts and tokens…</p>}
+      {isClear && areMembersWell && !isStale.value && <p class="quiet">Nothing needs attention.</p>}
+      {items.length > 0 && <h2>Needs attention</h2>}
+      {items.map((item) => (
+        <Entry key={`${item.topic} ${item.name}`} item={item} />
+      ))}
+      {omitted > 0 && <p>And {omitted} more. The pages Services, Rollouts and Users show all.</p>}
+      {unchecked.length > 0 && <p class="quiet">Not checked: {unchecked.map(({ text }) => text).join('; ')}.</p>}
+    </section>
+  )
+}
+
+function Entry({ item: { topic, name, severity, text, steps } }: { readonly item: Item }) {
+  const tone = severity === 'critical' ? 'bad' : 'look'
+  return (
+    <article class={`notice ${tone}`}>
+      <p>
+        <span class={`tag health ${tone}`}>{severity}</span> {printable(text)}
+      </p>
+      <ul>
+        {topic === 'service' && (
+          <li>
+            <a href={hrefOf('service', name.split('/'))}>Open the service</a>
+          </li>
+        )}
+        {topic === 'rollout' && (
+          <li>
+            <a href={hrefOf('rollouts', [name])}>Open the rollout</a>
+          </li>
+        )}
+        {steps.map(({ text, command }) => (
+          <li key={text}>
+            <span class="quiet">{text}:</span> <code>{commandLine(command)}</code>
+          </li>
+        ))}
+      </ul>
+    </article>
+  )
+}
+
+/** A guest is not asked to log in: the list says what was not checked. */
+async function get(of: Cluster, target: string, signal: AbortSignal) {
+  try {
+    const response = await open(of, target.slice(1), { signal, login: loginOf(of) ?? '' })
+    return { status: response.status, text: await response.text() }
+  } catch (error) {
+    if (error instanceof ApiError) return { status: error.status, text: '' }
+    throw error
+  }
+}

@@ -1,0 +1,57 @@
+/** The keys at and below one path that a service follows. Each links to the page Keys, where it can be changed. */
+import type { Node } from '../../../api/keys.ts'
+import { whole } from '../../../format.ts'
+import { Masked } from '../../../parts/masked.tsx'
+import { hrefOf } from '../../../state.ts'
+import { namesOf } from '../../keys/paths.ts'
+import { useSubtree } from './reading.ts'
+
+const KEYS_SHOWN_MAX = 100
+const VALUE_CHARS_MAX = 200
+
+export function Configuration({ path }: { readonly path: string }) {
+  const { node, problem } = useSubtree(path)
+  const keys = node === undefined ? [] : keysIn(node)
+  if (keys.length === 0)
+    return (
+      <p class="card quiet">
+        {node ? `There are no keys below ${path}, or only hidden ones.` : (problem ?? 'Loading…')}
+      </p>
+    )
+  return (
+    <div class="card">
+      <a href={hrefOf('keys', namesOf(path))}>{path}</a>
+      <table class="children" aria-label={path}>
+        <thead>
+          <tr>
+            <th scope="col">Key</th>
+            <th scope="col">Value</th>
+          </tr>
+        </thead>
+        <tbody>
+          {keys.slice(0, KEYS_SHOWN_MAX).map(({ key, value = '' }) => (
+            <tr key={key}>
+              <th scope="row">
+                <a class="clipped" href={hrefOf('keys', namesOf(key))}>
+                  <bdi>{key.slice(path.length).replace(/^\//, '') || key}</bdi>
+                </a>
+              </th>
+              <td>
+                <Masked path={key} values={[value]}>
+                  <code class="clipped">
+                    {value.length > VALUE_CHARS_MAX ? `${value.slice(0, VALUE_CHARS_MAX)}…` : value}
+                  </code>
+                </Masked>
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      {keys.length > KEYS_SHOWN_MAX && <p class="quiet">And {whole(keys.length - KEYS_SHOWN_MAX)} more keys.</p>}
+    </div>
+  )
+}
+
+function keysIn(node: Node): readonly Node[] {
+  return node.dir === true ? (node.nodes ?? []).flatMap(keysIn) : [node]
+}

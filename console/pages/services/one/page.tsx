@@ -1,0 +1,51 @@
+/** The page of one service, `#/service/NAME`: its instances, its rollout and its configuration. */
+import { lanesIn, ROLLOUTS } from '../../../../src/rollout/records.ts'
+import { statusesOf } from '../../../../src/rollout/status.ts'
+import { rest } from '../../../state.ts'
+import { GroupCard } from '../../rollouts/group.tsx'
+import { Configuration } from './configuration.tsx'
+import { Instances } from './instances.tsx'
+import { useSubtree } from './reading.ts'
+
+/** Further paths have only their link in the rollout's card. */
+const PATHS_SHOWN_MAX = 8
+
+export function ServicePage() {
+  const name = rest.value.filter(Boolean).join('/')
+  return name === '' ? <p>Choose a service on the page Services.</p> : <Service key={name} name={name} />
+}
+
+function Service({ name }: { readonly name: string }) {
+  // The defaults of `muster run`. An instance's record names neither its group nor its configuration.
+  const group = name.replaceAll('/', '.')
+  const { node, problem } = useSubtree(`${ROLLOUTS}/${group}/`)
+  const statuses = statusesOf(lanesIn(node ?? {}))
+  const followed = statuses.flatMap(({ paths }) => paths).filter((path) => !`${path}/`.startsWith('/services/'))
+  const paths = followed.length > 0 ? [...new Set(followed)] : [`/config/${name}`]
+  return (
+    <>
+      <h1 class="clipped service-name">Service {name}</h1>
+      <Instances name={name} />
+      <div class="service-parts">
+        <section class="service-part" aria-label="Configuration">
+          <h2>Configuration</h2>
+          {statuses.some(({ phase }) => phase !== 'done') && (
+            <p class="quiet">These are the values in the store. The rollout shows which copies run them.</p>
+          )}
+          {paths.slice(0, PATHS_SHOWN_MAX).map((path) => (
+            <Configuration key={path} path={path} />
+          ))}
+        </section>
+        <section class="service-part" aria-label="Rollout">
+          <h2>Rollout</h2>
+          {statuses.length === 0 && (
+            <p class="card quiet">{node ? `No copy runs in the group ${group}.` : (problem ?? 'Loading…')}</p>
+          )}
+          {statuses.map((status) => (
+            <GroupCard key={`${status.paths}`} status={status} />
+          ))}
+        </section>
+      </div>
+    </>
+  )
+}
