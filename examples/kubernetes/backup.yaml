@@ -37,7 +37,7 @@ spec:
             seccompProfile: { type: RuntimeDefault }
           containers:
             - name: backup
-              image: muster:1.2.0
+              image: muster:1.3.0
               command: [muster, snapshot, save, /backups/muster, --keep, "48"]
               env:
                 - { name: MUSTER_ENDPOINTS, value: "http://muster:2379" }

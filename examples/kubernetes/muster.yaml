@@ -70,7 +70,7 @@ spec:
       containers:
         - name: muster
           # As you named it in your registry: docs/containers.md.
-          image: muster:1.2.0
+          image: muster:1.3.0
           env:
             - name: MUSTER_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }

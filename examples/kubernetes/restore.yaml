@@ -8,7 +8,7 @@ spec:
     spec:
       initContainers:
         - name: restore
-          image: muster:1.2.0
+          image: muster:1.3.0
           command:
             [sh, -ec, 'test -e /data/muster || muster snapshot restore "$(ls /backups/muster/*.snap | tail -n 1)"']
           # As the member has them.

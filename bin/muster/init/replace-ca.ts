@@ -107,7 +107,7 @@ async function demandLoaded(
       )
     if (next.every(hasLoaded)) continue
     throw new NotYet(
-      `${seat.name} has not loaded the files of --replace-ca ${step === 'sign' ? 'trust' : 'sign'}: copy ${admin.folderOf(seat)} to ${seat.host}. It must run a release after 1.2.0`,
+      `${seat.name} has not loaded the files of --replace-ca ${step === 'sign' ? 'trust' : 'sign'}: copy ${admin.folderOf(seat)} to ${seat.host}. It must run release 1.3.0 or newer`,
     )
   }
 }
