@@ -89,7 +89,8 @@ describe(`no schedule of faults breaks safety, and calm brings progress (seed ${
   test(
     'the schedules are not idle: most of them commit entries under faults',
     () => {
-      const drawn = fc.sample(schedules({}), { seed, numRuns: 30 })
+      // This checks the generator, not Raft. With a fresh seed, so small a sample would sometimes fail by chance.
+      const drawn = fc.sample(schedules({}), { seed: 1, numRuns: 30 })
       const busy = drawn.filter((schedule) => run('123', '', schedule).appliedIndex >= 10)
       expect(busy.length).toBeGreaterThan(15)
     },
