@@ -33,10 +33,10 @@ With --group, a change is rolled out gradually to the running copies of the prog
 --share of them at a time. A copy that fails rolls back, and that stops the rollout.
 CHECK is http://HOST:PORT/PATH, https://…, tcp://HOST:PORT or cmd:COMMAND. See muster rollout status.`
 
-export function addGroupOptions(command: Command): void {
+export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): void {
   command
     .option('--group <NAME>', 'rollout group: the copies of a program that get a change one after another', groupName)
-    .option('--name <NAME>', 'name of this copy in muster rollout status (default: HOST:PID)')
+    .option('--name <NAME>', `name of this copy in muster rollout status (default: ${defaultName})`)
     .option(
       '--settle <DURATION>',
       'how long the program must stay healthy before a change counts as good (default: 10s)',

@@ -62,7 +62,7 @@ export function addRunOptions(command: Command): Command {
       .default(0.5, '50%'),
   ]
   for (const option of options) command.addOption(option)
-  addGroupOptions(command)
+  addGroupOptions(command, 'its instance id, or HOST:PID for a worker')
   return addListingOptions(command).addHelpText('after', HELP)
 }
 

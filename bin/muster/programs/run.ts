@@ -103,7 +103,8 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   })
   const reloadsBlindly = (): boolean =>
     reloadSignal !== undefined && !directory?.resources.some(({ checkCommand }) => checkCommand)
-  const group = joinGroup(groupName, flags, {
+  const groupFlags = service === undefined ? flags : { name: service.instance.id, ...flags }
+  const group = joinGroup(groupName, groupFlags, {
     client,
     streams,
     supervisor,
