@@ -56,6 +56,9 @@ export function hint(advice: string | undefined): void {
 export function adviceOn(message: string): string | undefined {
   if (/Insufficient credentials|status 401\b|status code 401\b/.test(message)) {
     if (given.denial !== undefined) return given.denial
+    if (/: the user \S+ needs /.test(message)) return 'muster whoami shows your permissions; root can grant more'
+    // The member has already said what is wrong with the login.
+    if (/: the (token |user or the password )/.test(message)) return undefined
     return given.hasLogin && !given.hasSource
       ? 'check the password or token. If it is valid, muster whoami shows what its user may do'
       : `authentication is enabled: log in with ${flagNames('username')}${given.hasSource ? '' : ', --connection or --token-file'}`

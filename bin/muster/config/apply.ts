@@ -68,7 +68,7 @@ export function addApply(program: Command): void {
     .option('--no-values', 'show only the names of keys, to keep secrets out of logs')
     .addHelpText('after', HELP)
     .action((files: readonly string[], flags: ApplyFlags) => withClient(command, (client) => run(client, files, flags)))
-  addWaitOptions(command)
+  addWaitOptions(command).option('--revert-on-failure', 'like --wait, and revert the change if a copy refuses it')
 }
 
 function documentsOf(text: string): SourceOptions['documents'] {

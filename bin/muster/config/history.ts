@@ -7,6 +7,7 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError } from 'commander'
 import type { Difference } from '../../../src/agents/config/plan.ts'
 import { demandRelated } from '../../../src/agents/config/revert-path.ts'
+import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { isRemoval, newestChange } from '../../../src/client/keys/newest-change.ts'
 import type { ChangeJson } from '../../../src/client/keys/node.ts'
@@ -16,6 +17,7 @@ import { printable } from '../../../src/platform/printable.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'
+import { addWaitOptions, RolloutWait, type WaitFlags } from './rollout-wait.ts'
 import { agrees, canAsk, counted, print, timeText, withClient } from './run.ts'
 
 const PAGE_EVENTS_MAX = 1000
@@ -27,11 +29,10 @@ interface HistoryFlags {
   readonly json?: boolean
 }
 
-interface RevertFlags {
+interface RevertFlags extends WaitFlags {
   readonly dryRun?: boolean
   readonly yes?: boolean
   readonly note?: string
-  readonly values: boolean
 }
 
 const HISTORY_HELP = `
@@ -46,10 +47,12 @@ The old values are written as a new transaction, which can be reverted too. A tr
 With a PATH it takes the newest change of configuration at or below that path, shows it, and asks on a terminal. Keys
 with a TTL, such as locks and registrations, are not configuration.
 
-Exit status: 0 done; 1 failed; 2 usage error; 4 the keys have changed since, and nothing was written.
+Exit status: 0 done; 1 failed; 2 usage error; 4 the keys have changed since, and nothing was written;
+5 with --wait, its rollout failed, or did not end in time.
 
 Examples:
   muster revert 42
+  muster revert /app --yes --wait
   muster revert /app --dry-run`
 
 /** Adds both commands. */
@@ -76,6 +79,7 @@ export function addHistoryCommands(program: Command): void {
     .action((what: number | string, flags: RevertFlags) =>
       withClient(revert, (client) => takeBack(client, what, flags)),
     )
+  addWaitOptions(revert)
 }
 
 function indexOrPath(text: string): number | string {
@@ -149,7 +153,7 @@ function linesOf(events: readonly ChangeJson[], showsValues: boolean): readonly 
   return differenceLines(differences, showsValues)
 }
 
-async function takeBack(client: Keys, what: number | string, flags: RevertFlags): Promise<number> {
+async function takeBack(client: ClusterClient, what: number | string, flags: RevertFlags): Promise<number> {
   const index = typeof what === 'number' ? what : await showNewest(client, what)
   const asks = typeof what === 'string' && flags.yes !== true && canAsk()
   if (flags.dryRun === true || asks) {
@@ -168,7 +172,7 @@ async function takeBack(client: Keys, what: number | string, flags: RevertFlags)
   const made = await client.revert(index, { note: flags.note })
   if (!asks) print(linesOf(made.events, flags.values))
   print([`Took back the change at index ${index}. To have it again: muster revert ${made.index}`])
-  return EXIT.done
+  return new RolloutWait(client, flags).afterRevert(made)
 }
 
 async function showNewest(client: Keys, path: string): Promise<number> {

@@ -1,4 +1,4 @@
-/** `muster apply --wait`: its options, its lines of progress, and its exit status. */
+/** `--wait` of `muster apply` and `muster revert`: its options, its lines of progress, and its exit status. */
 import type { Command } from 'commander'
 import { type Comparison, compare, type Made } from '../../../src/agents/config/apply.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
@@ -12,9 +12,10 @@ import {
   type Outcome,
   type ProgressOptions,
 } from '../../../src/agents/rollout/progress.ts'
+import { ErrorCode } from '../../../src/api.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
-import type { TxnCondition } from '../../../src/client/keys/changes.ts'
+import type { Committed, TxnCondition } from '../../../src/client/keys/changes.ts'
 import type { Keys } from '../../../src/client/keys/keys.ts'
 import { shapeKey } from '../../../src/document/shape.ts'
 import { printable } from '../../../src/platform/printable.ts'
@@ -37,10 +38,9 @@ export interface WaitFlags {
 const WAIT_MS_DEFAULT = 30 * 60_000
 const REVERT_MS_MAX = 30_000
 
-export function addWaitOptions(command: Command): void {
-  command
+export function addWaitOptions(command: Command): Command {
+  return command
     .option('--wait', 'wait until the change is rolled out, and fail if the rollout stops')
-    .option('--revert-on-failure', 'like --wait, and revert the change if a copy refuses it')
     .option('--group <NAME>', 'wait for this group only, and fail if it has no copy', groupName)
     .option('--wait-timeout <DURATION>', 'like --wait, with this timeout (default: 30m)', spanMs)
 }
@@ -65,7 +65,7 @@ export class RolloutWait {
     try {
       return await awaitQuiet(this.#client, changeOf(comparison), options)
     } catch (error) {
-      if (!options.signal.aborted) throw withRights(error, '. Nothing was written')
+      if (!options.signal.aborted) throw withRights(error, this.#flags, 'Nothing was written')
       return void say(
         'another rollout has not ended within --wait-timeout, so nothing was written; see muster rollout status',
       )
@@ -73,19 +73,30 @@ export class RolloutWait {
   }
 
   /** @returns the exit status. */
-  async after(comparison: Comparison, made: Made | undefined): Promise<number> {
+  after(comparison: Comparison, made: Made | undefined): Promise<number> {
+    if (made === undefined) return this.#follow({ prefix: comparison.wanted.prefix })
+    return this.#follow({
+      ...changeOf(comparison),
+      span: { first: made.index - made.keys.length + 1, last: made.index },
+      isReplaced: () => isReplaced(this.#client, comparison),
+    })
+  }
+
+  /** A revert may be urgent, so it has no wait before it. @returns the exit status. */
+  afterRevert({ index, events }: Committed): Promise<number> {
+    return this.#follow({
+      prefix: '/',
+      keys: events.flatMap(({ node }) => node.key ?? []),
+      span: { first: index - events.length + 1, last: index },
+      isReplaced: () => isOverwritten(this.#client, index),
+    })
+  }
+
+  async #follow(applied: Applied): Promise<number> {
     if (!this.isWanted) return EXIT.done
     const client = this.#client
-    const applied: Applied =
-      made === undefined
-        ? { prefix: comparison.wanted.prefix }
-        : {
-            ...changeOf(comparison),
-            span: { first: made.index - made.keys.length + 1, last: made.index },
-            isReplaced: () => isReplaced(client, comparison),
-          }
     const outcome = await awaitOutcome(client, applied, this.#options(progressText)).catch((error: unknown) => {
-      throw withRights(error, '')
+      throw withRights(error, this.#flags, 'The change is in the store')
     })
     const problem = problemOf(outcome, applied, this.#flags)
     if (problem === undefined) return EXIT.done
@@ -129,11 +140,22 @@ async function isReplaced(client: Keys, { wanted, prune, plan }: Comparison): Pr
   }
 }
 
-function withRights(error: unknown, ending: string): unknown {
+/** A member refuses to plan the revert of a change whose keys have changed since. */
+async function isOverwritten(client: Keys, index: number): Promise<boolean> {
+  try {
+    await client.planRevert(index)
+    return false
+  } catch (error) {
+    if (error instanceof ApiError && error.code === ErrorCode.compareFailed) return true
+    throw error
+  }
+}
+
+function withRights(error: unknown, { group }: WaitFlags, result: string): unknown {
   if (!(error instanceof ApiError && error.status === 401)) return error
-  return new Error(
-    `cannot follow the rollout: the user has to read ${ROLLOUTS}/*, or ${ROLLOUTS}/NAME/* with --group NAME${ending}`,
-  )
+  const paths =
+    group === undefined ? `${ROLLOUTS}/*, or ${ROLLOUTS}/NAME/* with --group NAME` : `${ROLLOUTS}/${group}/*`
+  return new Error(`cannot follow the rollout: the user has to read ${paths}. ${result}`)
 }
 
 /** Prints a good outcome. */

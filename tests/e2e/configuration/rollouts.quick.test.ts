@@ -22,6 +22,28 @@ test('env: a fatal change stops at the first copy, a newcomer gets the last good
   await expect.poll(() => copies.map(rig.runs)).toEqual(['one fatal one two', 'one two', 'one two'])
 })
 
+test('revert --wait ends when the old value runs, and fails if that is refused or overwritten', async () => {
+  const rig = await startRolloutRig(cluster(), 'undone')
+  const revert = ['revert', '/undone', '--group', 'undone']
+  await rig.set('fatal')
+  await rig.set('one')
+  const copy = await rig.env('a')
+  await rig.apply('one', '--wait')
+  expect(await rig.muster(...revert)).toMatch(/stopped at a: the program exited with status 3.*exit 5/s)
+  expect(await rig.muster(...revert)).toMatch(/The rollout is complete.*exit 0/s)
+  await rig.apply('two', '--wait')
+  expect(await rig.muster(...revert)).toMatch(/The rollout is complete.*exit 0/s)
+  expect(rig.runs(copy)).toBe('one fatal one two one')
+
+  process.kill(copy.pid, 'SIGSTOP')
+  const overtaken = rig.start(...revert)
+  await overtaken.untilOutput(/Took back/)
+  await rig.set('three')
+  process.kill(copy.pid, 'SIGCONT')
+  expect((await overtaken.exited).code).toBe(5)
+  expect(overtaken.stderr).toContain('a later change has replaced this one')
+})
+
 test('render --restart without a group puts the last good file back, and ends only if that fails too', async () => {
   const rig = await startRolloutRig(cluster(), 'alone')
   await rig.set('one')

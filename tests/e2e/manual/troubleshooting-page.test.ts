@@ -99,7 +99,7 @@ test('each trouble with services, changes, DNS and logins looks as the page says
   await says('muster rollout status', 'waiting for more healthy copies')
   await says('muster drain shop one', 'draining')
   await says({ stderr: (await applying).text }, 'the rollout of shop has stopped at')
-  await says('muster rollout status', 'held back')
+  await says('muster rollout status', 'held back', '\none ', '\ntwo ')
   await stop(copies[1])
   await says(dig(agentDns), 'status: NOERROR', 'ANSWER: 0')
 
@@ -111,6 +111,9 @@ test('each trouble with services, changes, DNS and logins looks as the page says
   await says('muster get /x -u root:wrong', 'the user or the password is wrong')
   await says('muster get /x --connection shop.json', 'needs read permission on')
   await says('muster get /x --connection expired.json', 'has expired')
+  await says('muster rollout status billing --connection shop.json', 'hint: muster whoami shows your permissions')
+  await says(`${apply} /config/shop --group billing --connection shop.json`, 'has to read /_rollouts/billing/*.')
+  expect((await attempt('muster whoami --connection expired.json')).text).toMatch(/^muster: .*has expired.*\n$/)
   await run('muster service remove shop')
   await says(
     'muster get /x --connection shop.json',
