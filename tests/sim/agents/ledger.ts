@@ -11,6 +11,10 @@ export class Ledger {
   /** The last state of each lane, with the values of its two versions. */
   readonly lanes = new Map()
 
+  get hasUnconfirmed(): boolean {
+    return [...this.lanes.values()].some(({ state }) => state.good.id !== state.target.id)
+  }
+
   /** @param read Gives the text of a version. @returns whether the lane has just stopped. */
   noteState(key: string, state, read: (id: string) => string): boolean {
     const before = this.lanes.get(key)

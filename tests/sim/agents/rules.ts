@@ -60,9 +60,8 @@ export class Rules {
   /** A fault hits a copy. If a change is on trial there, nobody can tell that it is not to blame. */
   disturbed(host, kind = 'fault'): void {
     this.#see(`${kind} in ${host.service.name}`)
-    const { lanes } = this.#ledgerOf(host)
     host.disturbedMs = now()
-    if ([...lanes.values()].some(({ state }) => state.good.id !== state.target.id))
+    if (this.#ledgerOf(host).hasUnconfirmed)
       for (const { name } of [host.service, host.agent]) this.#see(`doubt in ${name}`)
   }
 
@@ -137,6 +136,7 @@ export class Rules {
       const { agent, program, service } = host
       if (agent.isOld) this.#see('old agent')
       if (agent.isCutOff) this.#see(`${agent.name} is cut off`)
+      if (agent.isCutOff && this.#ledgerOf(host).hasUnconfirmed) this.#see(`doubt in ${agent.name}`)
       if (host.isHealthy) this.#see(`${service.name} serves`)
       if (host.isHealthy && !program.isEnding && now() > program.startedMs + SETTLE_MS)
         agent.workedWith = program.values
