@@ -12,7 +12,6 @@ import {
   type Outcome,
   type ProgressOptions,
 } from '../../../src/agents/rollout/progress.ts'
-import { ErrorCode } from '../../../src/api.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { Committed, TxnCondition } from '../../../src/client/keys/changes.ts'
@@ -24,7 +23,7 @@ import { progressText, type RolloutStatus } from '../../../src/rollout/status.ts
 import { EXIT, failureText, say } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { groupName } from './group-name.ts'
-import { print, ROLLOUT_FAILED } from './run.ts'
+import { isConflict, print, ROLLOUT_FAILED } from './run.ts'
 
 export interface WaitFlags {
   readonly wait?: boolean
@@ -146,7 +145,7 @@ async function isOverwritten(client: Keys, index: number): Promise<boolean> {
     await client.planRevert(index)
     return false
   } catch (error) {
-    if (error instanceof ApiError && error.code === ErrorCode.compareFailed) return true
+    if (isConflict(error)) return true
     throw error
   }
 }

@@ -34,12 +34,14 @@ export async function withClient(
       say(
         `it is not known whether the change was made${error instanceof ApiError && error.code === 0 ? '' : '; muster history shows it'}`,
       )
-    const isRefused =
-      error instanceof ConfigError
-        ? error.code === 'MUSTER_CONFIG_CHANGED'
-        : error instanceof ApiError && error.code === 101
-    process.exitCode = isRefused ? EXIT.refused : EXIT.failed
+    process.exitCode = isConflict(error) ? EXIT.refused : EXIT.failed
   }
+}
+
+/** Whether it failed because the keys have changed meanwhile. */
+export function isConflict(error: unknown): boolean {
+  if (error instanceof ConfigError) return error.code === 'MUSTER_CONFIG_CHANGED'
+  return error instanceof ApiError && error.code === 101
 }
 
 export function print(lines: readonly string[]): void {
