@@ -34,9 +34,11 @@ export function isMassExpiry(services: readonly Census[]): boolean {
  */
 export function toHold(census: Census, isFleetSilent: boolean, oldestIndex: number): readonly SilentInstance[] {
   if (isHeardFrom(census)) return []
-  const { overdue, newlyHeld, late } = census
+  const { overdue, held, newlyHeld, late } = census
   const areMany = overdue.length + newlyHeld + late >= WHOLE_SERVICE_MIN || isFleetSilent || isMassExpiry([census])
-  return areMany ? overdue.filter(({ address }) => address.modifiedIndex > oldestIndex) : []
+  // Otherwise each renewal that slips through an outage would cost the service an instance. New ids do not count: a crash loop would pile them up.
+  const isCutOffAgain = ({ lease }: SilentInstance): boolean => lease.wasHeld && held.length > 0
+  return overdue.filter((one) => (areMany || isCutOffAgain(one)) && one.address.modifiedIndex > oldestIndex)
 }
 
 /** No key goes before its own TTL has ended. */

@@ -26,6 +26,8 @@ export class Lease {
   /** When it would without the hold. 0: it was held before this member first looked. */
   ownDeadlineMs = 0
   isHeld = false
+  /** This member has seen it held, now or earlier. */
+  wasHeld = false
   /** The number of the last look that found it. */
   look = 0
   /** It is overdue with less left. */
@@ -79,7 +81,8 @@ export class Lease {
     this.deadlineMs = deadlineMs
     this.#isFollowed = true
     this.isHeld = isHeld
-    if (!isHeld) this.ownDeadlineMs = deadlineMs
+    if (isHeld) this.wasHeld = true
+    else this.ownDeadlineMs = deadlineMs
     if (this.#origin !== 'record' && createdIndex !== this.#createdIndex) this.#noteOrigin(createdIndex, history)
     this.#createdIndex = createdIndex
   }

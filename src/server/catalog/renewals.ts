@@ -19,7 +19,7 @@ export interface SilentInstance {
   readonly address: Node
   readonly record: Node | undefined
   readonly markPath: string
-  readonly lease: Pick<Lease, 'ttlMs' | 'ownDeadlineMs'>
+  readonly lease: Pick<Lease, 'ttlMs' | 'ownDeadlineMs' | 'wasHeld'>
 }
 
 /** One service at one moment. */

@@ -193,6 +193,32 @@ test('one renewal that slips through an outage releases nobody, and those who ar
   expect(rig.listed()).toEqual(FIVE)
 })
 
+test.each([
+  ['a renewal', (rig, id) => rig.renew(id)],
+  ['a restarted agent', (rig, id) => rig.set(`/services/web/${id}`, 'h:80')],
+])('an instance is held again after %s slips through the outage', async (_, slipThrough) => {
+  const rig = await fleet(FIVE, { holdMs: 900_000 })
+  rig.renewing = []
+  for (const id of FIVE) {
+    await rig.pass(40)
+    slipThrough(rig, id)
+  }
+  await rig.pass(40)
+  expect([rig.listed(), rig.marked()]).toEqual([FIVE, FIVE])
+})
+
+test('an instance that was held in an earlier outage expires on time when it is the only one', async () => {
+  const rig = await fleet(FIVE)
+  rig.renewing = []
+  await rig.pass(40)
+  rig.renewing = ['a']
+  await rig.pass(60)
+  expect(rig.listed()).toEqual(['a'])
+  rig.renewing = []
+  await rig.pass(30)
+  expect(rig.listed()).toEqual([])
+})
+
 test('both instances of a service are held in a healthy fleet, and a single one only when the fleet is silent', async () => {
   const rig = await fleet(['a', 'b'])
   const names = Array.from({ length: 8 }, (_, at) => `app${at}`)
