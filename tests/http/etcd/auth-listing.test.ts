@@ -79,5 +79,5 @@ test('more listings than may be made at a time are refused, and those that nobod
   for (const { socket } of idle) socket.pause()
   for (const connection of idle) connection.send(requestText('GET', '/v2/auth/users'))
   await eventually('one too many', async () => (await http.ask('GET', '/v2/auth/roles')).status === 503)
-  await eventually('room again', async () => (await http.ask('GET', '/v2/auth/roles')).status === 200, 10_000)
+  await eventually('room again', async () => (await http.ask('GET', '/v2/auth/roles')).status === 200)
 })

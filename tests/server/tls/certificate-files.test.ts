@@ -55,7 +55,7 @@ test('nobody has to ask: files are looked at by themselves', async () => {
   const { serial } = await open(await writePair(folder, authority.issue()))
   const next = authority.issue()
   await writePair(folder, next)
-  await eventually('the new pair', () => serial() === serialOf(next), 10_000)
+  await eventually('the new pair', () => serial() === serialOf(next))
 })
 
 test('a folder that is swapped by a link, as Kubernetes does it, is seen', async () => {

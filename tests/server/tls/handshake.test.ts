@@ -479,7 +479,7 @@ describe('bounds', () => {
       count()
       for (const socket of accepted) server.emit('connection', socket)
     }
-    await eventually('all to be answered', () => answered === clients, 10_000)
+    await eventually('all to be answered', () => answered === clients)
     for (const socket of accepted) socket.destroy()
     return Math.max(...answeredIn.values())
   }

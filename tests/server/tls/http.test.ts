@@ -75,7 +75,7 @@ class Talk {
   async ask(bytes: string, pattern: RegExp): Promise<string> {
     this.heard = ''
     this.socket.write(bytes, 'latin1')
-    await eventually(`${pattern}`, () => pattern.test(this.heard), 10_000)
+    await eventually(`${pattern}`, () => pattern.test(this.heard))
     return this.heard
   }
 }
@@ -97,7 +97,7 @@ test('a connection is kept between requests, and a stream of events flows', asyn
   for (let value = 1; value <= 3; value++) {
     await writer.ask(requestText('PUT', '/v2/keys/a', `value=${value}`), /\}\n?$/)
   }
-  await eventually('three events', () => watcher.heard.match(/"action":"set"/g)?.length === 3, 10_000)
+  await eventually('three events', () => watcher.heard.match(/"action":"set"/g)?.length === 3)
 })
 
 test('TLS at a plain port is answered with 400', async () => {
@@ -196,7 +196,7 @@ describe('one port for http and https', () => {
     await once(silent.socket, 'connect')
     const second = new Talk(connect({ port: httpPort, host: '127.0.0.1' }))
     await once(second.socket, 'close')
-    await eventually('an answer', () => silent.heard !== '', 10_000)
+    await eventually('an answer', () => silent.heard !== '')
     expect(silent.heard).toMatch(/^HTTP\/1\.1 408 Request Timeout\r\n/)
     await eventually('the place', () => Talk.served(httpPort))
   })
