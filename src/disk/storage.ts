@@ -186,7 +186,12 @@ export class Storage implements Disk, HistoryReader {
       const events = block && (await this.#history.read(block))
       return events?.filter(({ index }) => index < before) ?? []
     }
-    return { ...hold, read, readBefore, release: () => void this.#holds.delete(hold) }
+    const release = (): void => {
+      if (!this.#holds.delete(hold) || hold.blocks === this.#current?.blocks) return
+      // The files may have purged values, and a quiet cluster has no next checkpoint to delete them.
+      if (![...this.#holds].some(({ blocks }) => blocks === hold.blocks)) this.#clean()
+    }
+    return { ...hold, read, readBefore, release }
   }
 
   renewLog(): void {
@@ -370,7 +375,8 @@ export class Storage implements Disk, HistoryReader {
       if (!(await this.#log.isInPlace(1))) return
       const { firstSegment } = this.#log
       this.#cleanedTo = firstSegment
-      const blocks = [...this.#generations, ...this.#holds].flatMap((user) => user.blocks)
+      const saved = [...this.#generations].flatMap(({ savedBlocks }) => savedBlocks)
+      const blocks = [...this.#generations, ...this.#holds].flatMap((user) => user.blocks).concat(saved)
       // After a failed write, the disk may name the generation before it or the one in it.
       const hasGeneration = (one: number): boolean =>
         one === this.facts.generation || this.#generationOf(one) !== undefined

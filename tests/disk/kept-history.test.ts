@@ -4,7 +4,7 @@ import { readPast } from '../../src/replica/requests/past.ts'
 import type { Command, TransactionChange } from '../../src/store/commands/command.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../src/store/options.ts'
-import { MemoryFiles } from '../support/memory-files.ts'
+import { type Access, MemoryFiles } from '../support/memory-files.ts'
 import { chunksOf, SavedStore } from '../support/saved-store.ts'
 import { command, ttl } from '../support/store-rig.ts'
 import { DiskRig } from './disk-rig.ts'
@@ -101,4 +101,50 @@ test('the long values of a transaction are read back from the history', async ()
   expect((await settingsIn(rig.store, rig.disk)).map(({ node }) => node.value)).toEqual(
     changes.map((one) => 'value' in one && one.value),
   )
+})
+
+async function withPurgedSecret(access?: Access) {
+  const files = new MemoryFiles()
+  const rig = await DiskRig.on(await files.open(access), OPTIONS)
+  await rig.do({ kind: 'raiseLevel', to: 3 }, setting('/c/other'), setting('/c/password', 'hunter2'))
+  await rig.do({ ...command.remove('/c/password'), by })
+  await rig.trim()
+  rig.disk.renewLog()
+  await rig.do({ kind: 'purge', key: '/c/password' })
+  return { files, rig }
+}
+
+test('a purged value leaves the disk when its last reader ends, with no further write', async () => {
+  const { files, rig } = await withPurgedSecret()
+  const hasSecret = () => [...files.files.values()].some((bytes) => bytes.includes('hunter2'))
+  const readers = [rig.disk.holdHistory(), rig.disk.holdHistory()]
+  await rig.save(true)
+  await rig.trim()
+  for (const reader of readers) {
+    expect(hasSecret()).toBe(true)
+    reader.release()
+    await rig.disk.compact()
+  }
+  expect(hasSecret()).toBe(false)
+})
+
+test.each([
+  ['checkpoint', false],
+  ['rewrite', true],
+])('a %s that fails keeps the history of the last one, also when a reader ends', async (_, isWhole) => {
+  let isFailing = false
+  const { files, rig } = await withPurgedSecret({
+    async sync(land, path) {
+      if (isFailing && files.tables.has(path)) throw new Error('I/O error')
+      land()
+    },
+  })
+  const reader = rig.disk.holdHistory()
+  isFailing = true
+  await expect(rig.save(isWhole)).rejects.toThrow('I/O error')
+  reader.release()
+  await rig.disk.close()
+
+  const restarted = await DiskRig.on(await files.open(), OPTIONS)
+  expect(keysOf(await settingsIn(restarted.store, restarted.disk))).toEqual(['/c/other'])
 })

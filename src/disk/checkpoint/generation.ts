@@ -73,6 +73,11 @@ export class Generation {
     return this.#savedIndex
   }
 
+  /** The blocks that its checkpoint names. After a failed write they differ from `blocks`, and the next start needs them. */
+  get savedBlocks(): readonly StoredBlock[] {
+    return [...(this.#savedBlocks ?? [])]
+  }
+
   /** Undefined until it was first written to. */
   get table(): Pick<Table, 'compact' | 'hold' | 'isWorn'> | undefined {
     return this.#table
