@@ -11,7 +11,7 @@ import { eventually } from '../../../support/eventually.ts'
 import { memberArgs } from '../../../support/member-process.ts'
 import { sized } from '../../../support/search.ts'
 import { keysAt, keysIn, planLone, putAll, SMALL, serves } from './lone.ts'
-import { SWEEP_MS_MAX, sweep } from './sweep.ts'
+import { type Fault, SWEEP_MS_MAX, sweep } from './sweep.ts'
 
 vi.setConfig({ testTimeout: SWEEP_MS_MAX })
 
@@ -58,11 +58,18 @@ test('the first checkpoint with a renewal, which raises the format', async () =>
   }, /\/db\/\d+\.log$/)
 })
 
+function hasScrubEnded(log: string, fault: Fault): boolean {
+  if (/cannot read the data on the disk again|are intact again/.test(log)) return true
+  if (log.includes('being rewritten from memory')) return false
+  // It reads the history last, from the newest file back, and stops at one that it cannot read.
+  const isCutShort = /^(openat|pread64|close) .*\.events$/.test(fault.failedCall() ?? '')
+  const lastCall = `${fault.error === 'EMFILE' ? 'openat' : 'close'} /db/store/history/00000001.events`
+  return isCutShort || fault.calls().includes(lastCall)
+}
+
 test('a backup, and the scrub that it starts', async () => {
   const { folder, dataDir, url, start, prepare } = await planLone()
   const { original, keys } = await prepare()
-  const checkedBytes = async () =>
-    Number(/^muster_disk_checked_bytes_total (.*)/m.exec(await (await fetch(`${url}/metrics`)).text())[1])
   await sweep(async (fault) => {
     const child = await start(fault, original)
     await serves(child, fault)
@@ -70,12 +77,9 @@ test('a backup, and the scrub that it starts', async () => {
     const bytes = await fetch(`${url}/muster/v1/snapshot`)
       .then((answer) => answer.ok && answer.bytes())
       .catch(() => false)
-    let before = -1
-    await eventually('the scrub to rest', async () => {
-      const [last, now] = [before, await checkedBytes().catch(() => 0)]
-      before = now
-      return now === last
-    })
+    // A scrub of intact data writes nothing, so a full disk fails none of its calls.
+    if (fault.error !== 'ENOSPC')
+      await eventually('the scrub to end', () => child.exit !== undefined || hasScrubEnded(child.stderr, fault))
     await child.end()
     expect(await keysIn(dataDir)).toMatchObject(keys)
     if (!bytes && !fault.isNone) return

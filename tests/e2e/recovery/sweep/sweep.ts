@@ -18,12 +18,18 @@ const ERRORS = ['EIO', 'ENOSPC', 'EMFILE'] as const
 export const SWEEP_MS_MAX = sized(300_000, 10_800_000)
 
 export interface Fault {
+  /** Only calls that can end with this error count. */
+  readonly error: (typeof ERRORS)[number]
   /** Nothing fails in this run. */
   readonly isNone: boolean
   /** Starts a program whose files are below `folder`. */
   start(folder: string, words: readonly string[]): Child
   /** Its calls count from now on. */
   arm(): void
+  /** The calls that have counted so far, such as `close /db/LOCK`. */
+  calls(): readonly string[]
+  /** The one that was made to fail. Undefined until the program gets there. */
+  failedCall(): string | undefined
 }
 
 /** @param musts calls that the gate always fails, beside its share. */
@@ -32,7 +38,7 @@ export async function sweep(scenario: (fault: Fault) => Promise<void>, musts = /
   const [program, list] = [join(scratch, 'fail-call'), join(scratch, 'calls')]
   execFileSync('gcc', ['-o', program, join(import.meta.dirname, 'fail-call.c')])
   const calls = (): string[] => readFileSync(list, { encoding: 'utf8', flag: 'a+' }).split('\n').slice(0, -1)
-  const run = async (error: (typeof ERRORS)[number], number: number): Promise<void> => {
+  const run = async (error: Fault['error'], number: number): Promise<void> => {
     let child: Child | undefined
     rmSync(list, { force: true })
     const start: Fault['start'] = (folder, words) => {
@@ -48,10 +54,11 @@ export async function sweep(scenario: (fault: Fault) => Promise<void>, musts = /
       ])
       return number === 0 ? child : child.mayFail()
     }
+    const failedCall = () => calls()[number - 1]
     try {
-      await scenario({ isNone: number === 0, start, arm: () => writeFileSync(list, '') })
+      await scenario({ error, isNone: number === 0, start, arm: () => writeFileSync(list, ''), calls, failedCall })
     } catch (cause) {
-      throw new Error(`SWEEP_ONLY=${error}:${number} (${calls()[number - 1]}): ${cause}\n${child?.stderr}`, { cause })
+      throw new Error(`SWEEP_ONLY=${error}:${number} (${failedCall()}): ${cause}\n${child?.stderr}`, { cause })
     } finally {
       await child?.end()
     }
@@ -69,6 +76,12 @@ export async function sweep(scenario: (fault: Fault) => Promise<void>, musts = /
       if (!isChosen(call, at)) continue
       await run(error, at + 1)
       if (calls().length > at) failed += 1
+    }
+    // Timers add calls to a slow run, so its middle can lie past the end of a fast one. Each attempt at least halves the number.
+    while (failed === 0 && !onlyNumber && calls().length > 0) {
+      const middle = Math.ceil(calls().length / 2)
+      await run(error, middle)
+      if (calls().length >= middle) failed += 1
     }
     console.log(`${error}: failed ${failed} of ${all.length} calls`)
     if (error === 'EIO') expect(failed).toBeGreaterThan(0)
