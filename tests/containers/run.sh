@@ -334,8 +334,8 @@ init_serves() {
     echo "  $name: { image: muster, read_only: true, environment: [MUSTER_CONFIG_FILE=/etc/musterd], volumes: ['./$name:/etc/musterd:ro'] }"
   done >>"$folder/compose.yaml"
   if secure up --detach && until_true secure_is_healthy a && until_true secure_is_healthy b && until_true secure_is_healthy c &&
-    $docker run --rm --network mustersecure_default --no-healthcheck --volume "$folder/admin:/admin:ro" --entrypoint muster muster \
-      --connection /admin/connection.json status; then status=0; else secure logs --tail 30; fi
+    until_true $docker run --rm --network mustersecure_default --no-healthcheck --volume "$folder/admin:/admin:ro" \
+      --entrypoint muster muster --connection /admin/connection.json status; then status=0; else secure logs --tail 30; fi
   secure down --volumes --timeout 5
   return $status
 }
