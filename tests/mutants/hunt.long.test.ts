@@ -1,10 +1,10 @@
 /** A hunt from end to end, on a copy of the tree of which nothing is left. */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { Bug } from './bug.ts'
 import { Copy, groupsOf, ROOT } from './copy.ts'
-import { type Found, huntTogether } from './hunt.ts'
+import { type Found, huntByTest, huntTogether } from './hunt.ts'
 
 const FILE = 'src/raft/membership.ts'
 const GROSS: Bug = {
@@ -38,6 +38,36 @@ test('of two bugs that are planted together the one that shows is named, and the
   copy.remove()
   expect(existsSync(copy.folder)).toBe(false)
   expect(readFileSync(join(ROOT, FILE), 'utf8')).toBe(before)
+})
+
+/** Hunts with a test that does `act` when it finds the bug, and counts those runs. */
+async function huntWith(act: string) {
+  const copy = new Copy()
+  const name = 'tests/raft/probe.test.ts'
+  const probe = `
+    import { appendFileSync, readFileSync } from 'node:fs'
+    import { test } from 'vitest'
+    test('probe', () => {
+      if (!readFileSync('${FILE}', 'utf8').includes("${NONE.put}")) return
+      appendFileSync('runs', '.')
+      const isFirst = readFileSync('runs').length === 1
+      ${act}
+    })`
+  writeFileSync(join(copy.folder, name), probe)
+  const { by } = await huntByTest(copy, NONE, name)
+  const runs = readFileSync(join(copy.folder, 'runs')).length
+  copy.remove()
+  return { by, runs }
+}
+
+test('a test that is killed once has not seen the bug', async () => {
+  expect(await huntWith("if (isFirst) process.kill(process.ppid, 'SIGKILL')")).toEqual({ by: undefined, runs: 2 })
+})
+
+// A worker that survived would keep its pipes open, and the hunt would never end.
+test('a test that hangs twice has seen the bug, and is ended with its worker', async () => {
+  const found = await huntWith('Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)')
+  expect(found).toEqual({ by: expect.stringContaining('which does not end'), runs: 2 })
 })
 
 test('bugs that change the same piece are not planted together', () => {

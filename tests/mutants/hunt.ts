@@ -22,7 +22,10 @@ export interface Found {
   readonly report?: string | undefined
 }
 
-/** A run that says nothing for so long has no end. A seed takes some 0.1 s of a core, and the machine may be crowded. */
+/**
+ * A run that says nothing for so long has no end. A test may compute for 10 s without a word, and the machine may be crowded.
+ * So do not lower the priority of a hunt: beside busy processes, it would get too little CPU for this limit and for the tests' timeouts.
+ */
 const SILENCE_MS_MAX = 120_000
 const HEAP_MB_MAX = 1024
 /** Of what a process said that ended too early. */
@@ -37,9 +40,16 @@ interface Ended {
 /** Runs a program of this Node.js in the copy until it ends, or says nothing for too long. */
 function run(copy: Copy, args: readonly string[]): Promise<Ended> {
   // The table says which test sees a bug, which must not depend on the caller's seed.
-  const env = { ...process.env, TEST_SEED: '1', TEST_SIZE: 'full' }
-  const child = spawn(process.execPath, args, { cwd: copy.folder, env, stdio: ['ignore', 'pipe', 'pipe'] })
-  const kill = (): void => void child.kill('SIGKILL')
+  // A run that is killed cannot delete its temporary files, so they go with the copy.
+  const env = { ...process.env, TEST_SEED: '1', TEST_SIZE: 'full', TMPDIR: copy.folder }
+  // In a process group of its own, because a worker of vitest that hangs would outlive its parent.
+  const child = spawn(process.execPath, args, {
+    cwd: copy.folder,
+    env,
+    detached: true,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
+  const kill = (): void => killGroup(child.pid)
   process.on('exit', kill)
   let output = ''
   let wasSilent = false
@@ -61,6 +71,14 @@ function run(copy: Copy, args: readonly string[]): Promise<Ended> {
       resolve({ status, output, wasSilent })
     })
   })
+}
+
+function killGroup(pid: number | undefined): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, 'SIGKILL')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
+  }
 }
 
 /** Fails when the compiler sees one of the bugs: what does not compile proves nothing about tests. */
@@ -195,19 +213,26 @@ function fails(what: string, report: string): void {
 /** Tests that are known to pass in the healthy copy. */
 const passing = new Set<string>()
 
+/** Runs a test in the copy as it stands. As with seeds, a run that is killed may be chance, so that has to come twice. */
+async function runTest(copy: Copy, test: string): Promise<Ended> {
+  const vitest = [join('node_modules', 'vitest', 'vitest.mjs'), 'run', '--no-cache', '--bail=1', test]
+  const first = await run(copy, vitest)
+  return first.status === null ? run(copy, vitest) : first
+}
+
 /** Has the test look that the bug names. */
 export async function huntByTest(copy: Copy, bug: Bug, test: string): Promise<Found> {
-  const vitest = [join('node_modules', 'vitest', 'vitest.mjs'), 'run', '--no-cache', '--bail=1', test]
   if (!passing.has(test)) {
     copy.heal()
-    const { status, output } = await run(copy, vitest)
+    const { status, output, wasSilent } = await runTest(copy, test)
     if (status !== 0) {
-      fails(test, output)
+      fails(test, wasSilent ? `${output}\nIt was killed after ${SILENCE_MS_MAX / 1000} s without output.` : output)
       return { bug, by: undefined, seeds: undefined }
     }
     passing.add(test)
   }
   copy.plant([bug])
-  const { status } = await run(copy, vitest)
-  return { bug, by: status === 0 ? undefined : `\`${test}\``, seeds: undefined }
+  const { status, wasSilent } = await runTest(copy, test)
+  if (status === 0) return { bug, by: undefined, seeds: undefined }
+  return { bug, by: `\`${test}\`${wasSilent ? ', which does not end' : ''}`, seeds: undefined }
 }

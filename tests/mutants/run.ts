@@ -5,7 +5,7 @@
  * (`bugs.ts`), looking for one (`hunt.ts`), the table (`table.ts`).
  */
 import { readFileSync, writeFileSync } from 'node:fs'
-import { availableParallelism, setPriority } from 'node:os'
+import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { Bug } from './bug.ts'
@@ -29,8 +29,6 @@ Puts bugs into a copy of the sources, one at a time, and says who sees each.
 
 /** Most bugs show in so many seeds. The others are looked for together. */
 const ALONE_SEEDS = 10
-/** It computes for long, and nobody waits for it. */
-const NICENESS = 15
 
 const { values: options } = parseArgs({
   options: {
@@ -145,7 +143,6 @@ function summarize(results: readonly Found[]): void {
 if (options.help) {
   console.log(USAGE)
 } else {
-  setPriority(NICENESS)
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130))
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(130))
   await main()
 }
