@@ -15,6 +15,14 @@ const ISOLATED = [
   'tests/bin/{connection,tls-failures}.test.ts',
   // It bounds the CPU time of a loop that takes seven times as long without V8's last compiler.
   'tests/server/tls/client-hello.test.ts',
+  // They count fake timers, and what an earlier file has started may still set one.
+  'tests/client/coordination/session.test.ts',
+  'tests/http/keys/fan-out.test.ts',
+  'tests/server/clients/shared-renewals.test.ts',
+  'tests/server/cluster/removal.test.ts',
+  'tests/server/start/catch-up.test.ts',
+  'tests/server/start/publish.test.ts',
+  'tests/server/start/unpacking.test.ts',
 ]
 
 export default defineConfig({

@@ -1,5 +1,5 @@
 /** Files are small, say what they are for, are used, and hold no leftovers. */
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ROOT, sources, valueExports } from './sources.ts'
@@ -90,6 +90,14 @@ test('no test replaces or resets modules, which the next file would get too', ()
     found.map(({ path }) => path),
     'use vi.spyOn, or list the file as ISOLATED in vitest.config.ts',
   ).toEqual([])
+})
+
+test('a test that counts fake timers has a process of its own', () => {
+  const config = readFileSync(join(ROOT, 'vitest.config.ts'), 'utf8')
+  const shared = sources('tests')
+    .filter(({ path, text }) => /\bvi\.getTimerCount\(/.test(text) && !config.includes(`'${path}'`))
+    .map(({ path }) => path)
+  expect(shared, 'list the file as ISOLATED in vitest.config.ts').toEqual([])
 })
 
 test('no test bounds the wall time, or draws a seed of its own', () => {
