@@ -13,8 +13,7 @@ export const ROOT = join(import.meta.dirname, '..', '..')
 const COPIED = ['src', 'tests', 'bin', 'package.json', 'tsconfig.json', 'vitest.config.ts']
 
 export class Copy {
-  /** Also the temporary folder of its tests, which take it only if its path is short. */
-  readonly folder = mkdtempSync(join(tmpdir(), 'mutants-'))
+  readonly folder = mkdtempSync(join(tmpdir(), 'muster-mutants-'))
   /** The kinds of run in which the bugs show that were planted last. */
   runs: readonly RunKind[] = []
   readonly #remove = (): void => rmSync(this.folder, { recursive: true, force: true })

@@ -40,8 +40,7 @@ interface Ended {
 /** Runs a program of this Node.js in the copy until it ends, or says nothing for too long. */
 function run(copy: Copy, args: readonly string[]): Promise<Ended> {
   // The table says which test sees a bug, which must not depend on the caller's seed.
-  // A run that is killed cannot delete its temporary files, so they go with the copy.
-  const env = { ...process.env, TEST_SEED: '1', TEST_SIZE: 'full', TMPDIR: copy.folder }
+  const env = { ...process.env, TEST_SEED: '1', TEST_SIZE: 'full' }
   // In a process group of its own, because a worker of vitest that hangs would outlive its parent.
   const child = spawn(process.execPath, args, {
     cwd: copy.folder,

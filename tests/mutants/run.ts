@@ -4,8 +4,8 @@
  * Owns: the options, which bugs are chosen, sharing them out between cores, the report. Leaves to others: the list of bugs
  * (`bugs.ts`), looking for one (`hunt.ts`), the table (`table.ts`).
  */
-import { readFileSync, writeFileSync } from 'node:fs'
-import { availableParallelism } from 'node:os'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { availableParallelism, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import type { Bug } from './bug.ts'
@@ -144,5 +144,9 @@ if (options.help) {
   console.log(USAGE)
 } else {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => process.exit(130))
+  // A test that is killed cannot delete its temporary files. Tests use this folder only if its path is short.
+  const temporary = mkdtempSync(join(tmpdir(), 'mutants-'))
+  process.env['TMPDIR'] = temporary
+  process.on('exit', () => rmSync(temporary, { recursive: true, force: true, maxRetries: 3 }))
   await main()
 }
