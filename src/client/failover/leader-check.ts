@@ -81,6 +81,14 @@ export class LeaderCheck {
     if (place.waiting.size > 0) this.#schedule(endpoint, place)
   }
 
+  /** The client is closed. Not every waiter hears of that: a stream that has ended may still have events that nobody reads. */
+  close(): void {
+    for (const { waiting, timer } of this.#places.values()) {
+      waiting.clear()
+      clearTimeout(timer)
+    }
+  }
+
   #placeOf(endpoint: string): Place {
     const known = this.#places.get(endpoint)
     if (known !== undefined) return known

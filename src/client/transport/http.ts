@@ -237,6 +237,7 @@ export class Http {
   /** Ends what is under way and closes all connections. */
   async close(): Promise<void> {
     this.#over.abort()
+    this.leaderCheck.close()
     await this.#wire.close()
   }
 

@@ -96,7 +96,7 @@ export async function* streamOnce(
       },
       led: () => onWaiting?.(),
     })
-    // A reader that never comes back leaves this generator at a `yield`. The checks would then outlive the client, and keep the process alive.
+    // A reader that never comes back leaves this generator at a `yield`. The checks would then outlive the watch, and keep the process alive.
     body.once('close', endLook)
     const silentMs = Math.min(SILENT_MS_MAX, Math.max(pollMs, 3 * HEARTBEAT_MS.min))
     const onSilent = (): void => {
