@@ -47,6 +47,10 @@ export class Ledger {
     )
   }
 
+  isTarget(value: string): boolean {
+    return [...this.lanes.values()].some(({ target }) => target.includes(value))
+  }
+
   hears(key: string): boolean {
     return [...this.lanes.values()].some(({ state }) => follows(state.paths, key))
   }

@@ -89,9 +89,11 @@ export class Rules {
     this.#had.set(host, new Set([...had, ...values]))
     if (host.isAlone) return
     const ledger = this.#ledgerOf(host)
-    for (const value of values)
-      if (!this.#lastMs.has(`${value} tried in ${host.service.name}`))
-        this.#see(`${value} tried in ${host.service.name}`)
+    for (const value of values) {
+      const tried = `${value} tried in ${host.service.name}`
+      // Where nothing runs, a copy starts a version before a lead has had the time to begin its round.
+      if (!this.#lastMs.has(tried)) this.#lastMs.set(tried, now() + (ledger.isTarget(value) ? 0 : NEWS_MS))
+    }
     if (host.service.command === 'render' && [...ledger.lanes.values()].some(({ state }) => state.isAccepted))
       host.agent.wasForcedTooEarly ||= values.some((value) => this.#world.revoked.has(value))
     // A fault is noticed only after some failed checks.
