@@ -10,7 +10,7 @@ import type { InstallSnapshot, Message, Propose } from '../raft/message.ts'
 import { isVote } from '../raft/message.ts'
 import { Raft, type RaftStatus } from '../raft/raft.ts'
 import type { Ready, RoleView } from '../raft/ready.ts'
-import type { Index, MemberId, SnapshotMeta, Term } from '../raft/types.ts'
+import { EntryKind, type Index, type MemberId, type SnapshotMeta, type Term } from '../raft/types.ts'
 import type { Command } from '../store/commands/command.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import { Alarms } from './health/alarms.ts'
@@ -367,8 +367,10 @@ export class Replica implements PeerEvents {
   #apply(ready: Ready): void {
     this.#applier.take(ready, this.#store)
     if (!this.members.tellTransport()) return
+    // Otherwise a member has only published its name and client URLs. A flush stops heartbeats, which on slow disks costs an election.
+    const hasChange = ready.snapshot !== undefined || ready.committed.some(({ kind }) => kind === EntryKind.membership)
     // Majorities are counted by it from now on, and a member may be gone for good: nobody may forget that it was committed.
-    this.#flusher.request(() => {})
+    if (hasChange || this.members.roster.isUnsaved) this.#flusher.request(() => {})
     // A start judges by the checkpoint whether this member was removed, and whom to dial first.
     this.#checkpoints.request(() => {}, false)
   }

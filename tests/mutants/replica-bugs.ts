@@ -128,7 +128,7 @@ const DISK: readonly Bug[] = [
   {
     name: 'a change of the members that counts already may be forgotten in a crash',
     file: REPLICA,
-    find: '    this.#flusher.request(() => {})\n    // A start judges by the checkpoint whether this member was removed, and whom to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
+    find: '    if (hasChange || this.members.roster.isUnsaved) this.#flusher.request(() => {})\n    // A start judges by the checkpoint whether this member was removed, and whom to dial first.\n    this.#checkpoints.request(() => {}, false)\n',
     put: '',
     risks: 'data',
     seenToo: 'tests/replica/membership/members.test.ts',

@@ -40,6 +40,24 @@ describe.each([1.2, 2.5])('where a sync takes %f election timeouts', (factor) =>
     }
   })
 
+  test('members publish their client URLs, as after a restore, in one term', async () => {
+    for (const seed of SEEDS) {
+      const world = await calmWorld(seed)
+      const { leader } = roles(world)
+      const { term } = leader.replica
+      world.diskSpeeds.fill(slow(factor))
+      for (const member of world.members) {
+        const { id } = member.replica
+        const clientUrls = [`http://${id}:2379`]
+        world.ask(member, { kind: 'putMember', id, peerUrls: undefined, name: id, clientUrls })
+        await world.run(4 * factor * ELECTION_MS)
+        expect(leader.replica.store.members.get(id).clientURLs).toEqual(clientUrls)
+      }
+      expect({ seed, term: leader.replica.term }).toEqual({ seed, term })
+      await heal(world)
+    }
+  })
+
   test.each([
     [3, 0],
     [3, 1],
