@@ -118,10 +118,13 @@ describe('the budget', () => {
   test('ends them too when the time of the call is over and every server was asked', async () => {
     const silent = await startSecureOdd(() => undefined)
     const other = await startSecureOdd(() => undefined)
+    // Counted by the client: on a busy machine the time can be over before a server has finished its handshake.
+    const tried: string[] = []
+    const hooks: ClientHooks = { request: ({ endpoint }) => tried.push(endpoint) }
     const beganMs = performance.now()
-    const error = await errorOf(secureClientOf([silent.url, other.url], { timeoutMs: 150 }).get('/a'))
+    const error = await errorOf(secureClientOf([silent.url, other.url], { timeoutMs: 150, hooks }).get('/a'))
     expect(error).toMatchObject({ code: 'MUSTER_CLIENT_TIMEOUT' })
-    expect(silent.asked.length + other.asked.length).toBe(2)
+    expect(tried).toEqual([silent.url, other.url])
     expect(performance.now() - beganMs).toBeGreaterThanOrEqual(295)
   })
 
