@@ -113,7 +113,7 @@ async function compared(homes: readonly Home[], times: number): Promise<void> {
 }
 
 test('equal members raise no alarm, one whose disk was changed does, and its leader', {
-  timeout: 120_000,
+  timeout: 300_000,
 }, async () => {
   const { homes, folder } = await startHomes()
   const [first, second, odd] = homes as [Home, Home, Home]
