@@ -10,6 +10,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ERRORS, ErrorCode } from '../api.ts'
 import { onlyHosts } from './access/host-whitelist.ts'
+import { metricsOnly } from './access/metrics-only.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
 import { VERSION } from './etcd/health.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
@@ -76,7 +77,11 @@ export class LoadingServer {
       listener: onlyHosts(options.hostWhitelist, answer, { ownNames: options.ownNames }),
     }
     this.clients = new Listeners({ ...parts, limits })
-    this.metrics = new Listeners({ ...parts, limits: { ...limits, connectionsMax: limits.metricsConnectionsMax } })
+    this.metrics = new Listeners({
+      ...parts,
+      limits: { ...limits, connectionsMax: limits.metricsConnectionsMax },
+      listener: metricsOnly(parts.listener),
+    })
   }
 
   /** Ends what nobody has taken over. */

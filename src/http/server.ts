@@ -11,6 +11,7 @@ import { Audit } from './access/audit.ts'
 import { Cors, type CorsOption } from './access/cors.ts'
 import { Guard } from './access/guard.ts'
 import { bindsEveryClient, onlyHosts } from './access/host-whitelist.ts'
+import { metricsOnly } from './access/metrics-only.ts'
 import { EventStreams } from './changes/event-streams.ts'
 import { ClientTable } from './clients/client-table.ts'
 import { SharedLimit } from './clients/shared-limit.ts'
@@ -24,7 +25,6 @@ import { Slices } from './keys/slices.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import type { LoadingServer } from './loading-server.ts'
 import type { HttpLog, MemberPort } from './ports.ts'
-import { sendNotFound } from './response/send.ts'
 import type { OptionalResources } from './routing/app.ts'
 import { buildApp } from './routing/app.ts'
 import type { RouteContext } from './routing/context.ts'
@@ -205,14 +205,5 @@ export class HttpServer {
     this.#waiters.end()
     this.#end.abort()
     await Promise.all(closed)
-  }
-}
-
-/** Lets two paths through: who may ask for numbers need not reach the keys. */
-function metricsOnly(listener: Listener): Listener {
-  return (request, response) => {
-    const [path] = (request.url ?? '').split('?', 1)
-    if (path === '/metrics' || path === '/health') listener(request, response)
-    else sendNotFound(response)
   }
 }

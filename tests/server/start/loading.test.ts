@@ -12,13 +12,13 @@ import { scratchDir } from '../../support/scratch.ts'
 const LOG = pino({ level: 'silent' })
 
 /** Settings of two members that know each other. */
-async function twoConfigs(): Promise<readonly [Config, Config]> {
+async function twoConfigs(ofFirst = {}): Promise<readonly [Config, Config]> {
   const folder = await scratchDir()
   const names = ['m1', 'm2'] as const
   const ports = [await freePort(), await freePort(), await freePort(), await freePort()] as const
   const initialCluster = Object.fromEntries(names.map((name, at) => [name, `http://127.0.0.1:${ports[at]}`]))
   const [first, second] = names.map((name, at) =>
-    serverConfig({ name, initialCluster }, `${folder}/${name}`, {
+    serverConfig({ name, initialCluster, ...(at === 0 && ofFirst) }, `${folder}/${name}`, {
       peer: ports[at] as number,
       client: ports[at + 2] as number,
     }),
@@ -86,6 +86,29 @@ test('a long start answers that it loads, refuses keys as during an election, an
   expect((await ask(`${url}/v2/keys/k`)).text).toContain('"value":"v"')
   expect(member.clientUrls).toEqual([url])
   await late.ready
+})
+
+test('the metrics port gives out no data, neither without a majority nor afterwards', async () => {
+  const metricsUrl = `http://127.0.0.1:${await freePort()}`
+  const [config, other] = await twoConfigs({ listenMetricsUrls: [metricsUrl] })
+  const before = await Promise.all([start(config), start(other)])
+  await Promise.all(before.map(({ ready }) => ready))
+  await Promise.all(before.map((member) => member.stop({ handOver: false })))
+  const backup = '/muster/v1/snapshot?quorum=false'
+  const statuses = () =>
+    Promise.all(
+      ['/metrics', '/health', backup, '/muster/v1/status', '/v2/keys/'].map(
+        async (path) => (await ask(metricsUrl + path)).status,
+      ),
+    )
+
+  const member = await start(config, { longStartMs: 0 })
+  await eventually('a backup at the client port', async () => (await ask(urlOf(config) + backup)).status === 200)
+  expect(await eventually('the metrics port', statuses)).toEqual([200, 503, 404, 404, 404])
+
+  await start(other)
+  await member.ready
+  await expect.poll(statuses).toEqual([200, 200, 404, 404, 404])
 })
 
 test('a start that takes long and is stopped closes its port', async () => {
