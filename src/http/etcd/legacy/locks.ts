@@ -45,6 +45,8 @@ export interface AcquireRequest {
   readonly waitMsMax: number | undefined
   /** Aborted when nobody can be told any more: the client is gone, or the member stops. */
   readonly gone: AbortSignal
+  /** Called once if the request has to wait for another place. */
+  readonly onQueued: () => void
   readonly author: string
   readonly peer: Peer
 }
@@ -132,13 +134,15 @@ export class Locks {
 
   /** Waits until the place at `key` is the first. */
   async #join(request: AcquireRequest, key: string): Promise<LockAnswer> {
-    const { ttlSeconds, waitMsMax, gone } = request
+    const { directory, ttlSeconds, waitMsMax, gone } = request
+    const isBehind = typeof standing(this.#member.store.tree.find(directory), key) === 'object'
+    if (isBehind && waitMsMax !== 0) request.onQueued()
     const timeout = waitMsMax === undefined ? undefined : AbortSignal.timeout(Math.min(waitMsMax, TIMER_MS_MAX))
     const stop = timeout === undefined ? gone : AbortSignal.any([gone, timeout])
     const rest = ttlSeconds === 0 ? undefined : this.#keepAlive(key, ttlSeconds)
     let waited: Waited
     try {
-      waited = await this.#wait(request.directory, key, stop)
+      waited = await this.#wait(directory, key, stop)
     } finally {
       rest?.()
     }

@@ -27,6 +27,7 @@ interface Call {
   readonly directory: string
   readonly form: URLSearchParams
   readonly gone: AbortSignal
+  readonly onQueued: () => void
   readonly author: string
   readonly peer: Peer
 }
@@ -88,7 +89,7 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
 
 function acquire(
   locks: Locks,
-  { directory, form, gone, author, peer }: Call,
+  { directory, form, gone, onQueued, author, peer }: Call,
   value: string,
 ): Promise<LockAnswer> | Wrong {
   const timeout = form.get('timeout') ?? ''
@@ -97,7 +98,7 @@ function acquire(
   const ttlSeconds = wholeNumber(form.get('ttl'))
   if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Acquire' }
   const waitMsMax = timeoutSeconds === undefined ? undefined : timeoutSeconds * 1000
-  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone, author, peer })
+  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone, onQueued, author, peer })
 }
 
 function module(
@@ -120,7 +121,7 @@ function module(
       if (!caller.may(question)) return replyWith(reply, deniedAnswer(member, caller))
       const client = new AbortController()
       reply.raw.on('close', () => client.abort())
-      // Only a POST waits for a lock, and one that has gone must not get it.
+      // A client that has gone must not get a lock. A leader's PUT also renews, so it ends with its client only if it has to wait.
       if (method === 'POST') endWithClient(reply.raw)
       const gone = AbortSignal.any([client.signal, closing])
       const answer = await serve({
@@ -129,6 +130,7 @@ function module(
         author: caller.author,
         peer: request.socket,
         gone,
+        onQueued: () => endWithClient(reply.raw),
       })
       if ('code' in answer) throw new Refused(answer.code, answer.cause)
       if (answer.kind === 'done') reply.send(answer.text)

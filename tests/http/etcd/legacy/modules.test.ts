@@ -201,6 +201,25 @@ describe('a leader', () => {
     expect(await ask('PUT', '/mod/v2/leader/k', 'ttl=10')).toMatch(/"errorCode":206/)
     expect(await ask('DELETE', '/mod/v2/leader/k')).toMatch(/"errorCode":206/)
   })
+
+  test('is elected and renewed by a client that closes its sending side, as nc does', async () => {
+    for (const ttl of [10, 20]) {
+      const connection = await http.connect()
+      connection.socket.end(requestText('PUT', '/mod/v2/leader/k', `name=a&ttl=${ttl}`))
+      expect(await answerOf(connection)).toBe('200 2')
+    }
+  })
+
+  test('is never a candidate that went away while it waited', async () => {
+    await ask('PUT', '/mod/v2/leader/k', 'name=a&ttl=100')
+    const b = await http.connect()
+    b.send(requestText('PUT', '/mod/v2/leader/k', 'name=b&ttl=100'))
+    await eventually('the place in the queue', () => places('k').length === 2)
+    b.close()
+    await eventually('the place to be free', () => places('k').length === 1)
+    await ask('DELETE', '/mod/v2/leader/k?name=a')
+    expect(await ask('GET', '/mod/v2/leader/k')).toBe('200 ')
+  })
 })
 
 describe('the cluster', () => {
