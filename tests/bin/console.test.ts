@@ -1,6 +1,6 @@
 /** `muster console` as a process: what it opens, whom it serves, and how it ends. */
 import { chmod, readFile, writeFile } from 'node:fs/promises'
-import { createServer, type IncomingHttpHeaders } from 'node:http'
+import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -20,12 +20,16 @@ async function muster(words: readonly string[], env: NodeJS.ProcessEnv = {}) {
 }
 
 /** A server that says what it was asked, but for paths of `missing`. */
-async function startEcho(missing = /^$/): Promise<string> {
-  const server = createServer((request, response) => {
+function startEcho(missing = /^$/): Promise<string> {
+  return serve((request, response) => {
     const { method, url = '', headers } = request
     response.writeHead(missing.test(url) ? 404 : 200, { 'access-control-allow-origin': '*' })
     response.end(JSON.stringify({ method, url, headers }))
   })
+}
+
+async function serve(listener: RequestListener): Promise<string> {
+  const server = createServer(listener)
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
   onTestFinished(() => {
     server.closeAllConnections()
@@ -83,6 +87,22 @@ test('it hands requests on as they are, to those that its own pages send, and en
 
   child.kill('SIGTERM')
   expect(await child.exited).toEqual({ code: 0, signal: null })
+})
+
+test('it cuts the event stream of a member that has become unhealthy, so that the page asks another', async () => {
+  let isHealthy = true
+  const first = await serve((request, response) => {
+    if (request.url === '/health') response.writeHead(isHealthy ? 200 : 503).end()
+    else response.write('{"index":1,"events":[]}\n')
+  })
+  const second = await startEcho()
+  const child = start(['--no-open', '--cluster', `prod=${first},${second}`])
+  const [, url] = await child.untilOutput(/^(http:\/\/127\.0\.0\.1:\d+)\/muster\/console\/$/m)
+  const follow = () => fetch(`${url}/clusters/prod/muster/v1/events?key=/`)
+  const stream = await follow()
+  isHealthy = false
+  await expect(stream.text()).rejects.toThrow('terminated')
+  expect(await (await follow()).json()).toMatchObject({ headers: { host: new URL(second).host } })
 })
 
 test('it answers under its own names only', async () => {

@@ -10,7 +10,7 @@ import type { Dispatcher } from 'undici'
 import { Choice } from '../../client/failover/choice.ts'
 import type { HttpLog } from '../../http/ports.ts'
 import { systemCaContext } from '../../platform/system-cas.ts'
-import { Exchange, type ExchangePort } from '../proxy/exchange.ts'
+import { Exchange, type ExchangePort, isWatchRequest } from '../proxy/exchange.ts'
 import { Failover } from '../proxy/failover.ts'
 import { Upstreams } from '../proxy/upstreams.ts'
 
@@ -29,7 +29,6 @@ const FAILURE_WAIT_MS = 5_000
 const PROBE_MS = 3_000
 /** No cookies, which a browser sends to every port of a host, and nothing of where the user is. */
 const SENT = new Set(['accept', 'authorization', 'content-type', 'content-length'])
-const WAIT = /[?&]wait=true(&|$)/
 
 export class UpstreamCluster {
   readonly #endpoints: Choice
@@ -70,7 +69,7 @@ export class UpstreamCluster {
     const available = this.#failover.available()
     // Somebody looks at the page: better to try once more than to say that nobody is there.
     const urls = available.length === 0 ? this.#endpoints.all : available
-    this.#failover.run(new Exchange(this.#port, request, response, body, urls, WAIT.test(request.url ?? '')), response)
+    this.#failover.run(new Exchange(this.#port, request, response, body, urls, isWatchRequest(request)), response)
   }
 
   close(): Promise<void> {

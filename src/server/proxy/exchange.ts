@@ -16,6 +16,12 @@ import { clusterIdIn, requestHeaders, responseHeaders } from './headers.ts'
 
 /** A request body goes out in pieces of so many bytes, so that a member that takes none is noticed. */
 const PIECE_BYTES = 64 * 1024
+/** The target of a watch: none but its client ends it, or we. Bound to the beginning, or each question mark would be tried. */
+const WATCH = /^[^?]*\?(?:.*&)?wait=(?:1|t|true)(?:&|$)|^\/muster\/v1\/events(?:\?|$)|^\/v1\/[^?]*\?(?:.*&)?index=/i
+
+export function isWatchRequest({ method, url = '' }: IncomingMessage): boolean {
+  return method === 'GET' && WATCH.test(url)
+}
 
 /** The member has done nothing, since it is cut off and does not know the login. It still serves the logins that it knows. */
 class LoginUnconfirmed extends Error {}

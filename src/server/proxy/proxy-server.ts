@@ -17,7 +17,7 @@ import type { HttpLog } from '../../http/ports.ts'
 import { send, sendEarly, TEXT_PAIRS, TEXT_TYPE } from '../../http/response/send.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
-import { Exchange, type ExchangePort } from './exchange.ts'
+import { Exchange, type ExchangePort, isWatchRequest } from './exchange.ts'
 import { Failover } from './failover.ts'
 import { PASSED_HEADER } from './headers.ts'
 import { type MemberList, Membership } from './membership.ts'
@@ -62,8 +62,6 @@ export interface ProxyServerOptions {
 type Fate = Parameters<ExchangePort['ended']>[1]
 
 const SELF = '/v2/config/local/proxy'
-/** The target of a watch: none but its client ends it, or we. Bound to the beginning, or each question mark would be tried. */
-const WATCH = /^[^?]*\?(?:.*&)?wait=(?:1|t|true)(?:&|$)|^\/muster\/v1\/events(?:\?|$)|^\/v1\/[^?]*\?(?:.*&)?index=/i
 
 /** One proxy, with any number of listeners. It looks for the members from the moment it is made. */
 export class ProxyServer {
@@ -186,7 +184,7 @@ export class ProxyServer {
       response.destroy()
       return
     }
-    const isWatch = method === 'GET' && WATCH.test(request.url ?? '')
+    const isWatch = isWatchRequest(request)
     if (isWatch) {
       if (this.#isClosing) {
         response.destroy()
