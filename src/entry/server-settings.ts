@@ -108,7 +108,7 @@ export function serverConfig(options: ServerOptions, dataDir: string, ports: Por
 
 /** Clusters that were founded on the same free port one after the other are not the same cluster. */
 function aloneWords(options: ServerOptions): readonly string[] {
-  const isNamed = options.initialClusterToken !== undefined || options.discovery !== undefined
+  const isNamed = (options.initialClusterToken ?? options.discovery ?? options.discoverySrv) !== undefined
   return isNamed ? [] : [`--initial-cluster-token=${randomUUID()}`]
 }
 

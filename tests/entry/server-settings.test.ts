@@ -1,0 +1,17 @@
+/** The cluster token of an embedded server, from which its founders derive their ids. */
+import { expect, test } from 'vitest'
+import { serverConfig } from '../../src/entry/server-settings.ts'
+
+const tokenOf = (options) => serverConfig(options, 'data', { client: 1, peer: 2 }).initialClusterToken
+
+test('a server that is alone gets a token of its own', () => {
+  expect(tokenOf({})).not.toBe(tokenOf({}))
+})
+
+test.each([
+  { initialCluster: { a: 'http://10.0.0.1:2', b: 'http://10.0.0.2:2' } },
+  { discovery: 'http://discovery.example/cluster' },
+  { discoverySrv: 'cluster.example' },
+])('founders that find each other by %j get the same token', (options) => {
+  expect(tokenOf({ ...options, name: 'a' })).toBe(tokenOf({ ...options, name: 'b' }))
+})
