@@ -71,7 +71,8 @@ async function opened(
       async (outgoing) => {
         if (outgoing === undefined) return
         const rest = outgoing.chunks[Symbol.asyncIterator]()
-        await rest.next()
+        // Only a generator that has run lets go of its view. Nobody needs this chunk, so it may fail.
+        await rest.next().catch(() => {})
         letGo(rest)
       },
       () => {},

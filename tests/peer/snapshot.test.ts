@@ -1,7 +1,7 @@
 /** Snapshots on a stream of their own: whole or not at all, at the pace of the slower end, one at a time. */
 
 import { connect } from 'node:net'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { encodeInstallSnapshot } from '../../src/peer/codec.ts'
 import { greetingHeaders } from '../../src/peer/handshake.ts'
 import type { SnapshotSink, SnapshotSource } from '../../src/peer/options.ts'
@@ -450,6 +450,21 @@ describe('closing', () => {
     await a.transport.close()
     open()
     await eventually('the view is let go of', () => watched.isLetGo)
+  })
+
+  test('such a view may be unreadable without ending the process', async () => {
+    const unhandled = vi.fn()
+    process.on('unhandledRejection', unhandled)
+    onTestFinished(() => void process.off('unhandledRejection', unhandled))
+    const opening = Promise.withResolvers()
+    const { a, b } = await pair({ source: { open: () => opening.promise } }, {})
+    a.transport.sendSnapshot(b.id, MESSAGE)
+    await a.transport.close()
+    const next = vi.fn().mockRejectedValue(new Error('EIO'))
+    opening.resolve({ offer: MESSAGE, chunks: { [Symbol.asyncIterator]: () => ({ next }) } })
+    await eventually('the read', () => next.mock.calls.length > 0)
+    await new Promise(setImmediate)
+    expect(unhandled).not.toHaveBeenCalled()
   })
 
   test('a snapshot to a member that left the cluster is given up and reported', async () => {
