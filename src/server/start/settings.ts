@@ -63,6 +63,7 @@ export function tickMsOf({ heartbeatIntervalMs }: Config): number {
 export function replicaSettings(config: Config, id: MemberId, diskBytes: number, memoryBytes: number): ReplicaSettings {
   const shares = memorySharesOf(memoryBytes)
   const tickMs = tickMsOf(config)
+  const electionTicks = Math.round(config.electionTimeoutMs / tickMs)
   const stepBytes = Math.ceil(diskBytes * STEP_PART)
   const logBytesMax = Math.min(LOG_BYTES_MAX, shares.log, shareOf(diskBytes, config.quotaBackendBytes))
   return {
@@ -70,7 +71,8 @@ export function replicaSettings(config: Config, id: MemberId, diskBytes: number,
       ...RAFT_DEFAULTS,
       id,
       heartbeatTicks: Math.round(config.heartbeatIntervalMs / tickMs),
-      electionTicks: Math.round(config.electionTimeoutMs / tickMs),
+      electionTicks,
+      goneTicksMax: Math.min(RAFT_DEFAULTS.goneTicksMax, electionTicks),
       appliedBytesMax: Math.min(RAFT_DEFAULTS.appliedBytesMax, shares.turn, stepBytes),
       uncommittedBytesMax: Math.min(RAFT_DEFAULTS.uncommittedBytesMax, shares.queue),
       random: Math.random,
