@@ -6,7 +6,7 @@ import { listFiles, ROOT } from './sources.ts'
 
 const CODE_SPAN = /```[\s\S]*?```|`[^`]+`/g
 /** Identifiers of several words, and flags. A single word would be found in some comment anyway. */
-const NAME = /\b[A-Za-z][a-z]+[A-Z]\w*|\b[A-Z]+_[A-Z_]+\b|(?<=--)[a-z][a-z-]+/g
+const NAME = /\b[A-Za-z][a-z]+[A-Z]\w*|\b[A-Z]+_[A-Z_]+\b|(?<=--)[a-z][a-z\d-]+/g
 /** Settings of systemd and of the tests. */
 const FOREIGN_NAMES = ['NotifyAccess', 'WatchdogSec', 'RAFT_RUNS', 'TEST_SEED', 'UPDATE_SCRIPTS']
 
