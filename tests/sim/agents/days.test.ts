@@ -9,5 +9,10 @@ test(`a day depends on its seed alone, and keeps the rules (from seed ${SEED})`,
 })
 
 test(`so do days of outages (from seed ${SEED})`, async () => {
-  expect((await searchCleanly(SEED, 10, '--outages')).judged).not.toContain(0)
+  const [afterOthers, alone] = await Promise.all([
+    searchCleanly(SEED, 10, '--outages'),
+    searchCleanly(SEED + 9, 1, '--outages'),
+  ])
+  expect(afterOthers.judged).not.toContain(0)
+  expect(alone.lastStory).toBe(afterOthers.lastStory)
 })

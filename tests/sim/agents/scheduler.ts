@@ -138,6 +138,10 @@ export function takeOverTime(): void {
   }
   performance.now = now
   Date.now = () => WALL_MS + Math.floor(now())
+  // `new Date()` does not call `Date.now`, and registrations carry such a time.
+  globalThis.Date = new Proxy(Date, {
+    construct: (RealDate, args) => new RealDate(...(args.length > 0 ? args : [Date.now()])),
+  })
   Math.random = () => random.float()
   crypto.randomBytes = (count) => Buffer.from(Array.from({ length: count }, () => random.below(256)))
 }

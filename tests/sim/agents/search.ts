@@ -46,24 +46,18 @@ const commands = {
 if (!flags.story) Error.stackTraceLimit = 0
 let judged = []
 let failed = 0
-let lastStory = ''
+let lastRecord = []
 for (let seed = first; seed < first + count && !(flags.bail && failed > 0); seed += 1) {
   const world = new Day(seed, commands)
   const crash = await simulate(seed, () => world.run()).catch((error) => `crash: ${error.stack}`)
   const problems = [...world.rules.violations].map(([rule, text]) => `rule ${rule}: ${text}`).concat(crash ?? [])
-  lastStory = world.story.join('\n')
-  if (flags.story) console.log(lastStory)
+  // With the commands, because a value from the real machine may reach the store without changing the story.
+  lastRecord = [world.story, world.store.log]
+  if (flags.story) console.log(world.story.join('\n'))
   for (const problem of problems) console.log(`seed ${seed}: ${problem}`)
   failed += Number(problems.length > 0)
   judged = world.rules.judged.map((times, at) => times + (judged[at] ?? 0))
 }
-console.log(
-  JSON.stringify({
-    first,
-    count,
-    failed,
-    judged,
-    lastStory: createHash('sha256').update(lastStory).digest('hex').slice(0, 8),
-  }),
-)
+const lastStory = createHash('sha256').update(JSON.stringify(lastRecord)).digest('hex').slice(0, 8)
+console.log(JSON.stringify({ first, count, failed, judged, lastStory }))
 process.exitCode = Number(failed > 0)
