@@ -49,6 +49,7 @@ async function deploy(world, service, paths): Promise<void> {
 }
 
 function reread(host): void {
+  host.world.rules.rereading(host)
   host.rereadMs = now()
   host.writeTemplates()
   host.agent.signal('SIGHUP')

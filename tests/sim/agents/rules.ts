@@ -84,6 +84,11 @@ export class Rules {
         if (isSame(target, values)) this.#ledgerOf(host).refuse(values, now() + LINGER_MS, knownMs)
   }
 
+  /** A copy is about to follow other paths. A turn that it has taken for its present ones may still start a program. */
+  rereading(host): void {
+    if (!host.isAlone && this.#isDown(host)) this.#see(`${host.agent.name} leaves a release that is down`)
+  }
+
   starting(host, { values }): void {
     const had = this.#had.get(host) ?? new Set()
     this.#had.set(host, new Set([...had, ...values]))
@@ -99,9 +104,9 @@ export class Rules {
     // A fault is noticed only after some failed checks.
     if (now() - host.disturbedMs < 8_000) this.#see(`doubt in ${host.service.name}`)
     if (host.agent.isOld) return
-    this.#noteIfDown(host)
+    const isDown = this.#isDown(host) || this.#isRecent(`${host.agent.name} leaves a release that is down`, NEWS_MS)
     // When no copy works, rule 6 comes first.
-    if (this.#isRecent(`${host.service.name} ${host.paths} is down`, 4_000) && host.program !== undefined) ledger.lift()
+    if (isDown && host.program !== undefined) ledger.lift()
     if (ledger.refusals.length > 0 && !host.agent.isCutOff && !this.#isRecent('old agent') && !this.#isRecent('loss')) {
       const refused = values.find((value) => !had.has(value) && ledger.isRefused(value, now() - NEWS_MS))
       this.#judge(1, refused && `${host.name} got ${refused}, which was refused`)
@@ -323,6 +328,12 @@ export class Rules {
 
   #isHarmful(value: string): boolean {
     return isBad(value) || (keyOf(value) === PASSWORD && this.#world.revoked.has(value))
+  }
+
+  /** Whether its release is down, or was a moment ago. */
+  #isDown(host): boolean {
+    this.#noteIfDown(host)
+    return this.#isRecent(`${host.service.name} ${host.paths} is down`, 4_000)
   }
 
   #noteIfDown({ service, paths }): void {
