@@ -123,6 +123,7 @@ run_stage() {
 }
 
 # run_stages [NAME…]: those, or all of $STAGES. Stages that are joined by + run side by side.
+# The stage artifacts rebuilds dist/, so do not join it with one that starts members from there.
 run_stages() {
   local name group
   for name in ${*//+/ }; do
