@@ -123,11 +123,15 @@ run_stage() {
 }
 
 # run_stages [NAME…]: those, or all of $STAGES. Stages that are joined by + run side by side.
-# The stage artifacts rebuilds dist/, so do not join it with one that starts members from there.
 run_stages() {
   local name group
   for name in ${*//+/ }; do
     [[ " ${STAGES//+/ } " = *" $name "* ]] || { echo "usage: $0 [STAGE…], where the stages are: $STAGES" >&2; exit 2; }
+  done
+  for group in "$@"; do
+    [[ +$group+ != *+artifacts+* || $group =~ ^(artifacts|simulator\+artifacts|artifacts\+simulator)$ ]] && continue
+    echo "artifacts rebuilds dist/, from which other stages start members. Join it only with simulator, or run: $0 ${group//+/ }" >&2
+    exit 2
   done
   reports=$(mktemp -d /tmp/muster-ci.XXXXXX)
   # In memory: it will hold a whole Debian, which a slow disk takes minutes to write and delete.
