@@ -5,7 +5,7 @@ import { searchCleanly } from './launch.ts'
 
 test(`a day depends on its seed alone, and keeps the rules (from seed ${SEED})`, async () => {
   const [afterOthers, alone] = await Promise.all([searchCleanly(SEED, 4), searchCleanly(SEED + 3, 1)])
-  expect(alone.lastStory).toBe(afterOthers.lastStory)
+  expect(alone.lastDayHash).toBe(afterOthers.lastDayHash)
 })
 
 test(`so do days of outages (from seed ${SEED})`, async () => {
@@ -14,5 +14,5 @@ test(`so do days of outages (from seed ${SEED})`, async () => {
     searchCleanly(SEED + 9, 1, '--outages'),
   ])
   expect(afterOthers.judged).not.toContain(0)
-  expect(alone.lastStory).toBe(afterOthers.lastStory)
+  expect(alone.lastDayHash).toBe(afterOthers.lastDayHash)
 })

@@ -58,6 +58,6 @@ for (let seed = first; seed < first + count && !(flags.bail && failed > 0); seed
   failed += Number(problems.length > 0)
   judged = world.rules.judged.map((times, at) => times + (judged[at] ?? 0))
 }
-const lastStory = createHash('sha256').update(JSON.stringify(lastRecord)).digest('hex').slice(0, 8)
-console.log(JSON.stringify({ first, count, failed, judged, lastStory }))
+const lastDayHash = createHash('sha256').update(JSON.stringify(lastRecord)).digest('hex').slice(0, 8)
+console.log(JSON.stringify({ first, count, failed, judged, lastDayHash }))
 process.exitCode = Number(failed > 0)
