@@ -4,7 +4,7 @@ import { SILENT } from '../../src/agents/log.ts'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import { readOnce } from '../../src/agents/render/feed.ts'
 import { savingOf, settingsIn, settingsOf } from '../../src/rollout/settings.ts'
-import { lastGood } from '../../src/rollout/verdicts.ts'
+import { lastGood, refusalsOf } from '../../src/rollout/verdicts.ts'
 import { startChanges } from '../support/changes-rig.ts'
 import { put } from '../support/documents.ts'
 
@@ -21,6 +21,16 @@ test.for([
   const [good, expected] = [await read(theirs), await read(ours)]
   await put(client, 'db: {hosts: [c], port: "1", _new: x}')
   expect(lastGood(await read(ours), scopeOf(ours), [{ ...scopeOf(theirs), good, index: 1 }]).text).toBe(expected.text)
+})
+
+test('a key that a refused version has removed is part of the refused change', () => {
+  const version = (values) => settingsOf(new Map([['/app', Object.entries(values)]]))
+  const scope = scopeOf('/app')
+  const refusal = { copy: 'web-1', reason: 'the program exited', version: { id: 'refused', index: 2 } }
+  const good = version({ '/app/pool': '5', '/app/title': 'old' })
+  const group = [{ ...scope, good, index: 1, refused: { refusal, settings: version({ '/app/title': 'new' }) } }]
+  expect(refusalsOf(version({ '/app/log': 'debug', '/app/title': 'new' }), scope, group)).toEqual([refusal])
+  expect(refusalsOf(version({ '/app/pool': '8', '/app/title': 'new' }), scope, group)).toEqual([])
 })
 
 test('a version is split between characters, and is read beside the parts of an earlier split', () => {

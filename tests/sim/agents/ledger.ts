@@ -6,8 +6,8 @@ import { now } from './scheduler.ts'
 export class Ledger {
   /** When each value first became a last good one. */
   readonly confirmed = new Map<string, number>()
-  /** Each change that has failed: its new values, and when. */
-  refusals: { values: string[]; atMs: number; knownMs: number }[] = []
+  /** Each change that has failed: its new values, the keys that it set or removed, and when. */
+  refusals: { values: string[]; keys: string[]; atMs: number; knownMs: number }[] = []
   /** The last state of each lane, with the values of its two versions. */
   readonly lanes = new Map()
 
@@ -24,17 +24,16 @@ export class Ledger {
     return state.failure !== undefined && before?.state.failure === undefined
   }
 
-  /** @param values Those of a whole version. @param knownMs Until then, another release may confirm them in good faith. */
-  refuse(values: readonly string[], atMs = now(), knownMs = atMs): void {
-    const news = values.filter((value) => !this.confirmed.has(value))
-    if (news.some(isBad)) this.refusals.push({ values: news, atMs, knownMs })
+  /** Refuses the target of a lane. @param knownMs Until then, another release may confirm its values in good faith. */
+  refuse({ good, target }, atMs = now(), knownMs = atMs): void {
+    const news = target.filter((value) => !this.confirmed.has(value))
+    const removed = good.map(keyOf).filter((key) => !target.map(keyOf).includes(key))
+    if (news.some(isBad)) this.refusals.push({ values: news, keys: [...news.map(keyOf), ...removed], atMs, knownMs })
   }
 
-  /** Nobody can tell which value of a change was at fault, so to alter any of them is a new attempt. Without a key: a retry. */
+  /** Nobody can tell which key of a change was at fault, so to alter any of them is a new attempt. Without a key: a retry. */
   lift(key?: string): void {
-    this.refusals = this.refusals.filter(
-      ({ values }) => key !== undefined && !values.some((value) => keyOf(value) === key),
-    )
+    this.refusals = this.refusals.filter(({ keys }) => key !== undefined && !keys.includes(key))
   }
 
   isRefused(value: string, beforeMs: number): boolean {

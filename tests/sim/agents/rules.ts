@@ -80,8 +80,8 @@ export class Rules {
       !this.#isRecent('network') &&
       values.every((value) => this.#world.stored().includes(value))
     )
-      for (const { target } of this.#ledgerOf(host).lanes.values())
-        if (isSame(target, values)) this.#ledgerOf(host).refuse(values, now() + LINGER_MS, knownMs)
+      for (const lane of this.#ledgerOf(host).lanes.values())
+        if (isSame(lane.target, values)) this.#ledgerOf(host).refuse(lane, now() + LINGER_MS, knownMs)
   }
 
   /** A copy is about to follow other paths. A turn that it has taken for its present ones may still start a program. */
@@ -302,7 +302,7 @@ export class Rules {
       )
         this.#see(`${value} failed alone`)
     }
-    if (isFresh && news.every((value) => this.#writes.get(value).leftMs === undefined)) ledger.refuse(target)
+    if (isFresh && news.every((value) => this.#writes.get(value).leftMs === undefined)) ledger.refuse({ good, target })
   }
 
   /** Whether a copy had been given all the bad values among these before this one was written. */
