@@ -90,12 +90,11 @@ export async function awaitOutcome(client: Keys, applied: Applied, options: Prog
     if (heard.size === 0) return { kind: listening.length === 0 ? 'unheard' : 'untouched' }
     // A group whose only copy is restarting may come back during the wait.
     const groups = new Set(all.filter((lane) => concerns(applied, lane)).map(groupOf))
-    const open = new Set(
-      [...groups].map((group) => new GroupProgress(client, group, applied, options, heard.has(group))),
-    )
+    const watched = [...groups].map((group) => new GroupProgress(client, group, applied, options, heard.has(group)))
+    const open = new Set(watched)
     for (;;) {
       const obstacles: Outcome[] = []
-      for (const progress of open) {
+      for (const progress of watched) {
         const outcome = await patiently(() => progress.look(), signal)
         if (outcome?.kind === 'failed' || outcome?.kind === 'replaced') return outcome
         if (outcome?.kind === 'done') open.delete(progress)
@@ -104,7 +103,7 @@ export async function awaitOutcome(client: Keys, applied: Applied, options: Prog
       // A group that is blocked does not end the wait for one that may yet refuse the change.
       if (obstacles.length === open.size) return obstacles.find(({ kind }) => kind !== 'unheard') ?? { kind: 'done' }
       await pause(
-        [...open].reduce<number>((ms, { copies }) => ms + LOOK_MS.perCopy * copies, LOOK_MS.min),
+        watched.reduce<number>((ms, { copies }) => ms + LOOK_MS.perCopy * copies, LOOK_MS.min),
         signal,
       )
     }
@@ -125,6 +124,7 @@ class GroupProgress {
   /** The newest target that is known to contain the change. */
   #checkedIndex = 0
   #wasHeard: boolean
+  #wasDone = false
   #movingMs = performance.now()
 
   constructor(client: Keys, group: string, applied: Applied, options: ProgressOptions, wasHeard: boolean) {
@@ -143,12 +143,14 @@ class GroupProgress {
     const all = await readLanes(this.#client, group, signal)
     const lanes = all.filter((lane) => concerns(this.#applied, lane) && (span !== undefined || lane.reports.size > 0))
     this.copies = all.reduce((sum, { reports }) => sum + reports.size, 0)
+    const outcome = outcomeIn(lanes, span)
+    // A group that was done can still refuse the change, if copies start that follow more of its keys.
+    if (this.#wasDone && outcome?.kind !== 'failed') return { kind: 'done' }
     for (const lane of lanes.filter(({ reports }) => reports.size > 0)) {
       if (hasSeen(lane, span?.first ?? (await this.#lastChange(lane))))
         onStatus(lane.directory, statusOf(lane, othersOf(lane, all)) as RolloutStatus)
       else if (span === undefined && lane.seen !== SEEN.full) return undefined
     }
-    const outcome = outcomeIn(lanes, span)
     this.#wasHeard ||= outcome?.kind !== 'deserted'
     if (!this.#wasHeard) return { kind: 'unheard' }
     const index = Math.max(...lanes.map(({ state }) => state?.target.index ?? 0))
@@ -156,6 +158,7 @@ class GroupProgress {
       if ((await isReplaced?.()) === true) return { kind: 'replaced', group }
       this.#checkedIndex = index
     }
+    this.#wasDone = outcome?.kind === 'done'
     if (outcome?.kind !== 'blocked' && outcome?.kind !== 'deserted') this.#movingMs = performance.now()
     else if (performance.now() < this.#movingMs + OBSTACLE_MS) return undefined
     return outcome?.kind === 'done' ? outcome : outcome && { ...outcome, group }

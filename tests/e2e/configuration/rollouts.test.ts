@@ -90,6 +90,32 @@ test('a copy that turns unhealthy after its turn still stops the rollout', async
   await expect.poll(() => copies.map(rig.runs)).toEqual(['one two one', 'one two one', 'one'])
 })
 
+test('a pipeline that waits for one group still hears a refusal in another that was done', async () => {
+  const rig = await begin('twice')
+  const sleeping = (path, ...words) => rig.start('env', path, ...words, '--', 'sleep', '600')
+  const write = (text) => writeFile(join(rig.folder, 'app.yaml'), text)
+  const apply = ['apply', 'app.yaml', '--prefix', '/twice']
+  await write('_value: one\ndb: {pool: 1}')
+  await rig.muster(...apply)
+  const first = await rig.env('new')
+  await rig.until({ phase: 'done', updated: 1 })
+  first.mayFail().kill('SIGTERM')
+  await first.exited
+  // The old release does not follow the value that is going to be fatal.
+  sleeping('/twice/db', ...rig.inGroup('old'))
+  sleeping('/twice', '--group', 'twice-slow', '--wait', '10ms', ...FOR_EVER)
+  for (const group of ['twice', 'twice-slow'])
+    await expect.poll(() => rig.muster('rollout', 'status', group, '--json')).toMatch(/"done".*"updated":1/)
+  await write('_value: fatal\ndb: {pool: 2}')
+  const applying = rig.start(...apply, '--revert-on-failure', '--wait-timeout', '1m').mayFail()
+  await applying.untilOutput(/^twice: version \w+ runs on 1 of 1/m)
+  await rig.until({ paths: ['/twice/db'], phase: 'done' })
+  const copy = await rig.env('new')
+  expect(await applying.exited).toMatchObject({ code: 5 })
+  expect(applying.stdout + applying.stderr).toContain('Took back')
+  await expect.poll(() => rig.runs(copy)).toMatch(/^one fatal one/)
+})
+
 test('a revert ends a trial at once, and the pipeline that waited turns red', async () => {
   const rig = await begin('reverted')
   const copy = await rig.env('a', ...FOR_EVER)
