@@ -162,10 +162,15 @@ export class Trials {
     )
     if (program.isUnchecked()) log.warn({ version }, UNCHECKED)
     program.trust(false)
+    const using = program.use(settings, true)
     // The old program may still be draining when another copy refuses the version. Then this one never starts it.
-    await Promise.race([program.use(settings, true), once(signal, 'abort')])
+    await Promise.race([using, once(signal, 'abort')])
     const reason = signal.aborted ? undefined : (program.problem() ?? (await program.judge(settleMs, signal)))
-    if (this.#state?.isAccepted === true && this.#state.target.id === settings.id) return this.#adopt(settings)
+    if (this.#state?.isAccepted === true && this.#state.target.id === settings.id) {
+      // Using the same settings again would not wait for a restart that is under way.
+      await using
+      return this.#adopt(settings)
+    }
     if (reason !== undefined && wasHealthy) this.refuse(this.#round, settings.id, reason)
     else if (reason !== undefined) this.#abstain(settings.id, reason)
     if (reason !== undefined || signal.aborted) {

@@ -35,6 +35,31 @@ test('a copy refuses nothing more once the unconfirmed version that it went back
   expect(trials.report.refused).toBeUndefined()
 })
 
+test('a sick copy whose trial is accepted stays busy until the restart for that trial has ended', async () => {
+  const restart = Promise.withResolvers()
+  const program = {
+    // Only the trial finds something to change.
+    use: async (_settings, isOnTrial) => isOnTrial && restart.promise,
+    trust() {},
+    problem() {},
+    isUnchecked: () => false,
+    vitals: () => ({ upMs: 1, check: 'failing', output: 'no answer' }),
+  }
+  const over = new AbortController()
+  onTestFinished(() => over.abort())
+  const trials = new Trials({ name: 'a', program, settleMs: 0, log: SILENT }, over.signal, () => {})
+  const state = { round: 2, good: { id: 'one' }, target: { id: 'two' } }
+  trials.start({ good: { id: 'one' } })
+  trials.observe(state)
+  trials.takeTurn(state, { id: 'two' })
+  trials.observe({ ...state, round: 3, good: state.target, isAccepted: true })
+  trials.abort()
+  await new Promise(setImmediate)
+  expect(trials.report).toMatchObject({ trying: 2, unhealthy: expect.any(String) })
+  restart.resolve()
+  await expect.poll(() => trials.report).toMatchObject({ runs: 'two', trying: undefined })
+})
+
 test.each([
   [{ upMs: NEVER_MS, check: 'passing' }, 'on trial'],
   [{ upMs: NEVER_MS, check: 'failing' }, undefined],
