@@ -126,6 +126,7 @@ export class Group implements Stager {
       judge: (forMs, signal) => supervisor.judge(forMs, signal),
       vitals: () => (goodFiles?.isRestoring === true ? { upMs: 0, check: 'pending' } : supervisor.vitals),
       hasStarted: () => supervisor.starts > 0,
+      mayBeRunning: () => supervisor.isRunning || !supervisor.hasProgram,
       isUnchecked: () => supervisor.settings.check === 'none' && reloadsBlindly?.() === true,
       trust: (isGood) => {
         user.lastGood.trust(isGood)

@@ -27,6 +27,8 @@ export interface Program {
   /** A command that has exited waits for `use`. */
   vitals(): Vitals
   hasStarted(): boolean
+  /** It runs, or something else runs it. */
+  mayBeRunning(): boolean
   /** Nothing would show that a version is bad. */
   isUnchecked(): boolean
   /** Whether the settings in use are fit for the cache. */

@@ -86,10 +86,13 @@ export class Trials {
   }
 
   start({ good, trial }: FirstVersion): void {
+    const { program } = this.#options
     this.#good = good
     this.#runs = trial ?? good
-    if (trial === undefined) this.#begin(() => this.#options.program.use(good))
-    else this.#begin((signal) => this.#try(trial, good, signal))
+    if (trial !== undefined) return this.#begin((signal) => this.#try(trial, good, signal))
+    // A program that is older than this copy keeps its former values until its restart or reload has ended.
+    if (program.mayBeRunning()) this.#phase = 'switching'
+    this.#begin(() => program.use(good))
   }
 
   /** It ends a watch. A copy that has begun to go back gives the turn back later. @param settings Those of the target. */

@@ -83,6 +83,11 @@ export class Supervisor {
     return this.#ending.signal
   }
 
+  /** False: something else runs it. */
+  get hasProgram(): boolean {
+    return this.#options.program !== undefined
+  }
+
   get isRunning(): boolean {
     return this.#program?.tree !== undefined
   }

@@ -1,43 +1,57 @@
-/** When a change becomes a version. */
+/** When a change becomes a version, and when a copy counts as running it. */
 
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Debounce } from '../../../src/agents/render/debounce.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { Follower } from '../../../src/agents/render/follower.ts'
+import { readLanes } from '../../../src/agents/rollout/archive.ts'
 import { Group } from '../../../src/agents/rollout/group.ts'
 import { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
+import { statusesOf } from '../../../src/rollout/status.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 
-test('keys that never stop changing hold up no rollout', async () => {
+/** A copy that follows /app. `refresh` stands for writing its files and reloading. */
+async function startCopy(supervisor, refresh = async () => {}) {
   const { client, log } = await startRenderRig()
   await client.set('/app/value', 'one')
   const follower = new Follower(new DocumentSource(client, log), log)
   await follower.follow(new Set(['/app']))
   const times = { settleMs: 0, ttlSeconds: 15, wait: { minMs: 50, maxMs: 50 } }
-  const group = new Group({
-    ...times,
-    supervisor: new Supervisor(),
-    client,
-    log,
-    group: 'web',
-    name: 'a',
-    share: 1,
-    live: [],
+  const group = new Group({ ...times, supervisor, client, log, group: 'web', name: 'a', share: 1, live: [] })
+  onTestFinished(async () => {
+    await group.close()
+    await follower.close()
   })
-  const user = { lastGood: { trust() {} }, async refresh() {} }
-  const keys = group.stage(follower, ['/app'], user)
+  return { client, keys: group.stage(follower, ['/app'], { lastGood: { trust() {} }, refresh }) }
+}
+
+test('keys that never stop changing hold up no rollout', async () => {
+  const { client, keys } = await startCopy(new Supervisor())
   const value = () => keys.snapshot('/app')?.values.get('/app/value')
   await expect.poll(value).toBe('one')
 
   // With many instances, the next burst has begun whenever the lead looks.
   const waits = vi.spyOn(Debounce.prototype, 'waits', 'get').mockReturnValue(true)
-  onTestFinished(async () => {
-    waits.mockRestore()
-    await group.close()
-    await follower.close()
-  })
+  onTestFinished(() => waits.mockRestore())
   for (const wanted of ['two', 'three']) {
     await client.set('/app/value', wanted)
     await expect.poll(value).toBe(wanted)
   }
+})
+
+test.for([
+  ['that something else runs', undefined],
+  ['that has followed other paths so far', { argv: ['sleep', '600'] }],
+])('a program %s is not up to date until it has been given its first version', async ([, program]) => {
+  const supervisor = new Supervisor({ program })
+  onTestFinished(() => supervisor.stop())
+  if (program !== undefined) await supervisor.start()
+  const reload = Promise.withResolvers()
+  const { client } = await startCopy(supervisor, () => reload.promise)
+  const status = async () => statusesOf(await readLanes(client, 'web'))[0]
+
+  await expect.poll(async () => (await status())?.copies[0].version).toBeDefined()
+  expect(await status()).toMatchObject({ phase: 'rolling', updated: 0 })
+  reload.resolve()
+  await expect.poll(status).toMatchObject({ phase: 'done', updated: 1 })
 })

@@ -12,6 +12,7 @@ test('a copy refuses nothing more once the unconfirmed version that it went back
     trust() {},
     problem() {},
     isUnchecked: () => false,
+    mayBeRunning: () => false,
     judge: async () => (check === 'passing' ? undefined : 'no answer'),
     vitals: () => ({ upMs: 1, check, output: 'no answer' }),
   }
@@ -43,6 +44,7 @@ test('a sick copy whose trial is accepted stays busy until the restart for that 
     trust() {},
     problem() {},
     isUnchecked: () => false,
+    mayBeRunning: () => false,
     vitals: () => ({ upMs: 1, check: 'failing', output: 'no answer' }),
   }
   const over = new AbortController()
