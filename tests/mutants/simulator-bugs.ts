@@ -18,4 +18,12 @@ export const SIMULATOR_BUGS: readonly Bug[] = [
     risks: 'neither',
     regression: { seed: 528561988, kind: 'changing' },
   },
+  {
+    name: 'simulated damage hits the last record after a power cut has set the mark back',
+    file: 'tests/sim/disk.ts',
+    find: 'this.files.mark = this.#lastSequence()',
+    put: 'this.#lastSequence()',
+    risks: 'neither',
+    regression: { seed: 378680573, kind: 'changing' },
+  },
 ]

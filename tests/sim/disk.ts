@@ -4,7 +4,9 @@
  * Owns: when a sync ends; a disk that hangs, refuses, or changes what it holds. The true storage runs on it (`disk/storage.ts`), over files
  * in memory that keep the least that their port promises.
  */
+import { basename } from 'node:path'
 import type { Storage } from '../../src/disk/storage.ts'
+import { readSegment, segmentsIn } from '../../src/disk/wal/record.ts'
 import { StoreError } from '../../src/store/errors.ts'
 import { MemoryFiles } from '../support/memory-files.ts'
 import { Platter } from './platter.ts'
@@ -74,7 +76,8 @@ export class SimDisk {
     const { files, tables } = this.files
     this.isDamaged = true
     this.#wasDamaged = true
-    // Damage to the very last record, in the moment of a power cut, cannot be told from a torn write.
+    // Damage to a last record that the mark does not count cannot be told from a torn write. A power cut before or after would make one.
+    this.files.mark = this.#lastSequence()
     this.files.syncMark()
     const holder = (random.chance(0.4) && tables.get(`keys-${this.platter.facts.generation}`)) || files
     const [name, before] = random.pick([...holder])
@@ -84,6 +87,14 @@ export class SimDisk {
     else bytes.subarray(at - (at % 512), at - (at % 512) + 512).fill(0)
     if (random.chance(0.3)) holder.delete(name)
     else holder.set(name, bytes)
+  }
+
+  /** Of the newest intact record on the platter. */
+  #lastSequence(): number {
+    const sequences = [...this.files.files].flatMap(([path, bytes]) =>
+      segmentsIn([basename(path)]).map(({ salt }) => readSegment(bytes, salt).records.at(-1)?.sequence ?? 0),
+    )
+    return Math.max(0, ...sequences)
   }
 
   /** The power fails. @returns how many writes were under way. */
