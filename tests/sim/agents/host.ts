@@ -1,7 +1,9 @@
 /** A machine that runs one copy, and starts its agent again whenever that ends, as systemd does. */
-import { SETTLE_MS, SimProgram } from './program.ts'
+import { isSame, SETTLE_MS, SimProgram } from './program.ts'
 import { later, now } from './scheduler.ts'
 
+/** For news to reach a copy, and for its program to stop. */
+export const NEWS_MS = 1_000
 export const LINGER_MS = 2_000
 export const KEYS = ['/app/db/host', '/app/db/password', '/app/db/pool', '/app/ui/theme', '/app/ui/title', '/app/log']
 export const follows = (paths: readonly string[], key: string): boolean =>
@@ -25,6 +27,24 @@ export class Host {
 
   get isHealthy(): boolean {
     return this.agent.isAlive && this.program?.isHealthy === true
+  }
+
+  /** It has had the time and the means to say what it runs. */
+  get isReporting(): boolean {
+    const { agent, program, rereadMs = 0 } = this
+    return (
+      agent.isAlive &&
+      !agent.isStopping &&
+      !agent.isCutOff &&
+      !agent.isOld &&
+      program?.isRunning === true &&
+      now() > Math.max(program.startedMs, rereadMs) + 2 * NEWS_MS
+    )
+  }
+
+  /** Whether its program runs exactly what the store has below these paths. */
+  isCurrent(paths = this.paths): boolean {
+    return isSame(this.program?.values ?? [], this.world.stored(paths))
   }
 
   stop(): void {

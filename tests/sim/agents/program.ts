@@ -11,6 +11,8 @@ export const PASSWORD = '/app/db/password'
 export const valuesIn = (text: string): string[] => text.match(/\/app\/[\w/]+@\d+-[a-z]+/g) ?? []
 export const keyOf = (value: string): string => value.split('@')[0]
 export const isBad = (value: string): boolean => BAD.includes(value.split('-')[1])
+export const isSame = (a: readonly string[], b: readonly string[]): boolean =>
+  a.length === b.length && a.every((value) => b.includes(value))
 
 /** It stands for both the child process and its process tree. */
 export class SimProgram extends EventEmitter {

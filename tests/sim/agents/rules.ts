@@ -1,11 +1,9 @@
 /** The six rules of docs/rollouts.md, judged by what the programs run and what the commands print. */
-import { follows, LINGER_MS } from './host.ts'
+import { follows, LINGER_MS, NEWS_MS } from './host.ts'
 import { Ledger } from './ledger.ts'
-import { isBad, keyOf, PASSWORD, SETTLE_MS, valuesIn } from './program.ts'
+import { isBad, isSame, keyOf, PASSWORD, SETTLE_MS, valuesIn } from './program.ts'
 import { now } from './scheduler.ts'
 
-/** For news to reach a copy, and for its program to stop. */
-const NEWS_MS = 1_000
 /** How long the report of a killed copy lasts. */
 const REPORT_MS = 15_000
 /** Until the reports of copies that are gone have expired, and those of the others are back. */
@@ -178,7 +176,7 @@ export class Rules {
       !service.hasCheck ||
       agent.isOld ||
       store.files(`/services/${service.name}/${name}`).length > 0
-    const late = copies.find((host) => !host.isHealthy || !this.#isCurrent(host) || !isListed(host))
+    const late = copies.find((host) => !host.isHealthy || !host.isCurrent() || !isListed(host))
     this.judged[2] += Number(late === undefined)
     return late && `${late.name} does not serve with ${this.#world.stored(late.paths).join(' ')}`
   }
@@ -191,12 +189,13 @@ export class Rules {
   /** @returns whether it says that all is done. */
   async askStatus(): Promise<boolean> {
     const askedMs = now()
-    const differing = this.#world.copies.filter((host) => this.#isReporting(host) && !this.#isCurrent(host))
+    const differing = this.#world.copies.filter((host) => host.isReporting && !host.isCurrent())
     const { output } = await this.#world.muster('rollout status --json')
     const statuses = (output.match(/^\{.*/gm) ?? []).map((line) => JSON.parse(line))
     for (const host of this.#changedMs < askedMs && !this.#isRecent('restore') ? differing : []) {
       const status = statuses.find(({ copies }) => copies.some(({ name }) => name === host.agent.name))
-      const isWrong = status?.phase === 'done' && this.#isReporting(host) && !this.#isCurrent(host)
+      // A copy that could not reach the store since it was given other paths is still listed for its former ones.
+      const isWrong = status?.phase === 'done' && host.isReporting && !host.isCurrent() && !host.isCurrent(status.paths)
       this.#judge(5, isWrong && `the status says done, and ${host.name} differs from the store`)
     }
     return statuses.length > 0 && statuses.every(({ phase }) => phase === 'done')
@@ -217,10 +216,7 @@ export class Rules {
     for (const host of exitCode === 0 && !isDisturbed ? copies : []) {
       const lacks = stored.some((value) => follows(host.paths, keyOf(value)) && !host.program?.values.includes(value))
       const wasThere = Math.max(host.agent.startedMs, host.rereadMs ?? 0) < atMs - NEWS_MS
-      judge(
-        lacks && host.isHealthy && this.#isReporting(host) && wasThere,
-        `ended with 0, and ${host.name} lacks its change`,
-      )
+      judge(lacks && host.isHealthy && host.isReporting && wasThere, `ended with 0, and ${host.name} lacks its change`)
     }
     for (const [group, ledger] of Object.entries(this.#ledgers))
       judge(
@@ -361,22 +357,6 @@ export class Rules {
     )
   }
 
-  #isCurrent({ program, paths }): boolean {
-    return isSame(program?.values ?? [], this.#world.stored(paths))
-  }
-
-  /** It has had the time and the means to say what it runs. */
-  #isReporting({ agent, program, rereadMs = 0 }): boolean {
-    return (
-      agent.isAlive &&
-      !agent.isStopping &&
-      !agent.isCutOff &&
-      !agent.isOld &&
-      program?.isRunning &&
-      now() > Math.max(program.startedMs, rereadMs) + 2 * NEWS_MS
-    )
-  }
-
   #judge(rule: number, problem): void {
     this.judged[rule - 1] += 1
     if (problem) this.broken(rule, problem)
@@ -393,8 +373,4 @@ export class Rules {
   #isRecent(what: string, ms = AFTERMATH_MS): boolean {
     return now() - (this.#lastMs.get(what) ?? NEVER) <= ms
   }
-}
-
-function isSame(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((value) => b.includes(value))
 }
