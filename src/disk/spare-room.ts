@@ -67,10 +67,16 @@ export class SpareRoom {
     return done
   }
 
-  /** For a checkpoint. Where room is short it waits its turn too, or overwrites would make garbage faster than it can be compacted. */
+  /**
+   * For a checkpoint. Where room is short it waits too, or overwrites would make garbage faster than it can be compacted. It also lets a
+   * compaction go first that has lined up meanwhile.
+   */
   async waitIfShort(): Promise<void> {
-    const room = this.isInUse ? await this.#look() : undefined
-    if (room !== undefined && room.freeBytes < reserveOf(room.allBytes)) await this.use(async () => {})
+    while (this.isInUse) {
+      const room = await this.#look()
+      if (room === undefined || room.freeBytes >= reserveOf(room.allBytes)) return
+      await this.use(async () => {})
+    }
   }
 
   /** For a compaction. It may go halfway below the floor, since it gives room back. */

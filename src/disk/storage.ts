@@ -231,17 +231,23 @@ export class Storage implements Disk, HistoryReader {
    */
   async compact(neededBytes = 0): Promise<boolean> {
     if (this.#isClosing || !(await this.#spare.has(neededBytes))) return false
-    await this.#inTurn(async () => {
-      const generation = this.#current
-      if (generation !== undefined && !this.#isClosing)
-        await this.#unlessDamaged(generation, () => this.#open(generation))
-    })
-    await this.#jobs
-    return this.#spare.use(async () => {
+    // An open table does not wait for the jobs: the checkpoints among them would use up the room that was just found.
+    if (this.#current?.table === undefined || this.#generations.size > 1) {
+      await this.#inTurn(async () => {
+        const generation = this.#current
+        if (generation !== undefined && !this.#isClosing)
+          await this.#unlessDamaged(generation, () => this.#open(generation))
+      })
+      await this.#jobs
+    }
+    const compacting = this.#spare.use(async () => {
       if (this.#generations.size > 1) return false
       await this.#current?.table?.compact()
       return true
     })
+    // Those jobs give back room too, by deleting files.
+    const [isCompacted] = await Promise.all([compacting, this.#jobs])
+    return isCompacted
   }
 
   /** Writes what waits, then closes. No call may follow. */

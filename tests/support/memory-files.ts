@@ -29,6 +29,8 @@ export interface Access {
   readonly isOver?: () => boolean
   /** Hears of what was appended, when it is on the platter. */
   readonly appended?: (path: string, bytes: Buffer, position: number) => void
+  /** Stands for the compaction of a table. Default: it ends at once. */
+  readonly compact?: () => Promise<void>
   readonly pause?: () => Promise<void>
   readonly segmentBytes?: number
   readonly warn?: (fields: object, message: string) => void
@@ -189,7 +191,7 @@ export class MemoryFiles {
         }
         return this.#sync(folder, access, land, (random) => random.below(2) === 0 && land())
       },
-      compact: () => DONE,
+      compact: access.compact ?? (() => DONE),
       hold: () => () => DONE,
       close: () => DONE,
     }

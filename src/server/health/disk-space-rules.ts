@@ -94,6 +94,11 @@ export function isCompactionDue(
   return now.checkpointBytes - liveBytes > Math.max(now.checkpointBytes * GARBAGE_PART, GARBAGE_BYTES_MIN)
 }
 
+/** Whether so much was deleted that a compaction should wait until a checkpoint has it. @param peakBytes The largest store since the last one. */
+export function hasShrunk(storeBytes: number, peakBytes: number): boolean {
+  return storeBytes < peakBytes * (1 - GARBAGE_PART)
+}
+
 /** About what the files of the database can grow to, by disk and quota. */
 export function boundOf(measured: Measured, quotaBytes: number): number {
   const byDisk = measured.fileBytes + Math.floor(Math.max(0, judgeSpace(measured, 0, 'ample').leftBytes) / COPIES)

@@ -16,6 +16,7 @@ import {
   type Bound,
   boundOf,
   diskLimitOf,
+  hasShrunk,
   isCompactionDue,
   judgeSpace,
   type Measured,
@@ -81,6 +82,8 @@ export class SpaceWatch {
   #lookAtBytes = 0
   #isCompacting = false
   #compacted: Measured | undefined
+  /** The largest store since the last compaction. Before the first, the log may have had any deletes. */
+  #peakBytes = Number.POSITIVE_INFINITY
   /** The last compaction. */
   #tookMs = 0
   #endedMs = Number.NEGATIVE_INFINITY
@@ -92,6 +95,11 @@ export class SpaceWatch {
 
   get stage(): RoomStage {
     return this.#space.stage
+  }
+
+  /** Less than the reserve is free. */
+  get isShort(): boolean {
+    return this.#measured !== undefined && this.#measured.freeBytes < reserveOf(this.#measured.diskBytes)
   }
 
   /** What the store can grow to. Undefined: not known yet. */
@@ -129,6 +137,7 @@ export class SpaceWatch {
     const { quotaBytes } = this.#parts
     const isResized = measured.diskBytes !== this.#measured?.diskBytes
     this.#measured = measured
+    this.#peakBytes = Math.max(this.#peakBytes, measured.storeBytes)
     const before = this.#space
     const now = judgeSpace(measured, quotaBytes, before.stage)
     this.#space = now
@@ -166,23 +175,23 @@ export class SpaceWatch {
     else alarms.warn('MUSTER_LOW_SPACE', `${WHY[bound][stage]}: delete keys, or give it more room`)
   }
 
-  async #compact({ storeBytes, checkpointBytes, freeBytes, diskBytes }: Measured): Promise<void> {
+  async #compact({ storeBytes, checkpointBytes }: Measured): Promise<void> {
     const { disk, log, replica } = this.#parts
     const startMs = performance.now()
-    const isUrgent = freeBytes < reserveOf(diskBytes) && checkpointBytes > storeBytes
+    const isUrgent = this.isShort && checkpointBytes > storeBytes
     const restMs = isUrgent ? URGENT_REST_MS : Math.max(this.#tookMs * REST_SHARES[this.stage], REST_MS_MIN)
     if (this.#isCompacting || startMs - this.#endedMs < restMs) return
     this.#isCompacting = true
     try {
-      // What was deleted a moment ago may be in no checkpoint yet.
-      const hasShrunk = storeBytes < (this.#compacted?.storeBytes ?? Number.POSITIVE_INFINITY)
-      if (hasShrunk || !isUrgent) await new Promise<void>((done) => replica.requestCheckpoint(done))
+      // What was deleted a moment ago may be in no checkpoint yet. Without deletes, waiting for one would only add garbage.
+      if (hasShrunk(storeBytes, this.#peakBytes)) await new Promise<void>((done) => replica.requestCheckpoint(done))
       const { writtenBytes } = disk
       const after = (await disk.compact(Math.min(storeBytes, checkpointBytes))) ? await this.#measure() : undefined
       if (after !== undefined) {
         // What was deleted or overwritten meanwhile is still there.
         const garbageBytes = Math.min(disk.writtenBytes - writtenBytes, Math.max(0, after.checkpointBytes - storeBytes))
         this.#compacted = { ...after, storeBytes, checkpointBytes: after.checkpointBytes - garbageBytes }
+        this.#peakBytes = Math.max(storeBytes, after.storeBytes)
       }
     } catch (error) {
       log.warn({ err: error }, 'the database could not free disk space')

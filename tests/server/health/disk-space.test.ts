@@ -15,6 +15,7 @@ class FakeDisk {
   /** What compaction gives back. */
   garbageBytes = 0
   compactions = 0
+  checkpoints = 0
   room = async (): Promise<Room> => ({ freeBytes: 2 * GIB - this.storeBytes, allBytes: 2 * GIB })
   sizes = async () => ({ fileBytes: this.storeBytes, checkpointBytes: this.storeBytes })
   compact = async (): Promise<boolean> => {
@@ -40,7 +41,14 @@ function watchOver(disk: FakeDisk) {
   const stages: string[] = []
   const watch = new SpaceWatch({
     ...{ disk, room: disk.room, log: SILENT, quotaBytes: 0 },
-    replica: { alarms, store: { tree: disk }, requestCheckpoint: (done) => done() },
+    replica: {
+      alarms,
+      store: { tree: disk },
+      requestCheckpoint: (done) => {
+        disk.checkpoints += 1
+        done()
+      },
+    },
     changed: () => void stages.push(watch.stage),
   })
   onTestFinished(() => watch.end())
@@ -82,6 +90,26 @@ test('deleted keys give their room back, and the warning ends by itself', async 
   disk.write(MIB)
   await watch.look()
   expect(disk.compactions).toBe(compactions)
+})
+
+test('a compaction waits for a checkpoint after deletes, but not after overwrites', async () => {
+  const disk = new FakeDisk()
+  const { watch } = watchOver(disk)
+  const compacted = (count: number) =>
+    eventually(`compaction ${count}`, async () => {
+      await watch.look()
+      return disk.compactions === count
+    })
+  disk.write(590 * MIB)
+  await compacted(1)
+  const { checkpoints } = disk
+  disk.write(200 * MIB)
+  disk.garbageBytes = 200 * MIB
+  await compacted(2)
+  expect(disk.checkpoints).toBe(checkpoints)
+  disk.garbageBytes = 100 * MIB
+  await compacted(3)
+  expect(disk.checkpoints).toBe(checkpoints + 1)
 })
 
 test('tables that are written anew before the old ones go are no shortage', async () => {

@@ -1,0 +1,49 @@
+/** Where room is short, checkpoints must not get ahead of a compaction: each of them takes room that the compaction needs. */
+import { setImmediate as nextPass } from 'node:timers/promises'
+import { expect, test } from 'vitest'
+import { SpareRoom } from '../../src/disk/spare-room.ts'
+import { MemoryFiles } from '../support/memory-files.ts'
+import { command } from '../support/store-rig.ts'
+import { DiskRig } from './disk-rig.ts'
+
+const MIB = 1024 ** 2
+const SHORT = { freeBytes: 20 * MIB, allBytes: 64 * MIB }
+
+test('a compaction goes before the checkpoints that are queued', async () => {
+  const files = new MemoryFiles()
+  const order: string[] = []
+  const compact = async () => {
+    await nextPass()
+    order.push('compaction')
+  }
+  const sync = async (land: () => void, path: string) => {
+    land()
+    if (path.startsWith('keys')) order.push('checkpoint')
+  }
+  const rig = await DiskRig.on(await files.open({ compact, sync }))
+  await rig.do(command.set('/a'))
+  files.room = SHORT
+  order.length = 0
+  await Promise.all([rig.save(), rig.save(), rig.save(), rig.disk.compact()])
+  // The first one had begun already.
+  expect(order).toEqual(['checkpoint', 'compaction', 'checkpoint', 'checkpoint'])
+})
+
+test.for([
+  [SHORT, ['scrub', 'compaction', 'checkpoint']],
+  [{ ...SHORT, freeBytes: 40 * MIB }, ['checkpoint', 'scrub', 'compaction']],
+] as const)(
+  'a checkpoint also waits for a compaction that lines up later, if room is short (%#)',
+  async ([room, expected]) => {
+    const spare = new SpareRoom(async () => room)
+    const order: string[] = []
+    const scrubEnd = Promise.withResolvers<void>()
+    const scrub = spare.use(() => scrubEnd.promise.then(() => order.push('scrub')))
+    const checkpoint = spare.waitIfShort().then(() => order.push('checkpoint'))
+    await nextPass()
+    const compaction = spare.use(() => nextPass().then(() => order.push('compaction')))
+    scrubEnd.resolve()
+    await Promise.all([scrub, checkpoint, compaction])
+    expect(order).toEqual(expected)
+  },
+)
