@@ -51,6 +51,8 @@ export interface ReplicaParts {
   readonly later?: (commitIndex: number) => void
   /** Whether members have room for a larger store. Where not, clients of this member cannot make it grow. Missing: always. */
   readonly hasSpace?: () => boolean
+  /** Whether this member's disk has too little room to keep more log for a slow follower. Missing: never. */
+  readonly isDiskShort?: () => boolean
   /** Missing: this member never raises the level of the cluster. */
   readonly agreedLevel?: AgreedLevel
   /** Called once, inside a turn, when this member has applied its own removal. */

@@ -109,7 +109,7 @@ export class Replica implements PeerEvents {
     this.#duties = new LeaderDuties({ ...parts, raft: this.#raft, requests: this.#requests, expirer })
     this.#applier = new Applier({ id, waiters, expirer, keeper, members, changes, steps, appliedTerm })
     const saving = { raft: this.#raft, store, flusher: this.#flusher, checkpoints: this.#checkpoints }
-    this.#writer = new TurnWriter({ ...saving, members, keeper, steps }, snapshot.index)
+    this.#writer = new TurnWriter({ ...saving, members, keeper, steps, isDiskShort: parts.isDiskShort }, snapshot.index)
     const { term } = hardState
     this.#leader = new LeaderView({ id, clock, log, clockAheadMsMax: settings.awayMsMax, term, stats: this.stats })
     this.#time = new TurnTime({

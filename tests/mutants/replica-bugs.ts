@@ -97,8 +97,8 @@ const DISK: readonly Bug[] = [
   {
     name: 'the log is trimmed beyond the checkpoint',
     file: TURN,
-    find: 'keeper.trimTo(raft.heldIndex, checkpoints.savedIndex)',
-    put: 'keeper.trimTo(raft.heldIndex, this.#parts.store.appliedIndex)',
+    find: 'keeper.trimTo(raft.heldIndex, checkpoints.savedIndex,',
+    put: 'keeper.trimTo(raft.heldIndex, this.#parts.store.appliedIndex,',
     risks: 'data',
     seenToo: 'tests/replica/turn/turn.test.ts',
   },

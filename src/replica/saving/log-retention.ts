@@ -58,15 +58,17 @@ export class LogRetention {
    *   them, until the log is `HELD_FACTOR` times too large: then it is trimmed all the same, and who lacks its head starts over with a
    *   snapshot of what is there by then.
    * @param savedIndex up to here a checkpoint has the state. What follows is needed to replay it.
+   * @param isDiskShort The log may then not outgrow `bytesMax` for a follower: it would take the room that compactions need.
    */
-  trimTo(heldIndex: Index, savedIndex: Index): Index | undefined {
+  trimTo(heldIndex: Index, savedIndex: Index, isDiskShort = false): Index | undefined {
+    const heldFactor = isDiskShort ? 1 : HELD_FACTOR
     let index: Index | undefined
     while (this.#steps.length > 1) {
       const oldest = this.#steps[0]
       if (oldest === undefined || oldest.lastIndex > savedIndex) break
       // Whole steps go, so at least entriesMax stay: what is promised to a slow follower is kept.
       const tooMany = this.#count - oldest.count >= this.#bounds.entriesMax
-      const tooLarge = this.#bytes > this.#bounds.bytesMax * (oldest.lastIndex <= heldIndex ? 1 : HELD_FACTOR)
+      const tooLarge = this.#bytes > this.#bounds.bytesMax * (oldest.lastIndex <= heldIndex ? 1 : heldFactor)
       if (!tooLarge && !(tooMany && oldest.lastIndex <= heldIndex)) break
       index = oldest.lastIndex
       this.dropTo(index)

@@ -31,6 +31,7 @@ export interface TurnWriterParts {
   readonly steps: IndexSteps
   readonly flusher: Flusher
   readonly checkpoints: Checkpoints
+  readonly isDiskShort: (() => boolean) | undefined
 }
 
 const NO_ENTRIES: readonly Entry[] = []
@@ -78,9 +79,10 @@ export class TurnWriter {
   }
 
   #trim(facts: FactChanges): void {
-    const { raft, keeper, checkpoints } = this.#parts
+    const { raft, keeper, checkpoints, isDiskShort } = this.#parts
+    const dueIndex = keeper.trimTo(raft.heldIndex, checkpoints.savedIndex, isDiskShort?.())
     // After damage the log goes as far as it can, since it may be damaged too.
-    const index = Math.max(keeper.trimTo(raft.heldIndex, checkpoints.savedIndex) ?? 0, checkpoints.wholeIndex)
+    const index = Math.max(dueIndex ?? 0, checkpoints.wholeIndex)
     if (index <= this.#startIndex) return
     keeper.dropTo(index)
     facts.logStart = raft.compact(index)

@@ -102,6 +102,7 @@ export function buildReplication(
     later: driver.later,
     agreedLevel,
     hasSpace: () => later.health().vitals.hasSpace(),
+    isDiskShort: () => later.health().space.isShort,
     removed: () => later.removal().removed(),
     rolledBack: (member) =>
       replica.requestFlush(() => {

@@ -36,10 +36,11 @@ const SMALL_DISK =
   'the disk of a member is too small for more keys: writes that need more room are refused until keys are deleted, or the member that warns gets a larger disk. Everything else goes on'
 
 export interface PeerVitalsParts {
-  readonly replica: Pick<Replica, 'id' | 'alarms' | 'roleView' | 'handOver'> & {
+  readonly replica: Pick<Replica, 'id' | 'alarms' | 'roleView' | 'handOver' | 'commitIndex'> & {
+    readonly store: Pick<Replica['store'], 'appliedIndex'>
     readonly members: Pick<Replica['members'], 'membership' | 'remotes'>
   }
-  readonly space: Pick<SpaceWatch, 'stage' | 'limitBytes'>
+  readonly space: Pick<SpaceWatch, 'stage' | 'limitBytes' | 'isShort'>
   readonly memory: Pick<MemoryWatch, 'stage' | 'isFull' | 'ownLimitBytes' | 'share' | 'isLimitedByDisk'>
   readonly time: ClusterTime
   readonly clock: Pick<Clock, 'wallMs'>
@@ -85,7 +86,10 @@ export class PeerVitals implements VitalsPort {
    * once there is room the member catches up. It would end at the next write otherwise, and could not even say why.
    */
   admit(messages: readonly Message[]): readonly Message[] {
-    if (!this.isAside) return messages
+    const { replica, space } = this.#parts
+    // The log cannot be trimmed beyond what is applied. So a follower that is slower than the majority would fill its disk with it.
+    const isPilingUp = space.isShort && replica.store.appliedIndex < replica.commitIndex
+    if (!this.isAside && !isPilingUp) return messages
     return messages.filter((message) => message.kind !== 'append' || message.entries.length === 0)
   }
 

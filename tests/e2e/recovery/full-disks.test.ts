@@ -138,6 +138,38 @@ asRoot.for([
 )
 
 asRoot(
+  'a slow follower fills neither its own disk nor that of its leader while large values are overwritten',
+  async () => {
+    const { cluster, members, start, set } = await onDisks(64)
+    await start()
+    const leader = await cluster.leader()
+    const [slow, other] = await cluster.followers()
+    const overwrite = (member: MemberProcess, key: string) =>
+      eventually('a write', async () => (await set(member, key, noise(1_000_000))).status < 300)
+    const keys = Array.from({ length: 10 }, (_, at) => `/large/${at}`)
+    for (const key of keys) await overwrite(leader, key)
+
+    let isStopped = false
+    const halving = setInterval(() => {
+      isStopped = !isStopped
+      slow.child.kill(isStopped ? 'SIGSTOP' : 'SIGCONT')
+    }, 35)
+    onTestFinished(() => clearInterval(halving))
+    await Promise.all(
+      keys.map(async (key, at) => {
+        for (let round = 0; round < sized(15, 60); round++) await overwrite(at % 2 === 0 ? leader : other, key)
+      }),
+    )
+    clearInterval(halving)
+    slow.child.kill('SIGCONT')
+
+    await cluster.untilEqual(120_000)
+    expect(cluster.running).toHaveLength(3)
+    expect(members.map(({ output }) => output).join()).not.toMatch(/no space left/i)
+  },
+)
+
+asRoot(
   'a follower without room for a snapshot says so, does not fill its disk, and catches up once it has room',
   async () => {
     const { members, start, set, moveOn } = await onDisks(128)

@@ -50,6 +50,15 @@ describe('the log', () => {
     expect(start).toBeGreaterThan(590)
   })
 
+  test('on a disk that is short of room, waits for followers only within the bound of bytes', () => {
+    const keeper = new LogRetention({ entriesMax: 32, bytesMax: 100_000 })
+    for (let index = 1; index <= 100; index++) keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
+    expect(keeper.trimTo(0, ALL, true)).toBeUndefined()
+    for (let index = 101; index <= 300; index++) keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
+    expect(keeper.trimTo(0, ALL, false)).toBeUndefined()
+    expect(keeper.trimTo(0, ALL, true)).toBe(200)
+  })
+
   test('keeps what no checkpoint holds, however large it is', () => {
     const keeper = new LogRetention({ entriesMax: 1, bytesMax: 1000 })
     for (let index = 1; index <= 100; index++) keeper.applied(makeEntry(index, 1, { data: new Uint8Array(900) }))
