@@ -21,7 +21,7 @@ import type { ReadOptions } from './checkpoint/read.ts'
 import { isDamage } from './errors.ts'
 import type { Pace } from './files.ts'
 import { removeGarbage } from './garbage.ts'
-import { firstOf, lastOf, type StoredBlock } from './history/block.ts'
+import type { StoredBlock } from './history/block.ts'
 import { HistoryFiles } from './history/history-files.ts'
 import { writeBlocks, writeRows } from './history/history-writer.ts'
 import { Referrals } from './history/referrals.ts'
@@ -176,16 +176,10 @@ export class Storage implements Disk, HistoryReader {
     const hold = { blocks: generation?.blocks ?? [] }
     this.#holds.add(hold)
     const read = async (fromIndex: number): Promise<readonly Event[] | LostEvents> => {
-      const block = hold.blocks.find((one) => lastOf(one) >= fromIndex)
-      if (block === undefined) return []
-      const events = await this.#history.read(block)
-      return events?.filter(({ index }) => index >= fromIndex) ?? this.#lost(generation, lastOf(block))
+      const found = await this.#history.readFrom(hold.blocks, fromIndex)
+      return 'lostTo' in found ? this.#lost(generation, found.lostTo) : found
     }
-    const readBefore = async (before: number): Promise<readonly Event[]> => {
-      const block = hold.blocks.findLast((one) => firstOf(one) < before)
-      const events = block && (await this.#history.read(block))
-      return events?.filter(({ index }) => index < before) ?? []
-    }
+    const readBefore = (before: number): Promise<readonly Event[]> => this.#history.readBefore(hold.blocks, before)
     const release = (): void => {
       if (!this.#holds.delete(hold) || hold.blocks === this.#current?.blocks) return
       // The files may have purged values, and a quiet cluster has no next checkpoint to delete them.

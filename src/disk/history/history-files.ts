@@ -7,11 +7,12 @@
 import { crc32 } from 'node:zlib'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
 import type { Event } from '../../store/events/event.ts'
+import type { LostEvents } from '../../store/ports.ts'
 import { isDamage } from '../errors.ts'
 import type { AppendFile, Files } from '../files.ts'
 import type { EntryPlace } from '../wal/log.ts'
 import { segmentPath } from '../wal/record.ts'
-import { decodeBlock, type StoredBlock, withValues } from './block.ts'
+import { decodeBlock, firstOf, lastOf, type StoredBlock, withValues } from './block.ts'
 
 const FOLDER = 'history'
 
@@ -47,6 +48,20 @@ export class HistoryFiles {
       tail.length += content.length
       return { ...block, file: tail.number, from, length: content.length, checksum: crc32(content) }
     })
+  }
+
+  /** The events from that index on, of the first block that has any. */
+  async readFrom(blocks: readonly StoredBlock[], fromIndex: number): Promise<readonly Event[] | LostEvents> {
+    const block = blocks.find((one) => lastOf(one) >= fromIndex)
+    if (block === undefined) return []
+    return (await this.read(block))?.filter(({ index }) => index >= fromIndex) ?? { lostTo: lastOf(block) }
+  }
+
+  /** The events before that index, of the last block that has any. None if it is damaged. */
+  async readBefore(blocks: readonly StoredBlock[], before: number): Promise<readonly Event[]> {
+    const block = blocks.findLast((one) => firstOf(one) < before)
+    const events = block && (await this.read(block))
+    return events?.filter(({ index }) => index < before) ?? []
   }
 
   /** Undefined: the block, or a value that it refers to, is damaged or gone. */
