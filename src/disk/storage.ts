@@ -239,7 +239,7 @@ export class Storage implements Disk, HistoryReader {
       await this.#current?.table?.compact()
       return true
     })
-    // Those jobs give back room too, by deleting files.
+    // The queued jobs delete files. The caller measures the room next, so it waits for them too.
     const [isCompacted] = await Promise.all([compacting, this.#jobs])
     return isCompacted
   }

@@ -94,7 +94,11 @@ export function isCompactionDue(
   return now.checkpointBytes - liveBytes > Math.max(now.checkpointBytes * GARBAGE_PART, GARBAGE_BYTES_MIN)
 }
 
-/** Whether so much was deleted that a compaction should wait until a checkpoint has it. @param peakBytes The largest store since the last one. */
+/**
+ * Whether so much was deleted that a compaction should wait for a checkpoint.
+ *
+ * @param peakBytes The largest size of the store since the last compaction.
+ */
 export function hasShrunk(storeBytes: number, peakBytes: number): boolean {
   return storeBytes < peakBytes * (1 - GARBAGE_PART)
 }
