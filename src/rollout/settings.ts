@@ -48,6 +48,11 @@ export function settingsIn(stored: ReadonlyMap<string, string>, directory: strin
   }
 }
 
+/** Whether the first part of that version is there, but not all others. A lead of 1.2.0 deletes those, because it does not know them. */
+export function lacksParts(stored: ReadonlyMap<string, string>, directory: string, id: string): boolean {
+  return stored.has(partKey(directory, id, 0)) && settingsIn(stored, directory, id) === undefined
+}
+
 function partKey(directory: string, id: string, at: number): string {
   return keysOf(directory).values(at === 0 ? id : `${id}.${at}`)
 }

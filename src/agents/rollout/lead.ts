@@ -32,7 +32,7 @@ import {
   type State,
   type Version,
 } from '../../rollout/records.ts'
-import { type Settings, savingOf } from '../../rollout/settings.ts'
+import { lacksParts, type Settings, savingOf } from '../../rollout/settings.ts'
 import {
   type Changes,
   changesBetween,
@@ -251,7 +251,9 @@ export class Lead {
     // The versions alone would not do: after a change and its revert they are the same, but the store holds one more.
     const sweep = [state.round, ...needed].join()
     if (!isDue && sweep === this.#swept) return
-    const own = [...(await readValues(client, this.#directory, signal)).keys()].map(
+    const stored = await readValues(client, this.#directory, signal)
+    await this.#repair(lane, stored)
+    const own = [...stored.keys()].map(
       (key): TxnChange =>
         needed.some((one) => key.startsWith(one))
           ? { action: 'set', key, refresh: true, ttl: KEPT_SECONDS }
@@ -261,5 +263,14 @@ export class Lead {
     if (changes.length + own.length > 0) await client.txn({ conditions, changes: [...changes, ...own] }, { signal })
     this.#swept = sweep
     if (isDue) this.#renewAtMs = performance.now() + RENEW_MS
+  }
+
+  /** Saves a version again if it has lost parts, and this copy has it. One that is gone whole stays so: it may have been purged. */
+  async #repair(lane: Lane, stored: ReadonlyMap<string, string>): Promise<void> {
+    const known = [this.#good(), this.#options.program.newest()?.settings]
+    const damaged = versionsOf(lane)
+      .filter((id) => lacksParts(stored, this.#directory, id))
+      .flatMap((id) => known.find((settings) => settings?.id === id) ?? [])
+    if (damaged.length > 0) await this.#save(damaged, asSeen(lane, []))
   }
 }
