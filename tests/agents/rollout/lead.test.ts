@@ -39,27 +39,28 @@ test('the values of a change leave the store though it was taken back between tw
 
 test.for([
   ['saves a split version again if only its first part is left', /\.\d+$/, true],
+  ["repairs its copy's last good version, though the keys have changed since", /\.\d+$/, true, version('later', 2)],
   ['does not bring back a version that is gone whole, as after a purge', /./, false],
-])('a new lead %s', async ([, lost, isBack]) => {
+])('a new lead %s', async ([, lost, isBack, later]) => {
   const http = await startHttp({ limits: { valueBytesMax: 1_000 } }, new FakeMember().upgraded())
   onTestFinished(() => http.close())
   const client = patientClientOf([`http://127.0.0.1:${http.port}`])
   const { values } = keysOf(LANE)
   const now = version('x'.repeat(1_500), 1)
-  const program = { settled: () => now, newest: () => now }
   const options = {
     client,
     log: new LogBook(),
-    program,
     name: 'a',
     paths: ['/app'],
     live: [],
     share: 1,
     ttlSeconds: 15,
   }
-  const leadUntilSwept = async () => {
+  const leadUntilSwept = async (newest = now) => {
     await client.set(values('left-over'), 'shows when the sweep is done')
-    const lead = new Lead(options, LANE, () => undefined)
+    // A later change has not settled yet, so it begins no round.
+    const program = { settled: () => (newest === now ? now : undefined), newest: () => newest }
+    const lead = new Lead({ ...options, program }, LANE, () => (newest === now ? undefined : now.settings))
     onTestFinished(() => lead.close())
     await expect.poll(() => client.peek(values('left-over'))).toBeUndefined()
     await lead.close()
@@ -71,7 +72,7 @@ test.for([
   await leadUntilSwept()
   for (const { key } of (await client.get(values(''))).node.nodes) if (lost.test(key)) await client.delete(key)
   expect(await archived()).toBeUndefined()
-  await leadUntilSwept()
+  await leadUntilSwept(later)
   expect(await archived()).toEqual(isBack ? now.settings : undefined)
   expect((await client.peek(values(now.settings.id))) !== undefined).toBe(isBack)
 })
