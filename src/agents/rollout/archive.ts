@@ -25,7 +25,7 @@ export class Archive {
     const { directory, state: { round = 0 } = {} } = lane
     if (this.#lanes.get(directory)?.round !== round) {
       const stored = await readValues(this.#client, directory, this.#signal)
-      // A lead may repair it within this round, so the miss is not remembered.
+      // Not cached, because a lead may restore the missing parts within this round.
       if (versionsOf(lane).some((one) => lacksParts(stored, directory, one))) return settingsIn(stored, directory, id)
       const versions = new Map(versionsOf(lane).map((one) => [one, settingsIn(stored, directory, one)]))
       this.#lanes.set(directory, { round, versions })

@@ -265,7 +265,7 @@ export class Lead {
     if (isDue) this.#renewAtMs = performance.now() + RENEW_MS
   }
 
-  /** Saves a version again if it has lost parts, and this copy has it. One that is gone whole stays so: it may have been purged. */
+  /** Saves a version again if it has lost parts and this copy has it. A version with no part left is not restored: it may have been purged. */
   async #repair(lane: Lane, stored: ReadonlyMap<string, string>): Promise<void> {
     const known = [this.#good(), this.#options.program.newest()?.settings]
     const damaged = versionsOf(lane)
