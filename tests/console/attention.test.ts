@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { freePort } from '../support/free-port.ts'
 import { initCluster, stop } from '../support/init-cluster.ts'
 import { QUICKLY, WITNESS } from '../support/run-rig.ts'
@@ -60,7 +60,7 @@ test('a crash, a stopped rollout and a token near its end are listed, and their 
   await page.getByRole('link', { name: 'Open the service' }).first().click()
   await part('Instances').getByText('status 7').waitFor()
   await part('Configuration').getByText('You need a login that may read /config/mail.').waitFor()
-  await page.getByRole('link', { name: 'Services' }).click()
+  await goTo(page, 'Services')
   await page.getByRole('link', { name: 'Open prod/shop' }).click()
   await part('Rollout').getByText('Stopped at').waitFor()
   await part('Configuration').getByText('fatal').waitFor()

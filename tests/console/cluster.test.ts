@@ -1,7 +1,7 @@
 /** The first page with three true members: what happens to them is seen while one looks, and leadership moves by a click. */
 import type { Locator, Page } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { type Cluster, startCluster } from '../support/cluster.ts'
 import { eventually } from '../support/eventually.ts'
 import { serverThat } from '../support/reporting-member.ts'
@@ -160,7 +160,7 @@ test('an etcd, which knows nothing of this, shows what it tells', async () => {
   const page = await openConsole(url, '#/live')
   await page.route('**/muster/v1/cluster*', (route) => route.fulfill({ status: 404, body: '404 page not found\n' }))
   onTestFinished(() => page.unrouteAll({ behavior: 'ignoreErrors' }))
-  await page.getByRole('navigation').getByRole('link', { name: 'Cluster' }).click()
+  await goTo(page, 'Cluster')
   await page.getByText('This server is etcd 2.3.8').waitFor()
   await rowOf(page, url).getByText('leader').waitFor()
 })
@@ -173,6 +173,6 @@ test('a mass expiry and the busiest clients are shown', async () => {
   await page.getByRole('alert').getByText('stay listed as unconfirmed').waitFor()
   await page.getByText('Busiest and refused clients').click()
   await page.getByRole('region', { name: 'Clients', exact: true }).getByText('127.0.0.1').waitFor()
-  await page.getByRole('link', { name: 'Services' }).click()
+  await goTo(page, 'Services')
   await expect.poll(() => page.getByText('unconfirmed: it stopped renewing').count()).toBe(3)
 })

@@ -1,7 +1,7 @@
 /** The console on its own: several clusters side by side, a real etcd, and a frame that stands when a page falls. */
 import { expect, test } from 'vitest'
 import { etcdctlVersion, startEtcdLike } from '../clients/etcd-servers.ts'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { NODE } from '../support/child.ts'
 import { startCluster } from '../support/cluster.ts'
 import { MUSTER } from '../support/commands.ts'
@@ -56,7 +56,7 @@ test.skipIf(etcdctlVersion() === undefined)('an etcd gets a console with users a
   for (let n = 0; (await seen.count()) === 0; n += 1)
     await ask(etcd, 'PUT', '/v2/keys/seen/as-it-happens', '', { value: `${n}` })
 
-  await page.getByRole('navigation').getByRole('link', { name: 'Users' }).click()
+  await goTo(page, 'Users')
   await page.getByRole('button', { name: 'Enable' }).click()
   const dialog = page.getByRole('dialog')
   await dialog.locator('input[name=password]').fill('r')
@@ -79,10 +79,8 @@ test('a page that fails says so, and the others go on', async () => {
   const { urls } = await startCluster({ members: 1 })
   const page = await openConsole(urls[0] ?? '')
   await page.route('**/v2/auth/roles', (route) => route.fulfill({ json: { roles: [{ role: 'no rights at all' }] } }))
-  const to = (name: string) => page.getByRole('navigation').getByRole('link', { name }).click()
-  await to('Users')
+  await page.getByRole('link', { name: 'Users' }).click()
   await page.getByRole('alert').getByText('This page has failed').waitFor()
-  await to('Live')
-  await page.getByRole('heading', { name: 'Live' }).waitFor()
+  await goTo(page, 'Live')
   expect(await page.getByRole('alert').count()).toBe(0)
 })

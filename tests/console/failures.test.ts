@@ -1,7 +1,7 @@
 /** When the cluster fails: every page says that it may be out of date, and every write says whether it may have been applied. */
 import type { Page, Route } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 
 const UNKNOWN = 'The change may have been applied, or may still be.'
@@ -29,8 +29,7 @@ test('with the majority lost every page warns and a save has an unknown outcome,
   await warning.waitFor()
   expect(await colour()).not.toBe(green)
   for (const name of ['Keys', 'Live', 'Users', 'Cluster']) {
-    await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name }).click()
-    await page.getByRole('heading', { level: 1, name }).waitFor()
+    await goTo(page, name)
     expect(await warning.isVisible()).toBe(true)
   }
   await editing.getByText(UNKNOWN).waitFor()

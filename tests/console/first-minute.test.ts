@@ -3,7 +3,7 @@
  */
 
 import { test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { KeysClient } from '../support/keys-client.ts'
 import { memberArgs, planMembers } from '../support/member-process.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
@@ -19,13 +19,13 @@ test('after npm start one sees the cluster, a key that changes, and a service th
 
   const client = new KeysClient()
   await client.put(url, '/message', { value: 'Hello' })
-  await page.getByRole('navigation').getByRole('link', { name: 'Keys' }).click()
+  await goTo(page, 'Keys')
   await page.getByRole('treeitem', { name: 'message' }).getByRole('link').click()
   await page.getByText('Hello', { exact: true }).first().waitFor()
   await client.put(url, '/message', { value: 'Good bye' })
   await page.getByText('Good bye', { exact: true }).first().waitFor()
 
   await client.put(url, '/services/web/host1:web:80', { value: '10.0.0.1:80', ttl: 2 })
-  await page.getByRole('navigation').getByRole('link', { name: 'Services' }).click()
+  await goTo(page, 'Services')
   await page.getByText('no instances', { exact: true }).waitFor()
 })

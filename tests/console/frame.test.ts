@@ -1,6 +1,6 @@
 /** The console's frame in a real browser: the way there, its pages, and that it asks nobody but its member. */
 import { expect, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 
 test('a browser that asks for / finds the console, and each of its pages', async () => {
@@ -10,8 +10,7 @@ test('a browser that asks for / finds the console, and each of its pages', async
   await page.goto(url)
   expect(page.url()).toBe(`${url}/muster/console/`)
   for (const name of ['Keys', 'Services', 'Live', 'Users', 'Cluster']) {
-    await page.getByRole('navigation').getByRole('link', { name }).click()
-    await page.getByRole('heading', { level: 1, name }).waitFor()
+    await goTo(page, name)
     expect(await page.title()).toBe(`${name} · muster`)
   }
 })

@@ -4,7 +4,7 @@ import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { serviceAccess } from '../../bin/muster/users/access-file.ts'
 import { MusterClient } from '../../src/entry/client.ts'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 import { put as applyFile, wanted } from '../support/documents.ts'
 
@@ -127,10 +127,10 @@ test('a service logs in with its token, is offered no change of its configuratio
   await page.getByRole('button', { name: 'Value' }).click()
   await page.getByRole('region', { name: 'Value' }).getByRole('button', { name: 'Show' }).click()
   await page.getByText('hunter2').waitFor()
-  await page.getByRole('link', { name: 'Rollouts' }).click()
+  await goTo(page, 'Rollouts')
   await page.getByRole('link', { name: 'shop', exact: true }).click()
   await page.getByText('No copy runs in a group.').waitFor()
-  await page.getByRole('link', { name: 'Live' }).click()
+  await goTo(page, 'Live')
   await page.getByRole('link', { name: '/config/shop' }).click()
   await page.getByRole('button', { name: 'Start from oldest' }).click()
   await page
@@ -138,7 +138,7 @@ test('a service logs in with its token, is offered no change of its configuratio
     .first()
     .waitFor()
   expect(await isShown()).toBe(false)
-  await page.getByRole('link', { name: 'Cluster' }).click()
+  await goTo(page, 'Cluster')
   await page.getByText('leader').first().waitFor()
   expect(await page.getByRole('button', { name: /member|Remove/ }).count()).toBe(0)
 

@@ -1,7 +1,7 @@
 /** Values on the page Keys: reading, changing, and two people who change the same one. */
 import type { Locator, Page } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { clusterOfFile } from '../support/cluster.ts'
 
 const cluster = clusterOfFile({ members: 1 })
@@ -74,8 +74,7 @@ test('Ctrl+S and Cmd+S save but never delete, and / searches unless it is typed 
     ['Live', 'Live'],
     ['Cluster', 'Keys'],
   ] as const) {
-    await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name }).click()
-    await page.getByRole('heading', { level: 1, name }).waitFor()
+    await goTo(page, name)
     await page.keyboard.press('/')
     expect(await focused.inputValue()).toBe('')
     expect(await page.title()).toBe(`${searched} · muster`)

@@ -3,7 +3,7 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { Page } from 'playwright-core'
 import { expect, onTestFinished, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { startCluster } from '../support/cluster.ts'
 import { ask, startWithUsers } from './users-rig.ts'
 
@@ -57,7 +57,7 @@ test('a user who may read a part gets in, and sees no users', async () => {
   await logIn(page, 'al', AL_PASSWORD)
   await page.getByRole('button', { name: 'al · log out' }).waitFor()
 
-  await page.getByRole('navigation').getByRole('link', { name: 'Users' }).click()
+  await goTo(page, 'Users')
   await page.getByText('You are logged in as al').waitFor()
   for (const hidden of ['registrar', 'root', 'New user']) expect(await page.getByText(hidden).count()).toBe(0)
 })

@@ -5,7 +5,7 @@ import type { Page } from 'playwright-core'
 import { expect, test } from 'vitest'
 import { commandLine } from '../../src/platform/shell-words.ts'
 import { runMuster, startMuster } from '../support/agent-process.ts'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { type Cluster, startCluster } from '../support/cluster.ts'
 import { scratchDir } from '../support/scratch.ts'
 import { startWithUsersOn } from '../support/users-on.ts'
@@ -147,7 +147,7 @@ test('a user sees what he may read, and is told kindly what he may not', async (
   await page.evaluate("sessionStorage.setItem('muster login /', 'al:a')")
   await page.reload()
   await line(page, /passing.*one/).waitFor()
-  await page.getByRole('link', { name: 'Live' }).click()
+  await goTo(page, 'Live')
   await page.getByRole('navigation', { name: 'Paths that you may read' }).getByText('/services').waitFor()
   await page.evaluate("location.hash = '#/live/config'")
   await page.getByText('Permission denied for /config. Log in as a user who can read it').waitFor()

@@ -21,7 +21,11 @@ await page.goto(`${process.argv[2]}/`)
 assert.deepEqual(problems, [])
 await page.getByText(/Leader: m[123]/).waitFor()
 const navigation = page.getByRole('navigation').first()
-for (const link of await navigation.getByRole('link').all()) await link.click()
+for (const link of await navigation.getByRole('link').all()) {
+  await link.click()
+  // A page that is left before its code has arrived never runs.
+  await link.and(page.locator('[aria-current=page]')).waitFor()
+}
 await navigation.getByRole('link', { name: 'Keys' }).click()
 await page.getByRole('treeitem', { name: 'message' }).getByRole('link').click()
 await page.getByText('Hello', { exact: true }).first().waitFor()

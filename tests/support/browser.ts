@@ -3,11 +3,12 @@
  *
  * Owns: the browser's life, and that a page which complains fails its test. Leaves to others: what is done on the page.
  */
+import { setTimeout as delay } from 'node:timers/promises'
 import { type Browser, chromium, type Page } from 'playwright-core'
 import { expect, onTestFinished } from 'vitest'
 import { onFileFinished } from './scratch.ts'
 
-/** `CONSOLE_LAG_MS=150` delays requests, answers and timers. A test that looks too early then fails far more often. */
+/** `CONSOLE_LAG_MS=150` delays requests, answers, timers and navigation. A test that looks too early then fails far more often. */
 const LAG_MS = Number(process.env['CONSOLE_LAG_MS'] ?? 0)
 
 /** Browsers send fewer headers to a name without TLS than to 127.0.0.1. */
@@ -61,13 +62,29 @@ export async function openConsole(memberUrl: string, hash = '', options: PageOpt
   return page
 }
 
+/** Opens a page from the navigation. The old page stays for a while after the click, and may have links or text of the same name. */
+export async function goTo(page: Page, name: string): Promise<void> {
+  await page.getByRole('navigation', { name: 'Pages' }).getByRole('link', { name }).click()
+  await page.getByRole('heading', { level: 1, name, exact: true }).waitFor()
+}
+
 async function slowDown(page: Page): Promise<void> {
   await page.addInitScript(`{
     const { fetch, setTimeout } = window
     const lag = () => new Promise((done) => setTimeout(done, Math.random() * ${2 * LAG_MS}))
     window.fetch = (...words) => lag().then(() => fetch(...words)).then((answer) => lag().then(() => answer))
     window.setTimeout = (work, ms = 0, ...words) => setTimeout(work, ms + ${LAG_MS}, ...words)
+    addEventListener('hashchange', (event) => {
+      if (!event.isTrusted) return
+      event.stopImmediatePropagation()
+      lag().then(() => dispatchEvent(new HashChangeEvent('hashchange')))
+    })
   }`)
+  // Code that is loaded on demand does not go through `fetch`.
+  await page.route(/\/parts\//, async (route) => {
+    await delay(Math.random() * 2 * LAG_MS)
+    await route.fallback()
+  })
 }
 
 async function launch(): Promise<Browser> {
