@@ -33,8 +33,8 @@ finish() {
   exit 1
 }
 
-# The limit only ends a step that hangs.
-limited() { timeout --kill-after 60 "$STEP_SECONDS_MAX" "$@"; }
+# The limit only ends a step that hangs. `timeout` has its own process group, so a signal to ours would miss it: it ends with its parent.
+limited() { setpriv --pdeathsig TERM timeout --kill-after 60 "$STEP_SECONDS_MAX" "$@"; }
 
 # step NAME COMMAND…: counts as one test.
 step() { own_step "$1" limited "${@:2}"; }
