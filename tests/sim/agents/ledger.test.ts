@@ -19,3 +19,18 @@ test.for([
   ledger.lift(key)
   expect(ledger.isRefused(BAD, 2)).toBe(outcome === 'keeps')
 })
+
+test.for([
+  [true, 'has taken its turn', {}, {}],
+  [false, 'has not taken its turn yet', { isTaken: false }, {}],
+  [false, 'has passed', { passed: 0 }, {}],
+  [false, 'has a turn of an earlier round', { round: 8 }, {}],
+  [false, 'waits for another', { name: 'web-2' }, {}],
+  [false, 'is forced by an operator', {}, { isAccepted: true }],
+])('a confirmed version is on trial (%s) at a copy that %s', ([expected, , ofTurn, ofState]) => {
+  const ledger = new Ledger()
+  const state = { good: { id: 'a' }, target: { id: 'a' }, round: 9, ...ofState }
+  ledger.noteState('/_rollouts/web/lane/state', state, () => good.join(' '))
+  const value = JSON.stringify({ round: 9, name: 'web-1', isTaken: true, ...ofTurn })
+  expect(ledger.isTrying('web-1', [{ key: '/_rollouts/web/lane/turns/1', value }])).toBe(expected)
+})

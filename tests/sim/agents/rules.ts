@@ -59,7 +59,11 @@ export class Rules {
   disturbed(host, kind = 'fault'): void {
     this.#see(`${kind} in ${host.service.name}`)
     host.disturbedMs = now()
-    if (this.#ledgerOf(host).hasUnconfirmed)
+    const ledger = this.#ledgerOf(host)
+    if (
+      ledger.hasUnconfirmed ||
+      ledger.isTrying(host.agent.name, this.#world.store.files(`/_rollouts/${host.service.name}`))
+    )
       for (const { name } of [host.service, host.agent]) this.#see(`doubt in ${name}`)
   }
 
