@@ -33,7 +33,8 @@ finish() {
   exit 1
 }
 
-# The limit only ends a step that hangs. `timeout` has its own process group, so a signal to ours would miss it: it ends with its parent.
+# The limit only ends a step that hangs.
+# `timeout` has its own process group, which a signal to ours does not reach. So it gets SIGTERM when its parent ends.
 limited() { setpriv --pdeathsig TERM timeout --kill-after 60 "$STEP_SECONDS_MAX" "$@"; }
 
 # step NAME COMMAND…: counts as one test.

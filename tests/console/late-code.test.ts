@@ -1,7 +1,7 @@
 /** The console loads code on demand. Code that arrives late must not undo what the user has chosen since. */
 import type { Page, Route } from 'playwright-core'
 import { expect, test } from 'vitest'
-import { openConsole } from '../support/browser.ts'
+import { goTo, openConsole } from '../support/browser.ts'
 import { clusterOfFile } from '../support/cluster.ts'
 
 const cluster = clusterOfFile({ members: 1 })
@@ -29,11 +29,9 @@ test.each([
   ['fails to load', 'abort'],
 ] as const)('a page that %s after the user has left it changes nothing', async (_, end) => {
   const page = await openConsole(cluster().urls[0] ?? '')
-  const to = (name: string) => page.getByRole('navigation').getByRole('link', { name }).click()
   await page.locator('main[data-page=cluster]').waitFor()
-  const release = await holdScript(page, /\/parts\/page-/, () => to('Users'))
-  await to('Live')
-  await page.getByRole('heading', { name: 'Live' }).waitFor()
+  const release = await holdScript(page, /\/parts\/page-/, () => page.getByRole('link', { name: 'Users' }).click())
+  await goTo(page, 'Live')
   await release(end)
   expect(await page.getByRole('main').getAttribute('data-page')).toBe('live')
   expect(await page.getByRole('alert').allTextContents()).toEqual([])

@@ -15,11 +15,15 @@ export class Ledger {
     return [...this.lanes.values()].some(({ state }) => state.good.id !== state.target.id)
   }
 
-  /** A copy that lags behind tries even a confirmed version, unless an operator forces it. @param files The keys of the group. */
+  /**
+   * Whether a copy is in a trial that it may fail. A copy that lags behind has one even for a confirmed version. A forced round has none.
+   * @param files The keys of the group.
+   */
   isTrying(name: string, files: { key: string; value: string }[]): boolean {
     return files.some(({ key, value }) => {
       if (!key.includes('/turns/')) return false
-      const [turn, { state }] = [JSON.parse(value), this.lanes.get(key.replace(/turns\/.*/, 'state'))]
+      const turn = JSON.parse(value)
+      const { state } = this.lanes.get(key.replace(/turns\/.*/, 'state'))
       const isOpen = turn.round === state.round && turn.isTaken && turn.passed === undefined
       return turn.name === name && isOpen && state.isAccepted !== true
     })
