@@ -8,6 +8,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Client } from 'undici'
 import { RegisterError } from '../catalog/errors.ts'
+import { verifyingOptions } from '../platform/tls-trust.ts'
 
 export const DOCKER_SOCKET = '/var/run/docker.sock'
 const PORT = 2375
@@ -41,7 +42,11 @@ export function engineTarget(text: string, tls?: EngineTls): EngineTarget {
   const isSecure = tls !== undefined || scheme.toLowerCase() === 'https'
   const origin = `${isSecure ? 'https' : 'http'}://${host}:${port ?? (isSecure ? PORT_TLS : PORT)}`
   if (!URL.canParse(origin)) throw wrong(`"${text}" is not the address of a container engine: invalid port`)
-  return { origin, options: { allowH2: false, ...(tls && { connect: { ...tls } }) } }
+  try {
+    return { origin, options: { allowH2: false, ...(isSecure && { connect: verifyingOptions(tls) }) } }
+  } catch (error) {
+    throw wrong(`cannot use the engine's certificates: ${(error as Error).message}. Check ca.pem, cert.pem and key.pem`)
+  }
 }
 
 /** The certificates that Docker's variables ask for. @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */

@@ -15,6 +15,7 @@ export type ClientErrorCode =
   | 'MUSTER_CLIENT_BUSY'
   | 'MUSTER_CLIENT_CLOSED'
   | 'MUSTER_CLIENT_NO_LEADER'
+  | 'MUSTER_CLIENT_OTHER_CLUSTER'
 
 /** What an error says about the request. */
 export interface Fate {

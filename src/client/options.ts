@@ -6,6 +6,7 @@
 
 import type { Duplex } from 'node:stream'
 import { TIMER_MS_MAX } from '../platform/alarm.ts'
+import type { ConnectionGuard } from './failover/own-cluster.ts'
 import { readConnection } from './transport/connection-file.ts'
 import { type ClientLogin, type ClientTls, Credentials } from './transport/credentials.ts'
 
@@ -111,10 +112,11 @@ export interface ClientOptions {
   readonly retry?: Partial<Retry>
   /**
    * Ask the cluster for its members so often, and use their URLs too. Milliseconds; 0: only by `sync()`.
-   * By default every 30 s and after a change, and a URL is used only once it has answered as a member of this cluster.
+   * By default every 30 s and after a change, and a URL is added only once it has answered. Whatever this is, no request goes to such a URL
+   * unless the same cluster answers there.
    */
   readonly syncMs?: number
-  /** Further endpoints that may change, as from SRV records. Called at each sync; if it rejects, its last answer stays. */
+  /** Further given endpoints, which may change, as SRV records do. Called at each sync; if it rejects, its last answer stays. */
   readonly findEndpoints?: () => Promise<readonly string[]>
   /**
    * Ask the server at which watches wait so often whether it knows of a leader, and wait at another if it does not: one that is cut off
@@ -151,6 +153,7 @@ export function fromConnectionFile(connectionFile: string): ClientOptions {
 /** The same with everything decided. */
 export interface Settings {
   readonly credentials: Credentials
+  readonly guard: ConnectionGuard
   readonly connect: Connect
   readonly timeoutMs: number
   readonly retry: Retry
@@ -165,10 +168,11 @@ export interface Settings {
 }
 
 /** Takes the options, but for the endpoints. @throws RangeError on what makes no sense. */
-export function settingsOf(options: ClientOptions): Settings {
+export function settingsOf(options: ClientOptions, guard: ConnectionGuard): Settings {
   const { retry, logger, hooks = {} } = options
   return {
     credentials: new Credentials(options),
+    guard,
     connect: options.connect ?? (() => undefined),
     timeoutMs: whole('timeoutMs', options.timeoutMs, TIMEOUT_MS_DEFAULT, 1, TIMER_MS_MAX),
     retry: {

@@ -202,6 +202,8 @@ export interface MemberPort {
   holdingBack(): readonly HoldingBack[] | undefined
   /** The random id of the cluster's founding, if it has one. */
   readonly founding?: string | undefined
+  /** Random ids of the members' data directories, by member id. */
+  readonly disks?: Readonly<Record<string, string>>
   /** Has the cluster enable the commands `access`, `purge` and `renew`, if it has not yet. */
   reachAccessLevel(done: (answer: LevelAnswer) => void): void
   /** The events below a store index that this member still has, newest first. Read them to the end, or leave the loop. */

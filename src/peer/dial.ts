@@ -9,6 +9,7 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { Client, type Dispatcher } from 'undici'
 import { hostNames } from '../platform/host-names.ts'
+import { verifyingOptions } from '../platform/tls-trust.ts'
 import type { MemberId } from '../raft/types.ts'
 import { PeerError } from './errors.ts'
 import {
@@ -103,7 +104,7 @@ export function openClient(url: string, tls: PeerTls | undefined, answerBytesMax
     bodyTimeout: 0,
     maxResponseSize: answerBytesMax,
     connect: {
-      ...(url.startsWith('https:') ? tls?.connectOptions() : {}),
+      ...(url.startsWith('https:') ? verifyingOptions(tls?.connectOptions()) : {}),
       lookup: hostNames.lookup,
       timeout: 0,
       allowH2: false,

@@ -226,15 +226,16 @@ test('a value that no process can have in its environment ends no watcher', asyn
 /** The endpoint of a cluster of three: the member, one that is gone, and one that has not started. */
 async function crowdWithGaps(): Promise<string> {
   const gone = `http://127.0.0.1:${await freePort()}`
-  const { members } = (await (await fetch(`${member.url}/v2/members`)).json()) as {
-    readonly members: readonly object[]
-  }
+  const listing = await fetch(`${member.url}/v2/members`)
+  const { members } = (await listing.json()) as { readonly members: readonly object[] }
   const others = [
     { id: 'a1', name: 'a-member-with-a-name-that-is-much-too-long-for-the-table', peerURLs: [], clientURLs: [gone] },
     { id: 'b1', name: '', peerURLs: [], clientURLs: [] },
   ]
   const server = createServer((_request, response) =>
-    response.end(JSON.stringify({ members: [...members, ...others] })),
+    response
+      .setHeader('x-etcd-cluster-id', listing.headers.get('x-etcd-cluster-id'))
+      .end(JSON.stringify({ members: [...members, ...others] })),
   )
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
   onTestFinished(() => {

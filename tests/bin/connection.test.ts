@@ -114,7 +114,12 @@ test('a refused connection advises --endpoints only if no endpoint was given', a
 test('variables say nothing of a second cluster', async () => {
   vi.stubEnv('MUSTER_ENDPOINTS', 'http://h:1')
   vi.stubEnv('MUSTER_USERNAME', 'ann:2')
-  expect(await otherConnectionOf({}, 'a:1,b:1')).toEqual({ endpoints: ['a:1', 'b:1'], tls: {}, syncMs: 0 })
+  expect(await otherConnectionOf({}, 'a:1,b:1')).toEqual({
+    endpoints: ['a:1', 'b:1'],
+    logger: expect.anything(),
+    tls: {},
+    syncMs: 0,
+  })
 })
 
 test('DNS tells the servers of a domain; insecure ones count only when asked for', async () => {
@@ -129,12 +134,14 @@ test('DNS tells the servers of a domain; insecure ones count only when asked for
     expect(await connectionOf({ discoverySrv: 'test' })).toEqual({
       endpoints: ['https://one.test:2379'],
       findEndpoints: expect.any(Function),
+      logger: expect.anything(),
       tls: { servername: 'test' },
     })
     expect(stderr.mock.calls.flat()).toEqual(['ignoring discovered insecure endpoint "http://two.test:4001"\n'])
     expect(await connectionOf({ discoverySrv: 'test', insecureDiscovery: true })).toEqual({
       endpoints: ['https://one.test:2379', 'http://two.test:4001'],
       findEndpoints: expect.any(Function),
+      logger: expect.anything(),
       tls: {},
     })
     await expect(connectionOf({ discoverySrv: 'nowhere' })).rejects.toThrow(/^dns lookup errors: .*ENOTFOUND.* and /)

@@ -18,7 +18,7 @@ test.each(['get /a', 'set /a 1', 'watch /a', 'status', 'cluster-health'])('%s', 
   const asked: string[] = []
   const secure = createServer(authority.issue(), (request, response) => {
     asked.push(request.url ?? '')
-    const members = [{ id: 'f4a457008d1441f2', name: 'm', peerURLs: ['http://m:1'], clientURLs: [plain.url] }]
+    const members = ['a1', 'b1'].map((id) => ({ id, name: id, peerURLs: ['http://m:1'], clientURLs: [plain.url] }))
     response.setHeader('x-etcd-index', '7')
     response.end(request.url === '/v2/members' ? JSON.stringify({ members }) : eventText('get', '/a', 'over TLS', 7))
   })

@@ -71,12 +71,17 @@ describe.for([false, true])('another cluster at a known address (lean: %s)', (le
 test('two short outages do not add up to a reason to follow a stranger', async () => {
   vi.useFakeTimers({ toFake: ['performance'] })
   onTestFinished(() => vi.useRealTimers())
-  let answer: { clusterId: string } | undefined
-  const cluster = new OwnCluster({ urls: () => ['a', 'b'], probe: async () => answer })
+  let answer: object | undefined
+  const cluster = new OwnCluster({
+    urls: () => ['a', 'b'],
+    isGiven: () => true,
+    probe: async () => answer,
+    warn: () => {},
+  })
   for (const isUp of [true, false, true, false]) {
-    answer = isUp ? { clusterId: 'ours' } : undefined
-    if (isUp) cluster.matches('ours')
-    if (!isUp || !cluster.isStranger('a')) expect(await cluster.accepts('a', 'other')).toBe(false)
+    answer = isUp ? { identity: { clusterId: 'ours' } } : undefined
+    if (isUp) cluster.matches('b', answer.identity)
+    if (!isUp || !cluster.isStranger('a')) expect(await cluster.accepts('a', { clusterId: 'other' })).toBe(false)
     await new Promise(setImmediate)
     vi.advanceTimersByTime(10_000)
   }

@@ -73,11 +73,11 @@ describe('members', () => {
 describe('endpoints', () => {
   test('are taken from the members, and used when those given are gone', async () => {
     const { url, client: direct } = await startRig()
-    await direct.set('/a', '1')
+    const { clusterId } = await direct.set('/a', '1')
     const telling = await startOdd((request, response) => {
       if (telling.asked.length > 1) request.socket.destroy()
       else
-        response.end(
+        response.setHeader('x-etcd-cluster-id', clusterId).end(
           JSON.stringify({
             members: [
               { ...MEMBER, clientURLs: [url] },

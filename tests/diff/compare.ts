@@ -94,6 +94,10 @@ function maskHeader(
       return `Date: ${Math.abs(Date.parse(value) - observation.sentMs) < 60_000 && /^\w{3}, .* GMT$/.test(value) ? '*' : value}`
     case 'X-Etcd-Cluster-Id':
       return `${name}: ${/^[1-9a-f][0-9a-f]{0,15}$/.test(value) ? '*' : value}`
+    // muster's own, as COMPATIBILITY.md says.
+    case 'X-Muster-Founding':
+    case 'X-Muster-Disks':
+      return undefined
     case 'X-Raft-Index':
     case 'X-Raft-Term':
       return `${name}: ${/^[1-9]\d*$/.test(value) ? '*' : value}`

@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:https'
 import { onTestFinished } from 'vitest'
+import { identityHeaders } from '../../src/platform/cluster-identity.ts'
 import { TestAuthority } from './certificates.ts'
 import { freePort } from './free-port.ts'
 import { clientOf } from './odd-server.ts'
@@ -30,14 +31,14 @@ export async function startSecureOdd(answer) {
   return { url: `https://127.0.0.1:${port}`, port, asked, sockets, stop }
 }
 
-/** A member whose `clusterId` and `isHealthy` a test may change. Every key has that id as its value. */
-export async function startOfCluster(clusterId) {
+/** A member whose `clusterId`, `founding`, `disks` and `isHealthy` a test may change. Every key has its founding, or else that id, as its value. */
+export async function startOfCluster(clusterId, more = {}) {
   const server = await startSecureOdd(({ url }, response) => {
-    const node = { key: '/a', value: server.clusterId }
-    response.writeHead(server.isHealthy || url === '/v2/members' ? 200 : 503, { 'x-etcd-cluster-id': server.clusterId })
-    response.end(JSON.stringify({ action: 'get', node, members: [], index: 1, checksums: [0], failed: [] }))
+    const node = { key: '/a', value: server.founding ?? server.clusterId }
+    response.writeHead(server.isHealthy || url === '/v2/members' ? 200 : 503, identityHeaders(server))
+    response.end(JSON.stringify({ action: 'get', node, members: server.members, index: 1, checksums: [0], failed: [] }))
   })
-  return Object.assign(server, { clusterId, isHealthy: true })
+  return Object.assign(server, { clusterId, isHealthy: true, members: [], ...more })
 }
 
 /** As `clientOf`, with the CA and the token. */

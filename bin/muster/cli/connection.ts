@@ -11,7 +11,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { ClientOptions } from '../../../src/client/options.ts'
+import type { ClientLogger, ClientOptions } from '../../../src/client/options.ts'
 import { type ClientTls, readPassword, readToken } from '../../../src/client/transport/credentials.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
 import {
@@ -23,6 +23,7 @@ import {
   serversOf,
   variable,
 } from './endpoints.ts'
+import { say } from './exit.ts'
 import { durationMs, withUnit } from './go-values.ts'
 import { noteConnection } from './hints.ts'
 
@@ -59,6 +60,12 @@ interface TlsTexts {
   readonly ca?: string
   readonly cert?: string
   readonly key?: string
+}
+
+/** For commands that keep no log. */
+const STANDARD_ERROR: ClientLogger = {
+  debug: () => {},
+  warn: (fields, message) => say('reason' in fields ? `${message} (${fields.reason})` : message),
 }
 
 /** Adds the options that all commands share. They are taken before the command's name and after it. */
@@ -108,6 +115,7 @@ export async function connectionOf(
   return {
     endpoints,
     tls,
+    logger: STANDARD_ERROR,
     ...(flags.sync === false ? { syncMs: 0 } : {}),
     ...(findEndpoints === undefined ? {} : { findEndpoints }),
     ...(auth === undefined ? {} : { auth }),
@@ -145,7 +153,13 @@ export function tlsFilesOf(flags: ConnectionFlags): TlsFiles {
 export async function otherConnectionOf(flags: OtherClusterFlags, endpoints: string): Promise<ClientOptions> {
   const auth = flags.fromUsername === undefined ? undefined : await withPassword(flags.fromUsername, process.stderr)
   const tls = readTls({ caFile: flags.fromCaFile, certFile: flags.fromCertFile, keyFile: flags.fromKeyFile })
-  return { endpoints: endpointsIn(endpoints), tls, syncMs: 0, ...(auth === undefined ? {} : { auth }) }
+  return {
+    endpoints: endpointsIn(endpoints),
+    tls,
+    logger: STANDARD_ERROR,
+    syncMs: 0,
+    ...(auth === undefined ? {} : { auth }),
+  }
 }
 
 /** The flags for a second cluster. */

@@ -11,7 +11,7 @@ import type { Command } from 'commander'
 import { Endpoints, withoutLogin } from '../../../src/client/failover/endpoints.ts'
 import { tlsSentence } from '../../../src/client/transport/tls-failures.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
-import { systemCas } from '../../../src/platform/system-cas.ts'
+import { verifyingOptions } from '../../../src/platform/tls-trust.ts'
 import { ownClientUrl } from '../../../src/server/config/own-url.ts'
 import { type ConnectionFlags, connectionCa, tlsFilesOf } from '../cli/connection.ts'
 import { areServersGiven, areServersInVariables, ourVariable, serversOf, variable } from '../cli/endpoints.ts'
@@ -114,16 +114,11 @@ function tlsOptions(flags: HealthcheckFlags, { isOwn, servername }: Asked): Requ
   // The member's own: one certificate commonly serves both ends.
   const cert = certFile ?? ourVariable('CERT_FILE') ?? variable('ETCD_CERT_FILE')
   const key = keyFile ?? ourVariable('KEY_FILE') ?? variable('ETCD_KEY_FILE')
-  return {
+  const own = {
     ...(servername === undefined ? {} : { servername }),
-    ...(ca !== undefined ? { ca } : isOwn ? { rejectUnauthorized: false } : trusted()),
     ...(cert === undefined || key === undefined ? {} : { cert: readFileSync(cert), key: readFileSync(key) }),
   }
-}
-
-function trusted(): RequestOptions {
-  const roots = systemCas()
-  return roots.length === 0 ? {} : { ca: [...roots] }
+  return isOwn && ca === undefined ? { ...own, rejectUnauthorized: false } : verifyingOptions({ ...own, ca })
 }
 
 /** Prints one line about the member and says whether it is healthy. */

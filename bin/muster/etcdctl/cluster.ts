@@ -5,12 +5,13 @@
  * `--debug`. Leaves to others: the choice of a member, connections and TLS (the client), what to ask (the commands).
  *
  * Unlike etcdctl it never sends a write to a second server when the first may have got it; and where the members publish URLs
- * that cannot be reached from here, those that were given are asked in the end.
+ * that cannot be reached from here, or that lead to another cluster, those that were given are asked.
  */
 
 import process from 'node:process'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { Choice, shuffled } from '../../../src/client/failover/choice.ts'
+import { failoverUrls } from '../../../src/client/failover/own-cluster.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { Http } from '../../../src/client/transport/http.ts'
 import { ShortWire } from '../../../src/client/transport/short-wire.ts'
@@ -107,6 +108,11 @@ export class Cluster {
     return this.#choice.all
   }
 
+  /** Whether members have advertised URLs that were not given. */
+  get hasAdvertisedUrls(): boolean {
+    return this.endpoints.some((url) => !this.#given.includes(url))
+  }
+
   /** A line for `--debug`. */
   note(line: string): void {
     if (this.debug) process.stderr.write(`${line}\n`)
@@ -151,7 +157,8 @@ export class Cluster {
     let isUnconnected = true
     let isUnsure = false
     let refusal: AskFailed | undefined
-    for (const endpoint of new Set([...this.endpoints, ...this.#given])) {
+    const untried = new Set([...this.endpoints, ...this.#given])
+    for (const endpoint of untried) {
       this.#showCurl(endpoint, question)
       try {
         const reply = await this.#askOne(endpoint, question, total)
@@ -161,6 +168,11 @@ export class Cluster {
       } catch (error) {
         if (total?.aborted === true) throw new AskFailed('context deadline exceeded', true)
         if (!(error instanceof ClientError)) throw error
+        if (error.code === 'MUSTER_CLIENT_OTHER_CLUSTER') {
+          // The other advertised URLs will lead there too, and each would cost a round trip.
+          for (const url of untried) if (!this.#given.includes(url)) untried.delete(url)
+          this.#choice = new Choice(this.#given)
+        }
         if (question.method !== 'GET') refusal ??= refusalIn(error)
         failures.push(etcdctlMessage(error, endpoint))
         const advice = this.#adviceOn(error, endpoint)
@@ -214,8 +226,8 @@ export class Cluster {
     const before = this.endpoints.join(',')
     this.note(`start to sync cluster using endpoints(${before})`)
     try {
-      const published = (await this.members()).flatMap(({ clientURLs }) => clientURLs)
-      if (published.length === 0) {
+      const members = await this.members()
+      if (members.every(({ clientURLs }) => clientURLs.length === 0)) {
         throw new CommandFailed(
           STATUS.refused,
           'etcd cluster has no published client endpoints.',
@@ -223,7 +235,7 @@ export class Cluster {
           'Error:  client: no endpoints available',
         )
       }
-      const asked = published.filter((url) => this.mayAsk(url))
+      const asked = failoverUrls(members).filter((url) => this.mayAsk(url))
       const isNew = [...asked].sort().join() !== [...this.endpoints].sort().join()
       if (asked.length > 0 && isNew) this.#choice = new Choice(shuffled(asked))
     } catch (error) {
@@ -293,6 +305,7 @@ function etcdctlMessage(error: ClientError, endpoint: string): string {
     return `client: etcd member ${endpoint} returns server error [${error.status}]`
   }
   if (error.code === 'MUSTER_CLIENT_TIMEOUT') return `client: endpoint ${endpoint} exceeded header timeout`
+  if (error.code === 'MUSTER_CLIENT_OTHER_CLUSTER') return `client: ${error.message}`
   const cause = causeOf(error)
   const refusal = refusalOf(cause)
   if (refusal !== undefined) return `remote error: tls: ${refusal}`

@@ -155,8 +155,9 @@ interface Follower {
 /** All changes, for ever. */
 async function follow(cluster: Cluster, key: string, flags: WatchFlags, follower: Follower): Promise<void> {
   const { afterIndex = 0, recursive = false } = flags
-  const endpoints = [...new Set([...cluster.endpoints, ...cluster.options.endpoints])]
-  await using client = new MusterClient({ ...cluster.options, endpoints, hooks: outageNotes(cluster) })
+  await using client = new MusterClient({ ...cluster.options, hooks: outageNotes(cluster) })
+  // The client would learn of the other members only a second later. If it fails now, it tries again then.
+  if (cluster.hasAdvertisedUrls) await client.sync().catch(() => {})
   try {
     for await (const seen of client.watch(key, { recursive, from: afterIndex > 0 ? afterIndex + 1 : 0 })) {
       if (seen.kind === 'event') await follower.event(seen.event, seen.index)

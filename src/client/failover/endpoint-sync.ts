@@ -1,10 +1,11 @@
 /**
  * Endpoints from the cluster itself, and from `findEndpoints`.
  *
- * Owns: when they are asked for, which published URLs are believed, and a lean client's return to its own member. Leaves to others: the list (endpoints).
+ * Owns: when they are asked for, and a lean client's return to its own member. Leaves to others: the list (endpoints), and whose server
+ * a URL leads to (own-cluster).
  *
- * A published URL may lead elsewhere from here: `localhost`, or an address inside a container network. So unless the program has asked for
- * syncing, a URL is used only once it has answered as a member of this cluster.
+ * A published URL may be useless from here: `localhost`, or an address inside a container network. So unless the program has asked for
+ * syncing, a URL is added only once it has answered. A failover then loses no time there.
  */
 import type { MemberJson } from '../../api.ts'
 import type { Members } from '../cluster/members.ts'
@@ -12,12 +13,13 @@ import type { CallOptions } from '../keys/key-options.ts'
 import type { ClientOptions } from '../options.ts'
 import { CROWDED_MS, type Http } from '../transport/http.ts'
 import { ENDPOINTS_MAX } from './choice.ts'
+import { MEMBERS } from './fetch-identity.ts'
+import { failoverUrls } from './own-cluster.ts'
 
 /** Before the first round, and after a sign of change. A program that asks one thing and ends makes none. */
 const SOON_MS = 1_000
 /** A client that hears of changes asks in one of so many rounds. */
 const SPARED_ROUNDS = 10
-const MEMBERS = '/v2/members'
 const LOOPBACK = /^https?:\/\/(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(?:[:/]|$)/
 
 /** Keeps the endpoints of one client. */
@@ -62,7 +64,7 @@ export class EndpointSync {
   }
 
   #learn(): void {
-    this.#http.endpoints.learn([...this.#published, ...this.#found])
+    this.#http.endpoints.learn(this.#published, this.#found)
   }
 
   #askSoon(): void {
@@ -115,22 +117,21 @@ export class EndpointSync {
     this.#asked = current
     for (const endpoint of new Set([current, ...urls])) {
       const answer = await this.#http.probe(endpoint, MEMBERS, this.#http.cluster.isStranger(endpoint))
-      if (answer === undefined || answer.clusterId === '') continue
-      if (!(await this.#http.cluster.accepts(endpoint, answer.clusterId))) continue
+      if (answer === undefined || answer.identity.clusterId === '') continue
+      if (!(await this.#http.cluster.accepts(endpoint, answer.identity))) continue
       const { members } = JSON.parse(answer.text) as { readonly members: readonly Partial<MemberJson>[] }
       const published = members.flatMap(({ clientURLs }) => clientURLs ?? []).slice(0, ENDPOINTS_MAX)
       this.#published = published.filter((url) => urls.includes(url))
-      // A lone member is where we have just asked. And all that run with the defaults have the same id.
-      const unknown = members.length < 2 ? [] : published.filter((url) => !urls.includes(url))
-      await Promise.all(unknown.map((url) => this.#verify(url, endpoint, answer.clusterId)))
+      const unknown = failoverUrls(members).filter((url) => !urls.includes(url))
+      await Promise.all(unknown.map((url) => this.#verify(url, endpoint)))
       this.#isComplete = unknown.every((url) => this.#published.includes(url) || !isWorthVerifying(url, endpoint))
       return this.#learn()
     }
   }
 
-  async #verify(url: string, teller: string, clusterId: string): Promise<void> {
+  async #verify(url: string, teller: string): Promise<void> {
     if (!isWorthVerifying(url, teller)) return
-    if ((await this.#http.probe(url, MEMBERS, true))?.clusterId !== clusterId) return
+    if (!(await this.#http.cluster.admits(url))) return
     this.#published = [...this.#published, url]
     this.#learn()
   }

@@ -24,6 +24,8 @@ interface Endpoint {
 /** Servers of one cluster. */
 export class Endpoints {
   readonly #given: readonly string[]
+  /** Of those, and of what `findEndpoints` found last. */
+  #givenOrigins: ReadonlySet<string>
   /** The caller has said which one comes first. */
   readonly #isOrdered: boolean
   #all: readonly Endpoint[]
@@ -38,6 +40,7 @@ export class Endpoints {
     this.#given = [...new Set(texts.map(parseEndpoint))]
     if (this.#given.length === 0) throw new RangeError('no endpoint is given')
     if (this.#given.length > ENDPOINTS_MAX) throw new RangeError(`more than ${ENDPOINTS_MAX} endpoints are given`)
+    this.#givenOrigins = new Set(this.#given.map(originOf))
     this.#isOrdered = order === 'given' || this.#given.length === 1
     this.#all = this.#isOrdered ? this.#given.map((url) => fresh(url, 0)) : ranked(this.#given, 0)
     this.#choice = new Choice(
@@ -75,6 +78,11 @@ export class Endpoints {
   /** Whether one of them is at that origin. */
   has(origin: string): boolean {
     return this.#all.some(({ url }) => originOf(url) === origin)
+  }
+
+  /** Whether the user named that endpoint or its origin. Others come from the members. */
+  isGiven(url: string): boolean {
+    return this.#givenOrigins.has(originOf(url))
   }
 
   /** The best of those that a call has not asked in vain, or else the best of all. */
@@ -119,8 +127,13 @@ export class Endpoints {
   /**
    * Takes the URLs that the cluster tells of instead of those it told of before. Those that were given stay; what has another
    * scheme than all of them, or is no URL, is left out: credentials do not go from https to http because a member says so.
+   *
+   * @param found by the user's `findEndpoints`, so they count as given.
    */
-  learn(texts: readonly string[]): void {
+  learn(advertised: readonly string[], found: readonly string[] = []): void {
+    const foundOrigins = found.slice(0, ENDPOINTS_MAX).flatMap((text) => URL.parse(text)?.origin ?? [])
+    this.#givenOrigins = new Set([...this.#given.map(originOf), ...foundOrigins])
+    const texts = [...advertised, ...found]
     const schemes = new Set(this.#given.map((url) => new URL(url).protocol))
     const urls = new Set(this.#given)
     for (const text of texts) {

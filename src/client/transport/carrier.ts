@@ -6,6 +6,7 @@
  */
 
 import type { Readable } from 'node:stream'
+import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
 import type { LoginVerdict } from '../errors.ts'
 import { ClientError, LOGIN_VERDICTS } from '../errors.ts'
 import { type Endpoints, originOf } from '../failover/endpoints.ts'
@@ -74,6 +75,7 @@ export interface OpenAnswer {
   readonly raftTerm: number
   /** `X-Etcd-Cluster-Id`; empty when the server sent none, as etcd 0.4. */
   readonly clusterId: string
+  readonly identity: ClusterIdentity
   /** Which server answered. */
   readonly endpoint: string
   readonly body: AnswerBody
@@ -105,12 +107,14 @@ export async function openAnswer(
     const { status, headers, body } = await request(origin, path)
     const location = status > 300 && status < 400 ? elsewhere(headers['location'], origin + path) : undefined
     if (location === undefined || redirects >= REDIRECTS_MAX) {
+      const identity = identityIn(headers)
       return {
         status,
         index: Number(headers['x-etcd-index'] ?? 0),
         raftIndex: Number(headers['x-raft-index'] ?? 0),
         raftTerm: Number(headers['x-raft-term'] ?? 0),
-        clusterId: String(headers['x-etcd-cluster-id'] ?? ''),
+        clusterId: identity.clusterId,
+        identity,
         isStale: 'x-muster-stale-ms' in headers,
         login: LOGIN_VERDICTS.find((verdict) => verdict === headers['x-muster-login']),
         denial: denialIn(headers['x-muster-denial']),

@@ -7,7 +7,8 @@
 import type { Socket } from 'node:net'
 import { buildConnector } from 'undici'
 import { hostNames } from '../../platform/host-names.ts'
-import { systemCaContext } from '../../platform/system-cas.ts'
+import { verifyingOptions } from '../../platform/tls-trust.ts'
+import type { ConnectionGuard } from '../failover/own-cluster.ts'
 import { CONNECT_MS_MAX, type Settings } from '../options.ts'
 import type { ClientTls } from './credentials.ts'
 import { refusalOf } from './tls-failures.ts'
@@ -22,22 +23,20 @@ export type Connector = (
   onSocket?: (socket: Socket) => void,
 ) => void
 
-/** @param timeout for TCP and TLS together, in milliseconds; 0: the caller has its own. */
-export function connectorOf({ credentials, connect }: Settings, timeout: number): Connector {
+/** @param timeout for TCP and TLS together, and again for the guard, in milliseconds; 0: the caller has its own. */
+export function connectorOf({ credentials, connect, guard }: Settings, timeout: number): Connector {
   const options = { timeout, allowH2: false, keepAliveInitialDelay: KEEP_ALIVE_MS, lookup: hostNames.lookup }
   const plain = buildConnector(options)
   let secure: { readonly tls: ClientTls; readonly connector: buildConnector.connector } | undefined
   // A new connector has no TLS sessions, which would go on under the old certificate.
   const secureConnector = (): buildConnector.connector => {
     const tls = credentials.tls()
-    if (secure?.tls !== tls) {
-      const trust = tls.ca === undefined ? { secureContext: systemCaContext(tls) } : {}
-      secure = { tls, connector: buildConnector({ ...options, ...tls, ...trust }) }
-    }
+    if (secure?.tls !== tls) secure = { tls, connector: buildConnector({ ...options, ...verifyingOptions(tls) }) }
     return secure.connector
   }
-  const open = async (...[target, done, onSocket]: Parameters<Connector>): Promise<void> => {
+  const open = async (...[target, ready, onSocket]: Parameters<Connector>): Promise<void> => {
     const origin = `${target.protocol}//${target.host}`
+    const done = onceChecked(guard, origin, timeout, ready)
     const made = connect(origin)
     // Of a socket undici uses what every stream has. It is not ready to be called back at once.
     if (made !== undefined) return queueMicrotask(() => done(null, made as Socket))
@@ -48,6 +47,23 @@ export function connectorOf({ credentials, connect }: Settings, timeout: number)
     onSocket?.(socket as Socket)
   }
   return (target, done, onSocket) => void open(target, done, onSocket).catch((error: Error) => done(error, null))
+}
+
+/** Holds a new connection back from undici until `guard` has passed it. To undici, one that fails was never made. */
+export function onceChecked(
+  guard: ConnectionGuard,
+  origin: string,
+  timeoutMs: number,
+  ready: buildConnector.Callback,
+): buildConnector.Callback {
+  return (...outcome) => {
+    const [error, socket] = outcome
+    if (error !== null || !guard.needsCheck(origin)) return ready(...outcome)
+    guard.check(origin, socket, timeoutMs).then(
+      () => ready(null, socket),
+      (refusal: Error) => ready(refusal, null),
+    )
+  }
 }
 
 /**

@@ -60,6 +60,10 @@ export function asClientError(
 ): ClientError {
   if (thrown instanceof ClientError) return thrown
   const fate = { definite: definite && earlier === undefined, retriable: true, cause: earlier ?? thrown }
+  if (thrown instanceof Stranger)
+    return new ClientError('MUSTER_CLIENT_OTHER_CLUSTER', `another cluster answers at ${endpoint}`, fate)
+  if (thrown instanceof IdentityRefused && thrown.status >= 500)
+    return errorOf({ status: thrown.status, text: thrown.text, index: 0, reads: fate.definite, earlier })
   const { code, message } = describe(thrown)
   if (code === 'UND_ERR_HEADERS_TIMEOUT' || code === 'UND_ERR_BODY_TIMEOUT') {
     return new ClientError('MUSTER_CLIENT_TIMEOUT', `${endpoint} did not answer in time`, fate)
@@ -91,8 +95,32 @@ export class Stranger extends Error {
   override readonly message = 'another cluster answers at that address'
 }
 
+/** A server has not shown which cluster it belongs to, and so got no request. */
+export class IdentityRefused extends Error {
+  readonly status: number
+  readonly text: string
+
+  constructor(status: number, text: string) {
+    super(`it does not say which cluster it belongs to: GET /v2/members got status ${status}`)
+    this.status = status
+    this.text = text
+  }
+}
+
 export function staleError(endpoint: string): ClientError {
   return new ClientError('MUSTER_CLIENT_NO_LEADER', `${endpoint} is behind, or has no leader: its data may be stale`, {
+    definite: true,
+    retriable: true,
+  })
+}
+
+/** Whether another server, or the same one later, may answer better. */
+export function isServersFault(error: ClientError): boolean {
+  return error.retriable && !(error instanceof ApiError && error.status < 500)
+}
+
+export function busyError(what: string, limit: string): ClientError {
+  return new ClientError('MUSTER_CLIENT_BUSY', `too many ${what} are under way (${limit} reached)`, {
     definite: true,
     retriable: true,
   })

@@ -10,16 +10,18 @@
 
 import { addAbortListener } from 'node:events'
 import { backoffMs, pause } from '../../platform/backoff.ts'
+import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import type { LoginVerdict } from '../errors.ts'
-import { ApiError, ClientError, isRefusal, isStoreFull } from '../errors.ts'
+import { ApiError, type ClientError, isRefusal, isStoreFull } from '../errors.ts'
 import { Endpoints } from '../failover/endpoints.ts'
+import { MEMBERS } from '../failover/fetch-identity.ts'
 import { LeaderCheck } from '../failover/leader-check.ts'
 import { OwnCluster } from '../failover/own-cluster.ts'
 import { RetryBudget } from '../failover/retry-budget.ts'
 import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from '../options.ts'
 import { StreamSupport } from '../watch/stream-support.ts'
 import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
-import { asClientError, closedError, errorOf, Stranger, staleError } from './failures.ts'
+import { asClientError, busyError, closedError, errorOf, isServersFault, Stranger, staleError } from './failures.ts'
 
 /** A server that takes so long for a new connection has many waiting. Milliseconds. */
 export const CROWDED_MS = 500
@@ -55,9 +57,11 @@ export class Http {
   /** Where polls wait. */
   readonly leaderCheck: LeaderCheck
   readonly streams: StreamSupport
-  readonly cluster = new OwnCluster({
+  readonly cluster: OwnCluster = new OwnCluster({
     urls: () => this.endpoints.urls,
+    isGiven: (url) => this.endpoints.isGiven(url),
     probe: (url, target) => this.probe(url, target, true),
+    warn: (fields, message) => this.settings.logger?.warn(fields, message),
   })
   /** Called when the list of members may be another one. */
   doubtMembers = (): void => {}
@@ -73,7 +77,7 @@ export class Http {
   /** @throws RangeError on options that make no sense. */
   constructor(options: ClientOptions, makeWire: (settings: Settings) => Carrier) {
     this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random')
-    this.settings = settingsOf(options)
+    this.settings = settingsOf(options, this.cluster)
     this.leaderCheck = new LeaderCheck(this, this.settings.leaderLookMs)
     this.streams = new StreamSupport(options.streams ?? true)
     if (options.retry?.attemptsMax === undefined) this.#budget = new RetryBudget(this.settings.lean)
@@ -119,7 +123,7 @@ export class Http {
     endpoint: string,
     target: string,
     isAnonymous: boolean,
-  ): Promise<Pick<Answer, 'text' | 'clusterId'> | undefined> {
+  ): Promise<{ readonly text: string; readonly identity: ClusterIdentity } | undefined> {
     // It may be the only way to learn of other members, so it must get past requests that hang at this one.
     const ask = { method: 'GET', target, isAnonymous, isUrgent: true } as const
     const isOnlyWay = this.settings.lean && this.endpoints.count === 1 && endpoint === this.endpoints.current
@@ -131,7 +135,7 @@ export class Http {
         this.endpoints,
       )
       const text = await readAll(open, ask)
-      return open.status === 200 ? { text, clusterId: open.clusterId } : undefined
+      return open.status === 200 ? { text, identity: open.identity } : undefined
     } catch {
       return undefined
     }
@@ -180,7 +184,7 @@ export class Http {
 
   /** A poll begins; call what this returns when it is over. @throws ClientError `MUSTER_CLIENT_BUSY`. */
   beginPoll(): () => void {
-    if (this.#polls >= this.settings.watchesMax) throw busy('watches', 'watchesMax')
+    if (this.#polls >= this.settings.watchesMax) throw busyError('watches', 'watchesMax')
     this.#polls += 1
     return () => {
       this.#polls -= 1
@@ -238,6 +242,7 @@ export class Http {
   async close(): Promise<void> {
     this.#over.abort()
     this.leaderCheck.close()
+    this.cluster.close()
     await this.#wire.close()
   }
 
@@ -248,8 +253,11 @@ export class Http {
     if (ask.timeoutMs !== undefined) checkMs('timeoutMs', ask.timeoutMs)
     ask.signal?.throwIfAborted()
     if (this.#over.signal.aborted) throw closedError(true)
+    // Only a given endpoint can say which cluster the named server has to belong to.
+    if (ask.endpoint !== undefined && this.cluster.identity === undefined && !this.endpoints.isGiven(ask.endpoint))
+      await this.ask({ method: 'GET', target: MEMBERS, signal: ask.signal, timeoutMs: ask.timeoutMs, attemptsMax: 2 })
     // Polls have a bound of their own.
-    if (this.#requests >= this.settings.requestsMax + this.#polls) throw busy('requests', 'requestsMax')
+    if (this.#requests >= this.settings.requestsMax + this.#polls) throw busyError('requests', 'requestsMax')
     this.#requests += 1
     try {
       return await this.#attempts(ask, attempt)
@@ -326,16 +334,17 @@ export class Http {
     return this.#send(endpoint, ask, attempt, false)
   }
 
-  /** @throws Stranger, unless the caller has named the server. */
+  /** @throws Stranger, unless the caller has named a given endpoint. */
   async #sendToOwn(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
-    if (ask.endpoint !== undefined) return this.#sendOnce(endpoint, ask, attempt)
     const { cluster } = this
-    if (cluster.isStranger(endpoint) && !(await unlessAborted(cluster.admits(endpoint), ask.signal)))
+    const isChosen = ask.endpoint !== undefined && this.endpoints.isGiven(endpoint)
+    if (!isChosen && cluster.isStranger(endpoint) && !(await unlessAborted(cluster.admits(endpoint), ask.signal)))
       throw new Stranger()
     const answer = await this.#sendOnce(endpoint, ask, attempt)
-    if (cluster.matches(answer.clusterId)) return answer
+    if (ask.target === MEMBERS && answer.status < 500) cluster.noteMemberList(answer.identity)
+    if (cluster.matches(endpoint, answer.identity) || isChosen) return answer
     answer.body.on('error', () => {})
-    if (await unlessAborted(cluster.accepts(endpoint, answer.clusterId), ask.signal)) {
+    if (await unlessAborted(cluster.accepts(endpoint, answer.identity), ask.signal)) {
       this.doubtMembers()
       return answer
     }
@@ -380,16 +389,4 @@ async function unlessAborted(verdict: Promise<boolean>, signal: AbortSignal | un
 
 function isRead({ method }: Ask): boolean {
   return method === 'GET' || method === 'HEAD'
-}
-
-/** Whether another server, or the same one later, may answer better. */
-function isServersFault(error: ClientError): boolean {
-  return error.retriable && !(error instanceof ApiError && error.status < 500)
-}
-
-function busy(what: string, limit: string): ClientError {
-  return new ClientError('MUSTER_CLIENT_BUSY', `too many ${what} are under way (${limit} reached)`, {
-    definite: true,
-    retriable: true,
-  })
 }

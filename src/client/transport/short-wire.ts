@@ -5,6 +5,7 @@
  * Everything that lives longer has the wire, with its pools. Errors are undici's where Node.js has none of its own.
  */
 
+import { addAbortListener } from 'node:events'
 import type { Agent, IncomingMessage } from 'node:http'
 import process from 'node:process'
 import { hostNames } from '../../platform/host-names.ts'
@@ -25,7 +26,8 @@ const KEPT = { keepAlive: true }
 
 export class ShortWire implements Carrier {
   readonly #settings: Settings
-  readonly #agents = new Map<'http' | 'https', Promise<Agent>>()
+  /** By origin. A command asks at most its endpoints and the members. */
+  readonly #agents = new Map<string, Promise<Agent>>()
   readonly #neverSent = new WeakSet<object>()
 
   constructor(settings: Settings) {
@@ -54,7 +56,8 @@ export class ShortWire implements Carrier {
     const { protocol, hostname, port } = new URL(origin)
     const isSecure = protocol === 'https:'
     const { request } = isSecure ? modules.https() : modules.http()
-    const agent = await this.#agentOf(isSecure)
+    const agent = await this.#agentOf(origin)
+    signal?.throwIfAborted()
     return new Promise((done, failed) => {
       const asked = request({
         // An address of IPv6 stands in brackets in a URL, and nowhere else.
@@ -69,16 +72,25 @@ export class ShortWire implements Carrier {
         ...(signal === undefined ? {} : { signal }),
       })
       let isConnected = false
-      const limit = setTimeout(() => asked.destroy(timeout('UND_ERR_HEADERS_TIMEOUT')), timeoutMs)
+      const limit = setTimeout(() => fail(timeout('UND_ERR_HEADERS_TIMEOUT')), timeoutMs)
       const connecting = setTimeout(() => {
-        if (!isConnected) asked.destroy(timeout('UND_ERR_CONNECT_TIMEOUT'))
+        if (!isConnected) fail(timeout('UND_ERR_CONNECT_TIMEOUT'))
       }, CONNECT_MS_MAX)
+      const aborting = signal && addAbortListener(signal, () => fail(new Error('aborted', { cause: signal.reason })))
       const settle = (): void => {
         clearTimeout(limit)
         clearTimeout(connecting)
+        aborting?.[Symbol.dispose]()
+      }
+      // A request that still waits for the guard reports no error of its own when it is destroyed.
+      const fail = (error: Error): void => {
+        settle()
+        asked.destroy(error)
+        if (!isConnected) this.#neverSent.add(error)
+        failed(error)
       }
       asked.once('socket', (socket) => {
-        isConnected = asked.reusedSocket
+        isConnected = asked.reusedSocket || socket.bytesRead > 0
         if (isConnected) return
         socket.once(isSecure ? 'secureConnect' : 'connect', () => {
           isConnected = true
@@ -90,33 +102,39 @@ export class ShortWire implements Carrier {
         done({ status, headers, body: bodyOf(response, ask.bodyTimeoutMs ?? timeoutMs) })
       })
       asked.on('error', (thrown: NodeJS.ErrnoException) => {
-        settle()
-        const error = thrown.message === 'socket hang up' ? closedByServer(thrown) : withReason(thrown)
-        if (!isConnected) this.#neverSent.add(error)
-        failed(error)
+        fail(thrown.message === 'socket hang up' ? closedByServer(thrown) : withReason(thrown))
       })
       asked.end(form)
     })
   }
 
-  #agentOf(isSecure: boolean): Promise<Agent> {
-    const kind = isSecure ? 'https' : 'http'
-    const known = this.#agents.get(kind)
-    if (known !== undefined) return known
-    const agent = isSecure
-      ? secureAgent(this.#settings.credentials.tls())
-      : Promise.resolve(new (modules.http().Agent)(KEPT))
-    this.#agents.set(kind, agent)
+  #agentOf(origin: string): Promise<Agent> {
+    const agent = this.#agents.get(origin) ?? openAgent(origin, this.#settings)
+    this.#agents.set(origin, agent)
     return agent
   }
 }
 
-/** The machine's CAs take time to read, and plain http does without them. */
+/** Connections to one server. A request gets a new one only once the guard has passed it. */
+async function openAgent(origin: string, { credentials, guard }: Settings): Promise<Agent> {
+  const agent = origin.startsWith('https:') ? await secureAgent(credentials.tls()) : new (modules.http().Agent)(KEPT)
+  const connect = agent.createConnection.bind(agent)
+  agent.createConnection = (options, ready) => {
+    const socket = connect(options)
+    if (!socket || !guard.needsCheck(origin)) return socket
+    guard.check(origin, socket, CONNECT_MS_MAX).then(
+      () => ready?.(null, socket),
+      (refusal: Error) => ready?.(refusal, socket),
+    )
+    return undefined
+  }
+  return agent
+}
+
+/** Plain http does without the code for TLS. */
 async function secureAgent(tls: ClientTls): Promise<Agent> {
-  const { Agent } = modules.https()
-  if (tls.ca !== undefined) return new Agent({ ...KEPT, ...tls })
-  const { systemCaContext } = await import('../../platform/system-cas.ts')
-  return new Agent({ ...KEPT, ...tls, secureContext: systemCaContext(tls) })
+  const { verifyingOptions } = await import('../../platform/tls-trust.ts')
+  return new (modules.https().Agent)({ ...KEPT, ...verifyingOptions(tls) })
 }
 
 /** @param timeoutMs For its next piece; 0: no limit. */

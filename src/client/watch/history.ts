@@ -34,8 +34,11 @@ export type Verdict =
 export class WatchedHistory {
   #index: number
   #clusterId: string
+  /** Of the client's cluster. It also changes for a twin, which has the same cluster id. */
+  #generation: number
 
-  constructor({ index, clusterId }: Position) {
+  constructor({ index, clusterId }: Position, generation = 0) {
+    this.#generation = generation
     this.#index = index
     this.#clusterId = clusterId
   }
@@ -68,11 +71,17 @@ export class WatchedHistory {
     path: string,
     signal: AbortSignal | undefined,
   ): Promise<Verdict> {
-    if (this.#isOther(polled)) return { kind: 'gone', now: polled }
-    if (polled.events.length > 0 || !isShort(polled.index, this.#index)) return { kind: 'same' }
+    const { generation } = http.cluster
+    const hasMoved = generation !== this.#generation
+    const gone = (now: Position): Verdict => {
+      this.#generation = generation
+      return { kind: 'gone', now }
+    }
+    if (this.#isOther(polled)) return gone(polled)
+    if (!hasMoved && (polled.events.length > 0 || !isShort(polled.index, this.#index))) return { kind: 'same' }
     try {
       const now = await http.ask({ method: 'GET', target: keyTarget(path, { quorum: true }), signal })
-      return this.#isOther(now) || isShort(now.index, this.#index) ? { kind: 'gone', now } : { kind: 'lags' }
+      return hasMoved || this.#isOther(now) || isShort(now.index, this.#index) ? gone(now) : { kind: 'lags' }
     } catch (error) {
       // Who may not read it cannot tell.
       if (error instanceof ClientError && !error.retriable) return { kind: 'lags' }

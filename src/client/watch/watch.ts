@@ -91,7 +91,7 @@ export async function* watchBatches(
   const isOver = (): boolean => http.interruption(signal) !== undefined
   const rest = (failures: number, error: ClientError): Promise<void> =>
     http.rest({ method: 'GET', target: keyTarget(full, { wait: true }), signal }, failures, error)
-  const history = new WatchedHistory(after ?? { index: 0, clusterId: '' })
+  const history = new WatchedHistory(after ?? { index: 0, clusterId: '' }, http.cluster.generation)
   let next = after === undefined ? (options.from ?? 0) : after.index + 1
   /** The server at which is waited is behind, and was found to lag only. */
   let lags = false

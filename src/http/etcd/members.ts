@@ -7,6 +7,7 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { MemberJson } from '../../api.ts'
+import { identityHeaders } from '../../platform/cluster-identity.ts'
 import type { Audit } from '../access/audit.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
 import { jsonString } from '../keys/json.ts'
@@ -16,7 +17,7 @@ import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { bodyOf, FOR_ANYONE, FOR_ROOT, wildcardOf } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
-import { replyNotAllowed } from '../routing/reply.ts'
+import { addHeaders, replyNotAllowed } from '../routing/reply.ts'
 import { parsePeerUrls } from './peer-urls.ts'
 
 /** Bytes of a body. A longer one is refused with 413; etcd reads any. */
@@ -29,7 +30,7 @@ type MemberAddAnswer = Parameters<Parameters<MemberPort['memberChanges']['add']>
 export async function memberRoutes(app: FastifyInstance, { member, audit }: RouteContext): Promise<void> {
   // Only those who were admitted see the cluster's id.
   const setHeaders = async (_: FastifyRequest, reply: FastifyReply): Promise<void> => {
-    reply.type(JSON_TYPE).header('x-etcd-cluster-id', member.clusterId)
+    addHeaders(reply.type(JSON_TYPE), identityHeaders(member))
   }
   const config = { access: 'root', bodyBytesMax: BODY_BYTES_MAX, budget: new SharedLimit(BODIES_BYTES_MAX) } as const
 

@@ -9,6 +9,7 @@ import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { ACCESS_UNCONFIRMED, ERRORS, ErrorCode } from '../../api.ts'
 import type { KeyQuestion } from '../../auth/access.ts'
+import { FOUNDING_HEADER } from '../../platform/cluster-identity.ts'
 import type { Failure } from '../../store/commands/outcome.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { Node } from '../../store/tree/node.ts'
@@ -123,8 +124,9 @@ export function sendAnswer(response: ServerResponse, { status, pairs, body, isCh
   response.end(body)
 }
 
-export function errorPairs({ clusterId, freshness }: MemberPort, index: number): string[] {
+export function errorPairs({ clusterId, founding, freshness }: MemberPort, index: number): string[] {
   const pairs = ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', clusterId, 'X-Etcd-Index', `${index}`]
+  if (founding !== undefined) pairs.push(FOUNDING_HEADER, founding)
   if (freshness.isStale) pairs.push('X-Muster-Stale-Ms', `${freshness.ageMs}`)
   return pairs
 }

@@ -69,6 +69,6 @@ async function openRegistry({ discovery, discoveryProxy }: Config): Promise<Regi
   return new (await import('./token-registry.ts')).Registry({ url: discovery, proxy: discoveryProxy })
 }
 
-function peerUrlsOf(members: readonly InitialMember[]): readonly string[] {
+export function peerUrlsOf(members: readonly InitialMember[]): readonly string[] {
   return members.flatMap(({ peerUrls }) => peerUrls.map(({ href }) => href))
 }

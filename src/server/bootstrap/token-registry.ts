@@ -5,7 +5,7 @@
  * when to try again (`token.ts`).
  */
 import { Agent, type Dispatcher, ProxyAgent, request } from 'undici'
-import { systemCaContext } from '../../platform/system-cas.ts'
+import { verifyingOptions } from '../../platform/tls-trust.ts'
 import { DiscoveryError } from './errors.ts'
 
 /** What one member left in the registry. */
@@ -73,7 +73,7 @@ export class Registry {
     this.#url = url.replace(/\/+$/, '')
     const limits = { allowH2: false, maxResponseSize: ANSWER_BYTES_MAX, connectTimeout: readMsMax }
     const isSecure = /^https:/i.test(url) || /^https:/i.test(proxy)
-    const trust = { allowH2: false, ...(isSecure && { secureContext: systemCaContext() }) }
+    const trust = { allowH2: false, ...(isSecure && verifyingOptions()) }
     this.#agent =
       proxy === ''
         ? new Agent({ ...limits, connect: trust })

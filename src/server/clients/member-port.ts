@@ -167,6 +167,10 @@ class ReplicaPort implements EndingMemberPort {
     return this.#replica.members.roster.data.founding || undefined
   }
 
+  get disks(): Readonly<Record<string, string>> {
+    return this.#replica.members.roster.data.disks
+  }
+
   holdingBack(): readonly HoldingBack[] | undefined {
     if (this.#replica.store.level >= Level.transactions) return undefined
     return holdingBack(

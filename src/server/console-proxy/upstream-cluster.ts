@@ -5,11 +5,11 @@
  * (`proxy/exchange.ts`).
  */
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { createSecureContext, type SecureContext } from 'node:tls'
+import type { ConnectionOptions } from 'node:tls'
 import type { Dispatcher } from 'undici'
 import { Choice } from '../../client/failover/choice.ts'
 import type { HttpLog } from '../../http/ports.ts'
-import { systemCaContext } from '../../platform/system-cas.ts'
+import { verifyingOptions } from '../../platform/tls-trust.ts'
 import { Exchange, type ExchangePort, isWatchRequest } from '../proxy/exchange.ts'
 import { Failover } from '../proxy/failover.ts'
 import { Upstreams } from '../proxy/upstreams.ts'
@@ -38,15 +38,15 @@ export class UpstreamCluster {
 
   constructor(urls: readonly string[], tls: UpstreamTlsTexts, log: HttpLog) {
     this.#endpoints = new Choice(urls, () => FAILURE_WAIT_MS)
-    let secureContext: SecureContext | undefined
+    let trust: ConnectionOptions | undefined
     this.#upstreams = new Upstreams({
       dialMsMax: DIAL_MS_MAX,
       writeMsMax: 0,
       readMsMax: 0,
       tls: {
         connectOptions: () => {
-          secureContext ??= tls.ca === undefined ? systemCaContext(tls) : createSecureContext(tls)
-          return { secureContext }
+          trust ??= verifyingOptions(tls)
+          return trust
         },
       },
     })
@@ -61,7 +61,13 @@ export class UpstreamCluster {
       cors: () => [],
       ended: () => {},
     }
-    this.#failover = new Failover({ endpoints: this.#endpoints, port: this.#port, probeMs: PROBE_MS, log })
+    this.#failover = new Failover({
+      endpoints: this.#endpoints,
+      port: this.#port,
+      isGiven: () => true,
+      probeMs: PROBE_MS,
+      log,
+    })
   }
 
   /** Hands a request on as it is, and its answer back as it comes. */

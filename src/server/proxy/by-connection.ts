@@ -4,13 +4,13 @@
  * Owns: finding the members at their client ports, and lending the token. That lets a program such as Traefik, which reads its own
  * credentials only once, outlive a token.
  */
-import { createSecureContext, type SecureContext } from 'node:tls'
+import type { ConnectionOptions } from 'node:tls'
 import { Members } from '../../client/cluster/members.ts'
 import { readConnection } from '../../client/transport/connection-file.ts'
 import { type ClientTls, Credentials } from '../../client/transport/credentials.ts'
 import { Http } from '../../client/transport/http.ts'
 import { Wire } from '../../client/transport/wire.ts'
-import { systemCaContext } from '../../platform/system-cas.ts'
+import { verifyingOptions } from '../../platform/tls-trust.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
@@ -19,7 +19,7 @@ import type { ProxyServerOptions } from './proxy-server.ts'
 const LOOPBACK = /^(127\.|::1$)/
 
 /** Client URLs stand where other proxies have peer URLs. */
-type Way = Pick<ProxyServerOptions, 'peerUrls' | 'findPeers' | 'list' | 'tls' | 'login' | 'remember'>
+type Way = Pick<ProxyServerOptions, 'peerUrls' | 'givenUrls' | 'findPeers' | 'list' | 'tls' | 'login' | 'remember'>
 
 /** @throws MemberError MUSTER_PROXY_CONNECTION */
 export function byConnection(
@@ -39,9 +39,11 @@ export function byConnection(
   } catch (error) {
     throw new MemberError('MUSTER_PROXY_CONNECTION', (error as Error).message, error)
   }
-  let trust: { readonly tls: ClientTls; readonly secureContext: SecureContext } | undefined
+  let trust: { readonly tls: ClientTls; readonly options: ConnectionOptions } | undefined
+  const { endpoints } = readConnection(connectionFile)
   return {
-    peerUrls: readConnection(connectionFile).endpoints,
+    peerUrls: endpoints,
+    givenUrls: endpoints,
     findPeers: async () => readConnection(connectionFile).endpoints,
     remember: () => {},
     list: async (url) => {
@@ -53,14 +55,17 @@ export function byConnection(
         const clientURLs = member.clientURLs.filter((own) => own.startsWith('https:') || !url.startsWith('https:'))
         return { clientURLs, peerURLs: clientURLs }
       })
-      return { members, clusterId: http.cluster.id }
+      // What the members advertise may lead nowhere from here, or to another cluster.
+      const { origin, pathname } = new URL(url)
+      const isAdvertised = members.some(({ clientURLs }) => clientURLs.some((own) => URL.parse(own)?.origin === origin))
+      if (!isAdvertised && pathname === '/') members.push({ clientURLs: [origin], peerURLs: [url] })
+      return { members, identity: http.cluster.identity }
     },
     tls: {
       connectOptions: () => {
         const tls = credentials.tls()
-        if (trust?.tls !== tls)
-          trust = { tls, secureContext: tls.ca === undefined ? systemCaContext() : createSecureContext(tls) }
-        return { secureContext: trust.secureContext }
+        if (trust?.tls !== tls) trust = { tls, options: verifyingOptions(tls) }
+        return trust.options
       },
     },
     login: () => {

@@ -12,7 +12,8 @@ import type { Dispatcher } from 'undici'
 import type { OwnCluster } from '../../client/failover/own-cluster.ts'
 import { Stranger } from '../../client/transport/failures.ts'
 import { send, sendMessage } from '../../http/response/send.ts'
-import { clusterIdIn, requestHeaders, responseHeaders } from './headers.ts'
+import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
+import { requestHeaders, responseHeaders } from './headers.ts'
 
 /** A request body goes out in pieces of so many bytes, so that a member that takes none is noticed. */
 const PIECE_BYTES = 64 * 1024
@@ -133,16 +134,17 @@ export class Exchange implements Dispatcher.DispatchHandler {
     const raw = controller.rawHeaders
     const pairs = Array.isArray(raw) ? responseHeaders(raw) : []
     const begin = (): void => this.#begin(status, statusText, pairs)
-    const clusterId = clusterIdIn(headers)
-    if (this.#cluster?.matches(clusterId) === false) void this.#judge(controller, clusterId, begin)
+    const seen = identityIn(headers)
+    if (this.#cluster?.matches(this.#urls[this.#at] as string, seen) === false)
+      void this.#judge(controller, seen, begin)
     else begin()
   }
 
-  async #judge(controller: Dispatcher.DispatchController, clusterId: string, begin: () => void): Promise<void> {
+  async #judge(controller: Dispatcher.DispatchController, seen: ClusterIdentity, begin: () => void): Promise<void> {
     const held = [begin]
     this.#held = held
     controller.pause()
-    const isOurs = await this.#cluster?.accepts(this.#urls[this.#at] as string, clusterId)
+    const isOurs = await this.#cluster?.accepts(this.#urls[this.#at] as string, seen)
     if (!isOurs) controller.abort(new Stranger())
     this.#held = undefined
     if (this.#isOver) return

@@ -6,12 +6,16 @@
  */
 import type { ServerResponse } from 'node:http'
 import type { Choice } from '../../client/failover/choice.ts'
-import { OwnCluster } from '../../client/failover/own-cluster.ts'
+import { MEMBERS } from '../../client/failover/fetch-identity.ts'
+import { OwnCluster, type OwnClusterPort } from '../../client/failover/own-cluster.ts'
+import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import type { Exchange, ExchangePort } from './exchange.ts'
 import { HangDetector } from './hang-detector.ts'
 import { type Probed, probe } from './probe.ts'
 
-export interface FailoverOptions {
+export interface FailoverOptions extends Pick<OwnClusterPort, 'isGiven' | 'refresh'> {
+  /** As it was saved by an earlier run. */
+  readonly identity?: ClusterIdentity | undefined
   readonly endpoints: Choice
   readonly port: Pick<ExchangePort, 'to' | 'proxyId'>
   /** How long a member may take to answer a probe, and the rest between two rounds of them. Milliseconds. */
@@ -21,10 +25,7 @@ export interface FailoverOptions {
 
 /** Probes from the moment it is made. */
 export class Failover {
-  readonly cluster = new OwnCluster({
-    urls: () => this.#options.endpoints.all,
-    probe: (url, path) => this.#probe(url, path).then((answer) => (answer?.status === 200 ? answer : undefined)),
-  })
+  readonly cluster: OwnCluster
   readonly #options: FailoverOptions
   readonly #hangDetector: HangDetector
   /** At most one for each connection of a client. */
@@ -33,8 +34,16 @@ export class Failover {
   #ownUrl: string | undefined
 
   constructor(options: FailoverOptions) {
-    const { endpoints, probeMs } = options
+    const { endpoints, probeMs, isGiven, refresh, log } = options
     this.#options = options
+    const port: OwnClusterPort = {
+      urls: () => endpoints.all,
+      isGiven,
+      refresh,
+      probe: (url, path) => this.#probe(url, path).then((answer) => (answer?.status === 200 ? answer : undefined)),
+      warn: (fields, message) => log.warn(fields, message),
+    }
+    this.cluster = new OwnCluster(port, options.identity)
     this.#hangDetector = new HangDetector({
       restMs: probeMs,
       inUse: () => this.#inUse(),
@@ -76,9 +85,9 @@ export class Failover {
     const answer = await this.#probe(url, '/health')
     if (answer === undefined && url === this.#ownUrl) this.#ownUrl = undefined
     if (answer === undefined || answer.status >= 500) return false
-    if (cluster.id === '' || (url === this.#ownUrl && !cluster.isStranger(url))) return true
-    const listed = await this.#probe(url, '/v2/members')
-    if (listed === undefined || !(await cluster.accepts(url, listed.clusterId))) return false
+    if (cluster.identity === undefined || (url === this.#ownUrl && !cluster.isStranger(url))) return true
+    const listed = await this.#probe(url, MEMBERS)
+    if (listed === undefined || !(await cluster.accepts(url, listed.identity))) return false
     this.#ownUrl = url
     return true
   }

@@ -23,11 +23,6 @@ const NOT_SENT = new Set([...ONE_HOP, 'content-length', 'expect'])
 /** Names the proxies that a request has passed, so that one knows it when it comes back. */
 export const PASSED_HEADER = 'muster-proxies'
 
-/** Empty: the answer does not say. */
-export function clusterIdIn(headers: Readonly<Record<string, unknown>>): string {
-  return String(headers['x-etcd-cluster-id'] ?? '')
-}
-
 /** Flat pairs for the member. @param proxyId of the proxy that sends it on. @param raw flat pairs as received. @param from the client's address. */
 export function requestHeaders(
   raw: readonly string[],

@@ -5,6 +5,9 @@
  * itself (`list`, a port), remembering it (`cluster-file.ts`).
  */
 
+import type { OwnCluster } from '../../client/failover/own-cluster.ts'
+import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
+
 /** One member as the peers list it. */
 interface ListedMember {
   readonly peerURLs: readonly string[]
@@ -12,20 +15,22 @@ interface ListedMember {
 }
 
 export interface MemberList {
-  readonly clusterId?: string
+  readonly identity?: ClusterIdentity | undefined
   readonly members: readonly ListedMember[]
 }
 
 export interface MembershipOptions {
   /** Where to begin: at least one. */
   readonly peerUrls: readonly string[]
-  /** Where the settings say that members are, now. Asked when none of the known ones answers. */
+  /** Where the settings say that members are. Only these may lead to another cluster. */
+  readonly givenUrls: readonly string[]
+  /** The same as it is now, where that may change. Asked when none of the known members answers. */
   readonly findPeers?: (() => Promise<readonly string[]>) | undefined
   readonly refreshMs: number
   /** Asks at one peer URL. Rejects when there is no answer. */
   readonly list: (peerUrl: string) => Promise<MemberList>
-  /** Whether a list with this id is that of our cluster. */
-  readonly accepts: (peerUrl: string, clusterId: string) => Promise<boolean>
+  /** Decides whose list counts. */
+  readonly cluster: Pick<OwnCluster, 'identity' | 'matches' | 'accepts'>
   /** Called with what was learned, whenever it is news. */
   readonly learned: (clientUrls: readonly string[], peerUrls: readonly string[]) => void
   readonly log: {
@@ -40,11 +45,12 @@ const HURRY_MS = 1000
 export class Membership {
   readonly #options: MembershipOptions
   #peerUrls: readonly string[]
+  #givenUrls: readonly string[]
   #known = ''
   #hasClients = false
   /** Why nobody answered in the last round, as the log has it. */
   #silence = ''
-  #isAsking = false
+  #asking: Promise<void> | undefined
   #lastAskedMs = 0
   #timer: NodeJS.Timeout | undefined
   #stopped = false
@@ -52,11 +58,20 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options
     this.#peerUrls = options.peerUrls
+    this.#givenUrls = options.givenUrls
   }
 
-  /** Asks now, and from then on every so often. */
-  start(): void {
-    void this.#ask()
+  /** Asks now, unless it does already, and from then on every so often. */
+  refresh(): Promise<void> {
+    clearTimeout(this.#timer)
+    this.#asking ??= this.#ask().finally(() => (this.#asking = undefined))
+    return this.#asking
+  }
+
+  /** Whether the settings name that URL, or one with its origin. */
+  isGiven(url: string): boolean {
+    const origin = URL.parse(url)?.origin
+    return this.#givenUrls.some((given) => URL.parse(given)?.origin === origin)
   }
 
   stop(): void {
@@ -66,22 +81,20 @@ export class Membership {
 
   /** No member could be reached: who is in the cluster may have changed. */
   hurry(): void {
-    if (this.#stopped || this.#isAsking) return
+    if (this.#stopped || this.#asking !== undefined) return
     clearTimeout(this.#timer)
     this.#later(Math.max(0, this.#lastAskedMs + HURRY_MS - performance.now()))
   }
 
   #later(ms: number): void {
-    this.#timer = setTimeout(() => void this.#ask(), ms)
+    this.#timer = setTimeout(() => void this.refresh(), ms)
   }
 
   async #ask(): Promise<void> {
-    this.#isAsking = true
     this.#lastAskedMs = performance.now()
     const reasons: string[] = []
     const members =
       (await this.#firstAnswer(this.#peerUrls, reasons)) ?? (await this.#firstAnswer(await this.#otherPeers(), reasons))
-    this.#isAsking = false
     if (this.#stopped) return
     if (members !== undefined) this.#take(members)
     else if (reasons.join('; ') !== this.#silence) {
@@ -96,22 +109,30 @@ export class Membership {
 
   async #otherPeers(): Promise<readonly string[]> {
     if (this.#stopped) return []
-    const found = (await this.#options.findPeers?.().catch(() => [])) ?? []
-    return found.filter((url) => !this.#peerUrls.includes(url))
+    const askedAsGiven = this.#peerUrls.filter((url) => this.isGiven(url))
+    this.#givenUrls = (await this.#options.findPeers?.().catch(() => undefined)) ?? this.#givenUrls
+    return this.#givenUrls.filter((url) => !askedAsGiven.includes(url))
   }
 
   async #firstAnswer(peerUrls: readonly string[], reasons: string[]): Promise<readonly ListedMember[] | undefined> {
+    const { cluster } = this.#options
+    const foreign = new Map<string, MemberList & { readonly identity: ClusterIdentity }>()
     for (const peerUrl of peerUrls) {
       try {
-        const { members, clusterId = '' } = await this.#options.list(peerUrl)
+        const { members, identity = { clusterId: '' } } = await this.#options.list(peerUrl)
         if (this.#stopped) return undefined
         if (members.length === 0) reasons.push(`${peerUrl} lists no members`)
-        else if (await this.#options.accepts(peerUrl, clusterId)) return members
-        else reasons.push(`${peerUrl} belongs to another cluster`)
+        else if (cluster.matches(peerUrl, identity)) return members
+        else foreign.set(peerUrl, { members, identity })
       } catch (error) {
         reasons.push((error as Error).message)
       }
       if (this.#stopped) return undefined
+    }
+    // Last, because just after a start no client URL is known at which our own cluster could show that it is healthy.
+    for (const [peerUrl, { members, identity }] of foreign) {
+      if (await cluster.accepts(peerUrl, identity)) return members
+      reasons.push(`${peerUrl} belongs to another cluster`)
     }
     return undefined
   }
@@ -121,7 +142,7 @@ export class Membership {
     const peerUrls = members.flatMap(({ peerURLs }) => peerURLs)
     if (peerUrls.length > 0) this.#peerUrls = peerUrls
     this.#hasClients = clientUrls.length > 0
-    const known = JSON.stringify([clientUrls, peerUrls])
+    const known = JSON.stringify([clientUrls, peerUrls, this.#options.cluster.identity])
     if (known === this.#known) return
     this.#known = known
     this.#options.log.info({ clientUrls }, 'the members are reached at')

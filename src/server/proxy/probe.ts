@@ -4,12 +4,12 @@
  * Owns: the request and its limit of time. Leaves to others: when to ask, and what follows (`failover.ts`).
  */
 import type { Dispatcher } from 'undici'
-import { clusterIdIn, PASSED_HEADER } from './headers.ts'
+import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
+import { PASSED_HEADER } from './headers.ts'
 
 export interface Probed {
   readonly status: number
-  /** Empty: it does not say. */
-  readonly clusterId: string
+  readonly identity: ClusterIdentity
 }
 
 /**
@@ -25,7 +25,7 @@ export function probe(member: Dispatcher, path: string, proxyId: string, msMax: 
     member.request({ method: 'GET', path, headers: [PASSED_HEADER, proxyId], signal }).then(
       ({ statusCode, headers, body }) => {
         body.dump().catch(() => {})
-        done({ status: statusCode, clusterId: clusterIdIn(headers) })
+        done({ status: statusCode, identity: identityIn(headers) })
       },
       () => done(undefined),
     )

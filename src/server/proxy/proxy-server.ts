@@ -8,13 +8,15 @@
 import { randomUUID } from 'node:crypto'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { Choice, shuffled } from '../../client/failover/choice.ts'
+import { IDENTIFY_HEADER } from '../../client/failover/fetch-identity.ts'
 import { Cors, type CorsOption } from '../../http/access/cors.ts'
 import { onlyHosts } from '../../http/access/host-whitelist.ts'
 import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners, type MakeSecureServer } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../http/limits.ts'
 import type { HttpLog } from '../../http/ports.ts'
-import { send, sendEarly, TEXT_PAIRS, TEXT_TYPE } from '../../http/response/send.ts'
+import { send, sendEarly, sendMessage, TEXT_PAIRS, TEXT_TYPE } from '../../http/response/send.ts'
+import { type ClusterIdentity, identityHeaders } from '../../platform/cluster-identity.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
 import { Exchange, type ExchangePort, isWatchRequest } from './exchange.ts'
@@ -28,8 +30,11 @@ export interface ProxyServerOptions {
   readonly isReadonly: boolean
   /** Where the members are asked who they are, to begin with. */
   readonly peerUrls: readonly string[]
-  /** See `MembershipOptions`. */
-  readonly findPeers?: () => Promise<readonly string[]>
+  /** See `MembershipOptions`. Missing: `peerUrls`. */
+  readonly givenUrls?: readonly string[]
+  readonly findPeers?: (() => Promise<readonly string[]>) | undefined
+  /** Of the cluster that an earlier run has served. */
+  readonly identity?: ClusterIdentity | undefined
   readonly failureWaitMs: number
   readonly refreshMs: number
   readonly dialMsMax: number
@@ -41,8 +46,8 @@ export interface ProxyServerOptions {
   readonly probeMs: number
   /** Asks at one peer URL who is in the cluster. */
   readonly list: (peerUrl: string) => Promise<MemberList>
-  /** Remembers where the members are. */
-  readonly remember: (peerUrls: readonly string[]) => void
+  /** Remembers where the members are, and whose. */
+  readonly remember: (peerUrls: readonly string[], identity: ClusterIdentity | undefined) => void
   readonly log: HttpLog
   readonly limits?: Partial<HttpLimits>
   readonly cors?: CorsOption
@@ -94,25 +99,10 @@ export class ProxyServer {
     this.#cors = new Cors(options.cors)
     this.#held = new SharedLimit(this.#limits.bodiesBytesMax)
     this.#endpoints = new Choice([], () => options.failureWaitMs)
-    const { dialMsMax, writeMsMax, readMsMax, tls } = options
-    this.#upstreams = new Upstreams({ dialMsMax, writeMsMax, readMsMax, tls })
+    const { dialMsMax, writeMsMax, readMsMax, tls, probeMs, identity } = options
     let isKnown = (): void => {}
     this.known = new Promise((done) => {
       isKnown = done
-    })
-    this.#membership = new Membership({
-      peerUrls: options.peerUrls,
-      refreshMs: options.refreshMs,
-      findPeers: options.findPeers,
-      list: options.list,
-      accepts: (url, clusterId) => this.#failover.cluster.accepts(url, clusterId),
-      learned: (clientUrls, peerUrls) => {
-        this.#endpoints.set(shuffled(clientUrls, options.random))
-        this.#upstreams.keep(clientUrls)
-        if (clientUrls.length > 0) isKnown()
-        if (peerUrls.length > 0) options.remember(peerUrls)
-      },
-      log,
     })
     this.#port = {
       proxyId: randomUUID(),
@@ -129,12 +119,38 @@ export class ProxyServer {
       cors: (request) => this.#cors.pairs(request),
       ended: (_method, fate) => this.#ended(fate),
     }
-    this.#failover = new Failover({ endpoints: this.#endpoints, port: this.#port, probeMs: options.probeMs, log })
+    this.#failover = new Failover({
+      endpoints: this.#endpoints,
+      port: this.#port,
+      isGiven: (url) => this.#membership.isGiven(url),
+      refresh: () => this.#membership.refresh(),
+      identity,
+      probeMs,
+      log,
+    })
+    this.#upstreams = new Upstreams({ dialMsMax, writeMsMax, readMsMax, tls, guard: this.#failover.cluster })
+    this.#membership = new Membership({
+      peerUrls: options.peerUrls,
+      givenUrls: options.givenUrls ?? options.peerUrls,
+      refreshMs: options.refreshMs,
+      findPeers: options.findPeers,
+      list: options.list,
+      cluster: this.#failover.cluster,
+      learned: (clientUrls, peerUrls) => {
+        this.#endpoints.set(shuffled(clientUrls, options.random))
+        // They may have failed because they belonged to another cluster, which is now ours.
+        for (const url of clientUrls) this.#endpoints.worked(url)
+        this.#upstreams.keep(clientUrls)
+        if (clientUrls.length > 0) isKnown()
+        if (peerUrls.length > 0) options.remember(peerUrls, this.#failover.cluster.identity)
+      },
+      log,
+    })
     const forBrowsers = { ownNames: options.ownNames, cors: this.#cors }
     const listener = onlyHosts(options.hostWhitelist ?? [], this.#serve.bind(this), forBrowsers)
     this.#listeners = new Listeners({ listener, limits: this.#limits, log, makeSecureServer: options.makeSecureServer })
     this.#register()
-    this.#membership.start()
+    void this.#membership.refresh()
   }
 
   /** Listens at every URL, or at none; may be called again for more. */
@@ -155,6 +171,7 @@ export class ProxyServer {
     this.#membership.stop()
     this.#failover.stop()
     await this.#listeners.close(graceMs)
+    this.#failover.cluster.close()
     await this.#upstreams.close()
   }
 
@@ -172,6 +189,11 @@ export class ProxyServer {
       void this.#metrics.text().then((text) => {
         send(response, 200, ['Content-Type', 'text/plain; version=0.0.4; charset=utf-8'], text)
       })
+    } else if (request.headers[IDENTIFY_HEADER] !== undefined) {
+      request.resume()
+      const { identity } = this.#failover.cluster
+      if (identity === undefined) sendMessage(response, 503, [], 'httpproxy: no member has answered yet')
+      else send(response, 200, identityHeaders(identity), '')
     } else if (this.#options.isReadonly && method !== 'GET') {
       request.resume()
       send(response, 501, [], '')

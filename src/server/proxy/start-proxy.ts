@@ -7,9 +7,10 @@
 import { join, resolve } from 'node:path'
 import type { Logger } from 'pino'
 import { fetchListing } from '../../peer/listing.ts'
+import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import { StoreError } from '../../store/errors.ts'
-import { resolvePeers } from '../bootstrap/initial-cluster.ts'
+import { peerUrlsOf, resolvePeers } from '../bootstrap/initial-cluster.ts'
 import type { Config, InitialMember } from '../config/config.ts'
 import type { Running } from '../running.ts'
 import { advertisedHosts, listenAll } from '../start/listen.ts'
@@ -39,19 +40,20 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
   refusePlugNPlay()
   if (config.listenDns !== '') log.warn('--listen-dns is ignored: this is a proxy. "muster dns" answers beside it')
   const dataDir = resolve(config.dataDir)
-  const given = members?.flatMap(({ peerUrls }) => peerUrls.map(({ href }) => href))
+  const given = members && peerUrlsOf(members)
   const way = config.proxyConnection === '' ? undefined : byConnection(config, log, LIST_MS_MAX)
-  const peerUrls = way?.peerUrls ?? (await readClusterFile(dataDir)) ?? given ?? (await resolvePeers(config, { log }))
+  const saved = way === undefined ? await readClusterFile(dataDir) : undefined
+  const peerUrls = way?.peerUrls ?? saved?.peerUrls ?? given ?? (await resolvePeers(config, { log }))
   const client = await openSide('client', config, log)
   const peer = await openSide('peer', config, log)
-  const remember = (urls: readonly string[]): void => {
-    writeClusterFile(dataDir, urls).catch((error: unknown) => {
+  const remember = (urls: readonly string[], identity: ClusterIdentity | undefined): void => {
+    writeClusterFile(dataDir, { peerUrls: urls, identity }).catch((error: unknown) => {
       log.warn({ err: error }, 'cannot remember where the members are: the next start asks those of the options')
     })
   }
   // So that the next start is one of a proxy, also when no member was there to be asked.
   if (way === undefined)
-    await writeClusterFile(dataDir, peerUrls).catch((error: unknown) => {
+    await writeClusterFile(dataDir, saved ?? { peerUrls }).catch((error: unknown) => {
       const reason = error instanceof Error ? error.message : String(error)
       const sentence = `cannot use "${dataDir}" as data directory: ${reason}`
       throw new StoreError('MUSTER_DATA_DIR_UNUSABLE', sentence, { cause: error })
@@ -59,7 +61,9 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
   const proxy = new ProxyServer({
     isReadonly: config.proxy === 'readonly',
     peerUrls,
-    findPeers: config.discoverySrv === '' ? async () => peerUrls : () => resolvePeers(config, { log }),
+    givenUrls: saved === undefined ? peerUrls : namedPeers(config),
+    findPeers: config.discoverySrv === '' ? undefined : () => resolvePeers(config, { log }),
+    identity: saved?.identity,
     failureWaitMs: config.proxyFailureWaitMs,
     refreshMs: config.proxyRefreshIntervalMs,
     dialMsMax: config.proxyDialTimeoutMs,
@@ -69,7 +73,10 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
     answerMsMax: ANSWER_MS + 2 * config.electionTimeoutMs,
     // Whoever has raised the election timeout expects slow answers.
     probeMs: Math.max(PROBE_MS_MIN, config.electionTimeoutMs),
-    list: (url) => fetchListing(url, peer, LIST_MS_MAX),
+    list: async (url) => {
+      const { members, clusterId, roster } = await fetchListing(url, peer, LIST_MS_MAX)
+      return { members, identity: { clusterId, founding: roster?.founding, disks: roster?.disks } }
+    },
     remember,
     log,
     limits: {
@@ -110,6 +117,12 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
       return `${kind} "${config.name}" serves clients at ${urls.join(', ')} for the members at ${peerUrls.join(', ')}`
     },
   }
+}
+
+/** Those of `--initial-cluster`. Without that option the list has only this process. */
+function namedPeers({ initialCluster, initialAdvertisePeerUrls }: Config): readonly string[] {
+  const own = initialAdvertisePeerUrls.map(({ href }) => href)
+  return peerUrlsOf(initialCluster).filter((url) => !own.includes(url))
 }
 
 function openSide(role: TlsRole, config: Config, log: Logger): Promise<TlsSide | undefined> {

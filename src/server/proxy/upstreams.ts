@@ -8,8 +8,11 @@
 import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import { buildConnector, type Dispatcher, Pool } from 'undici'
+import type { ConnectionGuard } from '../../client/failover/own-cluster.ts'
+import { CONNECT_MS_MAX } from '../../client/options.ts'
+import { onceChecked } from '../../client/transport/connector.ts'
 import { hostNames } from '../../platform/host-names.ts'
-import { systemCaContext } from '../../platform/system-cas.ts'
+import { verifyingOptions } from '../../platform/tls-trust.ts'
 
 /** TLS towards the members: what is asked of `tls/`. Asked for each connection, since certificates change. */
 export interface UpstreamTls {
@@ -24,6 +27,8 @@ export interface UpstreamOptions {
   /** Milliseconds for which a member may be silent while it owes an answer; 0: for ever. */
   readonly readMsMax: number
   readonly tls?: UpstreamTls | undefined
+  /** Missing: all URLs were given by the user. */
+  readonly guard?: ConnectionGuard
 }
 
 /** Bytes of an answer's head. A redirect names the target that was asked for, which may be as long as a request's head. */
@@ -100,9 +105,9 @@ export class Upstreams {
   }
 
   readonly #connect: buildConnector.connector = ({ servername: _, ...target }, done) => {
-    const { dialMsMax, tls } = this.#options
-    const secure =
-      target.protocol === 'https:' ? (tls?.connectOptions() ?? { secureContext: systemCaContext() }) : undefined
+    const { dialMsMax, tls, guard } = this.#options
+    const origin = `${target.protocol}//${target.host}`
+    const secure = target.protocol === 'https:' ? verifyingOptions(tls?.connectOptions()) : undefined
     const connect = buildConnector({ ...secure, lookup: hostNames.lookup, timeout: dialMsMax, allowH2: false })
     const connected: buildConnector.Callback = (...answer) => {
       const [error, socket] = answer
@@ -113,8 +118,8 @@ export class Upstreams {
       done(...answer)
     }
     hostNames
-      .prepare(`${target.protocol}//${target.host}`, dialMsMax || undefined)
-      .then(() => connect(target, connected))
+      .prepare(origin, dialMsMax || undefined)
+      .then(() => connect(target, guard ? onceChecked(guard, origin, CONNECT_MS_MAX, connected) : connected))
       .catch((error: Error) => done(error, null))
   }
 

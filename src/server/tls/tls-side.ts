@@ -8,7 +8,7 @@
 import type { RequestListener } from 'node:http'
 import type { Server, ServerOptions } from 'node:https'
 import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls'
-import { systemCas } from '../../platform/system-cas.ts'
+import { systemCas } from '../../platform/tls-trust.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { whyNotAllowed } from './allowed.ts'
 import { CertificateFiles } from './certificate-files.ts'

@@ -482,25 +482,68 @@ describe('another cluster at the address of a member', () => {
     expect(await endpoints(url, 1)).toEqual([b.url])
   })
 
+  const GIVEN = 'http://10.0.0.1:2380'
+  const LEARNED = 'http://10.0.0.2:2380'
+  const listingOf = ({ clusterId, founding }, clientURLs) => ({
+    identity: { clusterId, founding },
+    members: [{ peerURLs: [LEARNED], clientURLs }],
+  })
+  const restart = (member, changes) => {
+    for (const socket of Object.assign(member, changes).sockets) socket.destroy()
+  }
+
   test.for(['GET', 'HEAD', 'PUT'])('is followed after a restore, and a %s does not fail', async (method) => {
-    const [a, b] = [await startOfCluster('ours'), await startOfCluster('ours')]
-    const { url } = await proxyFor([a.url, b.url])
-    await valueAt(url)
+    const a = await startOfCluster('ours')
+    const { url, lines, proxy } = await proxyFor([], { list: async () => listingOf(a, [a.url]) })
+    await proxy.known
     a.clusterId = 'restored'
-    b.isHealthy = false
     expect((await ask(`${url}/v2/keys/a`, { method })).status).toBe(200)
     expect(await valueAt(url)).toBe('restored')
+    expect(lines.filter((line) => line.startsWith(`following another cluster: it answers at ${GIVEN}`))).toHaveLength(1)
+  })
+
+  test('is not followed at a URL that only the members have named, even while ours is down', async () => {
+    const a = await startOfCluster('one id', { founding: 'ours' })
+    const list = async (peerUrl) => {
+      if (peerUrl === GIVEN && a.founding !== 'ours') throw new Error('it is down')
+      return listingOf(a, [a.url])
+    }
+    const { url, proxy } = await proxyFor([], { list, failureWaitMs: 0 })
+    await proxy.known
+    expect(await valueAt(url)).toBe('ours')
+    restart(a, { founding: 'twin' })
+    a.asked.length = 0
+    for (const method of ['GET', 'PUT']) expect((await ask(`${url}/v2/keys/a`, { method })).status).toBe(502)
+    expect(new Set(a.asked)).toEqual(new Set(['GET /v2/members']))
+  })
+
+  test('is not followed at a saved URL after a restart of the proxy', async () => {
+    const [ours, twin] = [
+      await startOfCluster('id', { founding: 'ours' }),
+      await startOfCluster('id', { founding: 'twin' }),
+    ]
+    const list = async (peerUrl) => (peerUrl === GIVEN ? listingOf(ours, [ours.url]) : listingOf(twin, [twin.url]))
+    const identity = { clusterId: 'id', founding: 'ours' }
+    const { url, proxy } = await proxyFor([], { list, peerUrls: [LEARNED], givenUrls: [GIVEN], identity })
+    await proxy.known
+    expect([await valueAt(url), twin.asked]).toEqual(['ours', []])
   })
 
   test('does not get to say who the members are', async () => {
     const [ours, foreign] = [await startOfCluster('ours'), await startOfCluster('foreign')]
     let rounds = 0
-    const list = async () => {
-      const { clusterId, url } = rounds++ === 0 ? ours : foreign
-      return { clusterId, members: [{ peerURLs: [], clientURLs: [url] }] }
-    }
+    const list = async () => (rounds++ === 0 ? listingOf(ours, [ours.url]) : listingOf(foreign, [foreign.url]))
     const { url } = await proxyFor([], { list, refreshMs: 10 })
     await eventually('further rounds', () => rounds > 2)
     expect(await valueAt(url)).toBe('ours')
   })
+})
+
+test('two proxies whose members advertise each other refuse, and do not ask in a circle', async () => {
+  const urls = [`http://127.0.0.1:${await freePort()}`, `http://127.0.0.1:${await freePort()}`]
+  const list = async () => ({ identity: { clusterId: 'ours' }, members: [{ peerURLs: [], clientURLs: urls }] })
+  for (const own of urls) await (await proxyFor([], { list })).proxy.listen([new URL(own)])
+  expect((await ask(`${urls[0]}/v2/keys/a`)).status).toBe(502)
+  const metrics = (await ask(`${urls[1]}/metrics`)).text
+  expect(metrics).toContain('etcd_proxy_requests_total{method="GET"} 1\n')
 })

@@ -10,7 +10,7 @@ import http, { type IncomingMessage } from 'node:http'
 import https, { type RequestOptions } from 'node:https'
 import { isUnknownCa } from '../../../client/transport/tls-failures.ts'
 import { hostNames } from '../../../platform/host-names.ts'
-import { systemCaContext } from '../../../platform/system-cas.ts'
+import { verifyingOptions } from '../../../platform/tls-trust.ts'
 import type { CheckResult } from './check.ts'
 import type { HttpTarget } from './http-target.ts'
 
@@ -51,7 +51,7 @@ async function statusOf(target: HttpTarget, signal: AbortSignal): Promise<number
 function tlsOf({ serverName, ca, skipVerify }: HttpTarget): RequestOptions {
   const name = serverName === undefined ? {} : { servername: serverName }
   if (skipVerify === true) return { ...name, rejectUnauthorized: false }
-  return { ...name, ...(ca === undefined ? { secureContext: systemCaContext() } : { ca }) }
+  return { ...name, ...verifyingOptions({ ca }) }
 }
 
 /** The status is what counts, also when the body breaks off. */
