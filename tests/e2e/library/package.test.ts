@@ -95,9 +95,16 @@ test('the client loads nothing of the server, and of packages only undici', asyn
   const packages = loaded.flatMap((url) => /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1] ?? [])
   expect([...new Set(packages)].sort()).toEqual(['musterd', 'undici'])
   const folders = loaded.flatMap((url) => /\/musterd\/dist\/src\/((?:agents\/|platform\/)?[^/]+)/.exec(url)?.[1] ?? [])
-  const platform = ['tls-trust', 'node-version', 'backoff', 'alarm', 'coded-error', 'text-file', 'host-names'].map(
-    (name) => `platform/${name}.js`,
-  )
+  const platform = [
+    'cluster-identity',
+    'tls-trust',
+    'node-version',
+    'backoff',
+    'alarm',
+    'coded-error',
+    'text-file',
+    'host-names',
+  ].map((name) => `platform/${name}.js`)
   // A registration may have a command as its health check.
   const commands = ['shell-command', 'stuck-commands', 'process-tree'].map((name) => `platform/${name}.js`)
   const allowed = [
