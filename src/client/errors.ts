@@ -78,7 +78,8 @@ export class ApiError extends ClientError {
     earlier?: ClientError,
     reads = false,
   ) {
-    const shown = code === 0 ? `status ${status}: ${message}` : `${code} ${message}`
+    const ofStatus = message === '' ? `status ${status}` : `status ${status}: ${message}`
+    const shown = code === 0 ? ofStatus : `${code} ${message}`
     const passes = code === 300 || code === 301 || (code === 0 && status >= 500)
     super(code, reason === '' ? shown : `${shown} (${reason})`, {
       // 300 and 301 speak of a proposal that may yet be applied, unless a limit refused it at once.

@@ -14,3 +14,8 @@ test('a dead member that is asked last does not hide the refusal of another', as
   })
   expect(await errorOf(client.members.remove('1a'))).toMatchObject({ sentence: message, definite: true })
 })
+
+test('an error response without a message is reported by its status alone', async () => {
+  const { url } = await startOdd((_, response) => response.writeHead(503).end('{"health":"false"}'))
+  expect((await errorOf(clientOf([url]).members.list())).message).toBe('status 503')
+})
