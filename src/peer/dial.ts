@@ -96,8 +96,17 @@ export function dial(options: DialOptions, done: (answer: DialAnswer) => void): 
   return () => finish(undefined)
 }
 
-/** A client for one request. Throws when `url` is not of the form `http(s)://host:port`. Its owner keeps the time. */
-export function openClient(url: string, tls: PeerTls | undefined, answerBytesMax = ANSWER_BYTES_MAX): Client {
+/**
+ * A client for one request. Throws when `url` is not of the form `http(s)://host:port`. Its owner keeps the time.
+ *
+ * @param connectMsMax Closes a socket that is still connecting, which `destroy` leaves open. 0: no limit.
+ */
+export function openClient(
+  url: string,
+  tls: PeerTls | undefined,
+  answerBytesMax = ANSWER_BYTES_MAX,
+  connectMsMax = 0,
+): Client {
   return new Client(url, {
     allowH2: false,
     headersTimeout: 0,
@@ -106,7 +115,7 @@ export function openClient(url: string, tls: PeerTls | undefined, answerBytesMax
     connect: {
       ...(url.startsWith('https:') ? verifyingOptions(tls?.connectOptions()) : {}),
       lookup: hostNames.lookup,
-      timeout: 0,
+      timeout: connectMsMax,
       allowH2: false,
     },
   })
