@@ -4,6 +4,7 @@
  * Owns: the connection to that member, which is kept while questions follow each other. Leaves to others: whom to ask and when
  * (`server/cluster/cluster-view.ts`).
  */
+import { addAbortListener } from 'node:events'
 import type { Client } from 'undici'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { ReachOptions } from './comparison-client.ts'
@@ -14,6 +15,8 @@ import { parseVitals, type Vitals, vitalsPath } from './vitals.ts'
 
 /** An hour of metrics is about 70 KB. */
 const ANSWER_BYTES_MAX = 512 * 1024
+/** Longer than any caller waits. It only keeps abandoned connection attempts from piling up. */
+const CONNECT_MS_MAX = 5_000
 
 /** Why there is no report. `older`: its release does not know the question. */
 export type Silence = 'silent' | 'older'
@@ -55,6 +58,7 @@ export class ReportClient {
         if (typeof reached === 'string') return reached
         this.#client = reached
       }
+      using _deadline = destroyOnAbort(this.#client, signal)
       const headers = greetingHeaders(this.#options.identity, this.#options.id)
       const { statusCode, body } = await this.#client.request({ path, method, headers, signal })
       const text = await body.text()
@@ -73,7 +77,8 @@ export class ReportClient {
     for (const url of urls) {
       let client: Client | undefined
       try {
-        client = openClient(url, tls, ANSWER_BYTES_MAX)
+        client = openClient(url, tls, ANSWER_BYTES_MAX, CONNECT_MS_MAX)
+        using _deadline = destroyOnAbort(client, signal)
         const { statusCode, headers, body } = await client.request({ path: '/version', method: 'GET', signal })
         await body.dump()
         if (headers[REPORT_HEADER] === REPORT_KIND) return client
@@ -85,6 +90,11 @@ export class ReportClient {
     }
     return silence
   }
+}
+
+/** undici ignores a request's signal while it connects, and connecting to a machine that is gone takes minutes. */
+function destroyOnAbort(client: Client, signal: AbortSignal): Disposable {
+  return addAbortListener(signal, () => void client.destroy().catch(() => {}))
 }
 
 /** @throws TypeError when this is no answer. */

@@ -5,6 +5,7 @@ import { ReportClient } from '../../src/peer/report-client.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
 import { REPORT, reportingMember, serverThat } from '../support/reporting-member.ts'
+import { TcpProxy } from '../support/tcp-proxy.ts'
 
 /** A member that tells of itself, and since when it was asked to. */
 async function reporting(isMember = true) {
@@ -88,4 +89,11 @@ test('a member that never answers is waited for no longer than was said, and is 
   expect(await member.report(0, 100)).toBe('silent')
   isStuck = false
   expect(await member.report(0, 2_000)).toEqual(REPORT)
+})
+
+test('gives up on a connection that is never established', async () => {
+  // The TLS handshake hangs, as the TCP handshake does with a machine that is gone.
+  const blackHole = await new TcpProxy(() => 0).listen()
+  onTestFinished(() => blackHole.close())
+  expect(await askerOf(`https://127.0.0.1:${blackHole.port}`).report(0, 100)).toBe('silent')
 })
