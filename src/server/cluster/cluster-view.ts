@@ -44,6 +44,8 @@ interface Known {
 interface Round {
   readonly sinceMs: number
   readonly found: Promise<object>
+  /** The peer connections when it began. */
+  readonly connections: string
   /** Monotonic milliseconds; undefined while it goes on. */
   endedMs?: number
 }
@@ -64,7 +66,8 @@ export class ClusterView implements ClusterPort {
   look(sinceMs: number): Promise<object> {
     const round = this.#round
     const isFresh = round?.endedMs === undefined || performance.now() - round.endedMs < FRESH_MS
-    if (round !== undefined && isFresh && round.sinceMs <= sinceMs) return round.found
+    // A member that has died since the round began must not be reported as running.
+    if (round?.connections === this.#connections() && isFresh && round.sinceMs <= sinceMs) return round.found
     if (this.#next === undefined) {
       const begin = (): Promise<object> => this.#begin()
       const before: Promise<unknown> = round?.found ?? Promise.resolve()
@@ -95,13 +98,21 @@ export class ClusterView implements ClusterPort {
     const sinceMs = this.#next?.sinceMs ?? Number.POSITIVE_INFINITY
     this.#next = undefined
     const found = this.#ask(sinceMs)
-    const round: Round = { sinceMs, found }
+    const round: Round = { sinceMs, found, connections: this.#connections() }
     this.#round = round
     const ended = (): void => {
       round.endedMs = performance.now()
     }
     found.then(ended, ended)
     return found
+  }
+
+  /** Changes whenever a connection to another member opens or closes. */
+  #connections(): string {
+    return this.#parts.transport
+      .status()
+      .map(({ connectedSinceMs }) => connectedSinceMs)
+      .join()
   }
 
   async #ask(sinceMs: number): Promise<object> {

@@ -16,8 +16,13 @@ const [a, b, c] = ['a', 'b', 'c'].map((id) => memberId(id)) as [MemberId, Member
 const OWN: MemberReport = { ...REPORT, role: 'follower', leaderSinceMs: 6, followers: [], alarms: [] }
 
 /** The view of `a`, a follower of `b`. */
-function viewOf(urls: Readonly<Record<string, string>>, own = { rounds: 0, leads: false }): ClusterView {
-  const { identity, transport } = new TestMember({ id: 'a' })
+function viewOf(
+  urls: Readonly<Record<string, string>>,
+  own = { rounds: 0, leads: false },
+  connections: readonly object[] = [],
+): ClusterView {
+  const { identity } = new TestMember({ id: 'a' })
+  const transport = { status: () => connections }
   const list = ['a', ...Object.keys(urls)].map((id) => ({ id, name: `m${id}`, peerURLs: [], clientURLs: [] }))
   const remotes = new Map(Object.entries(urls).map(([id, url]) => [memberId(id), [url]]))
   const view = new ClusterView({
@@ -65,6 +70,16 @@ test('of a member that answers no more the last is told that it said, without fi
   expect(members[1]).toMatchObject({ answers: 'silent', version: '1.2.3', heardMs: expect.any(Number) })
   expect(members[1]?.figures).toBeUndefined()
   expect(members[0]).toMatchObject({ answers: 'now', behind: null })
+})
+
+test('a recent round is not reused once a peer connection has closed', async () => {
+  const { url, close } = await reportingMember('b', port)
+  const connection: { id: MemberId; connectedSinceMs?: number } = { id: b, connectedSinceMs: 1 }
+  const view = viewOf({ b: url }, undefined, [connection])
+  await view.look(0)
+  await close()
+  delete connection.connectedSinceMs
+  expect(((await view.look(0)) as Told).members[1]).toMatchObject({ answers: 'silent' })
 })
 
 test('a new leader does not know how far behind a silent member is', async () => {
