@@ -47,6 +47,8 @@ export interface State {
   readonly diskBytes: number | null
   readonly diskFreeBytes: number | null
   readonly alarms: readonly { readonly code: string; readonly text: string }[]
+  /** Why it does not serve clients yet. */
+  readonly starting: string | null
   readonly now: Readonly<Record<FigureName, number | null>>
   readonly figures: Figures
 }

@@ -1,5 +1,5 @@
 /**
- * What a member answers while it still loads its data: that it does, and how far it is.
+ * What a member answers while it loads its data or waits for the others: that it does, and why.
  *
  * Owns: these answers, and their listeners until the member's own server takes them over. Leaves to others: when it is worth listening
  * early, and what is told (`server/start/loading.ts`).
@@ -19,12 +19,12 @@ import { sendEarly } from './response/send.ts'
 
 /** How far a member is that does not serve yet. */
 export interface Loading {
-  readonly phase: 'reading' | 'catchingUp'
+  readonly phase: 'reading' | 'joining' | 'catchingUp'
   /** Rows of its data that were read. */
   readonly rows: number
   /** Of all of them, from 0 to 1. */
   readonly share: number
-  /** The same for people. */
+  /** The same for people, with what it waits for. Any client may read it, without a login. */
   readonly sentence: string
 }
 
@@ -95,6 +95,7 @@ function answerTo(
   { name, version, loading, stranded }: LoadingServerOptions,
 ): { readonly status: number; readonly pairs: readonly string[]; readonly body: string } {
   const { phase, rows, share, sentence } = loading()
+  const cause = `this member does not serve yet: ${sentence}`
   switch (url.split('?', 1)[0]) {
     case '/version':
       return { status: 200, pairs: JSON_TYPE, body: VERSION }
@@ -107,6 +108,8 @@ function answerTo(
         ...stranded?.()?.status(),
         role: 'loading',
         loading: { phase, rows, share },
+        // Clients show this field of any error response.
+        message: cause,
       }
       return { status: 503, pairs: [...JSON_TYPE, 'X-Muster-Version', version], body: `${JSON.stringify(status)}\n` }
     }
@@ -121,12 +124,7 @@ function answerTo(
     default: {
       const code = ErrorCode.leaderElection
       const { status, message } = ERRORS[code]
-      const error = {
-        errorCode: code,
-        message,
-        cause: `this member does not serve yet: ${sentence}`,
-        index: 0,
-      }
+      const error = { errorCode: code, message, cause, index: 0 }
       return { status, pairs: JSON_TYPE, body: `${JSON.stringify(error)}\n` }
     }
   }

@@ -73,7 +73,9 @@ export interface MemberReport {
   /** Of the file system that its data are on. Null: not known. */
   readonly diskBytes: number | null
   readonly diskFreeBytes: number | null
-  readonly alarms: readonly { readonly code: string; readonly text: string }[]
+  readonly alarms: readonly { readonly code: string; readonly text: string; readonly isWarning?: boolean }[]
+  /** Why it does not serve clients yet. Null: it does. Missing: its release does not say. */
+  readonly starting?: string | null
   /** On a leader: how much of the log each other member has. */
   readonly followers: readonly { readonly id: MemberId; readonly matchIndex: number }[]
   /** The latest sample of each metric. */
@@ -140,9 +142,10 @@ export function parseReport(text: string): MemberReport {
     diskBytes: numberOrNull(report.diskBytes),
     diskFreeBytes: numberOrNull(report.diskFreeBytes),
     alarms: itemsOf(report.alarms, ITEMS_MAX).map((alarm) => {
-      const { code, text } = objectOf(alarm)
-      return { code: textOf(code), text: textOf(text) }
+      const { code, text, isWarning } = objectOf(alarm)
+      return { code: textOf(code), text: textOf(text), ...(isWarning === true && { isWarning }) }
     }),
+    ...(report.starting !== undefined && { starting: report.starting === null ? null : textOf(report.starting) }),
     followers: itemsOf(report.followers, ITEMS_MAX).map((follower) => {
       const { id, matchIndex } = objectOf(follower)
       return { id: memberId(textOf(id)), matchIndex: numberOf(matchIndex) }

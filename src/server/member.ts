@@ -59,7 +59,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const health = new Health(context, disk, replication)
   const scrub: Scrub = new Scrub({ disk, driver, replica, log })
   const port = buildMemberPort(context, replication, health, telemetry.metrics)
-  const own = new MemberReporter({ member: port, replica, figures: telemetry.stats, version, data: usage })
+  const own = new MemberReporter({ member: port, replica, figures: telemetry.stats, version, data: usage, loading })
   const cluster = new ClusterView({ replica, own, transport, identity: handshakes.identity, tls: tls.peer })
   const peerServer = buildPeerServer(context, replication, health, own)
   const catalog = new MemberCatalog(replica.store)
@@ -72,7 +72,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     connect: () => http.connect(),
   })
   const upkeep = new Upkeep(context, replica, data.fit)
-  const serving = new Serving(context, { replica, port, http, dns, loading, agreedLevel, upkeep })
+  const serving = new Serving(context, { replica, transport, port, http, dns, loading, agreedLevel, upkeep })
   const removal = new Removal({
     replica,
     log,

@@ -55,6 +55,7 @@ test('no leader: for want of a majority, during an election, and for one that is
 })
 
 test.each<[string, Partial<ClusterMember>]>([
+  ['look: d runs, but does not serve yet: waiting.', { starting: 'waiting' }],
   ['bad: d: its data are damaged', { alarms: [{ code: 'X', text: 'its data are damaged' }] }],
   ['look: The disk of d is nearly full: 10 GB of 100 GB are free.', { diskFreeBytes: 10e9 }],
   ['bad: The disk of d is nearly full: 1 GB of 100 GB are free.', { diskFreeBytes: 1e9 }],

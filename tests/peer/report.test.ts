@@ -1,6 +1,6 @@
 /** Members tell each other how they are: over real sockets, to members only, and whatever is answered. */
 import { expect, onTestFinished, test } from 'vitest'
-import { REPORT_HEADER, REPORT_KIND } from '../../src/peer/report.ts'
+import { parseReport, REPORT_HEADER, REPORT_KIND } from '../../src/peer/report.ts'
 import { ReportClient } from '../../src/peer/report-client.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
@@ -34,6 +34,11 @@ test('a member hears what another one tells of itself, again and again', async (
   expect(await member.report(Number.POSITIVE_INFINITY, 2_000)).toEqual(REPORT)
   expect(asked).toEqual([17, Number.POSITIVE_INFINITY])
   expect(await member.handOver(2_000)).toEqual({ leader: 'c' })
+})
+
+test.each([null, 'waiting'])('a report keeps the start reason %s, and which alarms are warnings', (starting) => {
+  const report = { ...REPORT, starting, alarms: [{ code: 'MUSTER_STALE', text: 'stale', isWarning: true }] }
+  expect(parseReport(JSON.stringify(report))).toEqual(report)
 })
 
 test('strangers are told nothing, and change nothing', async () => {

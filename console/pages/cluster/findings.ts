@@ -35,7 +35,13 @@ export function nameOf({ name, id }: { readonly name: string; readonly id: strin
 export function findings(report: ClusterReport): readonly Finding[] {
   const found = [
     ...majority(report),
-    ...report.members.flatMap((member) => [...silence(member), ...alarms(member), ...disk(member), ...lag(member)]),
+    ...report.members.flatMap((member) => [
+      ...silence(member),
+      ...startup(member),
+      ...alarms(member),
+      ...disk(member),
+      ...lag(member),
+    ]),
     ...versions(report),
   ]
   return [...found.filter(({ kind }) => kind === 'bad'), ...found.filter(({ kind }) => kind === 'look')]
@@ -81,6 +87,11 @@ function* silence(member: ClusterMember): Generator<Finding> {
   const reason = problem ? ` (${problem})` : ''
   const text = `${nameOf(member)} is unreachable${reason}.${since} Restart it, or remove it if it is gone for good.`
   yield { kind: 'bad', text }
+}
+
+function* startup(member: ClusterMember): Generator<Finding> {
+  if (member.answers !== 'now' || !member.starting) return
+  yield { kind: 'look', text: `${nameOf(member)} runs, but does not serve yet: ${member.starting}.` }
 }
 
 function* alarms(member: ClusterMember): Generator<Finding> {

@@ -10,6 +10,7 @@ import type { MemberReport, ReportPort } from '../../peer/report.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { RecentStats } from '../metrics/recent-stats.ts'
+import type { Loading } from '../start/loading.ts'
 import { untilLedByAnother } from './leader-transfer.ts'
 
 /** For another member to be elected, milliseconds. */
@@ -28,6 +29,7 @@ export interface MemberReporterParts {
   readonly figures: RecentStats
   readonly version: string
   readonly data: Pick<DiskUsage, 'room'>
+  readonly loading: Pick<Loading, 'reason'>
 }
 
 export class MemberReporter implements ReportPort {
@@ -38,7 +40,7 @@ export class MemberReporter implements ReportPort {
   }
 
   async report(sinceMs: number): Promise<MemberReport> {
-    const { member, figures, version, data } = this.#parts
+    const { member, figures, version, data, loading } = this.#parts
     const { state, leader, leaderSinceWallMs, startWallMs } = member.selfStats()
     const { lastIndex, progress } = member.raftView()
     return {
@@ -55,6 +57,7 @@ export class MemberReporter implements ReportPort {
       diskBytes: data.room?.allBytes ?? null,
       diskFreeBytes: data.room?.freeBytes ?? null,
       alarms: member.alarms(),
+      starting: loading.reason ?? null,
       followers: progress.map(({ id, matchIndex }) => ({ id: memberId(id), matchIndex })),
       now: figures.now(),
       figures: figures.since(sinceMs),

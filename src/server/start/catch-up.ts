@@ -9,7 +9,7 @@ import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 
 /** After so long without a majority the log says what is being waited for. Milliseconds. */
-const PATIENCE_MS = 3000
+export const PATIENCE_MS = 3000
 /** Wait between tries, milliseconds. A try itself waits for a leader as long as any request. */
 const RETRY_MS = 100
 

@@ -12,12 +12,15 @@ import { resolve } from 'node:path'
 import { LoadingServer, type Loading as Progress, type Stranded } from '../../http/loading-server.ts'
 import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
+import type { PeerTransport } from '../../peer/transport.ts'
 import { packageVersion } from '../../platform/package-version.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
+import { PATIENCE_MS } from './catch-up.ts'
 import { advertisedHosts } from './listen.ts'
 import type { Share } from './open-files.ts'
+import { waitsForMajority } from './wait-reasons.ts'
 
 /** After so long a start is a long one. Milliseconds. */
 const LONG_MS = 1000
@@ -40,6 +43,9 @@ export class Loading {
   readonly #options: LoadingOptions
   readonly #beganMs = performance.now()
   #phase: Progress['phase'] = 'reading'
+  /** Undefined while it reads its data. */
+  #waitReason: (() => string) | undefined
+  #admissionTimer: NodeJS.Timeout | undefined
   #rows = 0
   #share = 0
   #tells = 0
@@ -50,6 +56,11 @@ export class Loading {
 
   constructor(options: LoadingOptions) {
     this.#options = options
+  }
+
+  /** Why clients are not served yet. Undefined once the start is over. */
+  get reason(): string | undefined {
+    return this.#isOver ? undefined : this.#sentence()
   }
 
   /** So many rows were read, which are that share of all. */
@@ -63,10 +74,19 @@ export class Loading {
     this.#tell()
   }
 
+  /** It belongs to no cluster yet. If that lasts, the client ports open, so that it is not mistaken for a member that is down. */
+  waitForAdmission(reason: string): void {
+    this.#phase = 'joining'
+    this.#waitReason = () => reason
+    this.#admissionTimer ??= setTimeout(() => this.#openOnce(), this.#options.longMs ?? PATIENCE_MS).unref()
+  }
+
   /** All rows were read. What is left depends on the other members. */
   catchUp(): void {
     this.#phase = 'catchingUp'
+    this.#waitReason = () => waitsForMajority([])
     this.#share = 1
+    clearTimeout(this.#admissionTimer)
     if (this.#telling === undefined) return
     const { log, tell } = this.#options
     log.info({ rows: this.#rows }, 'the data are read: catching up with the other members')
@@ -77,8 +97,10 @@ export class Loading {
   strand(
     member: Pick<MemberPort, 'memberId' | 'clusterId' | 'raftTerm' | 'raftIndex' | 'store' | 'alarms'>,
     http: HttpServer,
+    transport: Pick<PeerTransport, 'status'>,
   ): void {
     if (this.#isOver) return
+    this.#waitReason = () => waitsForMajority(transport.status())
     const status = (): object => ({
       member: { id: member.memberId, name: this.#options.config.name },
       clusterId: member.clusterId,
@@ -110,6 +132,7 @@ export class Loading {
   #end(): void {
     this.#isOver = true
     clearInterval(this.#telling)
+    clearTimeout(this.#admissionTimer)
   }
 
   #openOnce(): void {
@@ -149,7 +172,7 @@ export class Loading {
 
   #tell(): void {
     const { config, log, tell } = this.#options
-    if (this.#phase === 'catchingUp') {
+    if (this.#phase !== 'reading') {
       // A timeout here would have everything read again, and members of one cluster could miss each other for ever.
       tell?.(this.#sentence())
       return
@@ -162,8 +185,7 @@ export class Loading {
   }
 
   #sentence(): string {
-    if (this.#phase === 'catchingUp') return 'waiting until it has caught up with a majority of the cluster'
-    return `loading the data, ${Math.round(this.#share * 100)} % of it read`
+    return this.#waitReason?.() ?? `loading the data, ${Math.round(this.#share * 100)} % of it read`
   }
 }
 

@@ -48,7 +48,7 @@ export interface MemberData {
   readonly fit: Fit
 }
 
-interface Onlooker extends Pick<Loading, 'read'> {
+interface Onlooker extends Pick<Loading, 'read' | 'waitForAdmission'> {
   /** Ends a wait for the other members. */
   readonly signal?: AbortSignal | undefined
 }
@@ -78,7 +78,13 @@ export async function openData(
   if (noted !== undefined || isOfEtcd) await mkdir(join(directory, 'db'), { recursive: true, mode: 0o700 })
   const past = noted === 'unreadable' ? undefined : noted
   const lost: Unseated = { holds: 'lost', past }
-  const parts = async (): Promise<SearchParts> => ({ config, log, tls: await openTls(), signal: loading?.signal })
+  const parts = async (): Promise<SearchParts> => ({
+    config,
+    log,
+    tls: await openTls(),
+    signal: loading?.signal,
+    onWait: loading?.waitForAdmission,
+  })
   const open = (ifEmpty?: Unseated): Promise<MemberData> =>
     openWith(config, directory, log, { past, ifEmpty, parts }, loading)
   try {

@@ -21,6 +21,7 @@ import type { Answer, SeatAnswer } from '../../replica/admission/seeker.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import { listenAll } from './listen.ts'
+import { waitsForAdmission } from './wait-reasons.ts'
 
 /** How long a member may take to say who is in the cluster, milliseconds. */
 const LOOK_MS_MAX = 5000
@@ -35,6 +36,8 @@ export interface SearchParts {
   readonly log: Log
   /** Ends the search with its reason. */
   readonly signal?: AbortSignal | undefined
+  /** Called while this member waits for others, with a reason from `wait-reasons.ts`. */
+  readonly onWait?: ((reason: string) => void) | undefined
 }
 
 /** The id of a disk or a founding. */
@@ -80,6 +83,10 @@ export class SeatSearch implements SeekPorts {
     )
     clearTimeout(grace)
     this.#parts.signal?.throwIfAborted()
+    // A member also probes its own URLs, to detect a second process there.
+    const { peerUrls } = startFlags(this.#parts.config)
+    const ofOthers = answers.filter(({ url }) => !peerUrls.includes(url))
+    if (ofOthers.length > 0) this.#parts.onWait?.(waitsForAdmission(ofOthers))
     return answers
   }
 

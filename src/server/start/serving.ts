@@ -6,6 +6,7 @@
 
 import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
+import type { PeerTransport } from '../../peer/transport.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { MemberDns } from '../clients/dns.ts'
@@ -22,6 +23,7 @@ import { unpackInSlices } from './unpacking.ts'
 
 interface ServingParts {
   readonly replica: Replica
+  readonly transport: PeerTransport
   readonly port: MemberPort
   readonly http: HttpServer
   readonly dns: MemberDns
@@ -45,7 +47,7 @@ export class Serving {
   /** @returns `Member.ready`. */
   async begin(removal: Pick<Removal, 'removed'>): Promise<void> {
     const { id, clusterId, log, config } = this.#context
-    const { replica, port, http, loading } = this.#parts
+    const { replica, transport, port, http, loading } = this.#parts
     await new Promise<void>((done) => {
       if (replica.store.members.isRemoved(id)) {
         void loading.close()
@@ -58,7 +60,7 @@ export class Serving {
         return serving
       }
       const prepare = firstLogin({ ...this.#parts, clusterId }, config, log)
-      this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http), prepare)
+      this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http, transport), prepare)
     })
     await this.#published.promise
     await new Promise<void>((voting) => onceVoting(replica, voting))

@@ -36,6 +36,7 @@ export async function startMember(config: Config, log: Logger, home: MemberHome 
     data = await openData(config, log, async () => (await tls()).peer, {
       signal: home.signal,
       read: (...progress) => loading.read(...progress),
+      waitForAdmission: (reason) => loading.waitForAdmission(reason),
     })
     const { startOn } = await import('../member.ts')
     loading.catchUp()

@@ -25,6 +25,7 @@ import { checkBootstrap } from '../config/bootstrap.ts'
 import { MemberError } from '../errors.ts'
 import { foundingOnce } from './folder-check.ts'
 import { randomId, type SearchParts, SeatSearch, startFlags } from './seat-search.ts'
+import { WAITS_FOR_DISCOVERY } from './wait-reasons.ts'
 
 const LOST = 'this member has been part of a cluster, and its data are not in its data directory'
 
@@ -88,10 +89,11 @@ export async function startState(
 }
 
 /** The flags of a member that has never run, with the members that discovery names. */
-async function firstFlags(disk: Disk, { config: given, log }: SearchParts): Promise<StartFlags> {
+async function firstFlags(disk: Disk, { config: given, log, onWait }: SearchParts): Promise<StartFlags> {
   const flags = startFlags(given)
   const discovered = applicationOf(disk)?.discovered
   if (discovered?.token === given.discovery) return { ...flags, ...discovered, isDiscovered: true }
+  if (given.discovery !== '') onWait?.(WAITS_FOR_DISCOVERY)
   const config = await resolveInitialCluster(
     await foundingOnce(given),
     (token) => initialMemberId(flags.peerUrls, token),
@@ -138,7 +140,7 @@ async function withRoster(disk: Disk, state: MemberState): Promise<StartState> {
 async function takenOver(
   disk: Disk,
   options: StoreOptions,
-  { config, log, tls, signal }: SearchParts,
+  { config, log, tls, signal, onWait }: SearchParts,
 ): Promise<MemberState | undefined> {
   const { dataDir } = config
   if (!holdsEtcd(dataDir)) return undefined
@@ -154,7 +156,7 @@ async function takenOver(
   }
   const isOfSeveral = data.voters.length > 1 && !config.forceNewCluster
   const place = isOfSeveral
-    ? await (await import('./takeover-cluster.ts')).placeOf({ data, config, tls, log, signal })
+    ? await (await import('./takeover-cluster.ts')).placeOf({ data, config, tls, log, signal, onWait })
     : undefined
   if (place === undefined) {
     const state = await takeOver(disk, dataDir, data, options)

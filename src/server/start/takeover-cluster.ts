@@ -29,7 +29,9 @@ import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 import { listenAll } from './listen.ts'
+import type { SearchParts } from './seat-search.ts'
 import { agree, farthest, isLike } from './takeover-paxos.ts'
+import { WAITS_FOR_TAKEOVER } from './wait-reasons.ts'
 
 /** How long a member may take to answer, milliseconds: it has a promise to write. */
 const ANSWER_MS_MAX = 2000
@@ -38,7 +40,7 @@ const RETRY_MS = 300
 /** The same reasons are told again after so many rounds. */
 const SILENT_ROUNDS = 60
 
-export interface FoundingParts {
+export interface FoundingParts extends Pick<SearchParts, 'onWait'> {
   readonly data: EtcdData
   readonly config: Config
   readonly tls: PeerTls | undefined
@@ -66,6 +68,7 @@ export async function placeOf(parts: FoundingParts): Promise<Listing | undefined
       const came = await founding.round()
       if (came === 'founder') return undefined
       if ('listing' in came) return came.listing
+      parts.onWait?.(WAITS_FOR_TAKEOVER)
       const reasons = came.waitsFor.join('; ') || 'they have not agreed yet'
       if (reasons !== told || round % SILENT_ROUNDS === 0) {
         log.warn(

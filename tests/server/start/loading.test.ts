@@ -88,7 +88,7 @@ test('a long start answers that it loads, refuses keys as during an election, an
   await late.ready
 })
 
-test('the metrics port gives out no data, neither without a majority nor afterwards', async () => {
+test('without a majority the client port says why, and the metrics port gives out no data, then or afterwards', async () => {
   const metricsUrl = `http://127.0.0.1:${await freePort()}`
   const [config, other] = await twoConfigs({ listenMetricsUrls: [metricsUrl] })
   const before = await Promise.all([start(config), start(other)])
@@ -105,10 +105,29 @@ test('the metrics port gives out no data, neither without a majority nor afterwa
   const member = await start(config, { longStartMs: 0 })
   await eventually('a backup at the client port', async () => (await ask(urlOf(config) + backup)).status === 200)
   expect(await eventually('the metrics port', statuses)).toEqual([200, 503, 404, 404, 404])
+  // The reason needs no login, so it names no address.
+  const cause =
+    'this member does not serve yet: waiting until it has caught up with a majority of the cluster. ' +
+    'It has no connection to 1 of 1 other members (MUSTER_PEER_REFUSED: nothing listens at the peer port)'
+  expect(JSON.parse((await ask(`${urlOf(config)}/v2/members`)).text)).toMatchObject({ cause })
+  expect(JSON.parse((await ask(`${urlOf(config)}/muster/v1/status`)).text)).toMatchObject({ message: cause })
 
   await start(other)
   await member.ready
   await expect.poll(statuses).toEqual([200, 200, 404, 404, 404])
+})
+
+test('a member that waits for its cluster says so, and closes its port if the start is cancelled', async () => {
+  const [config] = await twoConfigs()
+  const cancel = new AbortController()
+  const starting = start(config, { longStartMs: 0, signal: cancel.signal })
+  onTestFinished(() => cancel.abort())
+  await expect
+    .poll(async () => JSON.parse((await ask(`${urlOf(config)}/muster/v1/status`)).text))
+    .toMatchObject({ loading: { phase: 'joining' }, message: expect.stringMatching(/It reaches 0 of 1 peer URLs/) })
+  cancel.abort()
+  await expect(starting).rejects.toThrow()
+  await expect(ask(`${urlOf(config)}/version`)).rejects.toThrow()
 })
 
 test('a start that takes long and is stopped closes its port', async () => {

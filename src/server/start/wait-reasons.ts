@@ -1,0 +1,40 @@
+/**
+ * Why a starting member waits for the others, in words that any client may read.
+ *
+ * A member cannot check logins before it serves. So these sentences hold only counts, error codes and fixed text. Addresses, names and
+ * the details of certificates stay in the log.
+ */
+import type { PeerErrorCode } from '../../peer/errors.ts'
+import type { RemoteStatus } from '../../peer/remote.ts'
+import type { Answer } from '../../replica/admission/seeker.ts'
+
+export const WAITS_FOR_DISCOVERY = 'waiting for the discovery service to list all members'
+export const WAITS_FOR_TAKEOVER = "waiting for the other members, to take over etcd's data with them"
+
+const CONNECTION_FAILURES: Partial<Record<PeerErrorCode, string>> = {
+  MUSTER_PEER_TLS: 'a certificate is not trusted, or a clock is wrong',
+  MUSTER_PEER_REFUSED: 'nothing listens at the peer port',
+  MUSTER_PEER_UNREACHABLE: 'the connection fails',
+  MUSTER_PEER_SILENT: 'the connection times out',
+  MUSTER_PEER_CLOSED: 'the connection was closed',
+}
+
+/** For a member that has its data, and belongs to a cluster. */
+export function waitsForMajority(remotes: readonly Pick<RemoteStatus, 'connectedSinceMs' | 'lastFailure'>[]): string {
+  const waiting = 'waiting until it has caught up with a majority of the cluster'
+  const disconnected = remotes.filter(({ connectedSinceMs }) => connectedSinceMs === undefined)
+  if (disconnected.length === 0) return waiting
+  const codes = new Set(disconnected.flatMap(({ lastFailure }) => lastFailure?.code ?? []))
+  const causes = Array.from(codes, (code) => `${code}: ${CONNECTION_FAILURES[code] ?? 'the peer handshake fails'}`)
+  const count = `It has no connection to ${disconnected.length} of ${remotes.length} other members`
+  return `${waiting}. ${count}${causes.length === 0 ? '' : ` (${causes.join('; ')})`}`
+}
+
+/** For a member that founds, joins or rejoins a cluster. @param answers Those of the other members' peer ports. */
+export function waitsForAdmission(answers: readonly Answer[]): string {
+  const reached = answers.filter((answer) => !('silence' in answer)).length
+  const goal = answers.some((answer) => 'listing' in answer)
+    ? 'to be admitted to the cluster'
+    : 'to found or join a cluster'
+  return `waiting ${goal}. It reaches ${reached} of ${answers.length} peer URLs of other members`
+}
