@@ -2085,6 +2085,7 @@ components:
         version: { type: string }
         member: { type: object }
         role: { type: string, const: loading }
+        message: { type: string, description: Why it does not serve yet. }
         loading:
           { type: object, properties: { phase: { type: string }, rows: { type: integer }, share: { type: number } } }
     Cluster:
@@ -2127,6 +2128,7 @@ components:
         diskBytes: { type: [integer, "null"] }
         diskFreeBytes: { type: [integer, "null"] }
         alarms: { type: array, items: { $ref: "#/components/schemas/Alarm" } }
+        starting: { type: [string, "null"], description: Why it does not serve clients yet. }
         now:
           {
             type: object,
