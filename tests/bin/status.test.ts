@@ -77,7 +77,7 @@ describe('three members of which one', () => {
       /^! member m2 raises an alarm: m0 holds other data$/m,
     ],
     ['runs another version', { version: '1.1.0' }, /^! members run different versions$/m],
-    ['is of another cluster', { clusterId: 'c2' }, /^! members of different clusters answer: look at their URLs$/m],
+    ['is of another cluster', { clusterId: 'c2' }, /^! http.* and http.* are different\s+clusters/m],
   ])('%s: an alarm that says so, and status 5', async (_, other, alarm) => {
     const { code, stdout } = await status(await crowd(other))
     expect(code).toBe(5)
@@ -100,8 +100,8 @@ describe('three members of which one', () => {
     expect([all.code, all.stdout.match(/^m\d .* (leader|follower) /gm)?.length]).toEqual([0, 3])
     const two = await status(urls.slice(0, 2))
     expect(two.code).toBe(5)
-    expect(two.stdout).toMatch(/^! member m2 cannot be asked: /m)
-    expect(two.stdout).toMatch(/^Start m2, .*^Not checked: services/ms)
+    expect(two.stdout).toMatch(/^! member m2 cannot be asked, /m)
+    expect(two.stdout).toMatch(/^Check the network, .* m2\..*^Not checked: services/ms)
     expect(two.stdout).not.toContain('leader:')
     const alone = await status(urls.slice(1, 2), '--no-sync')
     expect([alone.code, alone.stdout.match(/ not asked /g)?.length]).toEqual([0, 2])

@@ -4,15 +4,16 @@ import type { Item } from '../../../src/attention/item.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
-import type { ClusterReport } from './status-report.ts'
-import { NOT_ASKED, paint, WIDTH, wrapped } from './status-table.ts'
+import type { ClusterReport, MemberState } from './status-report.ts'
+import { namesOf, paint, WIDTH, wrapped } from './status-table.ts'
 
 /** Asks a member that has just answered, so that no time goes to one that is down. A healthy follower spares the leader. */
 export function attentionIn(client: ClusterClient, { members, leader }: ClusterReport): Promise<Attention> {
+  const reached = members.filter(({ status, reportedBy }) => status !== undefined && reportedBy === undefined)
   const member =
-    members.find(({ id, problem }) => problem === '' && id !== leader) ??
-    members.find(({ healthy }) => healthy) ??
-    members.find(({ status }) => status !== undefined)
+    reached.find(({ id, problem }) => problem === '' && id !== leader) ??
+    reached.find(({ healthy }) => healthy) ??
+    reached[0]
   const endpoint = member?.status?.endpoint
   return findAttention((target, signal) => client.request('GET', target, { endpoint, signal, attemptsMax: 1 }))
 }
@@ -31,14 +32,27 @@ export function renderAttention(report: ClusterReport, { items, omitted, uncheck
   return lines.map((line) => `${line}\n`).join('')
 }
 
-/** A member that raises an alarm says what to do. One that is down cannot. */
+/** A member that raises an alarm says what to do. For the others, the advice depends on what is known of them. */
 function stepForMembers({ members }: ClusterReport): readonly string[] {
-  const down = members.filter(({ status, problem }) => status === undefined && problem !== NOT_ASKED)
-  if (down.length === 0) return []
-  const names = printable(down.map(({ id, name }) => name || id).join(', '))
+  const advise = (states: readonly MemberState[], advice: (names: string) => string): readonly string[] => {
+    const affected = members.filter(({ state }) => states.includes(state))
+    return affected.length === 0 ? [] : ['', ...wrapped(advice(namesOf(affected)))]
+  }
   return [
-    '',
-    ...wrapped(`Start ${names}, or check the network. If a member is gone for good, replace it: see docs/members.md.`),
+    ...advise(
+      ['down', 'unstarted'],
+      (names) => `Start ${names}, or check the network. If a member is gone for good, replace it: see docs/members.md.`,
+    ),
+    ...advise(
+      ['unreachable'],
+      (names) =>
+        `Check the network, and whether these members run: ${names}. If a member has another address from here, such as a published port, add it to --endpoints.`,
+    ),
+    ...advise(
+      ['starting'],
+      (names) =>
+        `If the start of ${names} does not finish, read the log there, and see "Members do not find each other" in docs/troubleshooting.md.`,
+    ),
   ]
 }
 

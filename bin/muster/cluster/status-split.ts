@@ -1,20 +1,17 @@
 /** Notices endpoints that belong to different clusters. Each of those may be healthy, and all may have the same id. */
+import type { Status } from '../../../src/client/cluster/status.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
-
-interface Sighting {
-  readonly endpoint: string
-  readonly clusterId: string
-  readonly founding: string
-  /** Releases up to 1.2.0 do not tell their founding. There two names under one member id give it away. */
-  readonly member: { readonly id: string; readonly name: string }
-}
 
 /** An alarm, or none. Endpoints that do not answer are reported elsewhere. */
 export async function splitAmong(client: ClusterClient, endpoints: readonly string[]): Promise<readonly string[]> {
   const answers = await Promise.allSettled(
     [...new Set(endpoints)].map((endpoint) => client.status({ endpoint, attemptsMax: 1 })),
   )
-  const seen = answers.flatMap((answer) => (answer.status === 'fulfilled' ? { founding: '', ...answer.value } : []))
+  return splitAlarms(answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : [])))
+}
+
+/** The same for responses that are at hand. */
+export function splitAlarms(seen: readonly Status[]): readonly string[] {
   const apart = seen.filter((one, at) => seen.slice(0, at).every((earlier) => areApart(one, earlier)))
   if (apart.length < 2) return []
   return [
@@ -23,8 +20,9 @@ export async function splitAmong(client: ClusterClient, endpoints: readonly stri
   ]
 }
 
-function areApart(one: Sighting, other: Sighting): boolean {
-  const differ = (a: string, b: string): boolean => a !== '' && b !== '' && a !== b
+function areApart(one: Status, other: Status): boolean {
+  const differ = (a = '', b = ''): boolean => a !== '' && b !== '' && a !== b
+  // Releases up to 1.2.0 do not tell their founding. There two names under one member id give it away.
   const isImpostor = one.member.id === other.member.id && differ(one.member.name, other.member.name)
   return isImpostor || differ(one.clusterId, other.clusterId) || differ(one.founding, other.founding)
 }

@@ -9,9 +9,6 @@ import { printable } from '../../../src/platform/printable.ts'
 import { group } from '../cli/progress.ts'
 import type { ClusterReport, MemberReport } from './status-report.ts'
 
-/** The problem of members behind none of the endpoints that were given, with `--no-sync`. It is no alarm. */
-export const NOT_ASKED = 'was not asked'
-
 export const WIDTH = 80
 const GAP = '  '
 const NAME_CHARS_MIN = 6
@@ -27,15 +24,32 @@ export function renderStatus(report: ClusterReport): string {
   widths[0] = Math.max(NAME_CHARS_MIN, Math.min(widths[0] as number, WIDTH - others))
   const lines = [headline(report), '', paint('bold', lineOf(HEADS, widths))]
   rows.forEach((cells, at) => {
-    const { problem, id } = report.members[at] as MemberReport
+    const { problem, state, id } = report.members[at] as MemberReport
     const line = lineOf(cells, widths)
     lines.push(
-      problem !== '' && problem !== NOT_ASKED ? paint('red', line) : id === report.leader ? paint('green', line) : line,
+      problem !== '' && state !== 'notAsked' ? paint('red', line) : id === report.leader ? paint('green', line) : line,
     )
   })
   if (report.alarms.length > 0) lines.push('')
   for (const alarm of report.alarms) lines.push(...wrapped(`! ${printable(alarm)}`).map((line) => paint('red', line)))
+  lines.push(...noteOnRelayed(report))
   return lines.map((line) => `${line}\n`).join('')
+}
+
+/** Clients on this machine cannot use these members either, so it is worth a note. It is no fault of the cluster. */
+function noteOnRelayed({ members }: ClusterReport): readonly string[] {
+  const relayed = members.filter(({ state, connectError }) => state === 'serving' && connectError !== undefined)
+  if (relayed.length === 0) return []
+  const reporters = members.filter(({ id }) => relayed.some(({ reportedBy }) => reportedBy === id))
+  return [
+    '',
+    ...wrapped(`Running, as reported by ${namesOf(reporters)}, but not reachable from here:`),
+    ...relayed.flatMap((member) => wrapped(`- ${namesOf([member])}: ${printable(member.connectError ?? '')}`)),
+  ]
+}
+
+export function namesOf(members: readonly Pick<MemberReport, 'id' | 'name'>[]): string {
+  return printable(members.map(({ id, name }) => name || id).join(', '))
 }
 
 function headline({ clusterId, members, leader, term, storeIndex, healthy }: ClusterReport): string {
@@ -51,13 +65,13 @@ function headline({ clusterId, members, leader, term, storeIndex, healthy }: Clu
 }
 
 function cellsOf(member: MemberReport): readonly string[] {
-  const { id, name, status, healthy, learner, lag, memoryBytes, storageBytes, problem } = member
-  const unknown = problem === NOT_ASKED ? 'not asked' : 'unreachable'
+  const { id, name, state, status, healthy, learner, lag, memoryBytes, storageBytes } = member
+  const unknown = state === 'notAsked' ? 'not asked' : state
   const role = status === undefined ? unknown : !healthy ? 'unhealthy' : learner ? 'learner' : status.role
   return [
     name === '' ? '(unstarted)' : printable(name),
-    id,
-    name === '' ? 'unstarted' : role,
+    id === '' ? '-' : printable(id),
+    role,
     status === undefined || status.raftIndex === 0 ? '-' : `${status.raftIndex}`,
     status === undefined ? '-' : `${status.storeIndex}`,
     lag === undefined ? '-' : `${lag}`,

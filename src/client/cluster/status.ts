@@ -4,6 +4,8 @@
  * Owns: reading muster's status, and making the same out of what etcd tells. Leaves to others: asking every member (callers).
  */
 
+import { ErrorCode } from '../../api.ts'
+import type { ApiError } from '../errors.ts'
 import type { CallOptions } from '../keys/key-options.ts'
 import { parseJson } from '../transport/answer-json.ts'
 import { errorOf } from '../transport/failures.ts'
@@ -40,7 +42,11 @@ export interface Status {
 export async function statusOf(http: Http, options: CallOptions): Promise<Status> {
   const answer = await http.ask({ ...options, method: 'GET', target: '/muster/v1/status' })
   if (answer.status === 404) return etcdStatus(http, { ...options, endpoint: answer.endpoint })
-  const body = parsed(answer)
+  return parseStatus(parsed(answer), answer.endpoint)
+}
+
+/** Reads the fields of `/muster/v1/status`. */
+export function parseStatus(body: Readonly<Record<string, unknown>>, endpoint: string): Status {
   const member = body['member'] as Partial<Status['member']> | undefined
   const { leader, learners, dataBytes, founding } = body
   return {
@@ -57,8 +63,13 @@ export async function statusOf(http: Http, options: CallOptions): Promise<Status
     storeIndex: Number(body['storeIndex'] ?? 0),
     dataBytes: typeof dataBytes === 'number' ? dataBytes : undefined,
     alarms: alarmsOf(body['alarms']),
-    endpoint: answer.endpoint,
+    endpoint,
   }
+}
+
+/** Whether a read was refused by a member that does not serve yet. The error's `reason` says why. */
+export function isStarting(error: ApiError): boolean {
+  return error.code === ErrorCode.leaderElection
 }
 
 async function etcdStatus(http: Http, options: CallOptions): Promise<Status> {

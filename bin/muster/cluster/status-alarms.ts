@@ -1,0 +1,61 @@
+/** Decides from the state of each member whether the cluster is healthy, and words the alarms of `muster status`. */
+import type { Status } from '../../../src/client/cluster/status.ts'
+import type { Observed, Survey } from './status-members.ts'
+import type { ClusterReport } from './status-report.ts'
+import { splitAlarms } from './status-split.ts'
+
+/** A follower that is behind by more is reported: what is under way between asking one member and the next is less. */
+const LAG_MAX = 5_000
+
+export function reportOn(survey: Survey): ClusterReport {
+  const members = survey.members.map((member) => {
+    const { problem, lag = 0 } = member
+    return problem === '' && lag > LAG_MAX ? { ...member, problem: `is ${lag} entries behind` } : member
+  })
+  const alive = members.flatMap(({ status }) => status ?? [])
+  const leader = mostCommon(alive.map((status) => status.leader))
+  const { learners } = alive.find(({ member }) => member.id === leader) ?? alive[0] ?? {}
+  const alarms = [...splitAlarms(survey.given), ...alarmsOf(members, alive, leader)]
+  const expiring = Math.max(0, ...members.map(({ tokensExpiring }) => tokensExpiring ?? 0))
+  return {
+    healthy: alarms.length === 0,
+    clusterId: alive.map(({ clusterId }) => clusterId).find((id) => id !== '') ?? '',
+    leader,
+    term: Math.max(0, ...alive.map(({ term }) => term)),
+    storeIndex: Math.max(0, ...alive.map(({ storeIndex }) => storeIndex)),
+    members: members.map((member) => ({ ...member, learner: learners?.includes(member.id) === true })),
+    alarms,
+    ...(expiring > 0 && { warnings: [`tokens that expire soon: ${expiring}. muster token list names them`] }),
+  }
+}
+
+function alarmsOf(all: readonly Observed[], alive: readonly Status[], leader: string | undefined): readonly string[] {
+  const members = all.filter(({ state }) => state !== 'notAsked')
+  const alarms = members
+    .filter(({ problem }) => problem !== '')
+    .map(({ id, name, problem }) => `member ${name || id} ${problem}`)
+  if (alive.length === 0) {
+    const why = members.some(({ state }) => state === 'starting') ? 'that was asked serves yet' : 'could be asked'
+    return [...alarms, `no member ${why}, so it is not known whether there is a leader`]
+  }
+  if (leader === undefined) {
+    alarms.push(
+      alive.length === all.length
+        ? 'no member knows a leader: writes fail until one is elected'
+        : 'no member that was asked knows a leader: writes to these fail until one is elected',
+    )
+  } else if (alive.some((status) => status.leader !== leader)) alarms.push('members follow different leaders, or none')
+  // `/health` makes a quorum read, so one member that passes it proves a majority.
+  const hasQuorum = members.some(({ healthy, reportedBy }) => healthy && reportedBy === undefined)
+  if (!hasQuorum && alive.length * 2 <= members.length) {
+    alarms.push(`only ${alive.length} of ${members.length} members can be asked: there may be no majority`)
+  }
+  if (new Set(alive.map(({ version }) => version)).size > 1) alarms.push('members run different versions')
+  return alarms
+}
+
+function mostCommon(leaders: readonly (string | undefined)[]): string | undefined {
+  const counts = new Map<string, number>()
+  for (const leader of leaders) if (leader !== undefined) counts.set(leader, (counts.get(leader) ?? 0) + 1)
+  return [...counts].sort(([, one], [, other]) => other - one)[0]?.[0]
+}
