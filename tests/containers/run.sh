@@ -11,17 +11,14 @@ base_name=node:26-bookworm-slim
 work=$(mktemp -d /tmp/muster-containers.XXXXXX)
 # In memory: on a slow disk it takes minutes to write and delete so many files.
 mount -t tmpfs -o mode=700 tmpfs "$work"
+unset "${!MUSTER_PORT_@}" MUSTER_ADDRESS WEB_PORT
 export DOCKER_HOST=unix://$work/docker.sock DOCKER_BUILDKIT=1 COMPOSE_PROJECT_NAME=muster
 # A client newer than the daemon's may lack the builder; Debian's comes with it.
 docker=/usr/bin/docker
 [ -x $docker ] || docker=$(command -v docker)
 compose() { docker-compose --file compose.yaml "$@"; }
-free_ports() { node_modules/.bin/node tests/support/print-ports.ts "$1"; }
 
 npm run -s setup || exit 1
-# Three ports of this machine that nobody listens at.
-read -r MUSTER_PORT_M1 MUSTER_PORT_M2 MUSTER_PORT_M3 < <(free_ports 3)
-export MUSTER_PORT_M1 MUSTER_PORT_M2 MUSTER_PORT_M3
 
 dockerd_pid=
 had_bridge=$(ip link show docker0 2>/dev/null | head -1)
@@ -54,13 +51,25 @@ finish() {
 }
 trap finish EXIT
 
+# start_docker [COMMAND…]: the daemon runs under that command.
 start_docker() {
-  mkdir "$work/data" "$work/exec"
-  dockerd --data-root "$work/data" --exec-root "$work/exec" --pidfile "$work/docker.pid" --host "$DOCKER_HOST" \
+  mkdir -p "$work/data" "$work/exec"
+  "$@" dockerd --data-root "$work/data" --exec-root "$work/exec" --pidfile "$work/docker.pid" --host "$DOCKER_HOST" \
     >"$work/dockerd.log" 2>&1 &
   dockerd_pid=$!
   until_true $docker version || { tail -20 "$work/dockerd.log"; return 1; }
 }
+
+# Compose publishes the README's own ports, which may be taken on this machine. The daemon keeps its images and its build cache,
+# so it needs no registry from here on.
+isolate_docker() {
+  kill "$dockerd_pid" && wait "$dockerd_pid"
+  start_docker unshare --net sh -c 'ip link set lo up && exec "$@"' sh
+}
+
+# Runs a program in the daemon's network namespace, which has the published ports and the routes to the containers.
+beside_docker() { nsenter --net --target "$dockerd_pid" "$@"; }
+curl() { beside_docker curl "$@"; }
 
 make_base() {
   local root=$work/base npm_root
@@ -201,30 +210,14 @@ all_healthy() {
   for member in m1 m2 m3; do is_healthy "$(id_of $member)" || return 1; done
 }
 
-# With the network of build_image, so that the step that needs the registry's secrets comes from the cache.
-three_start() {
-  { echo services:; printf '  %s: { build: { context: ., network: host } }\n' m1 m2 m3; } >"$work/network.yaml"
-  PATH=$(dirname "$docker"):$PATH compose --file "$work/network.yaml" up --build --detach && until_true all_healthy ||
-    { compose logs --tail 30; return 1; }
-}
-
-# The README's curl lines for one member. Indexes and dates differ from those that it shows.
-walkthrough_runs() {
-  local page masks='s/([Ii]ndex":)[0-9]+/\1N/g; s/"expiration":"[^"]*","ttl":[0-9]+/TTL/'
-  page=$(sed "/^## Run three members/q; s/:2379/:$MUSTER_PORT_M1/" README.md)
-  grep '^curl' <<<"$page" | timeout 60 bash -e >"$work/answers" && [ -s "$work/answers" ] &&
-    diff <(sed -E "$masks" "$work/answers") <(grep '^{"' <<<"$page" | sed -E "$masks") &&
-    curl -sS -X DELETE "http://127.0.0.1:$MUSTER_PORT_M1/v2/keys/services?recursive=true"
-}
-
-console_opens() { node_modules/.bin/node tests/containers/open-console.ts "http://127.0.0.1:$MUSTER_PORT_M2"; }
-
 write_here_read_there() { put "$(url_of m1)" here one && holds "$(url_of m3)" here one && holds "$(url_of m2)" here one; }
 
 published_ports_serve() {
   local port
-  for port in $MUSTER_PORT_M1 $MUSTER_PORT_M2 $MUSTER_PORT_M3; do holds "http://127.0.0.1:$port" here one || return 1; done
+  for port in 2379 22379 32379; do holds "http://127.0.0.1:$port" here one || return 1; done
 }
+
+console_opens() { beside_docker node_modules/.bin/node tests/containers/open-console.ts http://127.0.0.1:22379; }
 
 plug_is_pulled() {
   $docker kill --signal KILL "$(id_of m1)" || return 1
@@ -248,22 +241,6 @@ data_outlives_containers() {
     holds "$(url_of m1)" here one && holds "$(url_of m2)" without-m1 two && holds "$(url_of m3)" without-m3 three
 }
 
-# The commands on docs/containers.md that begin with this line, as a reader types them.
-follow_page() {
-  mkdir -p "$work/bin"
-  cat >"$work/bin/docker" <<SHIM
-#!/bin/sh
-[ "\$1" = compose ] || exec $docker "\$@"
-shift
-# Nobody sits at a terminal here.
-[ "\$1" != run ] || { shift; set -- run -T "\$@"; }
-exec docker-compose "\$@"
-SHIM
-  chmod +x "$work/bin/docker"
-  awk -v RS='\n```' -v line="$1" 'index($0, "text\n" line) == 1 { sub(/^text\n/, ""); print }' docs/containers.md >"$work/block"
-  [ -s "$work/block" ] && PATH=$work/bin:$PATH bash -ex "$work/block"
-}
-
 backup_is_saved() {
   put "$(url_of m1)" saved yes && follow_page 'docker compose run --rm backup' && until_true all_healthy &&
     until_true is_healthy "$(compose --profile backup ps --quiet backup)"
@@ -284,23 +261,20 @@ services_have_names() {
       named "$(address_of "$(id_of $member)")" web.service.muster SRV '10 100 8080 0a000005.addr.muster.' || return 1
   done
 }
-named() { [ "$(dig +short +time=2 +tries=1 -p 5353 "@$1" "$2" "$3")" = "$4" ]; }
+named() { [ "$(beside_docker dig +short +time=2 +tries=1 -p 5353 "@$1" "$2" "$3")" = "$4" ]; }
 
 example() { docker-compose --project-name musterexample --file examples/compose/compose.yaml "$@"; }
 
 # Who answers through the ambassador: so many different containers in a row of requests.
 answered_by() {
   local names
-  names=$(for _ in $(seq 12); do curl -sS --fail --max-time 5 "http://127.0.0.1:$WEB_PORT/" || return 1; done | cut -d' ' -f1 | sort -u | wc -l)
+  names=$(for _ in $(seq 12); do curl -sS --fail --max-time 5 "http://127.0.0.1:8080/" || return 1; done | cut -d' ' -f1 | sort -u | wc -l)
   [ "$names" = "$1" ]
 }
 
 example_logs() { example logs web | grep "$1"; }
 
 example_serves() {
-  local port
-  port=$(free_ports 1)
-  export WEB_PORT=$port
   if example up --detach --no-build && until_true answered_by 2 && benchmark_holds 6 &&
     example up --detach --no-build --scale web=3 && until_true answered_by 3 &&
     example stop m2 && until_true answered_by 3 &&
@@ -344,6 +318,8 @@ third_stops_in_order() { stops_in_order "$(id_of m3)"; }
 
 # shellcheck source=tests/containers/archives.sh
 . tests/containers/archives.sh
+# shellcheck source=tests/containers/pages.sh
+. tests/containers/pages.sh
 
 check 'a Docker daemon of our own starts' start_docker
 [ "$failed" = 0 ] || exit 1
@@ -360,13 +336,16 @@ check_in_soak 'the one for arm64 has every library that its programs ask for' ar
 check 'one member with defaults becomes healthy on a read-only root, serves, and stops in order' single_serves
 check 'a registrator announces containers that come, by their health, and removes those that go' registrator_follows
 check 'the benchmark sees a container that keeps none of its points' benchmark_sees
-check 'compose up --build gives three healthy members' three_start
+check 'the daemon moves into a network namespace of its own' isolate_docker
+check "the README's docker compose line gives three healthy members" three_start
 check "the README's curl lines work on them" walkthrough_runs
 check 'their console opens in Chromium' console_opens
+check "the README's commands for three members work on them" three_member_section_runs
 check 'they keep every point of the benchmark' benchmark_holds 3
 check 'what is written through one member is read through the others' write_here_read_there
 check 'the published ports serve' published_ports_serve
 check 'the two others go on when one is killed' plug_is_pulled
+check "the README's status line reports it as down" status_reports_m1_down
 check 'the killed one comes back with what it missed' killed_comes_back
 check 'a member that was cut off the network catches up' cut_off_and_back
 check 'data outlives the containers' data_outlives_containers
