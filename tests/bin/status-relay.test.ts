@@ -144,3 +144,12 @@ test('reports a starting member that gives no reason', async () => {
   expect([code, text]).toEqual([5, expect.stringContaining('m1 runs, but does not serve yet: loading its data')])
   expect(text).not.toMatch(/status 503: [;.]/)
 })
+
+test("does not show a proxy's memory as the member's", async () => {
+  const member = { id: 'a1', name: 'm1', peerURLs: [], clientURLs: [] }
+  const metrics = 'etcd_proxy_requests_total{method="GET"} 2\nprocess_resident_memory_bytes 1000\n'
+  const json = JSON.stringify({ members: [member], member, leader: 'a1', health: 'true' })
+  const { url } = await startOdd((request, response) => response.end(request.url === '/metrics' ? metrics : json))
+  const [reported] = JSON.parse((await status(url, '--json')).stdout).members
+  expect([reported.state, reported.memoryBytes]).toEqual(['serving', undefined])
+})

@@ -66,9 +66,11 @@ export async function detailsOf(client: ClusterClient, { endpoint, dataBytes }: 
     getText(client, endpoint, '/metrics'),
     getJson<ClientsJson>(client, endpoint, '/muster/v1/clients'),
   ])
+  // A proxy forwards everything else, but answers `/metrics` about itself.
+  const isProxy = /^etcd_proxy_requests_total/m.test(metrics)
   return {
     healthy: /"health":\s*"?true"?/.test(health ?? ''),
-    memoryBytes: metric(metrics, 'process_resident_memory_bytes'),
+    memoryBytes: isProxy ? undefined : metric(metrics, 'process_resident_memory_bytes'),
     storageBytes: dataBytes ?? metric(metrics, 'etcd_mvcc_db_total_size_in_bytes'),
     tokensExpiring: metric(metrics, 'muster_tokens_expiring'),
     clients,
