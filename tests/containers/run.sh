@@ -21,9 +21,6 @@ compose() { docker-compose --file compose.yaml "$@"; }
 npm run -s setup || exit 1
 
 dockerd_pid=
-had_bridge=$(ip link show docker0 2>/dev/null | head -1)
-# Docker leaves its rules behind; ours end with us.
-iptables-save >"$work/iptables" 2>/dev/null
 
 # shellcheck source=tests/containers/checks.sh
 . tests/containers/checks.sh
@@ -44,27 +41,28 @@ finish() {
     $docker network prune --force >/dev/null 2>&1
     kill "$dockerd_pid" 2>/dev/null
     wait "$dockerd_pid" 2>/dev/null
-    [ -n "$had_bridge" ] || ip link delete docker0 2>/dev/null
-    iptables-restore <"$work/iptables"
   fi
   end_checks
 }
 trap finish EXIT
 
-# start_docker [COMMAND…]: the daemon runs under that command.
+# start_docker COMMAND…: the words that start the daemon.
 start_docker() {
   mkdir -p "$work/data" "$work/exec"
-  "$@" dockerd --data-root "$work/data" --exec-root "$work/exec" --pidfile "$work/docker.pid" --host "$DOCKER_HOST" \
+  "$@" --data-root "$work/data" --exec-root "$work/exec" --pidfile "$work/docker.pid" --host "$DOCKER_HOST" \
     >"$work/dockerd.log" 2>&1 &
   dockerd_pid=$!
   until_true $docker version || { tail -20 "$work/dockerd.log"; return 1; }
 }
 
+# The build needs this machine's network. Docker would leave its rules in the firewall, so it may not touch that.
+start_builder() { start_docker dockerd --bridge=none --iptables=false --ip-forward=false; }
+
 # Compose publishes the README's own ports, which may be taken on this machine. The daemon keeps its images and its build cache,
 # so it needs no registry from here on.
 isolate_docker() {
   kill "$dockerd_pid" && wait "$dockerd_pid"
-  start_docker unshare --net sh -c 'ip link set lo up && exec "$@"' sh
+  start_docker unshare --net sh -c 'ip link set lo up && exec "$@"' sh dockerd
 }
 
 # Runs a program in the daemon's network namespace, which has the published ports and the routes to the containers.
@@ -321,7 +319,7 @@ third_stops_in_order() { stops_in_order "$(id_of m3)"; }
 # shellcheck source=tests/containers/pages.sh
 . tests/containers/pages.sh
 
-check 'a Docker daemon of our own starts' start_docker
+check 'a Docker daemon of our own starts' start_builder
 [ "$failed" = 0 ] || exit 1
 check 'a base image is made' make_base
 check 'the image builds' build_image
