@@ -82,8 +82,8 @@ export class ApiError extends ClientError {
     const shown = code === 0 ? ofStatus : `${code} ${message}`
     const passes = code === 300 || code === 301 || (code === 0 && status >= 500)
     super(code, reason === '' ? shown : `${shown} (${reason})`, {
-      // 300 and 301 speak of a proposal that may yet be applied, unless a limit refused it at once.
-      definite: reads || (earlier === undefined && (!passes || isLimit(reason) || isRefusal(message))),
+      // 300 and 301 speak of a proposal that may yet be applied, unless it was refused at once.
+      definite: reads || (earlier === undefined && (!passes || isRefusedAtOnce(reason) || isRefusal(message))),
       retriable: passes && keyLimitOf(reason) === undefined,
       cause: earlier,
     })
@@ -102,8 +102,10 @@ export class ApiError extends ClientError {
 
 const NO_SPACE = 'etcdserver: no space'
 
-function isLimit(reason: string): boolean {
-  return reason.startsWith('etcdserver: too many requests') || reason.startsWith(NO_SPACE)
+function isRefusedAtOnce(reason: string): boolean {
+  return ['etcdserver: too many requests', NO_SPACE, 'this member does not serve yet'].some((start) =>
+    reason.startsWith(start),
+  )
 }
 
 /** It stays full until somebody makes room, so repeating a write at once would only delay the error. */

@@ -1,6 +1,7 @@
 /** Which error a caller gets when the servers fail in different ways. */
-import { expect, test } from 'vitest'
-import { clientOf, errorOf, startOdd } from '../support/odd-server.ts'
+import { expect, onTestFinished, test } from 'vitest'
+import { LoadingServer } from '../../src/http/loading-server.ts'
+import { clientOf, errorOf, startOdd, startRig } from '../support/odd-server.ts'
 import { deadPort } from '../support/tcp-proxy.ts'
 
 test('a dead member that is asked last does not hide the refusal of another', async () => {
@@ -18,4 +19,14 @@ test('a dead member that is asked last does not hide the refusal of another', as
 test('an error response without a message is reported by its status alone', async () => {
   const { url } = await startOdd((_, response) => response.writeHead(503).end('{"health":"false"}'))
   expect((await errorOf(clientOf([url]).members.list())).message).toBe('status 503')
+})
+
+test('a write goes on to the next member if the first is still starting', async () => {
+  const loading = () => ({ phase: 'joining', rows: 0, share: 0, sentence: 'waiting' })
+  const log = { debug() {}, info() {}, warn() {}, error() {} }
+  const starting = new LoadingServer({ log, limits: {}, hostWhitelist: [], name: 'm1', version: '', loading })
+  onTestFinished(() => starting.close())
+  await starting.clients.listen([new URL('http://127.0.0.1:0')])
+  const { client } = await startRig(starting.clients.addresses()[0].origin)
+  expect((await client.set('/a', '1')).value).toBe('1')
 })
