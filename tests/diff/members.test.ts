@@ -102,7 +102,9 @@ async function ask(side: Side, own: string, { method, target, urls: some }: Chan
   )
   const received = await side.ask(request, ANSWER_MS_MAX)
   if (received.kind !== 'answer') return received.kind
-  const headers = received.headers.map(([name, value]) => {
+  // muster's own, as COMPATIBILITY.md says.
+  const shared = received.headers.filter(([name]) => !/^X-Muster-(Founding|Disks)$/.test(name))
+  const headers = shared.map(([name, value]) => {
     return /^(Date|Content-Length|X-Etcd-Cluster-Id)$/.test(name) ? name : `${name}: ${value}`
   })
   const body = received.body

@@ -79,7 +79,7 @@ export function comparable(answer: string): string {
   return (answer.startsWith('{') ? answer.replace(/\n */g, '') : answer)
     .replace(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, 'TIME')
     .replace(/"founding":"[0-9a-f]{24}"/, '"founding"')
-    .replace(/^(Date|X-Raft-Index): .*/gm, '$1')
+    .replace(/^(Date|X-Raft-Index|X-Muster-Founding): .*/gm, '$1')
     .replace(/"now":\{[^}]*\}/g, (sample) => sample.replace(/:[\d.e-]+|:null/g, ''))
     .replace(new RegExp(`"(${MEASURED.join('|')})":("[^"]*"|\\d+|null)`, 'g'), '"$1"')
     .replace(/"ttl":(\d+)/g, (_, seconds: string) => `"ttl":${Math.ceil(Number(seconds) / 100)}00`)
