@@ -280,7 +280,7 @@ describe('status', () => {
     expect(stdout).toContain('! member b1 was added and has not started')
     expect(Math.max(...stdout.split('\n').map((line) => line.length))).toBeLessThanOrEqual(80)
     const health = await muster(['cluster-health', '--endpoints', endpoints])
-    expect([health.code, health.stderr]).toEqual([5, ''])
+    expect([health.code, health.stderr]).toEqual([5, expect.stringMatching(/^muster: hint: .* muster status .*\n$/)])
     expect(health.stdout).toMatch(/^member a1 is unreachable: \[http.*\] are all unreachable$/m)
     expect(health.stdout).toContain(
       'member b1 is unreachable: no available published client urls\ncluster is degraded\n',

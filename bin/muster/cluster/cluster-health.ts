@@ -7,6 +7,7 @@ import process from 'node:process'
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { ConnectionFlags } from '../cli/connection.ts'
+import { hint } from '../cli/hints.ts'
 import { Cluster, type Member } from '../etcdctl/cluster.ts'
 import { acting, command, examples } from '../etcdctl/command.ts'
 import { reported, STATUS } from '../etcdctl/failures.ts'
@@ -60,8 +61,10 @@ async function countHealthy(cluster: Cluster, members: readonly Member[]): Promi
       continue
     }
     const found = await firstAnswer(cluster, id, clientURLs)
-    if (found === undefined) printLine(`member ${id} is unreachable: [${clientURLs.join(' ')}] are all unreachable`)
-    else if (found.isHealthy) printLine(`member ${id} is healthy: got healthy result from ${found.url}`)
+    if (found === undefined) {
+      printLine(`member ${id} is unreachable: [${clientURLs.join(' ')}] are all unreachable`)
+      hint('a member may run, and only be unreachable from here: muster status also asks the other members about it')
+    } else if (found.isHealthy) printLine(`member ${id} is healthy: got healthy result from ${found.url}`)
     else printLine(`member ${id} is unhealthy: got unhealthy result from ${found.url}`)
     if (found?.isHealthy === true) healthy += 1
   }

@@ -66,6 +66,8 @@ async function run(flags: StatusFlags): Promise<number> {
     const options = {
       timeoutMs: TIMEOUT_MS_DEFAULT,
       ...(await connectionOf(flags)),
+      // The report itself names the URLs that lead to another cluster.
+      logger: { debug: () => {}, warn: () => {} },
       syncMs: 0,
       retry: { attemptsMax: 3 },
     }
