@@ -9,7 +9,7 @@ export const FOUNDING_HEADER = 'X-Muster-Founding'
 export interface ClusterIdentity {
   /** Empty: the server does not say, as etcd 0.4. */
   readonly clusterId: string
-  /** The random id of the cluster's founding. Missing on etcd, and on a cluster that was restored or taken over from etcd. */
+  /** The random id of the cluster's founding. Missing on etcd, and on a cluster that was taken over from etcd. */
   readonly founding?: string | undefined
   /** Random ids of data directories, by member id. They decide where either side has no founding. */
   readonly disks?: Readonly<Record<string, string>> | undefined

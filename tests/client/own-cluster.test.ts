@@ -12,9 +12,9 @@ test.for([
   ['etcd, with one id', {}, {}, true],
   ['a twin', { founding: 'f' }, { founding: 'g' }, false],
   ['a member that is not upgraded yet', { founding: 'f', disks: { m1: 'x' } }, {}, true],
-  ['twins that were restored from one snapshot', { disks: { m1: 'x', m2: 'y' } }, { disks: { m2: 'z' } }, false],
+  ['twins that were both taken over from etcd', { disks: { m1: 'x', m2: 'y' } }, { disks: { m2: 'z' } }, false],
   ['a twin that was taken over from etcd', { founding: 'f', disks: { m1: 'x' } }, { disks: { m1: 'z' } }, false],
-  ['a restored cluster with a new member', { disks: { m1: 'x', m2: 'y' } }, { disks: { m2: 'y', m3: 'z' } }, true],
+  ['a cluster from etcd with a new member', { disks: { m1: 'x', m2: 'y' } }, { disks: { m2: 'y', m3: 'z' } }, true],
 ])('identities, sent as headers: %s', ([, a, b, isSame]) => {
   const [one, other] = [a, b].map((identity) => {
     const pairs = identityHeaders({ clusterId: 'id', ...identity })
