@@ -187,8 +187,9 @@ registrator_follows() {
   store=$($docker run --detach --publish 127.0.0.1::2379 --env SERVICE_IGNORE=yes muster) || return 1
   url=$($docker port "$store" 2379/tcp | head -1)
   until_true is_healthy "$store" || return 1
-  MUSTER_RUNTIME_DIR=$work/run node_modules/.bin/node dist/bin/muster.js registrator -hostname here -ip 127.0.0.1 -ttl 3600 -ttl-refresh 1200 \
-    "etcd://$url/services" >"$work/registrator.log" 2>&1 &
+  # Not through beside_docker, whose subshell would get the signals.
+  MUSTER_RUNTIME_DIR=$work/run nsenter --net --target "$dockerd_pid" node_modules/.bin/node dist/bin/muster.js registrator \
+    -hostname here -ip 127.0.0.1 -ttl 3600 -ttl-refresh 1200 "etcd://$url/services" >"$work/registrator.log" 2>&1 &
   agent=$!
   web=$($docker run --detach --name web --publish 127.0.0.1::2379 --env SERVICE_NAME=web muster)
   port=$($docker port "$web" 2379/tcp | head -1 | sed 's/.*://')
@@ -323,6 +324,7 @@ check 'a Docker daemon of our own starts' start_builder
 [ "$failed" = 0 ] || exit 1
 check 'a base image is made' make_base
 check 'the image builds' build_image
+check 'the daemon moves into a network namespace of its own' isolate_docker
 [ "$failed" = 0 ] || exit 1
 check 'the image holds what runs and nothing else, and runs as a plain user' image_is_lean
 check 'the image is accepted' image_is_accepted
@@ -334,7 +336,6 @@ check_in_soak 'the one for arm64 has every library that its programs ask for' ar
 check 'one member with defaults becomes healthy on a read-only root, serves, and stops in order' single_serves
 check 'a registrator announces containers that come, by their health, and removes those that go' registrator_follows
 check 'the benchmark sees a container that keeps none of its points' benchmark_sees
-check 'the daemon moves into a network namespace of its own' isolate_docker
 check "the README's docker compose line gives three healthy members" three_start
 check "the README's curl lines work on them" walkthrough_runs
 check 'their console opens in Chromium' console_opens
