@@ -25,6 +25,7 @@ import { allowHalfClose, allowsHalfClose, answerBeforeEnd } from './half-close.t
 import { handleParseErrors, httpEvent, readAgain } from './parser-fallback.ts'
 import { inOrder } from './pipelining.ts'
 import { RelayedConnection } from './relayed-connection.ts'
+import { declineUpgrade, resumeAfterOffers } from './upgrade-offers.ts'
 
 /** TCP asks a silent client after this long whether it is still there. Milliseconds. */
 const KEEP_ALIVE_PROBE_MS = 30_000
@@ -202,6 +203,7 @@ export class Listeners {
       headersTimeout: limits.headMsMax,
       requestTimeout: limits.requestMsMax,
       connectionsCheckingInterval: limits.slowLookMs,
+      shouldUpgradeCallback: declineUpgrade,
     }
     const server = protocols.has('https:')
       ? this.#secureServer(options, protocols.has('http:'))
@@ -218,6 +220,7 @@ export class Listeners {
     handleParseErrors(server)
     if (this.#answersHalfClosed) allowHalfClose(server)
     if (this.#answersHalfClosed || this.#plain !== undefined) receiveConnections(server, this.#plain)
+    else server.on(httpEvent(server), resumeAfterOffers)
     return server
   }
 
@@ -248,6 +251,7 @@ function receiveConnections(server: Server, plain: PlainConnections | undefined)
   server.off(event, serve)
   const serveOrdinary = (socket: Duplex): void => {
     serve.call(server, socket)
+    resumeAfterOffers(socket)
     if (allowsHalfClose(server)) answerBeforeEnd(socket)
   }
   const successor: Successor = {
