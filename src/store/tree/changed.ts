@@ -12,6 +12,8 @@ export type Change = readonly [path: string, node: Node | undefined]
 export class Changed {
   /** About how much memory the nodes take that came and went. */
   bytes = 0
+  /** About how much a checkpoint writes for them: the nodes that came, and a tombstone for each that went. */
+  rowBytes = 0
   /** Few enough that their hashes need no seed. */
   readonly #changes = new Map<number | string, Change>()
   readonly #removed: Node[] = []

@@ -292,6 +292,11 @@ export class Keyspace {
     return this.#changed.bytes
   }
 
+  /** About how much a checkpoint writes for those changes. */
+  get changedRowBytes(): number {
+    return this.#changed.rowBytes
+  }
+
   /** True when contents of removed directories wait to be swept. */
   get hasOrphans(): boolean {
     return this.#orphaned.length > 0
@@ -320,12 +325,14 @@ export class Keyspace {
     this.proof.add(node)
     this.#changed.set(node.key, node)
     this.#changed.bytes += Math.max(bytes, oldBytes)
+    this.#changed.rowBytes += bytes
   }
 
   #went(node: Node): void {
     const bytes = nodeBytes(node)
     this.#tally.bytes -= bytes
     this.#changed.bytes += bytes
+    this.#changed.rowBytes += node.key.length
     this.proof.remove(node)
     this.due.remove(node)
     if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
