@@ -4,7 +4,7 @@
  * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`report-client.ts`), when, and
  * what follows from it (`server/health/peer-vitals.ts`).
  *
- * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES&limitedBy=disk` tells a member's own and is answered with the other's.
+ * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES&limitedBy=disk&allowance=small` tells a member's own and is answered with the other's.
  * Release 1.0.0 neither tells `storeLimit` nor reads it. It refuses a stage that it does not know, so `room` stands for disk and memory alike.
  */
 import type { FastifyInstance } from 'fastify'
@@ -21,6 +21,10 @@ const VITALS_PATH = '/muster/v1/peer/vitals'
 export const ROOM_STAGES = ['ample', 'low', 'full', 'out'] as const
 export type RoomStage = (typeof ROOM_STAGES)[number]
 
+/** Which writes a member's free disk space allows, from most to least. Each allowance includes those after it. */
+export const ALLOWANCES = ['all', 'small', 'deletes'] as const
+export type Allowance = (typeof ALLOWANCES)[number]
+
 export interface Vitals {
   readonly room: RoomStage
   /** Wall time, milliseconds since 1970. */
@@ -29,6 +33,8 @@ export interface Vitals {
   readonly storeLimit?: number
   /** Missing: by memory. */
   readonly limitedBy?: 'disk'
+  /** Missing: all. Releases up to 1.3.0 neither send nor read it. */
+  readonly allowance?: Allowance
 }
 
 /** The member behind the port. */
@@ -58,7 +64,7 @@ export function serveVitals(
   app.post(VITALS_PATH, (request, reply) => {
     const greeting = checkGreeting(request.headers, identity, membership)
     const told = request.query as Readonly<Record<string, unknown>>
-    const vitals = vitalsOf(told['room'], Number(told['wallMs']), Number(told['storeLimit']), told['limitedBy'])
+    const vitals = vitalsOf({ ...told, wallMs: Number(told['wallMs']), storeLimit: Number(told['storeLimit']) })
     reply.header('content-type', 'application/json')
     const refusal = !('from' in greeting) ? greeting : greeting.guestUrls ? STRANGER : undefined
     if (refusal !== undefined) return reply.code(refusal.status).send(refusalBody(refusal))
@@ -68,22 +74,31 @@ export function serveVitals(
 }
 
 /** Where a member tells `vitals`. */
-export function vitalsPath({ room, wallMs, storeLimit, limitedBy }: Vitals): string {
+export function vitalsPath({ room, wallMs, storeLimit, limitedBy, allowance }: Vitals): string {
   const limit = storeLimit === undefined ? '' : `&storeLimit=${storeLimit}`
-  return `${VITALS_PATH}?room=${room}&wallMs=${wallMs}${limit}${limitedBy === undefined ? '' : `&limitedBy=${limitedBy}`}`
+  const cause = limitedBy === undefined ? '' : `&limitedBy=${limitedBy}`
+  const allowed = allowance === undefined ? '' : `&allowance=${allowance}`
+  return `${VITALS_PATH}?room=${room}&wallMs=${wallMs}${limit}${cause}${allowed}`
 }
 
 /** @throws TypeError when this is no answer. */
 export function parseVitals(text: string): Vitals {
-  const { room, wallMs, storeLimit, limitedBy } = JSON.parse(text) as Readonly<Record<string, unknown>>
-  const vitals = vitalsOf(room, wallMs, storeLimit, limitedBy)
+  const vitals = vitalsOf(JSON.parse(text) as Readonly<Record<string, unknown>>)
   if (vitals === undefined) throw new TypeError('these are no vitals')
   return vitals
 }
 
-function vitalsOf(room: unknown, wallMs: unknown, storeLimit: unknown, limitedBy: unknown): Vitals | undefined {
+function vitalsOf(fields: Readonly<Record<string, unknown>>): Vitals | undefined {
+  const { room, wallMs, storeLimit, limitedBy } = fields
+  const allowance = ALLOWANCES.find((name) => name === fields['allowance'])
   const stage = ROOM_STAGES.find((name) => name === room)
   if (stage === undefined || typeof wallMs !== 'number' || !Number.isFinite(wallMs)) return undefined
   const isLimit = typeof storeLimit === 'number' && Number.isSafeInteger(storeLimit) && storeLimit > 0
-  return { room: stage, wallMs, ...(isLimit && { storeLimit }), ...(limitedBy === 'disk' && { limitedBy }) }
+  return {
+    room: stage,
+    wallMs,
+    ...(isLimit && { storeLimit }),
+    ...(limitedBy === 'disk' && { limitedBy }),
+    ...(allowance && { allowance }),
+  }
 }

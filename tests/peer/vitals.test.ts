@@ -37,6 +37,12 @@ test('the limit of the store is told where there is one, and one that makes no s
   expect(heard).toEqual([{ ...OWN, storeLimit: 4096 }, OWN, OWN, OWN].map((vitals) => ['a', vitals]))
 })
 
+test('an allowance is passed on, and an unknown one is left out', async () => {
+  const { heard, url } = await telling(true)
+  for (const allowance of ['deletes', 'newer']) await askerOf(url).exchange({ ...OWN, allowance }, 2_000)
+  expect(heard).toEqual([{ ...OWN, allowance: 'deletes' }, OWN].map((vitals) => ['a', vitals]))
+})
+
 test('strangers and nonsense change nothing', async () => {
   const { heard, url } = await telling(false)
   expect(await askerOf(url).exchange(OWN, 2_000)).toBe('silent')
