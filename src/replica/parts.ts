@@ -11,7 +11,7 @@ import type { AgreedLevel } from './leader/level-raiser.ts'
 import type { RosterData } from './membership/roster.ts'
 import type { Clock, Log, Transport } from './ports.ts'
 import type { LargeBounds } from './requests/large-proposals.ts'
-import type { CheckpointBounds } from './saving/checkpoints.ts'
+import type { CheckpointBounds, CheckpointRoom } from './saving/checkpoints.ts'
 import type { LogBounds } from './saving/log-retention.ts'
 
 export interface ReplicaSettings {
@@ -53,6 +53,8 @@ export interface ReplicaParts {
   readonly hasSpace?: () => boolean
   /** Whether this member's disk has too little room to keep more log for a slow follower. Missing: never. */
   readonly isDiskShort?: () => boolean
+  /** What this member's disk has room for. Missing: every checkpoint. */
+  readonly roomForCheckpoint?: () => CheckpointRoom
   /** Missing: this member never raises the level of the cluster. */
   readonly agreedLevel?: AgreedLevel
   /** Called once, inside a turn, when this member has applied its own removal. */

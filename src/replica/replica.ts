@@ -101,7 +101,7 @@ export class Replica implements PeerEvents {
     const members = new Members({ ...parts, id, raft: this.#raft, stats: this.stats })
     this.members = members
     this.#keeper = keeper
-    this.#checkpoints = new Checkpoints(settings.checkpoint, snapshot.index)
+    this.#checkpoints = new Checkpoints(settings.checkpoint, snapshot.index, parts.roomForCheckpoint)
     this.#inbox = new Inbox(settings.inboxMax)
     this.#proposer = new Proposer(this.#raft, waiters, settings.large)
     const expirer = new Expirer()

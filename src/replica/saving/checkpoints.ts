@@ -18,6 +18,14 @@ export interface CheckpointBounds {
 /** With so many times those bounds the next cut is taken while the last is still being written. Turns then wait for that one. */
 const OVERDUE = 4
 
+/**
+ * What the disk has room for. `keysOnly`: the checkpoint discards all past events. `none`: it is deferred, and the log keeps the changes.
+ * The caller has to bound those by refusing writes.
+ */
+export type CheckpointRoom = 'enough' | 'keysOnly' | 'none'
+
+const NO_HISTORY: Checkpoint['keptBounds'] = { eventsMax: 0, bytesMax: 0 }
+
 export interface PendingCheckpoint extends Checkpoint {
   /** @param isSaved what `Disk.checkpoint` has answered. */
   ended(isSaved: boolean): void
@@ -25,16 +33,23 @@ export interface PendingCheckpoint extends Checkpoint {
 
 export class Checkpoints {
   readonly #bounds: CheckpointBounds
+  readonly #room: () => CheckpointRoom
   #entries = 0
   #bytes = 0
   #underWay = 0
   #waiting: (() => void)[] = []
   #needsWhole = false
+  /** A checkpoint was wanted while the disk had no room for it. */
+  #isDeferred = false
   #savedIndex: Index
   #wholeIndex: Index = 0
 
-  /** @param logStartIndex The checkpoint that a start has read may never have been synced, so only the next one lets more of the log go. */
-  constructor(bounds: CheckpointBounds, logStartIndex: Index) {
+  /**
+   * @param logStartIndex The checkpoint that a start has read may never have been synced, so only the next one lets more of the log go.
+   * @param room Called just before each cut.
+   */
+  constructor(bounds: CheckpointBounds, logStartIndex: Index, room = (): CheckpointRoom => 'enough') {
+    this.#room = room
     this.#bounds = bounds
     this.#savedIndex = logStartIndex
   }
@@ -49,7 +64,7 @@ export class Checkpoints {
     return this.#wholeIndex
   }
 
-  /** Calls `done` when a checkpoint holds everything that is applied by now. */
+  /** Calls `done` when a checkpoint holds everything that is applied by now, or is deferred. A member has to stop on a full disk too. */
   request(done: () => void, isWhole: boolean): void {
     this.#waiting.push(done)
     this.#needsWhole ||= isWhole
@@ -70,20 +85,25 @@ export class Checkpoints {
   /** Once a turn: cuts the state if that is due. */
   take(store: StateMachine, membership: Membership): PendingCheckpoint | undefined {
     const load = this.#load(store)
-    const isWanted = load >= 1 || this.#needsWhole || this.#waiting.length > 0
+    const isWanted = load >= 1 || this.#needsWhole || this.#isDeferred || this.#waiting.length > 0
     if (!isWanted || (load < OVERDUE && (this.#underWay > 0 || store.sweeping))) return undefined
     const waiting = this.#waiting
     this.#waiting = []
-    if (load === 0 && !this.#needsWhole) {
+    // A whole checkpoint goes into a new generation, which checks for room as it is written.
+    const room = load === 0 || this.#needsWhole ? 'enough' : this.#room()
+    this.#isDeferred = room === 'none'
+    if (this.#isDeferred || (load === 0 && !this.#needsWhole)) {
       for (const done of waiting) done()
       return undefined
     }
+    if (room === 'keysOnly') store.history.clear(store.storeIndex)
     const cut = store.cut(this.#needsWhole)
+    const keptBounds = room === 'keysOnly' ? NO_HISTORY : cut.keptBounds
     this.#needsWhole = false
     this.#entries = 0
     this.#bytes = 0
     this.#underWay += 1
-    return { ...cut, membership, ended: (isSaved) => this.#ended(cut, isSaved, waiting) }
+    return { ...cut, keptBounds, membership, ended: (isSaved) => this.#ended(cut, isSaved, waiting) }
   }
 
   /** Whether nothing more may be applied before the next turn. */

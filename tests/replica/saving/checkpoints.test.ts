@@ -1,14 +1,14 @@
 /** When a checkpoint is due, what counts as saved, and who hears of it. */
 import { describe, expect, test, vi } from 'vitest'
-import { type CheckpointBounds, Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
+import { type CheckpointBounds, type CheckpointRoom, Checkpoints } from '../../../src/replica/saving/checkpoints.ts'
 import { command, StoreRig } from '../../support/store-rig.ts'
 import { ME, makeEntry } from '../builders.ts'
 
 const MEMBERSHIP = { voters: [ME], learners: [] }
 
-function make(bounds: Partial<CheckpointBounds> = {}) {
+function make(bounds: Partial<CheckpointBounds> = {}, room?: () => CheckpointRoom) {
   const rig = new StoreRig()
-  const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9, ...bounds }, 0)
+  const checkpoints = new Checkpoints({ entries: 10, bytes: 1e9, ...bounds }, 0, room)
   const take = () => checkpoints.take(rig.store, MEMBERSHIP)
   /** A turn that applies entries which change no node. */
   const turn = (count: number, bytes = 0) => {
@@ -134,5 +134,38 @@ describe('whoever asks for one', () => {
       3,
     ])
     expect(turn(10)?.isWhole).toBe(false)
+  })
+})
+
+describe('on a disk that is short of room', () => {
+  test('a checkpoint is deferred without blocking its caller, and is taken once there is room', () => {
+    let room: CheckpointRoom = 'none'
+    const { checkpoints, take, turn } = make({}, () => room)
+    const done = vi.fn()
+    checkpoints.request(done, false)
+    expect(turn(1)).toBeUndefined()
+    expect(done).toHaveBeenCalledOnce()
+    expect(checkpoints.savedIndex).toBe(0)
+    room = 'enough'
+    expect(take()).toMatchObject({ marks: { appliedIndex: 1 } })
+  })
+
+  test('an overdue checkpoint is deferred too, but a repair is not', () => {
+    const { checkpoints, take, turn } = make({}, () => 'none')
+    expect(turn(100)).toBeUndefined()
+    checkpoints.request(() => {}, true)
+    expect(take()).toMatchObject({ isWhole: true })
+  })
+
+  test('a checkpoint of the keys only gives up all past events', () => {
+    const { rig, turn } = make({}, () => 'keysOnly')
+    rig.do(command.set('/a'))
+    const checkpoint = turn(10)
+    expect(checkpoint).toMatchObject({
+      blocks: [],
+      keptBounds: { eventsMax: 0 },
+      marks: { clearedTo: rig.store.storeIndex },
+    })
+    expect([...checkpoint.changes].map(([path]) => path)).toContain('/a')
   })
 })
