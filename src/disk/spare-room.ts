@@ -12,6 +12,8 @@ const RESERVE_BYTES_MAX = 256 * MIB
 const RESERVE_PART = 1 / 2
 /** Of the reserve. */
 const FLOOR_PART = 1 / 4
+/** Of the floor. */
+const COMPACTION_MARGIN_PART = 1 / 8
 /** A copy that did not fit is tried again once the free room has grown by this factor. */
 const GROWN = 17 / 16
 /** Or after a pause, since the store may have shrunk. It doubles each time. Milliseconds. */
@@ -26,6 +28,11 @@ export function reserveOf(diskBytes: number): number {
 /** What only the log and the checkpoints may use, on a disk of that size. */
 export function floorOf(diskBytes: number): number {
   return reserveOf(diskBytes) * FLOOR_PART
+}
+
+/** What a compaction leaves free. It may go far below the floor, since it gives room back. */
+export function compactionMarginOf(diskBytes: number): number {
+  return floorOf(diskBytes) * COMPACTION_MARGIN_PART
 }
 
 /** To be called before so many more bytes of a copy are written. @throws StoreError MUSTER_DISK_FAILED if they do not fit. */
@@ -79,10 +86,10 @@ export class SpareRoom {
     }
   }
 
-  /** For a compaction. It may go halfway below the floor, since it gives room back. */
+  /** For a compaction. */
   async has(bytes: number): Promise<boolean> {
     const room = await this.#look()
-    return room === undefined || room.freeBytes - bytes >= floorOf(room.allBytes) / 2
+    return room === undefined || room.freeBytes - bytes >= compactionMarginOf(room.allBytes)
   }
 
   /** For a new generation. Nobody knows beforehand how well it compresses, so it asks piece by piece. */

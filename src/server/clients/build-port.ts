@@ -13,7 +13,7 @@ import { WriteGate } from './write-gate.ts'
 export function buildMemberPort(
   { config, log, clock, clusterId, usage, version, overload }: MemberContext,
   { replica, settings, driver, transport, agreedLevel }: Replication,
-  { memory, time, freshness }: Health,
+  { memory, vitals, time, freshness }: Health,
   metrics: Metrics,
 ): EndingMemberPort {
   const { name, strictReconfigCheck: isStrict } = config
@@ -22,7 +22,7 @@ export function buildMemberPort(
     ...{ replica, transport, clock, clusterId, name, time, freshness, overload, agreedLevel, data: usage },
     readPast: (index) => driver.readPast(index),
     metricsText: (mayRead) => metrics.text(mayRead),
-    writes: new WriteGate({ replica, memory, clock, heldBytesMax, waitMsMax }),
+    writes: new WriteGate({ replica, memory, vitals, clock, heldBytesMax, waitMsMax }),
     openSavedState: () => openSavedState({ driver, replica, clock, clusterId, name, version }),
     memberChanges: new MemberChanges({ replica, transport, log, clock: systemClock, isStrict }),
   })

@@ -1,8 +1,8 @@
 /**
- * Lets the writes of clients through to the replica as far as there is memory for what they add.
+ * Lets the writes of clients through to the replica as far as there is disk space for them, and memory for what they add.
  *
  * Owns: the line of those that wait for earlier ones to be applied. A write that adds nothing never waits here. Leaves to others: what a write
- * adds (`store/commands/growth.ts`), and whether it may go (`health/memory.ts`).
+ * adds (`store/commands/growth.ts`), and whether it may go (`health/memory.ts`, `health/peer-vitals.ts`).
  */
 
 import type { Clock } from '../../replica/ports.ts'
@@ -12,11 +12,13 @@ import { type Command, keyChangesOf } from '../../store/commands/command.ts'
 import { addedBytes } from '../../store/commands/command-table.ts'
 import { fitsReserve } from '../health/disk-space-rules.ts'
 import type { MemoryWatch } from '../health/memory.ts'
+import type { PeerVitals } from '../health/peer-vitals.ts'
 import { RegistrationReserve } from './registration-reserve.ts'
 
 export interface WriteGateParts {
   readonly replica: Pick<Replica, 'write' | 'store'>
   readonly memory: Pick<MemoryWatch, 'reserve' | 'release' | 'isLimitedByDisk' | 'limitBytes'>
+  readonly vitals: Pick<PeerVitals, 'admitWrite'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   /** Of keys and values in the line; one more write is refused as overload. The HTTP server bounds their number. */
   readonly heldBytesMax: number
@@ -49,6 +51,10 @@ export class WriteGate {
 
   /** As `Replica.write`. */
   write(command: Command, done: Done): void {
+    if (!this.#parts.vitals.admitWrite(command)) {
+      done(condition('MUSTER_NO_SPACE'))
+      return
+    }
     if (this.#pass(command, done, this.#first !== undefined)) return
     const { clock, heldBytesMax, waitMsMax } = this.#parts
     const bytes = charsOf(command)

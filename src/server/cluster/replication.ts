@@ -103,6 +103,7 @@ export function buildReplication(
     agreedLevel,
     hasSpace: () => later.health().vitals.hasSpace(),
     isDiskShort: () => later.health().space.isShort,
+    roomForCheckpoint: () => later.health().space.roomForCheckpoint(),
     removed: () => later.removal().removed(),
     rolledBack: (member) =>
       replica.requestFlush(() => {

@@ -4,7 +4,7 @@
  * Owns: the numbers. `docs/capacity.md` tells them to operators. Leaves to others: looking at the disk (`disk-space.ts`), and refusing (the replica).
  */
 
-import { floorOf, reserveOf } from '../../disk/spare-room.ts'
+import { reserveOf } from '../../disk/spare-room.ts'
 import { ROOM_STAGES, type RoomStage } from '../../peer/vitals.ts'
 import type { MemberId } from '../../raft/types.ts'
 
@@ -50,12 +50,16 @@ export interface Space {
   readonly leftBytes: number
 }
 
-/** @param quotaBytes 0 or less: none. @param before The stage until now. */
+/**
+ * Whether the store may grow. The last stage, `out`, is decided in `write-allowance.ts`.
+ *
+ * @param quotaBytes 0 or less: none.
+ * @param before The stage until now.
+ */
 export function judgeSpace(measured: Measured, quotaBytes: number, before: RoomStage): Space {
-  const { freeBytes, diskBytes, fileBytes, storeBytes } = measured
+  const { diskBytes, fileBytes, storeBytes } = measured
   const leftOnDisk = roomFor(measured) - Math.max(COPIES * storeBytes, fileBytes)
   const disk: Space = { stage: stageOf(leftOnDisk, warningOf(diskBytes), before), bound: 'disk', leftBytes: leftOnDisk }
-  if (freeBytes < floorOf(diskBytes) * (before === 'out' ? 1 + RELIEF_PART : 1)) return { ...disk, stage: 'out' }
   if (quotaBytes <= 0) return disk
   const taken = Math.max(quotaBytes, QUOTA_BYTES_MIN)
   // Clients cannot help garbage and second copies, so these use up no quota.

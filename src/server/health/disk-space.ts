@@ -2,16 +2,17 @@
  * The room that this member has for its data, watched while it is used up.
  *
  * Owns: when the disk is looked at, the stage that follows, the warning, and giving back what deletes have freed: LevelDB keeps the bytes of
- * deleted keys until it happens to write their tables anew. Leaves to others: the numbers (`disk-space-rules.ts`), and what the members'
+ * deleted keys until it happens to write their tables anew. Leaves to others: the numbers (`disk-space-rules.ts`, `write-allowance.ts`), and what the members'
  * stages mean together (`peer-vitals.ts`).
  */
 import type { Database } from '../../disk/database.ts'
 import { reserveOf } from '../../disk/spare-room.ts'
 import type { Room } from '../../disk/usage.ts'
-import type { RoomStage } from '../../peer/vitals.ts'
+import type { Allowance, RoomStage } from '../../peer/vitals.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
+import type { CheckpointRoom } from '../../replica/saving/checkpoints.ts'
 import {
   type Bound,
   boundOf,
@@ -21,7 +22,19 @@ import {
   judgeSpace,
   type Measured,
   type Space,
+  shareOf,
 } from './disk-space-rules.ts'
+import {
+  allowanceOf,
+  boundReclaimCost,
+  type DiskBudget,
+  deletedBytesOf,
+  estimateUnsaved,
+  fitsCheckpoint,
+  fitsLog,
+  type UnsavedStore,
+  WRITE_AMPLIFICATION,
+} from './write-allowance.ts'
 
 /** Others fill disks too. Milliseconds. */
 const LOOK_MS = 1_000
@@ -38,19 +51,22 @@ const REST_SHARES = { ample: 10, low: 10, full: 1, out: 1 } as const satisfies R
 const REST_MS_MIN = 500
 /** While garbage is using up the reserve. */
 const URGENT_REST_MS = 20
+/** A record of the log takes whole sectors. */
+const RECORD_OVERHEAD_BYTES = 512
 
 export interface SpaceParts {
   readonly replica: {
     readonly alarms: Pick<Alarms, 'warn' | 'clear'>
-    readonly store: { readonly tree: { readonly bytes: number } }
+    readonly store: UnsavedStore
   } & Pick<Replica, 'requestCheckpoint'>
   readonly disk: Pick<Database, 'writtenBytes' | 'sizes' | 'compact' | 'lacksRoom'>
   readonly log: Log
   /** 0 or less: none. */
   readonly quotaBytes: number
+  readonly eventHistoryBytes: number
   /** Of the disk. Undefined: it does not tell. */
   room(): Promise<Room | undefined>
-  /** The stage is another one, or the size of the disk is. */
+  /** The stage, the allowance or the size of the disk has changed. */
   changed(): void
 }
 
@@ -58,29 +74,56 @@ const WHY = {
   disk: {
     low: 'the disk of this member is filling up',
     full: 'the disk of this member is nearly full, counting the room that snapshots and compactions need',
-    out: 'the disk of this member is full: it takes no changes from the others until there is room',
   },
   quota: {
     low: 'the data of this member come close to --quota-backend-bytes',
     full: 'the data of this member have reached --quota-backend-bytes',
-    out: '',
   },
-} as const satisfies Record<Bound, Record<Exclude<RoomStage, 'ample'>, string>>
+} as const satisfies Record<Bound, Record<Exclude<RoomStage, 'ample' | 'out'>, string>>
+
+const WHY_OUT = {
+  small: 'the disk of this member has almost no room left to compact its data, so it refuses large writes',
+  deletes: 'the disk of this member is full, so it takes no changes except deletes',
+} as const satisfies Record<Exclude<Allowance, 'all'>, string>
 
 const NO_COPY =
   'this member cannot catch up or repair its data, because its disk has no room for a second copy of the keys'
+
+const HISTORY_DISCARDED =
+  'past events are discarded, because the disk has no room to save them: keys are not affected. Give this member more room to keep its history'
+
+interface Sample extends Measured {
+  /** Without the smoothing of `DIP_MS_MAX`, which hides for some seconds that another program has filled the disk. */
+  readonly rawFreeBytes: number
+}
+
+/** The budget of a disk on which less than the reserve is free, with the counters of the moment at which it was measured. */
+interface Shortage extends DiskBudget {
+  /** `reclaimCostBytes` without the history. */
+  readonly keysOnlyCostBytes: number
+  /** More than half of the store was deleted since the last checkpoint. */
+  readonly isMostlyDeleted: boolean
+  readonly writtenBytes: number
+  readonly unsavedBytes: number
+}
 
 export class SpaceWatch {
   readonly #parts: SpaceParts
   #space: Space = { stage: 'ample', bound: 'disk', leftBytes: 0 }
   #measured: Measured | undefined
+  #hasLooked = false
+  #shortage: Shortage | undefined
+  #allowance: Allowance = 'all'
+  /** Of the writes that were let in since the last measurement began. */
+  #claimedBytes = 0
   #timer: NodeJS.Timeout | undefined
   /** What is free and what the data take, added up: the latest sums, of which an older one is larger than any that follows. */
   #sums: { readonly atMs: number; readonly bytes: number }[] = []
   #isLooking = false
   /** When the disk is looked at again whatever the time is. */
   #lookAtBytes = 0
-  #isCompacting = false
+  /** The size of the checkpoint when the running compaction began. */
+  #compactingFromBytes: number | undefined
   #compacted: Measured | undefined
   /** The largest store since the last compaction. Before the first, the log may have had any deletes. */
   #peakBytes = Number.POSITIVE_INFINITY
@@ -94,12 +137,21 @@ export class SpaceWatch {
   }
 
   get stage(): RoomStage {
-    return this.#space.stage
+    return this.#allowance === 'all' ? this.#space.stage : 'out'
+  }
+
+  get allowance(): Allowance {
+    return this.#allowance
+  }
+
+  /** A snapshot or a repair did not fit. */
+  get lacksRoomForCopy(): boolean {
+    return this.#parts.disk.lacksRoom
   }
 
   /** Less than the reserve is free. */
   get isShort(): boolean {
-    return this.#measured !== undefined && this.#measured.freeBytes < reserveOf(this.#measured.diskBytes)
+    return this.#shortage !== undefined
   }
 
   /** What the store can grow to. Undefined: not known yet. */
@@ -127,33 +179,100 @@ export class SpaceWatch {
     if (this.#parts.disk.writtenBytes >= this.#lookAtBytes) void this.look()
   }
 
+  /**
+   * Sets space aside for a write until the next measurement, so that a burst cannot overrun the disk between two of them.
+   *
+   * @param mustFitCheckpoint False if room in the log is enough: for a delete, and for an entry that the leader has appended already.
+   * @returns false if it does not fit.
+   */
+  claim(bytes: number, mustFitCheckpoint: boolean): boolean {
+    const shortage = this.#shortage
+    if (shortage === undefined) return true
+    const usedBytes = Math.max(this.#claimedBytes, this.#writtenSince(shortage)) + bytes + RECORD_OVERHEAD_BYTES
+    const fits = mustFitCheckpoint
+      ? fitsCheckpoint({ ...shortage, freeBytes: shortage.freeBytes - usedBytes * WRITE_AMPLIFICATION })
+      : fitsLog(shortage, usedBytes)
+    if (fits) this.#claimedBytes += bytes
+    return fits
+  }
+
+  /** Called just before a checkpoint is cut. */
+  roomForCheckpoint(): CheckpointRoom {
+    const shortage = this.#shortage
+    // A start replays the changes that a full disk kept out of the last checkpoint. They may still not fit.
+    if (shortage === undefined) return this.#hasLooked ? 'enough' : 'none'
+    const appliedBytes = Math.max(0, this.#parts.replica.store.unsavedBytes - shortage.unsavedBytes)
+    const freeBytes = shortage.freeBytes - this.#writtenSince(shortage) - appliedBytes
+    if (fitsCheckpoint({ ...shortage, freeBytes })) return 'enough'
+    const { keysOnlyCostBytes: reclaimCostBytes, isMostlyDeleted } = shortage
+    // The events of deletes hold the deleted values. If they had to fit too, deleting more keys would never help.
+    if (!isMostlyDeleted || !fitsCheckpoint({ ...shortage, freeBytes, reclaimCostBytes })) return 'none'
+    this.#parts.log.warn({}, HISTORY_DISCARDED)
+    return 'keysOnly'
+  }
+
   async look(): Promise<void> {
     if (this.#isLooking || this.#hasEnded) return
     this.#isLooking = true
     this.#lookAtBytes = Number.POSITIVE_INFINITY
+    const claimedBytes = this.#claimedBytes
+    const { writtenBytes } = this.#parts.disk
     const measured = await this.#measure()
     this.#isLooking = false
+    this.#hasLooked = true
     if (measured === undefined || this.#hasEnded) return
     const { quotaBytes } = this.#parts
     const isResized = measured.diskBytes !== this.#measured?.diskBytes
     this.#measured = measured
     this.#peakBytes = Math.max(this.#peakBytes, measured.storeBytes)
-    const before = this.#space
-    const now = judgeSpace(measured, quotaBytes, before.stage)
+    const { stage, allowance } = this
+    const now = judgeSpace(measured, quotaBytes, stage)
     this.#space = now
+    this.#claimedBytes -= claimedBytes
+    this.#shortage = this.#shortageOf(measured, writtenBytes)
+    this.#allowance = this.#shortage === undefined ? 'all' : allowanceOf(this.#shortage, allowance)
     this.#lookAtBytes = this.#parts.disk.writtenBytes + Math.max(now.leftBytes * LOOK_PART, LOOK_BYTES_MIN)
     this.#tell(now)
-    if (now.stage !== before.stage || isResized) this.#parts.changed()
-    if (isCompactionDue(measured, this.#compacted, quotaBytes, now.stage)) void this.#compact(measured)
+    if (this.stage !== stage || this.#allowance !== allowance || isResized) this.#parts.changed()
+    if (isCompactionDue(measured, this.#compacted, quotaBytes, this.stage)) void this.#compact(measured)
   }
 
-  async #measure(): Promise<Measured | undefined> {
+  #shortageOf(measured: Sample, writtenBytes: number): Shortage | undefined {
+    const { diskBytes, rawFreeBytes: freeBytes, storeBytes, checkpointBytes } = measured
+    if (freeBytes >= reserveOf(diskBytes)) return undefined
+    const { replica, quotaBytes, eventHistoryBytes } = this.#parts
+    const { store } = replica
+    const { rowBytes, eventBytes } = estimateUnsaved(store, Math.min(eventHistoryBytes, shareOf(diskBytes, quotaBytes)))
+    const mergeBytes = Math.min(storeBytes, checkpointBytes + rowBytes)
+    // What a running compaction has written is missing from the free space already.
+    const mergedBytes = Math.min(
+      mergeBytes,
+      Math.max(0, checkpointBytes - (this.#compactingFromBytes ?? checkpointBytes)),
+    )
+    const costOf = (bytes: number): number => Math.max(0, boundReclaimCost(bytes, diskBytes) - mergedBytes)
+    return {
+      diskBytes,
+      freeBytes,
+      reclaimCostBytes: costOf(rowBytes + eventBytes + mergeBytes),
+      keysOnlyCostBytes: costOf(rowBytes + mergeBytes),
+      isMostlyDeleted: deletedBytesOf(store) > storeBytes,
+      writtenBytes,
+      unsavedBytes: store.unsavedBytes,
+    }
+  }
+
+  #writtenSince({ writtenBytes }: Shortage): number {
+    return this.#parts.disk.writtenBytes - writtenBytes
+  }
+
+  async #measure(): Promise<Sample | undefined> {
     const { disk, room, replica } = this.#parts
     try {
       const [found, sizes] = await Promise.all([room(), disk.sizes()])
       if (found === undefined) return undefined
       const freeBytes = this.#highestSum(found.freeBytes + sizes.fileBytes) - sizes.fileBytes
-      return { freeBytes, diskBytes: found.allBytes, ...sizes, storeBytes: replica.store.tree.bytes }
+      const storeBytes = replica.store.tree.bytes
+      return { freeBytes, rawFreeBytes: found.freeBytes, diskBytes: found.allBytes, ...sizes, storeBytes }
     } catch (error) {
       // It is closed at the end of a member.
       this.#parts.log.debug({ err: error }, 'cannot determine the free disk space')
@@ -170,35 +289,40 @@ export class SpaceWatch {
 
   #tell({ stage, bound }: Space): void {
     const { alarms } = this.#parts.replica
-    if (this.#parts.disk.lacksRoom) alarms.warn('MUSTER_LOW_SPACE', `${NO_COPY}: delete keys, or give it more room`)
-    else if (stage === 'ample') alarms.clear('MUSTER_LOW_SPACE')
-    else alarms.warn('MUSTER_LOW_SPACE', `${WHY[bound][stage]}: delete keys, or give it more room`)
+    const warn = (why: string): void => alarms.warn('MUSTER_LOW_SPACE', `${why}: delete keys, or give it more room`)
+    if (this.lacksRoomForCopy) warn(NO_COPY)
+    else if (this.#allowance !== 'all') warn(WHY_OUT[this.#allowance])
+    else if (stage === 'low' || stage === 'full') warn(WHY[bound][stage])
+    else alarms.clear('MUSTER_LOW_SPACE')
   }
 
-  async #compact({ storeBytes, checkpointBytes }: Measured): Promise<void> {
+  async #compact({ storeBytes, checkpointBytes, diskBytes }: Measured): Promise<void> {
     const { disk, log, replica } = this.#parts
     const startMs = performance.now()
     const isUrgent = this.isShort && checkpointBytes > storeBytes
     const restMs = isUrgent ? URGENT_REST_MS : Math.max(this.#tookMs * REST_SHARES[this.stage], REST_MS_MIN)
-    if (this.#isCompacting || startMs - this.#endedMs < restMs) return
-    this.#isCompacting = true
+    if (this.#compactingFromBytes !== undefined || startMs - this.#endedMs < restMs) return
+    this.#compactingFromBytes = checkpointBytes
     try {
       // What was deleted a moment ago may be in no checkpoint yet. Without deletes, waiting for one would only add garbage.
       if (hasShrunk(storeBytes, this.#peakBytes)) await new Promise<void>((done) => replica.requestCheckpoint(done))
       const { writtenBytes } = disk
-      const after = (await disk.compact(Math.min(storeBytes, checkpointBytes))) ? await this.#measure() : undefined
+      // If that checkpoint was deferred, LevelDB still copies the deleted keys.
+      const liveBytes = replica.store.tree.bytes + deletedBytesOf(replica.store)
+      const neededBytes = boundReclaimCost(Math.min(liveBytes, checkpointBytes), diskBytes)
+      const after = (await disk.compact(neededBytes)) ? await this.#measure() : undefined
       if (after !== undefined) {
         // What was deleted or overwritten meanwhile is still there.
-        const garbageBytes = Math.min(disk.writtenBytes - writtenBytes, Math.max(0, after.checkpointBytes - storeBytes))
-        this.#compacted = { ...after, storeBytes, checkpointBytes: after.checkpointBytes - garbageBytes }
-        this.#peakBytes = Math.max(storeBytes, after.storeBytes)
+        const garbageBytes = Math.min(disk.writtenBytes - writtenBytes, Math.max(0, after.checkpointBytes - liveBytes))
+        this.#compacted = { ...after, storeBytes: liveBytes, checkpointBytes: after.checkpointBytes - garbageBytes }
+        this.#peakBytes = Math.max(liveBytes, after.storeBytes)
       }
     } catch (error) {
       log.warn({ err: error }, 'the database could not free disk space')
     }
     this.#endedMs = performance.now()
     this.#tookMs = this.#endedMs - startMs
-    this.#isCompacting = false
+    this.#compactingFromBytes = undefined
     void this.look()
   }
 }

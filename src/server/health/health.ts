@@ -40,7 +40,8 @@ export class Health {
     const withOthers = { replica, identity: peerOptions.identity, tls: context.tls.peer, clock: systemClock }
     const changed = (): void => void this.vitals.ask()
     this.#overload = context.overload
-    this.space = new SpaceWatch({ disk, room, replica, log, quotaBytes: config.quotaBackendBytes, changed })
+    const { quotaBackendBytes: quotaBytes, eventHistoryBytes } = config
+    this.space = new SpaceWatch({ disk, room, replica, log, quotaBytes, eventHistoryBytes, changed })
     this.memory = new MemoryWatch({ memoryBytes, replica, changed })
     this.time = new ClusterTime(systemClock, replica.alarms, correctDate)
     this.freshness = new Freshness(replica, systemClock, config.electionTimeoutMs)

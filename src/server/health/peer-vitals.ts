@@ -1,22 +1,25 @@
 /**
  * What all members keep telling each other: their room on the disk and in memory, and their clocks.
  *
- * Owns: when the others are asked, what each said last, and whether together they have room for a larger store. Leaves to others: this
+ * Owns: when the others are asked, what each said last, and which writes they have room for together. Leaves to others: this
  * member's own room (`disk-space.ts`, `memory.ts`), which clock counts (`cluster-time.ts`), refusing (the replica).
  *
  * Each member decides for its own clients. Whoever runs short tells the others at once, so that all refuse within a moment.
  */
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
 import { ReportClient } from '../../peer/report-client.ts'
-import { ROOM_STAGES, type RoomStage, type Vitals, type VitalsPort } from '../../peer/vitals.ts'
+import { type Allowance, ROOM_STAGES, type RoomStage, type Vitals, type VitalsPort } from '../../peer/vitals.ts'
 import type { Message } from '../../raft/message.ts'
-import type { MemberId } from '../../raft/types.ts'
+import type { MemberId, Proposal } from '../../raft/types.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
+import type { Command } from '../../store/commands/command.ts'
+import { encodeCommand } from '../../store/commands/command-codec.ts'
 import type { ClusterTime } from './cluster-time.ts'
 import type { SpaceWatch } from './disk-space.ts'
 import { isFull } from './disk-space-rules.ts'
 import type { MemoryWatch } from './memory.ts'
+import { allowanceNeededBy, clusterAllowanceOf, isDeleteEntry, permits } from './write-allowance.ts'
 
 /** Between two rounds, milliseconds: while all have room, and while one has not. */
 const ROUND_MS = 5_000
@@ -35,12 +38,19 @@ const NO_MEMORY =
 const SMALL_DISK =
   'the disk of a member is too small for more keys: writes that need more room are refused until keys are deleted, or the member that warns gets a larger disk. Everything else goes on'
 
+const FULL_DISKS = {
+  small:
+    'too few members have room to compact their data: new keys and large writes are refused until keys are deleted, or the members that warn get more disk space',
+  deletes:
+    'the disks of too many members are full: all writes except deletes are refused until keys are deleted, or the members that warn get more disk space',
+} as const satisfies Record<Exclude<Allowance, 'all'>, string>
+
 export interface PeerVitalsParts {
   readonly replica: Pick<Replica, 'id' | 'alarms' | 'roleView' | 'handOver' | 'commitIndex'> & {
     readonly store: Pick<Replica['store'], 'appliedIndex'>
     readonly members: Pick<Replica['members'], 'membership' | 'remotes'>
   }
-  readonly space: Pick<SpaceWatch, 'stage' | 'limitBytes' | 'isShort'>
+  readonly space: Pick<SpaceWatch, 'stage' | 'limitBytes' | 'isShort' | 'allowance' | 'claim' | 'lacksRoomForCopy'>
   readonly memory: Pick<MemoryWatch, 'stage' | 'isFull' | 'ownLimitBytes' | 'share' | 'isLimitedByDisk'>
   readonly time: ClusterTime
   readonly clock: Pick<Clock, 'wallMs'>
@@ -68,6 +78,7 @@ export class PeerVitals implements VitalsPort {
   #isWanted = false
   #hasEnded = false
   #hasSpace = true
+  #clusterAllowance: Allowance = 'all'
 
   constructor(parts: PeerVitalsParts) {
     this.#parts = parts
@@ -76,9 +87,19 @@ export class PeerVitals implements VitalsPort {
   /** Whether the members have room for a larger store. */
   readonly hasSpace = (): boolean => this.#hasSpace
 
-  /** Whether this member takes no changes for now: it has no room for them, and the others go on without it. */
+  /** Whether this member takes no changes for now: it has no memory for them, and the others go on without it. */
   get isAside(): boolean {
-    return this.#room === 'out' && this.#hasSpace
+    return this.#parts.memory.stage === 'out' && this.#hasSpace
+  }
+
+  /** Whether this member and a majority have the disk space for a write of one of this member's clients. If so, the space is claimed. */
+  admitWrite(command: Command): boolean {
+    const { space } = this.#parts
+    if (!space.isShort && this.#clusterAllowance === 'all') return true
+    const bytes = encodeCommand(command).length
+    const needed = allowanceNeededBy(command, bytes)
+    if (!permits(space.allowance, needed) || !permits(this.#clusterAllowance, needed)) return false
+    return space.claim(bytes, needed !== 'deletes')
   }
 
   /**
@@ -89,8 +110,28 @@ export class PeerVitals implements VitalsPort {
     const { replica, space } = this.#parts
     // The log cannot be trimmed beyond what is applied. So a follower that is slower than the majority would fill its disk with it.
     const isPilingUp = space.isShort && replica.store.appliedIndex < replica.commitIndex
-    if (!this.isAside && !isPilingUp) return messages
-    return messages.filter((message) => message.kind !== 'append' || message.entries.length === 0)
+    const dropsEntries = this.isAside || isPilingUp
+    if (!dropsEntries && !space.isShort) return messages
+    return messages.filter((message) => {
+      // The sender may not have heard of the shortage yet, or run a release that does not know allowances.
+      if (message.kind === 'propose') return this.#takes(message.proposals, space.allowance === 'deletes')
+      if (message.kind !== 'append' || message.entries.length === 0) return true
+      // If the majority needs this member, it takes whatever fits. The deletes that would help it may be behind these entries.
+      return !dropsEntries && this.#takes(message.entries, this.#isOutpaced)
+    })
+  }
+
+  /** @param keepsHeadroom Unless they are deletes, they have to leave room for a checkpoint, and not only fit into the log. */
+  #takes(entries: readonly Pick<Proposal, 'kind' | 'data'>[], keepsHeadroom: boolean): boolean {
+    const { space } = this.#parts
+    const bytes = entries.reduce((sum, { data }) => sum + data.length, 0)
+    if (!keepsHeadroom) return space.claim(bytes, false)
+    return space.claim(bytes, true) || (entries.every(isDeleteEntry) && space.claim(bytes, false))
+  }
+
+  /** A majority takes writes for which this member has no disk space. */
+  get #isOutpaced(): boolean {
+    return !permits(this.#parts.space.allowance, this.#clusterAllowance)
   }
 
   begin(): void {
@@ -146,13 +187,16 @@ export class PeerVitals implements VitalsPort {
   }
 
   #own(): Vitals {
-    const { clock, memory, space } = this.#parts
+    const { clock, memory, replica, space } = this.#parts
     const storeLimit = Math.min(memory.ownLimitBytes, space.limitBytes ?? Number.POSITIVE_INFINITY)
+    // A member that cannot catch up acknowledges nothing. Others must not drop entries because they count on it for the majority.
+    const allowance = space.lacksRoomForCopy && replica.roleView.role !== 'leader' ? 'deletes' : space.allowance
     return {
       room: this.#room,
       wallMs: clock.wallMs(),
       storeLimit,
       ...(storeLimit < memory.ownLimitBytes && { limitedBy: 'disk' }),
+      ...(allowance !== 'all' && { allowance }),
     }
   }
 
@@ -161,22 +205,26 @@ export class PeerVitals implements VitalsPort {
   }
 
   #judge(): void {
-    const { replica, memory } = this.#parts
+    const { replica, memory, space } = this.#parts
     const { voters } = replica.members.membership
     const nowMs = performance.now()
-    const stageOf = (id: MemberId): RoomStage | undefined => {
-      if (id === replica.id) return this.#room
+    const vitalsOf = (id: MemberId): Pick<Vitals, 'room' | 'allowance'> | undefined => {
+      if (id === replica.id) return this.#own()
       const heard = this.#heard.get(id)
       // Who has just started has heard nobody yet.
       if (nowMs - (heard?.atMs ?? this.#beganMs) > SILENT_MS) return undefined
-      return heard?.room ?? 'ample'
+      return heard ?? { room: 'ample' }
     }
-    this.#hasSpace = !isFull(voters, stageOf)
+    this.#hasSpace = !isFull(voters, (id) => vitalsOf(id)?.room)
+    const allowance = clusterAllowanceOf(voters.map(vitalsOf).map((vitals) => vitals && (vitals.allowance ?? 'all')))
+    this.#clusterAllowance = allowance
     // A member that is down counts too: it has to hold the store when it comes back.
     memory.share(voters.length, [this.#own(), ...voters.flatMap((id) => this.#heard.get(id) ?? [])])
     // A leader cannot but write.
-    if (this.isAside && replica.roleView.role === 'leader') replica.handOver()
-    if (this.#hasSpace && !memory.isFull) replica.alarms.clear('MUSTER_NO_SPACE')
+    const isOutOfDisk = this.#isOutpaced && space.allowance === 'deletes'
+    if ((this.isAside || isOutOfDisk) && replica.roleView.role === 'leader') replica.handOver()
+    if (allowance !== 'all') replica.alarms.warn('MUSTER_NO_SPACE', FULL_DISKS[allowance])
+    else if (this.#hasSpace && !memory.isFull) replica.alarms.clear('MUSTER_NO_SPACE')
     else
       replica.alarms.warn('MUSTER_NO_SPACE', !memory.isFull ? NO_ROOM : memory.isLimitedByDisk ? SMALL_DISK : NO_MEMORY)
   }

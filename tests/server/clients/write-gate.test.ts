@@ -9,6 +9,7 @@ import { command, StoreRig } from '../../support/store-rig.ts'
 
 const KIB = 1024
 const VALUE = 'x'.repeat(4 * KIB)
+const ROOMY = { admitWrite: () => true }
 
 /** A member whose store may take 1 MiB. Its replica answers only when the test says so. */
 function gated(heldBytesMax = 8192 * KIB) {
@@ -31,6 +32,7 @@ function gated(heldBytesMax = 8192 * KIB) {
   const gate = new WriteGate({
     replica,
     memory,
+    vitals: ROOMY,
     clock: { monotonicMs: () => world.nowMs },
     heldBytesMax,
     waitMsMax: 7000,
@@ -98,7 +100,7 @@ test.each(['memory', 'disk'])('a store without %s takes registrations, up to a r
   const rig = new StoreRig()
   const write = (asked, done, hasRoom) => done(hasRoom ? rig.apply(asked) : condition('MUSTER_NO_SPACE'))
   const memory = { reserve: () => (lacking === 'memory' ? 'refused' : 'reserved'), release() {} }
-  const gate = new WriteGate({ replica: { store: rig.store, write }, memory })
+  const gate = new WriteGate({ replica: { store: rig.store, write }, memory, vitals: ROOMY })
   const takes = (path, value, ttl) => {
     gate.write({ ...command.set(path, value), ttl }, () => {})
     return rig.store.tree.find(path) !== undefined

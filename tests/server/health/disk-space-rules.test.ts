@@ -28,7 +28,6 @@ test('a disk goes through a warning before it is full, and a little more room is
   expect(stagesAt(100_000, [600, 500, 256, 300, 385, 700, 800])).toEqual([
     ...['ample', 'low', 'full', 'full', 'low', 'low', 'ample'],
   ])
-  expect(stagesAt(100_000, [60, 90, 97])).toEqual(['out', 'out', 'full'])
   expect(stagesAt(64, [50, 40, 32, 35, 37])).toEqual(['ample', 'low', 'full', 'full', 'low'])
 })
 

@@ -1,10 +1,11 @@
 /** A member watches its room as it is used up, and has the database give back what was deleted. The disk is a fake: no root, no real full disk. */
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import type { Room } from '../../../src/disk/usage.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { SpaceWatch } from '../../../src/server/health/disk-space.ts'
 import { SILENT } from '../../replica/builders.ts'
 import { eventually } from '../../support/eventually.ts'
+import { command, StoreRig } from '../../support/store-rig.ts'
 
 const GIB = 1024 ** 3
 const MIB = 1024 ** 2
@@ -16,6 +17,7 @@ class FakeDisk {
   garbageBytes = 0
   compactions = 0
   checkpoints = 0
+  changedRowBytes = 0
   room = async (): Promise<Room> => ({ freeBytes: 2 * GIB - this.storeBytes, allBytes: 2 * GIB })
   sizes = async () => ({ fileBytes: this.storeBytes, checkpointBytes: this.storeBytes })
   compact = async (): Promise<boolean> => {
@@ -40,10 +42,10 @@ function watchOver(disk: FakeDisk) {
   const alarms = new Alarms(SILENT)
   const stages: string[] = []
   const watch = new SpaceWatch({
-    ...{ disk, room: disk.room, log: SILENT, quotaBytes: 0 },
+    ...{ disk, room: disk.room, log: SILENT, quotaBytes: 0, eventHistoryBytes: 64 * MIB },
     replica: {
       alarms,
-      store: { tree: disk },
+      store: { tree: disk, unsavedBytes: 0, unsavedEvents: () => [] },
       requestCheckpoint: (done) => {
         disk.checkpoints += 1
         done()
@@ -121,4 +123,67 @@ test('tables that are written anew before the old ones go are no shortage', asyn
   disk.room = async () => ({ ...(await room()), freeBytes: 100 * MIB })
   await watch.look()
   expect(watch.stage).toBe('ample')
+})
+
+/** A saved store of 10 MiB on a disk of 64 MiB, on which no compaction fits. */
+function watchSmallDisk() {
+  const rig = new StoreRig()
+  for (let at = 0; at < 10; at++) rig.do(command.set(`/${at}`, 'x'.repeat(MIB)))
+  rig.store.cut().saved()
+  const disk = {
+    freeMib: 40,
+    writtenBytes: 0,
+    sizes: async () => ({ fileBytes: 18 * MIB, checkpointBytes: 10 * MIB }),
+    compact: async () => false,
+  }
+  const watch = new SpaceWatch({
+    disk,
+    room: async () => ({ freeBytes: disk.freeMib * MIB, allBytes: 64 * MIB }),
+    replica: { alarms: new Alarms(SILENT), store: rig.store, requestCheckpoint: (done) => done() },
+    log: SILENT,
+    quotaBytes: 0,
+    eventHistoryBytes: 64 * MIB,
+    changed() {},
+  })
+  onTestFinished(() => watch.end())
+  const stateAt = async (freeMib: number): Promise<string> => {
+    disk.freeMib = freeMib
+    await eventually('a measurement', async () => {
+      const sizes = vi.spyOn(disk, 'sizes')
+      sizes.mockClear()
+      await watch.look()
+      return sizes.mock.calls.length > 0
+    })
+    return `${watch.allowance} ${watch.roomForCheckpoint()}`
+  }
+  return { rig, watch, stateAt }
+}
+
+test('writes stop as soon as another program takes the room, and checkpoints stop when no compaction fits', async () => {
+  const { watch, stateAt } = watchSmallDisk()
+  expect(watch.roomForCheckpoint(), 'before the first measurement').toBe('none')
+  expect(await stateAt(40)).toBe('all enough')
+  expect(await stateAt(13)).toBe('small enough')
+  expect(watch.stage).toBe('out')
+  expect(await stateAt(9)).toBe('deletes none')
+  expect(await stateAt(40)).toBe('all enough')
+})
+
+test('a burst of writes cannot overrun the disk between two measurements', async () => {
+  const { watch, stateAt } = watchSmallDisk()
+  await stateAt(20)
+  expect([1, 2, 3].map(() => watch.claim(MIB, true))).toEqual([true, true, false])
+  expect([10, 10].map((mib) => watch.claim(mib * MIB, false))).toEqual([true, false])
+  await stateAt(20)
+  expect(watch.claim(MIB, true)).toBe(true)
+})
+
+test('past events are discarded only if most keys were deleted and the checkpoint does not fit otherwise', async () => {
+  const { rig, stateAt } = watchSmallDisk()
+  for (let at = 0; at < 4; at++) rig.do(command.remove(`/${at}`))
+  expect(await stateAt(9)).toBe('deletes none')
+  for (let at = 4; at < 7; at++) rig.do(command.remove(`/${at}`))
+  expect(await stateAt(9)).toBe('deletes keysOnly')
+  expect(await stateAt(3)).toBe('deletes none')
+  expect(await stateAt(10.5)).toBe('deletes enough')
 })

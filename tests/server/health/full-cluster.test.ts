@@ -87,7 +87,7 @@ test('a member without any room lets the others go on, and catches up when it ha
   })
   const short = homes[roles.findIndex(({ role }) => role === 'leader')] as Home
   const other = homes.find((home) => home !== short) as Home
-  short.freeBytes = 10 * 1024 * 1024
+  short.freeBytes = 5 * 1024 * 1024
   await eventually('another leader, for a leader writes', async () => {
     const text = await ask(short, 'GET', '/muster/v1/status')
     return text.includes('takes no changes') && !text.includes('"role":"leader"')

@@ -1,20 +1,91 @@
-/** Which of the leader's messages a follower takes. */
+/** Which writes and which of the other members' messages a member takes. */
 import { expect, test } from 'vitest'
+import type { Allowance } from '../../../src/peer/vitals.ts'
+import { EntryKind } from '../../../src/raft/types.ts'
+import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { PeerVitals } from '../../../src/server/health/peer-vitals.ts'
+import type { Command } from '../../../src/store/commands/command.ts'
+import { encodeCommand } from '../../../src/store/commands/command-codec.ts'
+import { SILENT } from '../../replica/builders.ts'
+import { command } from '../../support/store-rig.ts'
 
-const ENTRIES = { kind: 'append', entries: [{ index: 11 }] }
+const WRITES = {
+  large: command.set('/a', 'x'.repeat(10_000)),
+  small: command.set('/a', 'x'),
+  delete: command.remove('/a'),
+}
+const entriesOf = (asked: Command) => [{ kind: EntryKind.command, data: encodeCommand(asked) }]
+const ENTRIES = { kind: 'append', entries: entriesOf(WRITES.small) }
 const HEARTBEAT = { kind: 'append', entries: [] }
 const VOTE = { kind: 'vote' }
+
+/** Member `a` of three. @param others Undefined: a member that has room, or runs release 1.3.0. */
+function memberWith(allowance: Allowance, others: readonly (Allowance | undefined)[] = []) {
+  const claim = (_bytes: number, mustFitCheckpoint: boolean) =>
+    mustFitCheckpoint ? allowance !== 'deletes' : space.fitsLog
+  const space = { stage: 'full', isShort: true, allowance, fitsLog: true, lacksRoomForCopy: false, claim }
+  const replica = {
+    id: 'a',
+    commitIndex: 10,
+    store: { appliedIndex: 10 },
+    members: { membership: { voters: ['a', 'b', 'c'] } },
+    roleView: { role: 'follower' },
+    alarms: new Alarms(SILENT),
+  }
+  const memory = { stage: 'ample', ownLimitBytes: 1, share() {} }
+  const vitals = new PeerVitals({ replica, space, memory, clock: { wallMs: () => 0 } })
+  for (const [at, id] of ['b', 'c'].entries()) vitals.exchange(id, { room: 'full', wallMs: 0, allowance: others[at] })
+  const taken = (takes: (asked: Command) => boolean): string =>
+    Object.entries(WRITES)
+      .flatMap(([name, asked]) => (takes(asked) ? [name] : []))
+      .join(' ')
+  const takes = () => ({
+    fromClients: taken((asked) => vitals.admitWrite(asked)),
+    appended: taken((asked) => vitals.admit([{ kind: 'append', entries: entriesOf(asked) }]).length > 0),
+    forwarded: taken((asked) => vitals.admit([{ kind: 'propose', proposals: entriesOf(asked) }]).length > 0),
+  })
+  return { vitals, space, replica, takes }
+}
 
 test.for([
   { isShort: true, appliedIndex: 9, taken: [HEARTBEAT, VOTE] },
   { isShort: true, appliedIndex: 10, taken: [ENTRIES, HEARTBEAT, VOTE] },
   { isShort: false, appliedIndex: 9, taken: [ENTRIES, HEARTBEAT, VOTE] },
-])('entries are dropped only if the disk is short and committed ones wait to be applied (%#)', (row) => {
-  const vitals = new PeerVitals({
-    replica: { commitIndex: 10, store: { appliedIndex: row.appliedIndex } },
-    space: { stage: 'full', isShort: row.isShort },
-    memory: { stage: 'ample' },
-  })
+])('entries are dropped if the disk is short and committed ones wait to be applied (%#)', (row) => {
+  const { vitals, space, replica } = memberWith('all')
+  space.isShort = row.isShort
+  replica.store.appliedIndex = row.appliedIndex
   expect(vitals.admit([ENTRIES, HEARTBEAT, VOTE])).toEqual(row.taken)
+})
+
+test('a member that the majority does not need takes entries only while a checkpoint fits, except deletes', () => {
+  expect(memberWith('small').takes()).toMatchObject({ fromClients: 'small delete', appended: 'large small delete' })
+  expect(memberWith('deletes').takes()).toMatchObject({ fromClients: 'delete', appended: 'delete' })
+})
+
+test('a member that the majority needs takes all entries, but lets no more be proposed', () => {
+  expect(memberWith('deletes', ['deletes']).takes()).toEqual({
+    fromClients: 'delete',
+    appended: 'large small delete',
+    forwarded: 'delete',
+  })
+})
+
+test('a member with room refuses the writes that the majority cannot afford', () => {
+  const { space, takes } = memberWith('all', ['small', 'deletes'])
+  space.isShort = false
+  expect(takes().fromClients).toBe('small delete')
+})
+
+test('a member that has no room for a snapshot tells the others not to count on it', () => {
+  const { vitals, space } = memberWith('all')
+  space.lacksRoomForCopy = true
+  expect(vitals.exchange('b', { room: 'ample', wallMs: 0 }).allowance).toBe('deletes')
+})
+
+test('a member whose log has no room takes only messages without entries', () => {
+  const { vitals, space, takes } = memberWith('deletes', ['deletes'])
+  space.fitsLog = false
+  expect(takes()).toEqual({ fromClients: '', appended: '', forwarded: '' })
+  expect(vitals.admit([HEARTBEAT, VOTE])).toEqual([HEARTBEAT, VOTE])
 })

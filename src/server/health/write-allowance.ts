@@ -1,0 +1,133 @@
+/**
+ * Which writes a member can afford with the disk space that is free. Pure.
+ *
+ * Every write takes space, also one that does not grow the store. Only a checkpoint and a compaction give it back, and both need space
+ * first. So a member takes writes only while those two still fit. Deletes go on for longer, because they make the compaction smaller.
+ */
+
+import { compactionMarginOf, floorOf, reserveOf } from '../../disk/spare-room.ts'
+import { ALLOWANCES, type Allowance } from '../../peer/vitals.ts'
+import { EntryKind, type Proposal } from '../../raft/types.ts'
+import { type Command, keyChangesOf } from '../../store/commands/command.ts'
+import { decodeCommand } from '../../store/commands/command-codec.ts'
+import { StoreError } from '../../store/errors.ts'
+import { rowBytes } from '../../store/events/event-blocks.ts'
+import type { StateMachine } from '../../store/state-machine.ts'
+
+/** A command up to this size counts as small. Heartbeats, locks and registrations do. */
+export const SMALL_WRITE_BYTES_MAX = 4096
+/** A written byte goes into the log and the checkpoint. Its event holds it too, beside the previous value. */
+export const WRITE_AMPLIFICATION = 4
+/** The headroom that each allowance needs, as a part of the floor. It absorbs the writes that are in flight when the allowance changes. */
+const HEADROOM_PARTS = { all: 1 / 2, small: 1 / 4 } as const
+/** Of the floor: not even deletes use this. It is kept for votes and expiry. */
+const LAST_PART = 1 / 32
+/** An allowance that was lost comes back with so many times its headroom. Otherwise it would change with every other write. */
+const HYSTERESIS = 3 / 2
+/** The history keeps its window, and half as much again of older changes. */
+const HISTORY_FACTOR = 3 / 2
+
+export interface UnsavedStore extends Pick<StateMachine, 'unsavedBytes' | 'unsavedEvents'> {
+  readonly tree: Pick<StateMachine['tree'], 'bytes' | 'changedRowBytes'>
+}
+
+/** What was applied, and is in no checkpoint yet. */
+export interface Unsaved {
+  /** What the next checkpoint writes into LevelDB. */
+  readonly rowBytes: number
+  /** What it writes into the history. */
+  readonly eventBytes: number
+}
+
+export interface DiskBudget {
+  readonly diskBytes: number
+  readonly freeBytes: number
+  /** What the next checkpoint and a compaction write before they delete anything. */
+  readonly reclaimCostBytes: number
+}
+
+/** @param historyBytes The size of the history's window. */
+export function estimateUnsaved(store: UnsavedStore, historyBytes: number): Unsaved {
+  const { bytes, changedRowBytes } = store.tree
+  const eventBytes = store.unsavedEvents().reduce((sum, event) => sum + rowBytes(event), 0)
+  return {
+    // A key that changed many times is written once.
+    rowBytes: Math.min(changedRowBytes, bytes + deletedBytesOf(store)),
+    eventBytes: Math.min(eventBytes, historyBytes * HISTORY_FACTOR),
+  }
+}
+
+/** Of the keys that were deleted since the last checkpoint. To LevelDB they are still live. */
+export function deletedBytesOf(store: UnsavedStore): number {
+  return Math.max(0, store.unsavedBytes - store.tree.changedRowBytes)
+}
+
+/**
+ * Bounds an estimate of what reclaiming space costs. LevelDB merges a large store in steps, and deletes the input of each before the next.
+ * So the reserve is always enough.
+ */
+export function boundReclaimCost(bytes: number, diskBytes: number): number {
+  return Math.min(bytes, reserveOf(diskBytes) - floorOf(diskBytes))
+}
+
+/** @param before The allowance until now. */
+export function allowanceOf(budget: DiskBudget, before: Allowance): Allowance {
+  const fits = (allowance: keyof typeof HEADROOM_PARTS): boolean => {
+    const neededBytes = floorOf(budget.diskBytes) * HEADROOM_PARTS[allowance]
+    return headroomOf(budget) >= neededBytes * (permits(before, allowance) ? 1 : HYSTERESIS)
+  }
+  if (fits('all')) return 'all'
+  return fits('small') ? 'small' : 'deletes'
+}
+
+/** A checkpoint can make LevelDB merge its tables at any time, and a merge that finds the disk full is fatal. So both have to fit. */
+export function fitsCheckpoint(budget: DiskBudget): boolean {
+  return headroomOf(budget) >= compactionMarginOf(budget.diskBytes)
+}
+
+/** Whether the log can take so many more bytes at all. */
+export function fitsLog({ freeBytes, diskBytes }: DiskBudget, bytes: number): boolean {
+  return freeBytes - bytes >= floorOf(diskBytes) * LAST_PART
+}
+
+export function permits(allowance: Allowance, needed: Allowance): boolean {
+  return ALLOWANCES.indexOf(allowance) <= ALLOWANCES.indexOf(needed)
+}
+
+/**
+ * The least allowance under which a command is taken. Changes of users and members count as deletes, since an operator needs them in an
+ * emergency.
+ *
+ * @param bytes Its encoded size.
+ */
+export function allowanceNeededBy(command: Command, bytes: number): Allowance {
+  if (command.kind === 'renew') return 'small'
+  if (keyChangesOf(command).every(({ kind }) => kind === 'delete' || kind === 'compareAndDelete')) return 'deletes'
+  return bytes <= SMALL_WRITE_BYTES_MAX ? 'small' : 'all'
+}
+
+/** Whether an entry or a proposal from another member counts as a delete. */
+export function isDeleteEntry({ kind, data }: Pick<Proposal, 'kind' | 'data'>): boolean {
+  if (kind !== EntryKind.command) return true
+  try {
+    return allowanceNeededBy(decodeCommand(data), data.length) === 'deletes'
+  } catch (error) {
+    // The replica reports an unreadable command when it applies it.
+    if (error instanceof StoreError) return false
+    throw error
+  }
+}
+
+/**
+ * The best allowance that a majority of the voters has. If too few of them answer, it is the worst one among those that do.
+ *
+ * @param allowances One for each voter. Undefined: it does not answer.
+ */
+export function clusterAllowanceOf(allowances: readonly (Allowance | undefined)[]): Allowance {
+  const bestFirst = ALLOWANCES.flatMap((allowance) => allowances.filter((one) => one === allowance))
+  return bestFirst[Math.floor(allowances.length / 2)] ?? bestFirst.at(-1) ?? 'all'
+}
+
+function headroomOf({ freeBytes, reclaimCostBytes }: DiskBudget): number {
+  return freeBytes - reclaimCostBytes
+}

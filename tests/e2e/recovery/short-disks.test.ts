@@ -1,0 +1,174 @@
+/** Another program leaves too little disk space to compact. Members refuse writes, stay up, and recover. Needs root. */
+import { createHash } from 'node:crypto'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { getuid } from 'node:process'
+import { expect, onTestFinished, test } from 'vitest'
+import { planThree } from '../../support/comebacks.ts'
+import { eventually } from '../../support/eventually.ts'
+import type { MemberProcess } from '../../support/member-process.ts'
+import { SEED, sized } from '../../support/search.ts'
+import { fillDisk, mountDisk } from '../../support/small-disk.ts'
+
+const DISK_MIB = 64
+/** Close to the limit of such a disk. */
+const STORE_BYTES = 9_600_000
+const CLIENTS = 6
+/** Enough overwrites to fill the disk, if all were accepted and nothing were compacted. */
+const OVERWRITE_BYTES = sized(30_000_000, 60_000_000)
+/** Refusals take no space, so more of them prove nothing more. */
+const REFUSALS_MAX = sized(100, 1000)
+/** A snapshot that did not fit is tried again after a backoff. */
+const RECOVERY_MS_MAX = 240_000
+
+const CURES = ['freeing the disk', 'deleting a directory', 'deleting keys one by one'] as const
+type Cure = (typeof CURES)[number]
+
+interface Scenario {
+  readonly members: 1 | 3
+  /** How many of them the other program leaves short. */
+  readonly short: number
+  readonly leftMib: number
+  readonly valueBytes: number
+  readonly cure: Cure
+}
+
+const QUICK: readonly Scenario[] = [
+  { members: 1, short: 1, leftMib: 13, valueBytes: 30_000, cure: 'freeing the disk' },
+  { members: 3, short: 2, leftMib: 9, valueBytes: 30_000, cure: 'deleting keys one by one' },
+]
+
+function sweep(): readonly Scenario[] {
+  const clusters = [
+    { members: 1, short: 1 },
+    { members: 3, short: 2 },
+    { members: 3, short: 3 },
+  ] as const
+  const sizes = [2000, 30_000, 950_000]
+  return [3, 6, 9, 13, 16, 20].flatMap((leftMib, row) =>
+    clusters.map((cluster, column): Scenario => {
+      const valueBytes = sizes[(SEED + row + column) % sizes.length] as number
+      const cure = CURES[(SEED + Math.floor(row / 2) + 2 * column) % CURES.length] as Cure
+      // Each delete takes a sector of the log, and thousands of them need more than the least room.
+      const isTooMany = leftMib < 6 && valueBytes < 10_000
+      return { ...cluster, leftMib, valueBytes, cure: isTooMany ? 'deleting a directory' : cure }
+    }),
+  )
+}
+
+/** Incompressible, and different for each key and version. */
+function valueFor(key: string, version: number, bytes: number): string {
+  const hash = createHash('shake256', { outputLength: (bytes * 3) / 4 })
+  return hash.update(`${SEED} ${key} ${version}`).digest('base64url')
+}
+
+async function startOnSmallDisks(count: number) {
+  const { cluster, members: three, again } = await planThree()
+  const members = count === 1 ? [again(three[0], { initialCluster: undefined })] : three
+  for (const { spec } of members) mountDisk(spec.dataDir, DISK_MIB)
+  onTestFinished(() => cluster.end())
+  const start = () => Promise.all(members.map((member) => member.start()))
+  await start()
+  return { cluster, members, start }
+}
+
+test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], sweep())])(
+  `$short of $members members with $leftMib MiB free survive overwrites of $valueBytes bytes, and recover by $cure (seed ${SEED})`,
+  async ({ members: count, short, leftMib, valueBytes, cure }) => {
+    const { cluster, members, start } = await startOnSmallDisks(count)
+    let serving: readonly MemberProcess[] = members
+    const memberAt = (at: number) => serving[at % serving.length] as MemberProcess
+    const keyCount = Math.floor(STORE_BYTES / (valueBytes * 1.1 + 300))
+    const keys = Array.from({ length: keyCount }, (_, at) => `/${at % 10 === 0 ? 'kept' : 'spare'}/${at}`)
+    /** For each key: its last acknowledged version, and later ones that timed out. A refused one must never show. */
+    const possible = new Map<string, number[]>()
+    let version = 0
+    const put = async (member: MemberProcess, key: string): Promise<boolean> => {
+      const written = ++version
+      const form = { value: valueFor(key, written, valueBytes) }
+      const { status, body } = await cluster.client.put(member.url, key, form, { noValueOnSuccess: true })
+      if (status < 300) possible.set(key, [written])
+      else if (!body.cause?.startsWith('etcdserver: no space')) possible.get(key)?.push(written)
+      return status < 300
+    }
+    const byClients = (work: (member: MemberProcess, own: readonly string[]) => Promise<void>) =>
+      Promise.all(
+        Array.from({ length: CLIENTS }, (_, client) =>
+          work(
+            memberAt(client),
+            keys.filter((_, at) => at % CLIENTS === client),
+          ),
+        ),
+      )
+    const overwrite = async (): Promise<void> => {
+      let bytes = 0
+      let refusals = 0
+      await byClients(async (member, own) => {
+        for (let at = 0; bytes < OVERWRITE_BYTES && refusals < REFUSALS_MAX; at++) {
+          if (await put(member, own[at % own.length] as string)) bytes += valueBytes
+          else refusals += 1
+        }
+      })
+    }
+    const expectNothingLost = async (member: MemberProcess): Promise<void> => {
+      const { body } = await eventually('a quorum read', async () => {
+        const answer = await cluster.client.get(member.url, '/', { quorum: true, recursive: true })
+        return answer.status === 200 && answer
+      })
+      const nodes = body.node.nodes.flatMap((directory) => directory.nodes ?? [])
+      expect(nodes.map(({ key }) => key).sort()).toEqual([...possible.keys()].sort())
+      const wrong = nodes.filter(
+        ({ key, value }) => !possible.get(key)?.some((one) => valueFor(key, one, valueBytes) === value),
+      )
+      expect(wrong.map(({ key }) => key)).toEqual([])
+    }
+
+    await byClients(async (member, own) => {
+      for (const key of own) await eventually('a new key', () => put(member, key))
+    })
+    const foreignFiles = members.slice(0, short).map(({ spec }) => join(spec.dataDir, '.foreign'))
+    // No member can help it if another program takes the space that a running compaction has counted on.
+    const isFilledOffline = leftMib * 2 ** 20 < STORE_BYTES * 1.25
+    if (isFilledOffline) await Promise.all(members.map((member) => member.terminate()))
+    for (const file of foreignFiles) fillDisk(file, leftMib)
+    if (isFilledOffline) await start()
+    for (const { url } of members) {
+      const status = async () => JSON.stringify(await cluster.client.json(url, '/muster/v1/status'))
+      await eventually('the alarm', async () => /too (few|many) members/.test(await status()))
+    }
+    await overwrite()
+    await Promise.all(members.map((member, at) => (at === 0 ? member.terminate() : member.kill())))
+    // A member that has fallen behind serves no keys until it has the room to catch up.
+    for (const member of members) member.spawn()
+    const upToDate = async (): Promise<readonly MemberProcess[]> => {
+      const reads = members.map(({ url }) =>
+        cluster.client.get(url, '/kept/0', { quorum: true }).catch(() => undefined),
+      )
+      const answers = await Promise.all(reads)
+      const found = members.filter((_, at) => answers[at]?.status === 200)
+      return found.length > count / 2 ? found : Promise.reject(new Error(`only ${found.length} members serve`))
+    }
+    serving = await eventually('a majority', upToDate)
+    await overwrite()
+    serving = await eventually('a majority', upToDate)
+    await expectNothingLost(memberAt(0))
+
+    const spare = keys.filter((key) => key.startsWith('/spare/'))
+    let attempts = 0
+    const remove = (key: string) =>
+      eventually('a delete', async () => {
+        return (await cluster.client.delete(memberAt(attempts++).url, key, { recursive: true })).status < 500
+      })
+    if (cure === 'freeing the disk') for (const file of foreignFiles) await rm(file)
+    else {
+      for (const key of cure === 'deleting a directory' ? ['/spare'] : spare) await remove(key)
+      for (const key of spare) possible.delete(key)
+    }
+    for (const member of members) await eventually('an overwrite', () => put(member, '/kept/0'), RECOVERY_MS_MAX)
+
+    await Promise.all(members.map((member) => member.kill()))
+    await start()
+    for (const member of members) await expectNothingLost(member)
+    expect(members.map(({ output }) => output).join()).not.toMatch(/no space left/i)
+  },
+)

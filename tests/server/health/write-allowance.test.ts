@@ -1,0 +1,80 @@
+/** Which writes a member can afford with its free disk space: the numbers, without a disk. */
+import { expect, test } from 'vitest'
+import type { Allowance } from '../../../src/peer/vitals.ts'
+import {
+  allowanceNeededBy,
+  allowanceOf,
+  boundReclaimCost,
+  clusterAllowanceOf,
+  deletedBytesOf,
+  estimateUnsaved,
+  fitsCheckpoint,
+} from '../../../src/server/health/write-allowance.ts'
+import { command, StoreRig } from '../../support/store-rig.ts'
+
+const MIB = 1024 * 1024
+
+function budgetOf(diskMib: number, freeMib: number, costMib: number) {
+  return { diskBytes: diskMib * MIB, freeBytes: freeMib * MIB, reclaimCostBytes: costMib * MIB }
+}
+
+/** The allowances of a disk that is filled up and emptied again. */
+function allowancesAt(diskMib: number, costMib: number, freeMib: readonly number[]): string {
+  let before: Allowance = 'all'
+  const allowances = freeMib.map((free) => {
+    before = allowanceOf(budgetOf(diskMib, free, costMib), before)
+    return before
+  })
+  return allowances.join(' ')
+}
+
+test('large writes stop first, then small ones, and each needs more room to resume', () => {
+  expect(allowancesAt(64, 10, [14, 13, 11, 12.5, 13, 15, 16])).toBe('all small deletes deletes small small all')
+  expect(allowancesAt(100_000, 0, [32, 31, 15, 47, 48])).toBe('all small deletes small all')
+})
+
+test('checkpoints go on for longer than any write but a delete, so the log can be trimmed', () => {
+  expect(allowancesAt(64, 10, [11.5])).toBe('deletes')
+  expect([11.5, 10.5].map((free) => fitsCheckpoint(budgetOf(64, free, 10)))).toEqual([true, false])
+})
+
+test('the reserve is enough for all writes, however large the store is', () => {
+  expect(allowancesAt(100_000, boundReclaimCost(5000 * MIB, 100_000 * MIB) / MIB, [255])).toBe('all')
+})
+
+test.for([
+  ['a large value', command.set('/a'), 5000, 'all'],
+  ['a small value', command.set('/a'), 100, 'small'],
+  ['many renewals', { kind: 'renew', renewals: [] }, 60_000, 'small'],
+  ['a delete', command.remove('/a'), 5000, 'deletes'],
+  ['a transaction of deletes', { kind: 'transaction', changes: [command.remove('/a')] }, 5000, 'deletes'],
+  ['a mixed transaction', { kind: 'transaction', changes: [command.remove('/a'), command.set('/b')] }, 5000, 'all'],
+  ['a revocation', { kind: 'access', prevAuthIndex: 0, puts: [] }, 100, 'deletes'],
+] as const)('the allowance that %s needs', ([, asked, bytes, needed]) => {
+  expect(allowanceNeededBy(asked, bytes)).toBe(needed)
+})
+
+test.for([
+  [['small'], 'small'],
+  [['all', 'deletes', 'all'], 'all'],
+  [['all', 'deletes', 'small'], 'small'],
+  [['all', 'deletes', undefined], 'deletes'],
+  [['all', undefined, undefined], 'all'],
+  [['all', 'all', 'small', 'small'], 'small'],
+] as const)('the allowance of a cluster is that of a majority (%#)', ([allowances, expected]) => {
+  expect(clusterAllowanceOf(allowances)).toBe(expected)
+})
+
+test('a refresh costs a checkpoint the whole value, and a delete only its event', () => {
+  const rig = new StoreRig()
+  for (const key of ['/a', '/b']) rig.do(command.set(key, 'x'.repeat(MIB)))
+  rig.store.cut().saved()
+  const estimateMib = () => {
+    const { rowBytes, eventBytes } = estimateUnsaved(rig.store, 64 * MIB)
+    return [rowBytes, eventBytes, deletedBytesOf(rig.store)].map((bytes) => Math.round(bytes / MIB))
+  }
+  rig.do(command.remove('/a'))
+  expect(estimateMib()).toEqual([0, 1, 1])
+  rig.do(command.set('/b', '', { refresh: true, ttl: { ms: 1000, expirationMs: 1000 } }))
+  expect(estimateMib()).toEqual([1, 1, 1])
+})
