@@ -188,10 +188,10 @@ export class SpaceWatch {
   claim(bytes: number, mustFitCheckpoint: boolean): boolean {
     const shortage = this.#shortage
     if (shortage === undefined) return true
-    const usedBytes = Math.max(this.#claimedBytes, this.#writtenSince(shortage)) + bytes + RECORD_OVERHEAD_BYTES
-    const fits = mustFitCheckpoint
-      ? fitsCheckpoint({ ...shortage, freeBytes: shortage.freeBytes - usedBytes * WRITE_AMPLIFICATION })
-      : fitsLog(shortage, usedBytes)
+    const amplification = mustFitCheckpoint ? WRITE_AMPLIFICATION : 1
+    const usedBytes = Math.max(this.#claimedBytes * amplification, this.#writtenSince(shortage))
+    const freeBytes = shortage.freeBytes - usedBytes - bytes * amplification - RECORD_OVERHEAD_BYTES
+    const fits = (mustFitCheckpoint ? fitsCheckpoint : fitsLog)({ ...shortage, freeBytes })
     if (fits) this.#claimedBytes += bytes
     return fits
   }

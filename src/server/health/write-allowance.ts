@@ -15,7 +15,7 @@ import { rowBytes } from '../../store/events/event-blocks.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 
 /** A command up to this size counts as small. Heartbeats, locks and registrations do. */
-export const SMALL_WRITE_BYTES_MAX = 4096
+const SMALL_WRITE_BYTES_MAX = 4096
 /** A written byte goes into the log and the checkpoint. Its event holds it too, beside the previous value. */
 export const WRITE_AMPLIFICATION = 4
 /** The headroom that each allowance needs, as a part of the floor. It absorbs the writes that are in flight when the allowance changes. */
@@ -85,9 +85,9 @@ export function fitsCheckpoint(budget: DiskBudget): boolean {
   return headroomOf(budget) >= compactionMarginOf(budget.diskBytes)
 }
 
-/** Whether the log can take so many more bytes at all. */
-export function fitsLog({ freeBytes, diskBytes }: DiskBudget, bytes: number): boolean {
-  return freeBytes - bytes >= floorOf(diskBytes) * LAST_PART
+/** Whether the log may still grow at all. */
+export function fitsLog({ freeBytes, diskBytes }: DiskBudget): boolean {
+  return freeBytes >= floorOf(diskBytes) * LAST_PART
 }
 
 export function permits(allowance: Allowance, needed: Allowance): boolean {
