@@ -14,6 +14,8 @@ export class Changed {
   bytes = 0
   /** About how much a checkpoint writes for them: the nodes that came, and a tombstone for each that went. */
   rowBytes = 0
+  /** Of the nodes that went. */
+  removedBytes = 0
   /** Few enough that their hashes need no seed. */
   readonly #changes = new Map<number | string, Change>()
   readonly #removed: Node[] = []

@@ -297,6 +297,11 @@ export class Keyspace {
     return this.#changed.rowBytes
   }
 
+  /** Of the nodes that were removed since then. */
+  get removedBytes(): number {
+    return this.#changed.removedBytes
+  }
+
   /** True when contents of removed directories wait to be swept. */
   get hasOrphans(): boolean {
     return this.#orphaned.length > 0
@@ -325,7 +330,8 @@ export class Keyspace {
     this.proof.add(node)
     this.#changed.set(node.key, node)
     this.#changed.bytes += Math.max(bytes, oldBytes)
-    this.#changed.rowBytes += bytes
+    // A directory is replaced whenever a child comes or goes, and its row is little more than its path.
+    this.#changed.rowBytes += node.dir ? node.key.length : bytes
   }
 
   #went(node: Node): void {
@@ -333,6 +339,7 @@ export class Keyspace {
     this.#tally.bytes -= bytes
     this.#changed.bytes += bytes
     this.#changed.rowBytes += node.key.length
+    this.#changed.removedBytes += bytes
     this.proof.remove(node)
     this.due.remove(node)
     if (node.children !== undefined && node.children.size > 0) this.#orphaned.push(node.children.values())
