@@ -28,7 +28,6 @@ import {
   allowanceOf,
   boundReclaimCost,
   type DiskBudget,
-  deletedBytesOf,
   estimateUnsaved,
   fitsCheckpoint,
   fitsLog,
@@ -255,7 +254,7 @@ export class SpaceWatch {
       freeBytes,
       reclaimCostBytes: costOf(rowBytes + eventBytes + mergeBytes),
       keysOnlyCostBytes: costOf(rowBytes + mergeBytes),
-      isMostlyDeleted: deletedBytesOf(store) > storeBytes,
+      isMostlyDeleted: store.tree.removedBytes > storeBytes,
       writtenBytes,
       unsavedBytes: store.unsavedBytes,
     }
@@ -308,7 +307,7 @@ export class SpaceWatch {
       if (hasShrunk(storeBytes, this.#peakBytes)) await new Promise<void>((done) => replica.requestCheckpoint(done))
       const { writtenBytes } = disk
       // If that checkpoint was deferred, LevelDB still copies the deleted keys.
-      const liveBytes = replica.store.tree.bytes + deletedBytesOf(replica.store)
+      const liveBytes = replica.store.tree.bytes + replica.store.tree.removedBytes
       const neededBytes = boundReclaimCost(Math.min(liveBytes, checkpointBytes), diskBytes)
       const after = (await disk.compact(neededBytes)) ? await this.#measure() : undefined
       if (after !== undefined) {

@@ -28,7 +28,7 @@ const HYSTERESIS = 3 / 2
 const HISTORY_FACTOR = 3 / 2
 
 export interface UnsavedStore extends Pick<StateMachine, 'unsavedBytes' | 'unsavedEvents'> {
-  readonly tree: Pick<StateMachine['tree'], 'bytes' | 'changedRowBytes'>
+  readonly tree: Pick<StateMachine['tree'], 'bytes' | 'changedRowBytes' | 'removedBytes'>
 }
 
 /** What was applied, and is in no checkpoint yet. */
@@ -48,18 +48,13 @@ export interface DiskBudget {
 
 /** @param historyBytes The size of the history's window. */
 export function estimateUnsaved(store: UnsavedStore, historyBytes: number): Unsaved {
-  const { bytes, changedRowBytes } = store.tree
+  const { bytes, changedRowBytes, removedBytes } = store.tree
   const eventBytes = store.unsavedEvents().reduce((sum, event) => sum + rowBytes(event), 0)
   return {
     // A key that changed many times is written once.
-    rowBytes: Math.min(changedRowBytes, bytes + deletedBytesOf(store)),
+    rowBytes: Math.min(changedRowBytes, bytes + removedBytes),
     eventBytes: Math.min(eventBytes, historyBytes * HISTORY_FACTOR),
   }
-}
-
-/** Of the keys that were deleted since the last checkpoint. To LevelDB they are still live. */
-export function deletedBytesOf(store: UnsavedStore): number {
-  return Math.max(0, store.unsavedBytes - store.tree.changedRowBytes)
 }
 
 /**

@@ -18,6 +18,7 @@ class FakeDisk {
   compactions = 0
   checkpoints = 0
   changedRowBytes = 0
+  removedBytes = 0
   room = async (): Promise<Room> => ({ freeBytes: 2 * GIB - this.storeBytes, allBytes: 2 * GIB })
   sizes = async () => ({ fileBytes: this.storeBytes, checkpointBytes: this.storeBytes })
   compact = async (): Promise<boolean> => {

@@ -6,7 +6,6 @@ import {
   allowanceOf,
   boundReclaimCost,
   clusterAllowanceOf,
-  deletedBytesOf,
   estimateUnsaved,
   fitsCheckpoint,
 } from '../../../src/server/health/write-allowance.ts'
@@ -71,10 +70,19 @@ test('a refresh costs a checkpoint the whole value, and a delete only its event'
   rig.store.cut().saved()
   const estimateMib = () => {
     const { rowBytes, eventBytes } = estimateUnsaved(rig.store, 64 * MIB)
-    return [rowBytes, eventBytes, deletedBytesOf(rig.store)].map((bytes) => Math.round(bytes / MIB))
+    return [rowBytes, eventBytes, rig.store.tree.removedBytes].map((bytes) => Math.round(bytes / MIB))
   }
   rig.do(command.remove('/a'))
   expect(estimateMib()).toEqual([0, 1, 1])
   rig.do(command.set('/b', '', { refresh: true, ttl: { ms: 1000, expirationMs: 1000 } }))
   expect(estimateMib()).toEqual([1, 1, 1])
+})
+
+test('many deletes in one directory cost a checkpoint little more than their paths', () => {
+  const rig = new StoreRig()
+  const keys = Array.from({ length: 1000 }, (_, at) => `/dir/${at}`)
+  for (const key of keys) rig.do(command.set(key))
+  rig.store.cut().saved()
+  for (const key of keys) rig.do(command.remove(key))
+  expect(estimateUnsaved(rig.store, MIB).rowBytes).toBeLessThan(20 * keys.length)
 })
