@@ -3,6 +3,7 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { HostPort } from '../catalog/names.ts'
+import { declineUpgrade, resumeAfterOffers } from '../platform/upgrade-offers.ts'
 
 const CONNECTIONS_MAX = 64
 const REQUEST_MS_MAX = 5_000
@@ -40,7 +41,7 @@ export async function serveStatus({ host, port }: HostPort, pages: StatusPages):
     return [404, 'text/plain', pages.health ? 'try /status, /metrics or /health\n' : 'try /status or /metrics\n']
   }
   const server = createServer(
-    { requestTimeout: REQUEST_MS_MAX, headersTimeout: REQUEST_MS_MAX },
+    { requestTimeout: REQUEST_MS_MAX, headersTimeout: REQUEST_MS_MAX, shouldUpgradeCallback: declineUpgrade },
     ({ url }, response) => {
       answerTo(url?.split('?', 1)[0]).then(
         ([status, type, text]) =>
@@ -49,6 +50,7 @@ export async function serveStatus({ host, port }: HostPort, pages: StatusPages):
       )
     },
   )
+  server.on('connection', resumeAfterOffers)
   server.maxConnections = CONNECTIONS_MAX
   // The listener stays: a later error is a connection that could not be accepted, and must not end the process.
   await new Promise<void>((done, failed) => server.on('error', failed).listen({ host, port }, done))

@@ -11,6 +11,7 @@ import type { ServerResponse } from 'node:http'
 import { createServer, type Server, type ServerOptions } from 'node:http'
 import { type AddressInfo, Socket } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
+import { declineUpgrade, resumeAfterOffers } from '../../platform/upgrade-offers.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import type { PlainHandler, Successor } from '../fast-path/connection.ts'
 import { PlainConnections } from '../fast-path/connections.ts'
@@ -25,7 +26,6 @@ import { allowHalfClose, allowsHalfClose, answerBeforeEnd } from './half-close.t
 import { handleParseErrors, httpEvent, readAgain } from './parser-fallback.ts'
 import { inOrder } from './pipelining.ts'
 import { RelayedConnection } from './relayed-connection.ts'
-import { declineUpgrade, resumeAfterOffers } from './upgrade-offers.ts'
 
 /** TCP asks a silent client after this long whether it is still there. Milliseconds. */
 const KEEP_ALIVE_PROBE_MS = 30_000

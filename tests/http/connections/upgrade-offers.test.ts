@@ -1,5 +1,6 @@
 /** An offer to upgrade changes nothing: the requests behind it are answered, wherever the packets end. */
 import { describe, expect, onTestFinished, test } from 'vitest'
+import { serveStatus } from '../../../src/agents/status-server.ts'
 import { ConsoleServer } from '../../../src/server/console-proxy/console-server.ts'
 import { ProxyServer } from '../../../src/server/proxy/proxy-server.ts'
 import { Prng } from '../../sim/prng.ts'
@@ -171,4 +172,12 @@ test('a body that is too large gets its 413, and the connection closes', async (
     body + head('GET /version', H2C),
   ]
   expect(await play(target, packets, 2)).toBe('413 closed')
+})
+
+test('the status server of an agent answers the request behind a refused one', async () => {
+  const server = await serveStatus({ host: '127.0.0.1', port: 0 }, { status: () => '{}' })
+  onTestFinished(() => server.close())
+  const target = targetAt(new URL(`http://127.0.0.1:${server.port}`), '')
+  const packets = [head('POST /nowhere', `${H2C}Content-Length: 5\r\n`), `hello${head('GET /status', H2C)}`]
+  expect(await play(target, packets, 2)).toBe('404 200')
 })

@@ -58,7 +58,7 @@ function parseRest(parser: Parser, chunk: Buffer, first: ParseResult): ParseResu
   let rest = chunk
   let result = first
   while (typeof result === 'number') {
-    // CONNECT is read again from the current buffer (`parser-fallback.ts`), which a second `execute` has discarded.
+    // CONNECT is read again from the current buffer (`http/connections/parser-fallback.ts`), which a second `execute` has discarded.
     if (parser.incoming?.upgrade === true) return rest === chunk ? result : unreadable()
     const isAtOffer = offers.get(socket)?.complete === true
     if (isAtOffer) offers.set(socket, undefined)
