@@ -8,8 +8,8 @@
 import type { MemberJson, StoreStatsJson } from '../api.ts'
 import type { AuthSource } from '../auth/ports.ts'
 import type { Durations } from '../platform/metrics.ts'
-import type { Command, Renewal } from '../store/commands/command.ts'
-import type { Outcome } from '../store/commands/outcome.ts'
+import type { Command, Fence, Renewal } from '../store/commands/command.ts'
+import type { Failure, Outcome } from '../store/commands/outcome.ts'
 import type { Event } from '../store/events/event.ts'
 import type { AuthTable } from '../store/tree/auth-table.ts'
 import type { Keyspace } from '../store/tree/keyspace.ts'
@@ -36,8 +36,15 @@ export interface Refusal {
 /** What a write ends in: the store's answer, or a condition of the world. Tell them apart by `'condition' in answer`. */
 export type WriteAnswer = Outcome | Refusal
 
-/** What a renewal ends in: the store index, and what stands at each of its paths. Those with a TTL were renewed. */
-export type RenewAnswer = { readonly index: number; readonly found: readonly (Node | undefined)[] } | Refusal
+/** The store index of a renewal, and what stands at each of its paths. Those with a TTL were renewed. */
+export interface Renewed {
+  readonly ok: true
+  readonly index: number
+  readonly found: readonly (Node | undefined)[]
+}
+
+/** What a renewal ends in. The only failure is error 110, from its fence. */
+export type RenewAnswer = Renewed | Failure | Refusal
 
 /** The store as routes see it. The objects may be replaced when a snapshot is installed: never keep them. */
 export interface StoreView {
@@ -116,8 +123,11 @@ export interface PeerTraffic {
 /** What came of a change of the members. `failed`: it was not made as far as is known, and `why` tells the client what to do. */
 export type MemberChangeAnswer =
   | { readonly ok: true }
-  | { readonly ok: false; readonly reason: 'idExists' | 'peerUrlExists' | 'idRemoved' | 'idNotFound' }
+  | { readonly ok: false; readonly reason: 'idExists' | 'peerUrlExists' | 'idRemoved' | 'idNotFound' | 'denied' }
   | { readonly ok: false; readonly reason: 'failed'; readonly why: string }
+
+/** Runs a quorum read, and checks the caller's access by its result. `done` gets undefined if the change may be proposed. */
+export type Authorize = (done: (refusal: Refusal | 'denied' | undefined) => void) => void
 
 /** Changes of the members. Each `done` is called once: when this member has applied the change, or when it is not made. */
 export interface MemberChangesPort {
@@ -127,10 +137,16 @@ export interface MemberChangesPort {
     done: (
       answer: { readonly ok: true; readonly member: MemberJson } | Extract<MemberChangeAnswer, { readonly ok: false }>,
     ) => void,
+    authorize: Authorize,
   ): void
   /** Other peer URLs for a member. `id` is canonical, but it need not be there; `peerUrls` are sorted. */
-  update(id: string, peerUrls: readonly string[], done: (answer: MemberChangeAnswer) => void): void
-  remove(id: string, done: (answer: MemberChangeAnswer) => void): void
+  update(
+    id: string,
+    peerUrls: readonly string[],
+    done: (answer: MemberChangeAnswer) => void,
+    authorize: Authorize,
+  ): void
+  remove(id: string, done: (answer: MemberChangeAnswer) => void, authorize: Authorize): void
 }
 
 /** Something that is wrong with the member; see `replica/health/alarms.ts`. */
@@ -171,6 +187,21 @@ export interface FreshnessView {
   readonly isStale: boolean
 }
 
+/** Whatever waits for the cluster. Routes reach it only through their permit (`access/permit.ts`), so none can skip the check of access. */
+export interface ConsensusPort {
+  /**
+   * Proposes a command. `done` is called exactly once, maybe before this returns (when refused at once).
+   *
+   * @param author Who asks for it. Its events then have that, and the time.
+   * @param fence If the command does not pass it, the outcome is error 110 and nothing has changed.
+   */
+  write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence?: Fence): void
+  /** Begins TTLs anew, in an entry that other requests may share. It needs `reachAccessLevel` first. */
+  renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void
+  /** Calls `done` once the store may be read linearizably (undefined), or with what got in the way. */
+  quorumRead(done: (refusal: Refusal | undefined) => void): void
+}
+
 /** The member behind the routes. */
 export interface MemberPort {
   /** Lower-case hex without leading zeros. */
@@ -190,14 +221,6 @@ export interface MemberPort {
   clockNowMs(): number
   /** Wall time, for `expiration`. Milliseconds. */
   wallNowMs(): number
-  /**
-   * Proposes a command. `done` is called exactly once, maybe before this returns (when refused at once).
-   *
-   * @param author Who asks for it. Its events then have that, and the time.
-   */
-  write(command: Command, done: (answer: WriteAnswer) => void, author?: string): void
-  /** Begins TTLs anew, in an entry that other requests may share. It needs `reachAccessLevel` first. */
-  renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void
   /** Undefined: transactions may be written. Otherwise the members that are in the way; empty if it is only a matter of moments. */
   holdingBack(): readonly HoldingBack[] | undefined
   /** The random id of the cluster's founding, if it has one. */
@@ -208,8 +231,6 @@ export interface MemberPort {
   reachAccessLevel(done: (answer: LevelAnswer) => void): void
   /** The events below a store index that this member still has, newest first. Read them to the end, or leave the loop. */
   readPast(index: number): AsyncIterable<readonly Event[]>
-  /** Calls `done` once the store may be read linearizably (undefined), or with what got in the way. */
-  quorumRead(done: (refusal: Refusal | undefined) => void): void
   readonly freshness: FreshnessView
   members(): readonly MemberJson[]
   /** Another number whenever that list may have changed. */

@@ -24,14 +24,14 @@ import { LargeWork } from './keys/large-work.ts'
 import { Slices } from './keys/slices.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import type { LoadingServer } from './loading-server.ts'
-import type { HttpLog, MemberPort } from './ports.ts'
+import type { ConsensusPort, HttpLog, MemberPort } from './ports.ts'
 import type { OptionalResources } from './routing/app.ts'
 import { buildApp } from './routing/app.ts'
 import type { RouteContext } from './routing/context.ts'
 import { type Listener, requestListener } from './routing/request-listener.ts'
 
 export interface HttpServerOptions extends OptionalResources {
-  readonly member: MemberPort
+  readonly member: MemberPort & ConsensusPort
   readonly log: HttpLog
   /** Default: `log`. */
   readonly auditLog?: HttpLog

@@ -7,6 +7,7 @@
  * - 1: frames of `codec.ts` as first released.
  * - 2: the same frames. Entries and snapshots may be of level 2 (`store/commands/level.ts`), and a cluster of that level speaks nothing older.
  * - 3: likewise for level 3.
+ * - 4: likewise for level 4.
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { MemberId } from '../raft/types.ts'
@@ -17,7 +18,7 @@ import type { PeerIdentity } from './options.ts'
 import { parseRoster, ROSTER_HEADER, rosterHeaders } from './roster-header.ts'
 
 /** The newest protocol version that this build speaks. */
-const PROTOCOL_NEWEST = 3
+const PROTOCOL_NEWEST = 4
 
 /** Paths of the peer listener and the name of the upgraded protocol. */
 export const STREAM_PATH = '/muster/v1/peer/stream'

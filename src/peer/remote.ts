@@ -98,6 +98,11 @@ export class Remote {
     return this.#stream === undefined ? undefined : this.#agreedLevel
   }
 
+  /** The same as of its last handshake, also while it is disconnected. 0: it has not been reached since this process started. */
+  get lastAgreedLevel(): number {
+    return this.#agreedLevel
+  }
+
   /** Adds a message to the frame that `flush` sends. True when it is the first. */
   add(message: Message): boolean {
     return this.#batch.push(message) === 1

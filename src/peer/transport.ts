@@ -126,9 +126,10 @@ export class PeerTransport implements Transport {
     this.#remotesChanged = listener
   }
 
-  /** See `Remote.agreedLevel`. */
-  agreedLevelOf(id: MemberId): number | undefined {
-    return this.#remotes.get(id)?.agreedLevel
+  /** See `Remote.agreedLevel` and `Remote.lastAgreedLevel`. */
+  agreedLevelOf(id: MemberId, orLastKnown = false): number | undefined {
+    const remote = this.#remotes.get(id)
+    return orLastKnown ? remote?.lastAgreedLevel : remote?.agreedLevel
   }
 
   status(): readonly RemoteStatus[] {

@@ -20,6 +20,7 @@ import type {
   PutMemberCommand,
   SkipIndexCommand,
 } from './commands/command.ts'
+import { isFencedOff, passesFence } from './commands/fence.ts'
 import { Level, levelOf, raiseLevel } from './commands/level.ts'
 import type { Outcome, Success } from './commands/outcome.ts'
 import { type Event, keptBefore, makeEvent } from './events/event.ts'
@@ -316,12 +317,13 @@ export class StateMachine {
   }
 
   #carryOut(command: Command, term: number): Outcome | undefined {
+    if (isFencedOff(this, command)) return this.#tree.fail(ErrorCode.unauthorized, 'Insufficient credentials')
     switch (command.kind) {
       case 'transaction':
         return this.#writes().transact(command)
       case 'renew': {
-        const found = renew(this.#tree, this.#counters, command, this.#clockMs)
-        return { ...this.#quietly(), found }
+        const renewed = renew(this.#tree, this.#counters, command, this.#clockMs, (fence) => passesFence(this, fence))
+        return { ...this.#quietly(), ...renewed }
       }
       case 'expire':
         if (command.term === term) this.#writes().expire(command.by)

@@ -23,7 +23,7 @@ const fromAlice = greetingHeaders(alice, b)
 
 describe('greeting', () => {
   test('two members of one cluster with the same settings agree', () => {
-    expect(checkGreeting(fromAlice, bob, everybody)).toEqual({ from: a, protocol: 3 })
+    expect(checkGreeting(fromAlice, bob, everybody)).toEqual({ from: a, protocol: 4 })
   })
 
   test.each([
@@ -45,7 +45,7 @@ describe('greeting', () => {
       'MUSTER_PEER_SETTINGS',
       ['election-timeout', '1000 ms', '5000 ms'],
     ],
-    ['a later protocol', { 'muster-protocol': '4-5' }, 409, 'MUSTER_PEER_PROTOCOL', ['protocol version', '1-3', '4-5']],
+    ['a later protocol', { 'muster-protocol': '5-6' }, 409, 'MUSTER_PEER_PROTOCOL', ['protocol version', '1-4', '5-6']],
     ['a protocol of no sense', { 'muster-protocol': 'x' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol', 'x']],
     ['a protocol upside down', { 'muster-protocol': '3-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
     ['a protocol zero', { 'muster-protocol': '0-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
@@ -79,7 +79,7 @@ describe('greeting', () => {
   })
 
   test('a member that also speaks a later protocol meets us at the newest that both speak', () => {
-    expect(checkGreeting({ ...fromAlice, 'muster-protocol': '1-9' }, bob, everybody)).toMatchObject({ protocol: 3 })
+    expect(checkGreeting({ ...fromAlice, 'muster-protocol': '1-9' }, bob, everybody)).toMatchObject({ protocol: 4 })
   })
 
   test('a member of 1.0.0 is welcome until the cluster has transactions', () => {

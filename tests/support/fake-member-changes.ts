@@ -1,7 +1,7 @@
 /**
  * The members of a cluster that a test says what becomes of: it notes what was asked, and answers as told.
  */
-import type { MemberChangeAnswer, MemberChangesPort } from '../../src/http/ports.ts'
+import type { Authorize, MemberChangeAnswer, MemberChangesPort } from '../../src/http/ports.ts'
 
 export const ADDED_ID = 'abc123'
 
@@ -10,19 +10,30 @@ export class FakeMemberChanges implements MemberChangesPort {
   answer: MemberChangeAnswer = { ok: true }
   readonly asked: (readonly unknown[])[] = []
 
-  add(peerUrls: readonly string[], done: Parameters<MemberChangesPort['add']>[1]): void {
-    this.asked.push(['add', peerUrls])
-    const { answer } = this
-    done(answer.ok ? { ok: true, member: { id: ADDED_ID, name: '', peerURLs: peerUrls, clientURLs: [] } } : answer)
+  add(peerUrls: readonly string[], done: Parameters<MemberChangesPort['add']>[1], authorize: Authorize): void {
+    this.#change(['add', peerUrls], authorize, (answer) =>
+      done(answer.ok ? { ok: true, member: { id: ADDED_ID, name: '', peerURLs: peerUrls, clientURLs: [] } } : answer),
+    )
   }
 
-  update(id: string, peerUrls: readonly string[], done: (answer: MemberChangeAnswer) => void): void {
-    this.asked.push(['update', id, peerUrls])
-    done(this.answer)
+  update(
+    id: string,
+    peerUrls: readonly string[],
+    done: (answer: MemberChangeAnswer) => void,
+    authorize: Authorize,
+  ): void {
+    this.#change(['update', id, peerUrls], authorize, done)
   }
 
-  remove(id: string, done: (answer: MemberChangeAnswer) => void): void {
-    this.asked.push(['remove', id])
-    done(this.answer)
+  remove(id: string, done: (answer: MemberChangeAnswer) => void, authorize: Authorize): void {
+    this.#change(['remove', id], authorize, done)
+  }
+
+  #change(change: readonly unknown[], authorize: Authorize, done: (answer: MemberChangeAnswer) => void): void {
+    authorize((refusal) => {
+      if (refusal === 'denied') return done({ ok: false, reason: 'denied' })
+      this.asked.push(change)
+      done(this.answer)
+    })
   }
 }

@@ -2,9 +2,10 @@
  * A member of one, without log or disk: the true state machine behind the port of the HTTP layer, which applies what is
  * proposed at once (or when told to), with clocks that only move by hand.
  */
-import type { MemberJson, StoreStatsJson } from '../../src/api.ts'
+import { ErrorCode, type MemberJson, type StoreStatsJson } from '../../src/api.ts'
 import type {
   AlarmView,
+  ConsensusPort,
   FollowerStats,
   HoldingBack,
   LevelAnswer,
@@ -17,6 +18,7 @@ import type {
   WriteAnswer,
 } from '../../src/http/ports.ts'
 import type { Command } from '../../src/store/commands/command.ts'
+import { UNCONDITIONAL } from '../../src/store/commands/fence.ts'
 import { Level } from '../../src/store/commands/level.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
@@ -29,7 +31,7 @@ const CLUSTER_ID = 'cdf818194e3a8c32'
 const MEMBER_ID = '8e9e05c52164694d'
 const TERM = 2
 
-export class FakeMember implements MemberPort {
+export class FakeMember implements MemberPort, ConsensusPort {
   readonly clusterId = CLUSTER_ID
   readonly memberId = MEMBER_ID
   readonly raftTerm = TERM
@@ -88,19 +90,21 @@ export class FakeMember implements MemberPort {
     return WALL_MS - 60_000 + this.elapsedMs
   }
 
-  write(command: Command, done: (answer: WriteAnswer) => void, author?: string): void {
+  write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence = UNCONDITIONAL): void {
     const isSigned = author !== undefined && this.holdingBack() === undefined
     const signed = isSigned ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command
     this.#soon(() => {
       if (this.refusal !== undefined) done(refusalOf(this.refusal))
-      else done(this.apply(signed) as WriteAnswer)
+      else done(this.apply({ ...signed, fence }) as WriteAnswer)
     })
   }
 
   renew(renewal, done): void {
-    this.write({ kind: 'renew', renewals: [renewal] }, (answer) =>
-      done(answer.ok ? { index: answer.event.index, found: answer.found } : answer),
-    )
+    this.write({ kind: 'renew', renewals: [renewal] }, (answer) => {
+      if (!answer.ok) done(answer)
+      else if (answer.fenced.has(0)) done(this.store.tree.fail(ErrorCode.unauthorized, ''))
+      else done({ ok: true, index: answer.event.index, found: answer.found })
+    })
   }
 
   /** From now on it has transactions and authors. */

@@ -17,6 +17,7 @@ import type { RaftState } from '../../replica/disk.ts'
 import { saveState } from '../../replica/saving/save-state.ts'
 import { clusterId, type InitialMember, initialMemberId } from '../../replica/start/bootstrap.ts'
 import type { AuthPut, Command } from '../../store/commands/command.ts'
+import { UNCONDITIONAL } from '../../store/commands/fence.ts'
 import { LEVEL_MAX, Level } from '../../store/commands/level.ts'
 import { StoreError } from '../../store/errors.ts'
 import { STORE_FOLDER } from '../data-directory.ts'
@@ -185,7 +186,7 @@ export function restoredState(
     apply({ kind: 'access', prevAuthIndex: store.auth.index, puts })
   }
   const index = Math.min(store.storeIndex + indexAhead, ADVANCED_INDEX_MAX)
-  if (index > store.storeIndex) apply({ kind: 'advanceIndex', to: index })
+  if (index > store.storeIndex) apply({ kind: 'advanceIndex', to: index, fence: UNCONDITIONAL })
 
   const voters = members.map(({ id }) => id)
   const membership = { voters, learners: [] }

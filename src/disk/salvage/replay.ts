@@ -10,6 +10,7 @@ import type { Step } from '../../replica/saving/index-steps.ts'
 import { commandOfChange } from '../../replica/start/force-new-cluster.ts'
 import { type Command, type KeyCommand, keyChangesOf } from '../../store/commands/command.ts'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
+import { isFencedOff } from '../../store/commands/fence.ts'
 import { StoreError } from '../../store/errors.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { KeyWrites } from '../../store/writes/key-writes.ts'
@@ -125,6 +126,8 @@ class Replayer {
   /** Its conditions are judged by what is left. */
   #guess(command: Command): void {
     const changes = keyChangesOf(command)
+    // The fence may fail only because a record is lost.
+    if (isFencedOff(this.#store, command)) return this.#doubt(changes.map(({ path }) => path))
     const conditions = command.kind === 'transaction' ? command.conditions : []
     const isCertain =
       changes.every((change) => this.#isForeseeable(change)) &&

@@ -3,7 +3,9 @@
 import type { Socket } from 'node:net'
 import type { Duty, KeyQuestion } from '../../auth/access.ts'
 import { hasDuty, isRoot, mayGuest, mayUser, mayWriteAnything } from '../../auth/access.ts'
+import { fenceOf } from '../../auth/fence.ts'
 import type { AuthRecords, Token, User } from '../../auth/records.ts'
+import type { Fence } from '../../store/commands/command.ts'
 import { clientOf } from '../clients/client-table.ts'
 import { AccessUnconfirmed, Rejection } from '../routing/errors.ts'
 import { verifiedCommonName } from './client-certificate.ts'
@@ -24,21 +26,36 @@ export type Access = 'reader' | 'writer' | 'user' | Duty | 'root'
  */
 export type Identity = User | 'guest' | 'unchecked' | 'wrong' | 'busy' | 'unconfirmed'
 
-export class Caller {
+/** What a request identifies itself with. */
+export interface Credentials {
+  /** It may have a client certificate. */
+  readonly socket: Socket
+  /** The header `Authorization`; empty where there is none. */
+  readonly authorization: string
+}
+
+/** Under the records of one moment. A `Permit` keeps it current. */
+export class Caller implements Credentials {
   readonly identity: Identity
   /** The request has `X-Muster-Login: explain`, as those of our client do. Others are denied exactly as etcd denies them. */
   asksWhy = false
   /** Why their token was refused. */
   tokenFault: string | undefined
   readonly socket: Socket
+  readonly authorization: string
+  /** The index of the records that identified them. */
+  readonly authIndex: number
   /** Undefined: they have not logged in with one. */
   readonly token: Token | undefined
   readonly #records: AuthRecords
+  #fence: Fence | undefined
 
-  constructor(identity: Identity, socket: Socket, records: AuthRecords, token?: Token) {
+  constructor(identity: Identity, { socket, authorization }: Credentials, records: AuthRecords, token?: Token) {
     this.token = token
     this.identity = identity
     this.socket = socket
+    this.authorization = authorization
+    this.authIndex = records.index
     this.#records = records
   }
 
@@ -53,6 +70,18 @@ export class Caller {
   /** For the history: the user, or the name in the certificate, or else the address. */
   get author(): string {
     return this.user?.user ?? verifiedCommonName(this.socket) ?? clientOf(this.socket)
+  }
+
+  /** For their writes. Read it only while the records are still at `authIndex`. */
+  get fence(): Fence {
+    this.#fence ??= fenceOf(this.#records, this.user, this.token)
+    return this.#fence
+  }
+
+  /** Takes over what the same request asked for when it was identified earlier. */
+  inherit(earlier: Caller): this {
+    this.asksWhy = earlier.asksWhy
+    return this
   }
 
   may(question: KeyQuestion): boolean {

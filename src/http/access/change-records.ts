@@ -12,31 +12,30 @@ import type { ChangeRequest, Ended } from '../../auth/administration.ts'
 import { type Change, type Decision, type Refused, refuse } from '../../auth/decision.ts'
 import { differencesOf } from '../../auth/differences.ts'
 import { causeOf } from '../keys/reply.ts'
-import type { HoldingBack, LevelAnswer, MemberPort } from '../ports.ts'
+import type { HoldingBack, LevelAnswer, MemberPort, Refusal } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError, Rejection } from '../routing/errors.ts'
-import type { Access } from './caller.ts'
+import { type Denial, type Permit, rejectionOf } from './permit.ts'
 
 /** `failed`: the cluster has not confirmed it. @throws Rejection */
 export async function changeRecords(
   context: RouteContext,
   request: FastifyRequest,
   change: ChangeRequest,
-  access: Access = 'root',
 ): Promise<Change | Refused | 'failed'> {
   const { guard, audit } = context
   let isAdmitted = true
   let changes: readonly AccessChangeJson[] = []
   const decide = (made: string): Decision => {
-    isAdmitted = guard.renew(request.caller).rejection(access) === undefined
+    isAdmitted = request.permit.isValid()
     const decision = isAdmitted ? change.decide(made) : refuse(401, 'Insufficient credentials')
     changes = decision.kind === 'change' ? differencesOf(guard.records, decision.puts) : []
     return decision
   }
   const end = await new Promise<Ended>((done) => guard.administration.change({ ...change, decide }, done))
   if (!isAdmitted) {
-    await guard.admitAgain(request, access)
-    return changeRecords(context, request, change, access)
+    await request.permit.demand()
+    return changeRecords(context, request, change)
   }
   if (end === 'busy') throw new Rejection('passwordsWaitingMax')
   if (end === 'failed' || end.kind === 'change') audit.changes(request.caller, changes, end !== 'failed')
@@ -48,6 +47,12 @@ export function demandChange(end: Change | Refused | 'failed'): void {
   if (end === 'failed')
     throw new HttpError(500, 'the cluster has not confirmed the change: look whether it was made, and try again')
   if (end.kind === 'refused') throw new HttpError(end.status, end.message.replace(/^auth: /, ''))
+}
+
+/** For the routes of `/muster/v1`: resolves when this member has all that was acknowledged before. @throws HttpError; AccessUnconfirmed */
+export async function demandQuorumRead(permit: Permit): Promise<void> {
+  const refusal = await new Promise<Refusal | Denial | undefined>((done) => permit.quorumRead(done))
+  if (refusal !== undefined) throw 'denied' in refusal ? rejectionOf(refusal) : new HttpError(500, causeOf(refusal))
 }
 
 /** Has the cluster enable tokens, declared access and purges. @throws HttpError */

@@ -14,13 +14,14 @@ import { AuthRecords, type User } from '../../auth/records.ts'
 import { type Claim, claimIn, hasExpired, tokenOf } from '../../auth/tokens.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { MemberPort } from '../ports.ts'
+import type { ConsensusPort, MemberPort } from '../ports.ts'
 import type { Audit } from './audit.ts'
-import type { Access, Identity } from './caller.ts'
+import type { Credentials, Identity } from './caller.ts'
 import { Caller } from './caller.ts'
 import { CatchUp } from './catch-up.ts'
 import { verifiedCommonName } from './client-certificate.ts'
-import { Standings } from './standing.ts'
+import { Permit, type PermitParts } from './permit.ts'
+import { StreamAuthorizer } from './stream-authorizer.ts'
 
 const TOKEN_FAULTS = {
   unknown: 'is unknown: it was revoked, is newer than a restored backup, or is for another cluster',
@@ -29,7 +30,7 @@ const TOKEN_FAULTS = {
 } as const
 
 export interface GuardOptions {
-  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy' | 'freshness' | 'write' | 'quorumRead'>
+  readonly member: Pick<MemberPort, 'store' | 'wallNowMs' | 'healthy' | 'freshness'> & ConsensusPort
   readonly audit: Pick<Audit, 'failedLogin'>
   /** Whether the common name of a verified client certificate names a user. */
   readonly clientCertAuth: boolean
@@ -37,23 +38,17 @@ export interface GuardOptions {
   readonly clients?: ClientTable
 }
 
-/** The last token of a connection, as it was judged by the records at `authIndex`. */
-interface LastToken {
-  readonly header: string
-  readonly authIndex: number
-  readonly caller: Caller
-}
-
 /** Judges the requests of one member. */
 export class Guard {
   readonly records: AuthRecords
   readonly administration: Administration
   readonly logins: Logins
-  readonly standings: Standings
+  readonly streams = new StreamAuthorizer()
   readonly #options: GuardOptions
   readonly #catchUp: CatchUp
-  /** Saves a hash for each request. */
-  readonly #lastTokens = new WeakMap<Socket, LastToken>()
+  readonly #permitParts: PermitParts
+  /** The last caller with a token, for each connection. It saves a hash for each request. */
+  readonly #lastTokens = new WeakMap<Socket, Caller>()
 
   constructor(options: GuardOptions) {
     const { member, limits } = options
@@ -62,11 +57,17 @@ export class Guard {
     this.records = new AuthRecords(() => member.store.auth)
     this.administration = new Administration(this.records, member)
     this.logins = new Logins(this.records, { ...LOGIN_LIMITS, waitingMax: limits.passwordsWaitingMax })
-    this.standings = new Standings({
-      authIndex: () => member.store.auth.index,
-      nowMs: () => member.wallNowMs(),
-      renew: (caller) => this.renew(caller),
-    })
+    this.#permitParts = {
+      consensus: member,
+      refresh: (caller) => this.#refresh(caller),
+      // A request that waits holds a place, so it needs an answer even after its client has gone.
+      authenticate: (caller, done) =>
+        this.#authenticate(
+          caller,
+          () => false,
+          (now) => done(now.inherit(caller)),
+        ),
+    }
   }
 
   /** Whether there is anything to judge. */
@@ -74,38 +75,37 @@ export class Guard {
     return this.#options.member.store.auth.enabled
   }
 
-  /** Undefined: the login has to be checked first. @param header `Authorization`; empty where there is none. */
-  identifyAtOnce(socket: Socket, header: string): Caller | undefined {
-    if (!this.enabled) return new Caller('unchecked', socket, this.records)
-    if (header === '') return this.#admitted(this.#userOfCertificate(socket) ?? 'guest', socket)
-    const authIndex = this.records.index
+  /** Undefined: the login has to be checked first. */
+  identifyAtOnce(credentials: Credentials): Caller | undefined {
+    const { socket, authorization } = credentials
+    if (!this.enabled) return new Caller('unchecked', credentials, this.records)
+    if (authorization === '') return this.#admitted(this.#userOfCertificate(socket) ?? 'guest', credentials)
     const last = this.#lastTokens.get(socket)
-    if (last?.authIndex === authIndex && last.header === header) return this.#unlessExpired(last.caller)
-    const claim = claimIn(header)
+    if (last?.authIndex === this.records.index && last.authorization === authorization) return this.#unlessExpired(last)
+    const claim = claimIn(authorization)
     if (claim !== undefined) {
-      const caller = this.#byToken(claim, socket)
+      const caller = this.#byToken(claim, credentials)
       if (typeof caller === 'string') return undefined
-      this.#lastTokens.set(socket, { header, authIndex, caller })
+      this.#lastTokens.set(socket, caller)
       return caller
     }
-    const user = this.logins.remembered(header)
-    return user && this.#admitted(user, socket)
+    const user = this.logins.remembered(authorization)
+    return user && this.#admitted(user, credentials)
   }
 
   /** @param done Called once, maybe at once; never when the client goes away before. */
   identify({ socket, headers: { authorization = '' } }: IncomingMessage, done: (caller: Caller) => void): void {
-    const known = this.identifyAtOnce(socket, authorization)
-    if (known !== undefined) return done(known)
-    const claim = claimIn(authorization)
-    if (claim === undefined) this.#checkPassword(authorization, socket, done)
-    else this.#checkToken(claim, socket, done)
+    this.#authenticate({ socket, authorization }, () => socket.destroyed, done)
   }
 
-  /** For a route that has waited: rights may be lost meanwhile, or authentication enabled. @throws Rejection */
-  async admitAgain(request: FastifyRequest, access: Access): Promise<void> {
-    request.caller = await new Promise<Caller>((done) => this.identify(request.raw, done))
-    const rejection = request.caller.rejection(access)
-    if (rejection !== undefined) throw rejection
+  /** Begins the authorization of one request. It requires nothing yet. */
+  permit(caller: Caller): Permit {
+    return new Permit(this.#permitParts, caller)
+  }
+
+  /** Whether this member has all changes of access that were acknowledged before the call. */
+  catchUp(): Promise<boolean> {
+    return this.#catchUp.confirm()
   }
 
   /**
@@ -114,20 +114,15 @@ export class Guard {
    * @returns who they are once this member has caught up; `unconfirmed` if it cannot.
    */
   async reconsider(caller: Caller): Promise<Caller> {
-    const { identity, user, socket } = caller
-    if (user === undefined && identity !== 'guest') return caller
-    if (!(await this.#catchUp.confirm())) return new Caller('unconfirmed', socket, this.records)
-    // The certificate of a guest may name a user by now.
-    const now = (identity === 'guest' && this.identifyAtOnce(socket, '')) || this.renew(caller)
-    now.asksWhy = caller.asksWhy
-    return now
+    if (caller.user === undefined && caller.identity !== 'guest') return caller
+    return (await this.catchUp()) ? this.#refresh(caller) : new Caller('unconfirmed', caller, this.records)
   }
 
-  /** The same for a route, which then asks `request.caller` again. @throws AccessUnconfirmed; Rejection */
+  /** The same for a route, which then checks its rights again, with a new permit. @throws AccessUnconfirmed; Rejection */
   async admitAfterCatchUp(request: FastifyRequest): Promise<void> {
-    request.caller = await this.reconsider(request.caller)
-    const rejection = request.caller.rejection('reader')
-    if (rejection !== undefined) throw rejection
+    const permit = this.permit(await this.reconsider(request.permit.caller))
+    request.permit = permit
+    if (!permit.require((caller) => caller.rejection('reader') === undefined)) throw permit.caller.rejection('reader')
   }
 
   /** Whether they bring nothing that could name a user, whichever there are. */
@@ -135,25 +130,39 @@ export class Guard {
     return identity === 'guest' && !(this.#options.clientCertAuth && verifiedCommonName(socket) !== undefined)
   }
 
-  /** Who somebody is by now who was identified earlier. No password is checked: one who would need that counts as `wrong`. */
-  renew(caller: Caller): Caller {
-    const { identity, token, socket } = caller
-    const as = (now: Identity): Caller => new Caller(now, socket, this.records)
-    if (!this.enabled) return as('unchecked')
-    if (typeof identity === 'string') return as(identity === 'guest' ? identity : 'wrong')
-    if (token !== undefined) {
-      const found = this.#byToken(token, socket)
-      return typeof found === 'string' ? as('wrong') : found
-    }
-    const user = this.records.user(identity.user)
-    return as(user?.hash === identity.hash ? user : 'wrong')
+  #refresh(caller: Caller): Caller {
+    if (caller.authIndex === this.records.index && !this.#hasExpiredToken(caller)) return caller
+    return this.#identifyAgain(caller).inherit(caller)
   }
 
-  #checkToken(claim: Claim, socket: Socket, done: (caller: Caller) => void): void {
+  /** No password is hashed: a caller who would need that counts as `wrong`. */
+  #identifyAgain(caller: Caller): Caller {
+    const { identity, token, user, authorization } = caller
+    const as = (now: Identity): Caller => new Caller(now, caller, this.records)
+    if (!this.enabled) return as('unchecked')
+    if (identity === 'busy' || identity === 'unconfirmed' || identity === 'wrong') return as(identity)
+    if (user === undefined || authorization === '') return this.identifyAtOnce(caller) ?? as('wrong')
+    if (token !== undefined) {
+      const found = this.#byToken(token, caller)
+      return typeof found === 'string' ? as('wrong') : found
+    }
+    const now = this.records.user(user.user)
+    return as(now?.hash === user.hash ? now : 'wrong')
+  }
+
+  #authenticate(credentials: Credentials, isGone: () => boolean, done: (caller: Caller) => void): void {
+    const known = this.identifyAtOnce(credentials)
+    if (known !== undefined) return done(known)
+    const claim = claimIn(credentials.authorization)
+    if (claim === undefined) this.#checkPassword(credentials, isGone, done)
+    else this.#checkToken(claim, credentials, isGone, done)
+  }
+
+  #checkToken(claim: Claim, credentials: Credentials, isGone: () => boolean, done: (caller: Caller) => void): void {
     const { audit } = this.#options
-    const address = socket.remoteAddress ?? ''
+    const address = credentials.socket.remoteAddress ?? ''
     const decide = (isConfirmed: boolean): void => {
-      const found = this.#byToken(claim, socket)
+      const found = this.#byToken(claim, credentials)
       if (typeof found !== 'string') return done(found)
       audit.failedLogin({
         address,
@@ -161,20 +170,20 @@ export class Guard {
         token: claim.id,
         user: this.records.token(claim.id)?.user,
       })
-      const caller = new Caller(isConfirmed ? 'wrong' : 'unconfirmed', socket, this.records)
+      const caller = new Caller(isConfirmed ? 'wrong' : 'unconfirmed', credentials, this.records)
       caller.tokenFault = `the token ${claim.id} ${TOKEN_FAULTS[found]}`
       done(caller)
     }
     // It may have been made a moment ago, through another member. So this one catches up before it says no.
     if (this.records.token(claim.id) === undefined)
-      void this.#catchUp.confirm().then((isConfirmed) => socket.destroyed || decide(isConfirmed))
+      void this.#catchUp.confirm().then((isConfirmed) => isGone() || decide(isConfirmed))
     else decide(true)
   }
 
-  #checkPassword(header: string, socket: Socket, done: (caller: Caller) => void): void {
+  #checkPassword(credentials: Credentials, isGone: () => boolean, done: (caller: Caller) => void): void {
+    const { socket, authorization: header } = credentials
     const { audit, clients } = this.#options
     const address = socket.remoteAddress ?? ''
-    const isGone = (): boolean => socket.destroyed
     const named = (): User | undefined => this.records.user(parseBasic(header)?.user ?? '')
     const decide = (login: Identity): void => {
       // Passwords can be guessed at a member that is cut off, too.
@@ -183,7 +192,7 @@ export class Guard {
         audit.failedLogin({ address, reason: user === undefined ? 'user unknown' : 'password wrong', user })
       }
       if (login === 'busy') clients?.refused(socket, 'passwordsWaitingMax')
-      if (!isGone()) done(new Caller(login, socket, this.records))
+      if (!isGone()) done(new Caller(login, credentials, this.records))
     }
     this.logins.find(header, address, isGone, (login) => {
       if (login !== 'wrong' || parseBasic(header) === undefined) return decide(login)
@@ -197,25 +206,26 @@ export class Guard {
   }
 
   #unlessExpired(caller: Caller): Caller | undefined {
-    const { member, clients } = this.#options
-    const { token, socket } = caller
-    if (token === undefined || (token.expiresMs !== undefined && hasExpired(token, member.wallNowMs())))
-      return undefined
-    clients?.loggedIn(socket, token.user)
+    if (caller.token === undefined || this.#hasExpiredToken(caller)) return undefined
+    this.#options.clients?.loggedIn(caller.socket, caller.token.user)
     return caller
   }
 
+  #hasExpiredToken({ token }: Caller): boolean {
+    return token?.expiresMs !== undefined && hasExpired(token, this.#options.member.wallNowMs())
+  }
+
   /** A text says why not. */
-  #byToken(claim: Claim, socket: Socket): Caller | keyof typeof TOKEN_FAULTS {
+  #byToken(claim: Claim, credentials: Credentials): Caller | keyof typeof TOKEN_FAULTS {
     const token = tokenOf(this.records, claim, this.#options.member.wallNowMs())
     if (typeof token === 'string') return token
     const user = this.records.user(token.user)
-    return user === undefined ? 'unknown' : this.#admitted(user, socket, token)
+    return user === undefined ? 'unknown' : this.#admitted(user, credentials, token)
   }
 
-  #admitted(identity: User | 'guest', socket: Socket, token?: Caller['token']): Caller {
-    if (identity !== 'guest') this.#options.clients?.loggedIn(socket, identity.user)
-    return new Caller(identity, socket, this.records, token)
+  #admitted(identity: User | 'guest', credentials: Credentials, token?: Caller['token']): Caller {
+    if (identity !== 'guest') this.#options.clients?.loggedIn(credentials.socket, identity.user)
+    return new Caller(identity, credentials, this.records, token)
   }
 
   #userOfCertificate(socket: Socket): User | undefined {

@@ -8,27 +8,35 @@
 import type { KeyCommand } from '../../store/commands/command.ts'
 import { unauthorized } from '../keys/refused.ts'
 import type { Caller } from './caller.ts'
+import type { Permit } from './permit.ts'
+
+export function mayAccess(caller: Caller, verb: 'read' | 'write', path: string, recursive = false): boolean {
+  const write = verb === 'write'
+  if (caller.may({ key: path, write, recursive })) return true
+  return path !== '/' && caller.may({ key: `${path}/`, write, recursive })
+}
 
 export class Rights {
-  readonly #caller: Caller
+  readonly #permit: Permit
 
-  constructor(caller: Caller) {
-    this.#caller = caller
+  constructor(permit: Permit) {
+    this.#permit = permit
   }
 
-  get author(): string {
-    return this.#caller.author
-  }
-
+  /** For what is only left out of a response without the right. */
   may(verb: 'read' | 'write', path: string, recursive = false): boolean {
-    const write = verb === 'write'
-    if (this.#caller.may({ key: path, write, recursive })) return true
-    return path !== '/' && this.#caller.may({ key: `${path}/`, write, recursive })
+    return mayAccess(this.#permit.caller, verb, path, recursive)
+  }
+
+  /** The same for a right that the request depends on from now on. */
+  require(verb: 'read' | 'write', path: string, recursive = false): boolean {
+    return this.#permit.require((caller) => mayAccess(caller, verb, path, recursive))
   }
 
   /** @throws Refused */
   demand(verb: 'read' | 'write', path: string, recursive = false): void {
-    if (!this.may(verb, path, recursive)) throw unauthorized(`${verb} ${path}${recursive ? ' and all below it' : ''}`)
+    if (!this.require(verb, path, recursive))
+      throw unauthorized(`${verb} ${path}${recursive ? ' and all below it' : ''}`)
   }
 
   /** @throws Refused */

@@ -8,17 +8,17 @@ import type { Socket } from 'node:net'
 import type { FastifyReply } from 'fastify'
 import { ErrorCode } from '../../api.ts'
 import type { Command, Renewal } from '../../store/commands/command.ts'
-import type { Outcome } from '../../store/commands/outcome.ts'
+import type { Failure, Outcome } from '../../store/commands/outcome.ts'
 import { cleanPath } from '../../store/tree/path.ts'
-import type { Caller } from '../access/caller.ts'
 import { stepsToAccessLevel } from '../access/change-records.ts'
+import type { Denial, Permit } from '../access/permit.ts'
 import { Rights } from '../access/rights.ts'
 import { exceededKeyLimit } from '../keys/key-limits.ts'
 import { type Pieces, sendPieces } from '../keys/pieces.ts'
-import { invalidField, overloaded, Refused } from '../keys/refused.ts'
+import { invalidField, overloaded, Refused, unauthorized } from '../keys/refused.ts'
 import { causeOf, successPairs } from '../keys/reply.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { LevelAnswer, MemberPort, Refusal, RenewAnswer, WriteAnswer } from '../ports.ts'
+import type { LevelAnswer, MemberPort, Refusal, RenewAnswer, Renewed, WriteAnswer } from '../ports.ts'
 import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { stream } from '../routing/reply.ts'
@@ -26,39 +26,41 @@ import { stream } from '../routing/reply.ts'
 export abstract class ClusterCall {
   readonly member: MemberPort
   readonly limits: HttpLimits
+  readonly permit: Permit
   readonly rights: Rights
   protected readonly context: RouteContext
   readonly #socket: Socket
 
-  constructor(context: RouteContext, caller: Caller) {
+  constructor(context: RouteContext, permit: Permit) {
     this.member = context.member
     this.limits = context.limits
-    this.#socket = caller.socket
-    this.rights = new Rights(caller)
+    this.#socket = permit.holder.socket
+    this.permit = permit
+    this.rights = new Rights(permit)
     this.context = context
   }
 
   /** Resolves when this member has all that was acknowledged before. */
   async quorumRead(): Promise<void> {
-    const refusal = await this.#inFlight<Refusal | undefined>((done) => this.member.quorumRead(done))
-    if (refusal !== undefined) throw new Refused(ErrorCode.raftInternal, causeOf(refusal))
+    const refusal = await this.#inFlight<Refusal | Denial | undefined>((done) => this.permit.quorumRead(done))
+    if (refusal !== undefined) throw refusedFor(refusal)
   }
 
-  async write(command: Command, author: string): Promise<Outcome> {
-    const answer = await this.#inFlight<WriteAnswer>((done) => this.member.write(command, done, author))
+  async write(command: Command): Promise<Outcome> {
+    const answer = await this.#inFlight<WriteAnswer | Denial>((done) => this.permit.write(command, done))
     this.decided()
-    if ('condition' in answer) throw new Refused(ErrorCode.raftInternal, causeOf(answer))
+    if ('condition' in answer || 'denied' in answer) throw refusedFor(answer)
     return answer
   }
 
   /** The cluster enables renewals with the first. @throws Refused */
-  async renew(renewal: Renewal): Promise<Exclude<RenewAnswer, Refusal>> {
-    const answer = await this.#inFlight<RenewAnswer | NonNullable<LevelAnswer>>((done) =>
-      this.member.reachAccessLevel((obstacle) => (obstacle ? done(obstacle) : this.member.renew(renewal, done))),
+  async renew(renewal: Renewal): Promise<Renewed> {
+    const answer = await this.#inFlight<RenewAnswer | Denial | NonNullable<LevelAnswer>>((done) =>
+      this.member.reachAccessLevel((obstacle) => (obstacle ? done(obstacle) : this.permit.renew(renewal, done))),
     )
     this.decided()
     if ('members' in answer) throw new Refused(ErrorCode.upgradeRequired, stepsToAccessLevel(answer.members))
-    if ('condition' in answer) throw new Refused(ErrorCode.raftInternal, causeOf(answer))
+    if (!answer.ok) throw refusedFor(answer)
     return answer
   }
 
@@ -84,7 +86,7 @@ export class Call extends ClusterCall {
   readonly reply: FastifyReply
 
   constructor(context: RouteContext, reply: FastifyReply) {
-    super(context, reply.request.caller)
+    super(context, reply.request.permit)
     this.reply = reply
   }
 
@@ -104,6 +106,10 @@ export class Call extends ClusterCall {
   protected override decided(): void {
     this.context.large.decided(this.reply.raw)
   }
+}
+
+function refusedFor(refusal: Refusal | Denial | Failure): Refused {
+  return 'condition' in refusal ? new Refused(ErrorCode.raftInternal, causeOf(refusal)) : unauthorized()
 }
 
 /** The canonical path of a key. @param where Names its place in errors: `changes[2]`. @throws Refused */

@@ -90,7 +90,7 @@ export class EventStream {
     this.#membersVersion = parts.member.membersVersion
   }
 
-  /** Sends a first line at once. @param holds See `access/standing.ts`. */
+  /** Sends a first line at once. @param holds See `access/stream-authorizer.ts`. */
   begin(response: OpenAnswer, holds: () => boolean, watcher: Watcher, heartbeatMs: number): void {
     this.#response = response
     this.#holds = holds

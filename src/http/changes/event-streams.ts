@@ -5,9 +5,9 @@
  */
 
 import { ErrorCode, STREAM_KEYS_MAX } from '../../api.ts'
-import type { Caller } from '../access/caller.ts'
+import type { Permit } from '../access/permit.ts'
 import { Rights } from '../access/rights.ts'
-import type { Standings } from '../access/standing.ts'
+import type { StreamAuthorizer } from '../access/stream-authorizer.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import { endWithClient } from '../connections/half-close.ts'
 import { invalidField, overloaded, Refused } from '../keys/refused.ts'
@@ -30,11 +30,11 @@ export class EventStreams {
   readonly #flushes: Flushes
   readonly #open = new Map<OpenAnswer, EventStream>()
   readonly #places: SharedLimit
-  readonly #standings: Standings
+  readonly #authorizer: StreamAuthorizer
   #isEnded = false
 
   constructor({ member, limits, slices, share, guard }: RouteContext) {
-    this.#standings = guard.standings
+    this.#authorizer = guard.streams
     this.#places = share('watchersMax')
     this.#member = member
     this.#limits = limits
@@ -57,10 +57,10 @@ export class EventStreams {
   }
 
   /** @throws Refused */
-  serve({ reply }: Call, query: EventsQuery): void {
+  serve({ reply, permit }: Call, query: EventsQuery): void {
     const response = reply.raw
     if (this.#isEnded || response.destroyed) return void response.destroy()
-    this.start(reply.request.caller, query, (pairs) => {
+    this.start(permit, query, (pairs) => {
       reply.hijack()
       sendHead(response, 200, pairs)
       response.req.resume()
@@ -70,10 +70,10 @@ export class EventStreams {
   }
 
   /** @param open Sends the head. @throws Refused before that. */
-  start(caller: Caller, query: EventsQuery, open: (pairs: Answer['pairs']) => OpenAnswer): void {
+  start(permit: Permit, query: EventsQuery, open: (pairs: Answer['pairs']) => OpenAnswer): void {
     const { key, recursive = false, waitIndex: since = 0, heartbeatMs } = query
-    const { socket } = caller
-    const rights = new Rights(caller)
+    const { socket } = permit.holder
+    const rights = new Rights(permit)
     const [path = '/', ...morePaths] = new Set(key.map((each) => pathOf(each, 'the query', this.#limits)))
     if (morePaths.length >= STREAM_KEYS_MAX)
       throw invalidField(`the query: at most ${STREAM_KEYS_MAX} keys are allowed`)
@@ -81,8 +81,6 @@ export class EventStreams {
     if (!this.#places.take(socket)) throw overloaded('watchersMax')
 
     const { store } = this.#member
-    const mayRead = (now: Caller): boolean =>
-      [path, ...morePaths].every((each) => new Rights(now).may('read', each, recursive))
     const stream = new EventStream({
       streamBufferBytesMax: this.#limits.streamBufferBytesMax,
       stallMsMax: this.#limits.stallMsMax,
@@ -104,7 +102,7 @@ export class EventStreams {
       this.#open.delete(response)
       this.#places.give(socket)
     })
-    const holds = this.#standings.attend(response, caller, mayRead, () => stream.end())
+    const holds = this.#authorizer.track(response, permit, () => stream.end())
     stream.begin(response, holds, answer.watcher, heartbeatMs)
   }
 }

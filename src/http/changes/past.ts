@@ -6,20 +6,20 @@
 
 import { setImmediate as nextPass } from 'node:timers/promises'
 import type { Event } from '../../store/events/event.ts'
-import type { Peer } from '../clients/client-table.ts'
+import type { Permit } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import { overloaded } from '../keys/refused.ts'
 import type { MemberPort } from '../ports.ts'
 
 export class Past {
   readonly #member: Pick<MemberPort, 'readPast'>
-  readonly #peer: Peer
+  readonly #permit: Permit
   readonly #searches: SharedLimit
 
-  constructor(member: Pick<MemberPort, 'readPast'>, searches: SharedLimit, peer: Peer) {
+  constructor(member: Pick<MemberPort, 'readPast'>, searches: SharedLimit, permit: Permit) {
     this.#member = member
     this.#searches = searches
-    this.#peer = peer
+    this.#permit = permit
   }
 
   /**
@@ -28,15 +28,17 @@ export class Past {
    * @returns whether it did. @throws Refused
    */
   async search(before: number, look: (event: Event) => boolean): Promise<boolean> {
-    if (!this.#searches.take(this.#peer)) throw overloaded('historyReadsMax')
+    const { socket } = this.#permit.holder
+    if (!this.#searches.take(socket)) throw overloaded('historyReadsMax')
     try {
       for await (const events of this.#member.readPast(before)) {
+        await this.#permit.demand()
         if (events.some(look)) return true
         await nextPass()
       }
       return false
     } finally {
-      this.#searches.give(this.#peer)
+      this.#searches.give(socket)
     }
   }
 

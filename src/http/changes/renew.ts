@@ -24,7 +24,7 @@ interface Result {
 export async function serveRenewal(call: ClusterCall, { keys, ttl }: RenewBody, isCaughtUp: boolean): Promise<void> {
   const { member, limits, rights } = call
   const paths = keys.map((key, at) => pathOf(key, `keys[${at}]`, limits))
-  const isAllowed = paths.map((path) => rights.may('write', path))
+  const isAllowed = paths.map((path) => rights.require('write', path))
   if (!isCaughtUp && isAllowed.includes(false)) throw unauthorized()
   // Whoever may renew none of them writes no entry, and raises no level.
   if (!isAllowed.includes(true)) rights.demand('write', paths[0] as string)

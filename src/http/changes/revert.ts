@@ -58,7 +58,7 @@ export async function serveRevert(call: Call, { index, note: given, dryRun }: Re
   const note = given || `revert of ${firstIndex === lastIndex ? index : `${firstIndex} to ${lastIndex}`}`
   const conditions = [...plan.conditions, ...guards]
   if (dryRun) call.answer(storeIndex, planAnswer(storeIndex, plan.changes, tree))
-  else await commit(call, { kind: 'transaction', changes: plan.changes, conditions, note }, rights.author)
+  else await commit(call, { kind: 'transaction', changes: plan.changes, conditions, note })
 }
 
 /** All events of the change, in order. @throws Refused */
@@ -87,7 +87,7 @@ async function eventsOf(index: number, past: Past, rights: Rights): Promise<read
 
 /** The refusal does not name the key: its asker has given only an index. */
 function demandReading(rights: Rights, key: string): void {
-  if (!rights.may('read', key)) throw unauthorized('read the keys of this change')
+  if (!rights.require('read', key)) throw unauthorized('read the keys of this change')
 }
 
 function cannot(index: number, why: string): Refused {

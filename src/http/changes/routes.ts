@@ -48,9 +48,9 @@ export async function changeRoutes(
     judged(reply, (call) => context.streams.serve(call, query)),
   )
   app.get<{ Querystring: HistoryQuery }>('/muster/v1/history', { schema: HISTORY, config: reads }, ({ query }, reply) =>
-    judged(reply, (call) => serveHistory(call, query, new Past(context.member, searches, reply.request.socket))),
+    judged(reply, (call) => serveHistory(call, query, new Past(context.member, searches, call.permit))),
   )
   app.post<{ Body: RevertBody }>('/muster/v1/revert', { schema: REVERT, config: writes }, ({ body }, reply) =>
-    judged(reply, (call) => serveRevert(call, body, new Past(context.member, searches, reply.request.socket))),
+    judged(reply, (call) => serveRevert(call, body, new Past(context.member, searches, call.permit))),
   )
 }

@@ -27,13 +27,13 @@ export async function serveTransaction(call: Call, body: TransactionBody): Promi
   const { rights } = call
   for (const { path, unchangedSince } of command.conditions) rights.demand('read', path, unchangedSince !== undefined)
   for (const change of command.changes) rights.demandChange(change)
-  await commit(call, command, rights.author)
+  await commit(call, command)
 }
 
 /** Writes a transaction that may be written, and answers with its events. @throws Refused */
-export async function commit(call: Call, command: TransactionCommand, author: string): Promise<void> {
+export async function commit(call: Call, command: TransactionCommand): Promise<void> {
   await demandLevel(call)
-  const outcome = await call.write(command, author)
+  const outcome = await call.write(command)
   if (!outcome.ok) throw refusalOf(command, outcome)
   const { index } = outcome.event
   call.answer(index, eventsAnswer({ index }, outcome.events as readonly Event[]))

@@ -7,14 +7,14 @@
 
 import { type AuthRecords, GUEST } from '../../auth/records.ts'
 import type { Caller } from '../access/caller.ts'
-import { Rights } from '../access/rights.ts'
+import { mayAccess } from '../access/rights.ts'
 import type { StoreView } from '../ports.ts'
 import { covers, type KeyRange } from './key-range.ts'
 
 /** No two of them overlap. */
 export function readableRanges(records: AuthRecords, caller: Caller, asked: KeyRange): readonly KeyRange[] {
   if (caller.identity === 'unchecked') return [asked]
-  if (!asked.isPrefix) return new Rights(caller).may('read', asked.path) ? [asked] : []
+  if (!asked.isPrefix) return mayAccess(caller, 'read', asked.path) ? [asked] : []
   const granted = rolesOf(caller)
     .flatMap((name) => records.role(name)?.permissions.kv.read ?? [])
     .map(rangeOf)

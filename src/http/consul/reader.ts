@@ -7,7 +7,7 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import { TOKEN_PATTERN } from '../../api.ts'
 import type { Caller } from '../access/caller.ts'
-import { Rights } from '../access/rights.ts'
+import { mayAccess } from '../access/rights.ts'
 
 export interface Reader {
   /** Equal for two readers only if they see the same. */
@@ -20,10 +20,10 @@ const ANYBODY: Reader = { key: '', mayRead: () => true }
 /** @param directory Of all services. */
 export function readerOf(caller: Caller, directory: string): Reader {
   if (caller.identity === 'unchecked') return ANYBODY
-  const rights = new Rights(caller)
   // A guest may be allowed to list a directory and not its hidden records, which these answers show.
   const mayRead = (name: string): boolean =>
-    rights.may('read', `${directory}/${name}`, true) && rights.may('read', `${directory}/${name}/_meta`, true)
+    mayAccess(caller, 'read', `${directory}/${name}`, true) &&
+    mayAccess(caller, 'read', `${directory}/${name}/_meta`, true)
   return { key: caller.user === undefined ? 'guest' : `user ${caller.user.user}`, mayRead }
 }
 

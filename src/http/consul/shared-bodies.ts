@@ -31,7 +31,10 @@ export interface Head {
 export interface Receiver {
   readonly reply: FastifyReply
   headOf(bodyBytes: number): Head
-  sent(): void
+  /** Checked just before the body is sent, since a long body is rendered from later states too. */
+  isAuthorized(): boolean
+  /** @param isSent False: it was no longer authorized, and nothing was sent. */
+  done(isSent: boolean): void
   /** Answers with an error instead. */
   fail(error: unknown): void
 }
@@ -160,9 +163,10 @@ export class SharedBodies {
     body.bytes += bytes
   }
 
-  #write({ chunks, bytes }: RenderedBody, { reply, headOf, sent }: Receiver): void {
+  #write({ chunks, bytes }: RenderedBody, { reply, headOf, isAuthorized, done }: Receiver): void {
+    if (!isAuthorized()) return done(false)
     const response = reply.hijack().raw
-    sent()
+    done(true)
     if (response.destroyed) return
     const { status, pairs } = headOf(bytes)
     sendHead(response, status, [...pairs, 'Content-Length', `${bytes}`])

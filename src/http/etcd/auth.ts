@@ -43,7 +43,10 @@ export async function authRoutes(app: FastifyInstance, context: RouteContext): P
     if (!listings.take(reply.request.socket)) throw new HttpError(503, 'too many listings of users and roles at a time')
     const pairs = ['Content-Type', JSON_TYPE, 'X-Etcd-Cluster-Id', member.clusterId]
     const options = { pairs, slices, stallMsMax: limits.stallMsMax, isSmall: false }
-    stream(reply, (response) => sendPieces(response, pieces, options, () => listings.give(reply.request.socket)))
+    stream(reply, (response) => {
+      const holds = guard.streams.track(response, reply.request.permit)
+      sendPieces(response, whileAuthorized(pieces, holds), options, () => listings.give(reply.request.socket))
+    })
   }
   const change = (
     reply: FastifyReply,
@@ -129,6 +132,16 @@ function checkQuery(request: FastifyRequest): void {
 
 function missing(kind: 'User' | 'Role', name: string): never {
   throw new HttpError(404, `auth: ${kind} ${name} does not exist.`)
+}
+
+/** Each record is read when its turn comes, which may be after a revocation. @param holds Closes the connection when it returns false. */
+function* whileAuthorized(pieces: Pieces, holds: () => boolean): Pieces {
+  while (holds()) {
+    const next = pieces.next()
+    if (next.done === true) return next.value
+    yield next.value
+  }
+  return ''
 }
 
 function* lineOf(pieces: Pieces): Pieces {

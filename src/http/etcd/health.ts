@@ -32,7 +32,7 @@ export async function healthRoutes(app: FastifyInstance, { member, guard }: Rout
     // Otherwise a revoked token would blind the alerts on services unnoticed. A wrong password has always been ignored here.
     const rejection = claimIn(raw.headers.authorization ?? '') && caller.rejection('reader')
     if (rejection !== undefined) throw rejection
-    const rights = new Rights(caller)
+    const rights = new Rights(guard.permit(caller))
     return member.metricsText(caller.user && ((directory) => rights.may('read', directory, true))).then(
       (text) => reply.type('text/plain; version=0.0.4; charset=utf-8').send(text),
       () => reply.code(500).send('metrics cannot be read\n'),

@@ -16,7 +16,7 @@ import { decodeUtf8 } from '../request/text.ts'
 import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { bodyOf, FOR_ANYONE, FOR_ROOT, wildcardOf } from '../routing/declarations.ts'
-import { HttpError } from '../routing/errors.ts'
+import { HttpError, Rejection } from '../routing/errors.ts'
 import { addHeaders, replyNotAllowed } from '../routing/reply.ts'
 import { parsePeerUrls } from './peer-urls.ts'
 
@@ -46,7 +46,9 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
       return `${renderMember(leader)}\n`
     })
     app.post(url, { config, preParsing: [setHeaders, checkType] }, async (request, reply) => {
-      const answer = await new Promise<MemberAddAnswer>((done) => member.memberChanges.add(peerUrlsOf(request), done))
+      const answer = await new Promise<MemberAddAnswer>((done) =>
+        member.memberChanges.add(peerUrlsOf(request), done, request.permit.authorize),
+      )
       auditMembers(audit, request, 'added', answer, {
         name: answer.ok ? answer.member.id : undefined,
         peerURLs: peerUrlsOf(request),
@@ -56,7 +58,9 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
     })
     app.delete(url, { ...FOR_ROOT, preParsing: [setHeaders, checkId] }, async (request, reply) => {
       const id = idOf(request)
-      const answer = await new Promise<MemberChangeAnswer>((done) => member.memberChanges.remove(id, done))
+      const answer = await new Promise<MemberChangeAnswer>((done) =>
+        member.memberChanges.remove(id, done, request.permit.authorize),
+      )
       auditMembers(audit, request, 'removed', answer, { name: id })
       if (answer.ok) return reply.code(204).send('')
       throw answer.reason === 'idRemoved'
@@ -66,7 +70,7 @@ export async function memberRoutes(app: FastifyInstance, { member, audit }: Rout
     app.put(url, { config, preParsing: [setHeaders, checkId, checkType] }, async (request, reply) => {
       const id = idOf(request)
       const answer = await new Promise<MemberChangeAnswer>((done) =>
-        member.memberChanges.update(id, peerUrlsOf(request), done),
+        member.memberChanges.update(id, peerUrlsOf(request), done, request.permit.authorize),
       )
       auditMembers(audit, request, 'changed', answer, { name: id, peerURLs: peerUrlsOf(request) })
       if (answer.ok) return reply.code(204).send('')
@@ -120,6 +124,7 @@ function peerUrlsOf(request: FastifyRequest): readonly string[] {
 }
 
 function errorOf(answer: Extract<MemberChangeAnswer, { readonly ok: false }>, id: string): HttpError {
+  if (answer.reason === 'denied') return new Rejection('unauthorized')
   if (answer.reason === 'peerUrlExists') return new HttpError(409, 'membership: peerURL exists')
   if (answer.reason === 'idExists') return new HttpError(409, 'membership: ID exists')
   if (answer.reason === 'idNotFound') return new HttpError(404, `No such member: ${id}`)

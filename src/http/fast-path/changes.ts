@@ -1,5 +1,5 @@
 /** Renewals and streams of events, which are all that a fleet asks for. A malformed or forbidden one is declined, and its route says why. */
-import type { Caller } from '../access/caller.ts'
+import type { Permit } from '../access/permit.ts'
 import { ClusterCall } from '../changes/call.ts'
 import type { EventStreams } from '../changes/event-streams.ts'
 import { serveRenewal } from '../changes/renew.ts'
@@ -16,12 +16,10 @@ const checkRenewal = validatorOf(RENEW.body, false)
 const checkEvents = validatorOf(EVENTS.querystring, true)
 
 export class PlainCall extends ClusterCall {
-  readonly #caller: Caller
   readonly #client: PlainClient
 
-  constructor(context: RouteContext, caller: Caller, client: PlainClient) {
-    super(context, caller)
-    this.#caller = caller
+  constructor(context: RouteContext, permit: Permit, client: PlainClient) {
+    super(context, permit)
     this.#client = client
   }
 
@@ -39,7 +37,7 @@ export class PlainCall extends ClusterCall {
     const query: unknown = parseQuery(text)
     if (checkEvents(query) !== true) return this.#client.decline()
     try {
-      streams.start(this.#caller, query as EventsQuery, (pairs) => this.#client.open(pairs))
+      streams.start(this.permit, query as EventsQuery, (pairs) => this.#client.open(pairs))
       this.context.clients.asked(this.#client.socket)
     } catch (error) {
       this.#refuse(error)

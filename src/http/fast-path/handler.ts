@@ -9,11 +9,12 @@ import type { PlainHandler } from './connection.ts'
 export function plainHandler(keys: KeysHandler, streams: EventStreams, context: RouteContext): PlainHandler {
   const { guard, limits } = context
   return (request, client) => {
-    const caller = guard.identifyAtOnce(client.socket, request.authorization)
+    const caller = guard.identifyAtOnce({ socket: client.socket, authorization: request.authorization })
     if (caller === undefined || request.body.length > limits.bodyBytesMax) client.decline()
-    else if (request.kind === 'keys') keys.handle(request, caller, client)
-    else if (request.kind === 'events') new PlainCall(context, caller, client).serveEvents(streams, request.query)
+    else if (request.kind === 'keys') keys.handle(request, guard.permit(caller), client)
+    else if (request.kind === 'events')
+      new PlainCall(context, guard.permit(caller), client).serveEvents(streams, request.query)
     else if (caller.rejection('writer') !== undefined) client.decline()
-    else void new PlainCall(context, caller, client).serveRenewal(request.body)
+    else void new PlainCall(context, guard.permit(caller), client).serveRenewal(request.body)
   }
 }

@@ -7,7 +7,7 @@
 import type { KeyQuestion } from '../../auth/access.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
-import type { Caller } from '../access/caller.ts'
+import type { Denial, Permit } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { Refusal, WriteAnswer } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -44,6 +44,7 @@ export interface KeysInput {
 
 interface Exchange<C = RoutedClient | PlainClient> {
   readonly client: C
+  readonly permit: Permit
   /** As the metrics name it. */
   readonly method: string
   readonly startMs: number
@@ -64,34 +65,35 @@ export class KeysHandler {
     this.#tiny = new TinyListings(context.limits.keptBytesMax)
   }
 
-  handle({ method, path, query, body }: KeysInput, caller: Caller, client: RoutedClient | PlainClient): void {
+  handle({ method, path, query, body }: KeysInput, permit: Permit, client: RoutedClient | PlainClient): void {
     const { member, limits } = this.#context
-    const exchange = { client, method, startMs: performance.now() }
+    const exchange = { client, permit, method, startMs: performance.now() }
     const request =
       exceededKeyLimit(method, path, limits) ??
       withinValueLimit(parseKeysRequest(method, path === '' ? '/' : cleanPath(path), query, body, member), limits)
     if (request.kind === 'invalid') return this.#finish(exchange, errorAnswer(member, request.code, request.cause))
     const question = { key: path, write: method !== 'GET' && method !== 'HEAD', recursive: request.recursive }
-    if (caller.may(question)) this.#serve(exchange, request, caller, question)
+    if (permit.require((caller) => caller.may(question))) this.#serve(exchange, request)
     // Only the route knows whether a user asks why.
-    else if ('decline' in client && caller.identity !== 'guest') client.decline()
-    else this.#reconsider(exchange, request, caller, question).catch((error) => client.fail(error))
+    else if ('decline' in client && permit.caller.identity !== 'guest') client.decline()
+    else this.#reconsider(exchange, request, question).catch((error) => client.fail(error))
   }
 
-  #serve(exchange: Exchange, request: ValidRequest, caller: Caller, question: KeyQuestion): void {
-    const { client } = exchange
-    if (request.kind === 'watch') this.#watch(exchange, request, caller, question)
+  #serve(exchange: Exchange, request: ValidRequest): void {
+    const { client, permit, startMs } = exchange
+    if (request.kind === 'watch') this.#watch(exchange, request)
     else if ('decline' in client && this.#willStream(request)) client.decline()
-    else if (request.kind === 'write') this.#write(exchange, request, caller.author)
-    else if (request.quorum) this.#readWithQuorum({ client, method: 'QGET', startMs: exchange.startMs }, request)
+    else if (request.kind === 'write') this.#write(exchange, request)
+    else if (request.quorum) this.#readWithQuorum({ client, permit, method: 'QGET', startMs }, request)
     else this.#read(exchange, request)
   }
 
-  async #reconsider(exchange: Exchange, request: ValidRequest, caller: Caller, question: KeyQuestion): Promise<void> {
+  async #reconsider(exchange: Exchange, request: ValidRequest, question: KeyQuestion): Promise<void> {
     const { guard, member } = this.#context
-    const now = await guard.reconsider(caller)
-    if (!now.may(question)) this.#finish(exchange, deniedAnswer(member, now, question))
-    else if (!exchange.client.socket.destroyed) this.#serve(exchange, request, now, question)
+    const permit = guard.permit(await guard.reconsider(exchange.permit.caller))
+    if (!permit.require((caller) => caller.may(question)))
+      this.#finish(exchange, deniedAnswer(member, permit.caller, question))
+    else if (!exchange.client.socket.destroyed) this.#serve({ ...exchange, permit }, request)
   }
 
   /** Long values go in pieces, also where an answer shows what was there before. */
@@ -103,21 +105,19 @@ export class KeysHandler {
     return found.dir ? request.kind === 'read' && !tinyNodes(found, request.recursive) : !isShort(found.value)
   }
 
-  #watch({ client }: Exchange, request: WatchKeyRequest, caller: Caller, question: KeyQuestion): void {
+  #watch({ client, permit }: Exchange, request: WatchKeyRequest): void {
     const { meter, clients, guard, closing } = this.#context
     if ('decline' in client && (request.stream || closing.aborted)) return client.decline(true)
     meter.watched()
-    // etcd judges a watch only when it begins, and so it stays for those that have no token.
-    const attend = (open: OpenAnswer): (() => boolean) | undefined =>
-      caller.token && guard.standings.attend(open, caller, (now) => now.may(question))
+    const track = (open: OpenAnswer): (() => boolean) => guard.streams.track(open, permit)
     if ('decline' in client) {
       clients.asked(client.socket)
-      return this.watches.poll(client, request, attend)
+      return this.watches.poll(client, request, track)
     }
     client.stream((response) => {
       // One whose login was checked while the server began to close comes too late to be told to end.
       if (closing.aborted) response.destroy()
-      else this.watches.start(response, request, attend(response))
+      else this.watches.start(response, request, track(response))
     })
   }
 
@@ -164,33 +164,36 @@ export class KeysHandler {
 
   #readInTurn(exchange: Exchange, request: ReadRequest): true {
     this.#listings.give(exchange.client.socket)
-    try {
-      if (!exchange.client.socket.destroyed) this.#read(exchange, request, true)
-    } catch (error) {
-      exchange.client.fail(error)
-    }
+    exchange.permit.revalidate((denial) => {
+      try {
+        if (denial !== undefined) this.#finish(exchange, refusedAnswer(this.#context.member, denial))
+        else if (!exchange.client.socket.destroyed) this.#read(exchange, request, true)
+      } catch (error) {
+        exchange.client.fail(error)
+      }
+    })
     return true
   }
 
   #readWithQuorum(exchange: Exchange, request: ReadRequest): void {
     const { member } = this.#context
-    this.#inFlight<Refusal | undefined>(
+    this.#inFlight<Refusal | Denial | undefined>(
       exchange,
-      (done) => member.quorumRead(done),
+      (done) => exchange.permit.quorumRead(done),
       (refusal) =>
         refusal === undefined ? this.#read(exchange, request) : this.#finish(exchange, refusedAnswer(member, refusal)),
     )
   }
 
-  #write(exchange: Exchange, { command, noValueOnSuccess }: WriteRequest, author: string): void {
-    this.#inFlight<WriteAnswer>(
+  #write(exchange: Exchange, { command, noValueOnSuccess }: WriteRequest): void {
+    this.#inFlight<WriteAnswer | Denial>(
       exchange,
-      (done) => this.#context.member.write(command, done, author),
+      (done) => exchange.permit.write(command, done),
       (outcome) => this.#answerWrite(exchange, outcome, noValueOnSuccess),
     )
   }
 
-  #answerWrite(exchange: Exchange, outcome: WriteAnswer, hasNoValue: boolean): void {
+  #answerWrite(exchange: Exchange, outcome: WriteAnswer | Denial, hasNoValue: boolean): void {
     const { member, meter } = this.#context
     if (!outcome.ok) {
       if ('condition' in outcome) meter.proposalFailed()

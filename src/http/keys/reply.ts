@@ -16,6 +16,7 @@ import type { Node } from '../../store/tree/node.ts'
 import type { Caller } from '../access/caller.ts'
 import type { HeaderPairs } from '../access/cors.ts'
 import { denialPairs, UNCONFIRMED_PAIRS } from '../access/denial.ts'
+import type { Denial } from '../access/permit.ts'
 import type { MemberPort, Refusal } from '../ports.ts'
 import { send, sendHead } from '../response/send.ts'
 import { isShort, renderError, renderEvent, renderNode } from './json.ts'
@@ -89,8 +90,9 @@ export function errorAnswer(member: MemberPort, code: ErrorCode, cause: string, 
   return { status, pairs: errorPairs(member, index), body: renderError(code, message, cause, index) }
 }
 
-/** A store error, or a cluster failure such as a timeout. */
-export function refusedAnswer(member: MemberPort, refused: Failure | Refusal): Answer {
+/** A store error, a cluster failure such as a timeout, or a right that was lost meanwhile. */
+export function refusedAnswer(member: MemberPort, refused: Failure | Refusal | Denial): Answer {
+  if ('denied' in refused) return deniedAnswer(member, refused.denied)
   if ('condition' in refused) return errorAnswer(member, ErrorCode.raftInternal, causeOf(refused), 0)
   return errorAnswer(member, refused.code, refused.cause, refused.storeIndex)
 }

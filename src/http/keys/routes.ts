@@ -47,7 +47,7 @@ export async function keysRoutes(
     }
     // No budget counts it any more, and a slow reader of the answer would keep it in memory.
     request.body = ''
-    keys.handle(input, request.caller, {
+    keys.handle(input, request.permit, {
       socket: request.socket,
       answer: (answer) => {
         if (closing.aborted) reply.raw.shouldKeepAlive = false

@@ -43,9 +43,9 @@ export class Watches {
   /**
    * Answers a watch: at once with an error or a past event, else with headers now and events as they come.
    *
-   * @param holds Asked before each event; see `access/standing.ts`.
+   * @param holds Asked before each event; see `access/stream-authorizer.ts`.
    */
-  start(response: ServerResponse, request: WatchKeyRequest, holds?: () => boolean): void {
+  start(response: ServerResponse, request: WatchKeyRequest, holds: () => boolean): void {
     const member = this.#member
     if (!this.#places.take(response.req.socket)) {
       sendAnswer(response, overloadAnswer(member, 'watchersMax'))
@@ -59,7 +59,7 @@ export class Watches {
       since: request.since,
       deliver: (event) => {
         try {
-          if (holds?.() === false) return true
+          if (!holds()) return true
           if (request.stream) return this.#fanOut.stream(sink, event)
           this.#fanOut.finish(response, event)
         } catch (error) {
@@ -80,8 +80,8 @@ export class Watches {
     this.#keep(response, answer.watcher, socket)
   }
 
-  /** The same for a long poll of the fast path. @param attend Gives `holds`. */
-  poll(client: PlainClient, request: WatchKeyRequest, attend: (open: OpenAnswer) => (() => boolean) | undefined): void {
+  /** The same for a long poll of the fast path. @param track Gives `holds`. */
+  poll(client: PlainClient, request: WatchKeyRequest, track: (open: OpenAnswer) => () => boolean): void {
     const member = this.#member
     const { socket } = client
     if (!this.#places.take(socket)) return client.answer(overloadAnswer(member, 'watchersMax'))
@@ -92,7 +92,7 @@ export class Watches {
       since: request.since,
       deliver: (event) => {
         try {
-          if (holds?.() !== false) this.#fanOut.finish(open, event)
+          if (holds()) this.#fanOut.finish(open, event)
         } catch (error) {
           client.fail(error)
         }
@@ -102,7 +102,7 @@ export class Watches {
     })
     if (answer.kind !== 'registered') return client.answer(this.#answerAtOnce(answer, socket))
     const open = client.open(successPairs(member, answer.index))
-    const holds = attend(open)
+    const holds = track(open)
     this.#keep(open, answer.watcher, socket)
   }
 

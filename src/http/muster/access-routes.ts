@@ -13,11 +13,9 @@ import { differencesOf } from '../../auth/differences.ts'
 import type { Token } from '../../auth/records.ts'
 import { hashOf, idOf, newToken } from '../../auth/token-text.ts'
 import { decideTokenAdd, decideTokenRevoke } from '../../auth/tokens.ts'
-import { changeRecords, demandAccessLevel, demandChange } from '../access/change-records.ts'
+import { changeRecords, demandAccessLevel, demandChange, demandQuorumRead } from '../access/change-records.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
 import { jsonTime } from '../keys/json.ts'
-import { causeOf } from '../keys/reply.ts'
-import type { Refusal } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { FOR_ROOT } from '../routing/declarations.ts'
 import { HttpError } from '../routing/errors.ts'
@@ -65,17 +63,12 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
     last = turn.catch(() => {})
     await turn.finally(() => waiting.give(request.socket))
   }
-  const catchUp = async (request: FastifyRequest): Promise<void> => {
-    const refusal = await new Promise<Refusal | undefined>((done) => member.quorumRead(done))
-    if (refusal !== undefined) throw new HttpError(500, causeOf(refusal))
-    await guard.admitAgain(request, 'root')
-  }
 
   app.get<{ Querystring: { user?: string } }>(
     '/muster/v1/tokens',
     { ...FOR_ROOT, schema: LIST_TOKENS },
     async (request) => {
-      await catchUp(request)
+      await demandQuorumRead(request.permit)
       const { user } = request.query
       const tokens = records.tokens().filter((token) => user === undefined || token.user === user)
       return { tokens: tokens.sort((one, other) => one.createdMs - other.createdMs).map(tokenJson) }
@@ -101,7 +94,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
     { ...FOR_ROOT, schema: REVOKE_TOKEN },
     async (request) => {
       const { id } = request.params
-      await catchUp(request)
+      await demandQuorumRead(request.permit)
       const token = records.token(id)
       const decide = (): Decision => decideTokenRevoke(records, id, member.wallNowMs())
       // A mistake must not raise the level of the cluster.
@@ -122,7 +115,7 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       if (decision.kind === 'change') changes = differencesOf(records, decision.puts)
       return decision
     }
-    await catchUp(request)
+    await demandQuorumRead(request.permit)
     demandChange(decide())
     if (!body.dryRun && changes.length > 0) await change(request, decide)
     return { index: records.index, changes }

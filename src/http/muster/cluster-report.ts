@@ -71,7 +71,8 @@ export async function clusterReportRoutes(
   })
 
   const wanted = 'the body must be {}, or have the id of the member that leads in from'
-  app.post<{ Body: { from?: string } }>('/muster/v1/leader', rootCommand(LEADER, wanted), async ({ body }) => {
+  const options = rootCommand(LEADER, wanted, { isUnlogged: true })
+  app.post<{ Body: { from?: string } }>('/muster/v1/leader', options, async ({ body }) => {
     const answer = await cluster.handOver(body.from)
     if (answer.ok) return { leader: answer.leader }
     const [status, message] = REFUSALS[answer.reason]

@@ -58,7 +58,7 @@ export async function currentUserRoutes(app: FastifyInstance, context: RouteCont
       decide: (hash) => decideUserPut(guard.records, user, input, hash),
       hash: (done) => guard.logins.hash(body.password, caller.address, done),
     }
-    demandChange(await changeRecords(context, request, change, 'user'))
+    demandChange(await changeRecords(context, request, change))
     return { message: 'the password was changed' }
   })
 }

@@ -8,6 +8,7 @@
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
 import { cleanPath, ROOT } from '../../store/tree/path.ts'
+import { rejectionOf } from '../access/permit.ts'
 import { renderNode } from '../keys/json.ts'
 import { sendListing } from '../keys/listing.ts'
 import { refusedAnswer, sendAnswer, successPairs } from '../keys/reply.ts'
@@ -57,7 +58,11 @@ export async function exportRoutes(
     if (!running.take(reply.request.socket)) throw new HttpError(503, 'too many exports (exportsMax reached)')
     audit.action(reply.request.caller, 'export.taken', { key: query.path })
     slices.add(() => {
-      stream(reply, (response) => render(response, cleanPath(`/${query.path}`)))
+      reply.request.permit.revalidate((denial) => {
+        if (denial === undefined) return stream(reply, (response) => render(response, cleanPath(`/${query.path}`)))
+        running.give(reply.request.socket)
+        reply.send(rejectionOf(denial))
+      })
       return true
     })
   })

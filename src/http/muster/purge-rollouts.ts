@@ -2,6 +2,7 @@
 import { type Purged, purgeLane } from '../../rollout/purge.ts'
 import { groupOf, keysOf, type LaneKey, laneOf, ROLLOUTS, VALUES } from '../../rollout/records.ts'
 import type { Node } from '../../store/tree/node.ts'
+import type { Denial, Permit } from '../access/permit.ts'
 import { readTransaction } from '../changes/transaction-body.ts'
 import { HTTP_LIMITS } from '../limits.ts'
 import type { MemberPort, WriteAnswer } from '../ports.ts'
@@ -11,13 +12,17 @@ import type { RouteContext } from '../routing/context.ts'
 const ATTEMPTS_MAX = 10
 
 /** @returns the groups that may still have an old value. */
-export async function purgeRollouts({ member, log }: RouteContext, key: string): Promise<readonly string[]> {
+export async function purgeRollouts(
+  { member, log }: RouteContext,
+  permit: Permit,
+  key: string,
+): Promise<readonly string[]> {
   const purged = { key, indexOf: (path: string) => member.store.tree.find(path)?.modifiedIndex }
   const left = new Set<string>()
   for (const node of childrenOf(member.store.tree.find(VALUES)).flatMap(childrenOf)) {
     const directory = ROLLOUTS + node.key.slice(VALUES.length)
     // A service may write anything there, and must not keep root from purging the rest.
-    const isClean = await clean(member, directory, purged).catch((error: Error) =>
+    const isClean = await clean(member, permit, directory, purged).catch((error: Error) =>
       log.warn({ directory, error: error.name }, 'cannot purge the versions of a rollout'),
     )
     if (isClean !== true) left.add(groupOf({ directory }))
@@ -25,7 +30,7 @@ export async function purgeRollouts({ member, log }: RouteContext, key: string):
   return [...left]
 }
 
-async function clean(member: MemberPort, directory: string, purged: Purged): Promise<boolean> {
+async function clean(member: MemberPort, permit: Permit, directory: string, purged: Purged): Promise<boolean> {
   for (let attempt = 1; attempt <= ATTEMPTS_MAX; attempt += 1) {
     const { tree } = member.store
     const own = tree.find(directory)
@@ -35,8 +40,8 @@ async function clean(member: MemberPort, directory: string, purged: Purged): Pro
     if (decision === 'needed') return false
     if (decision.changes.length === 0) return true
     const command = readTransaction(decision, HTTP_LIMITS, member.wallNowMs())
-    const answer = await new Promise<WriteAnswer>((done) => member.write(command, done))
-    if (answer.ok || 'condition' in answer) return answer.ok
+    const answer = await new Promise<WriteAnswer | Denial>((done) => permit.write(command, done, false))
+    if (!('code' in answer)) return answer.ok
   }
   return false
 }

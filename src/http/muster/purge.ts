@@ -3,9 +3,10 @@
 import type { FastifyInstance } from 'fastify'
 import { ROLLOUTS, VALUES } from '../../rollout/records.ts'
 import { cleanPath } from '../../store/tree/path.ts'
-import { demandAccessLevel } from '../access/change-records.ts'
+import { demandAccessLevel, demandQuorumRead } from '../access/change-records.ts'
+import { type Denial, rejectionOf } from '../access/permit.ts'
 import { causeOf } from '../keys/reply.ts'
-import type { Refusal, WriteAnswer } from '../ports.ts'
+import type { WriteAnswer } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
 import { closedObject, errorResponses, responseOf, TEXT } from '../routing/schema.ts'
@@ -26,19 +27,20 @@ const schema = {
 }
 
 export async function purgeRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
-  const { member, guard, audit } = context
+  const { member, audit } = context
   const config = { access: 'root', bodyBytesMax: 32 * 1024 } as const
   app.post<{ Body: { key: string } }>('/muster/v1/purge', { schema, config }, async (request) => {
+    const { permit } = request
     const key = cleanPath(request.body.key)
     await demandAccessLevel(member)
-    await guard.admitAgain(request, 'root')
-    const refusal = await new Promise<Refusal | undefined>((done) => member.quorumRead(done))
-    if (refusal !== undefined) throw new HttpError(500, causeOf(refusal))
-    const rollouts = await purgeRollouts(context, key)
-    const purge = (path: string) => new Promise<WriteAnswer>((done) => member.write({ kind: 'purge', key: path }, done))
+    await demandQuorumRead(permit)
+    const rollouts = await purgeRollouts(context, permit, key)
+    const purge = (path: string) =>
+      new Promise<WriteAnswer | Denial>((done) => permit.write({ kind: 'purge', key: path }, done, false))
     const answers = await Promise.all([purge(VALUES), purge(ROLLOUTS), purge(key)])
     const answer = answers.find(({ ok }) => !ok) ?? answers[2]
     audit.action(request.caller, 'history.purged', { key }, answer.ok)
+    if ('denied' in answer) throw rejectionOf(answer)
     if ('condition' in answer) throw new HttpError(500, causeOf(answer))
     const { tree, storeIndex } = member.store
     return {

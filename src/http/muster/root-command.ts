@@ -7,10 +7,14 @@ import { HttpError, Rejection } from '../routing/errors.ts'
 const BODY_BYTES_MAX = 1024
 
 /** @param wanted What is said of a body that does not match the schema. */
-export function rootCommand(schema: FastifySchema, wanted: string): RouteShorthandOptions {
+export function rootCommand(
+  schema: FastifySchema,
+  wanted: string,
+  config?: { readonly isUnlogged: true },
+): RouteShorthandOptions {
   return {
     schema,
-    config: { access: 'root', bodyBytesMax: BODY_BYTES_MAX },
+    config: { access: 'root', bodyBytesMax: BODY_BYTES_MAX, ...config },
     // A page of another site can send forms and plain text to a member, but not JSON unasked.
     preParsing: async ({ raw }) => {
       const type = raw.headers['content-type']?.split(';', 1)[0]?.trim().toLowerCase()

@@ -8,6 +8,7 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import type { FastifyInstance } from 'fastify'
+import { type Denial, rejectionOf } from '../access/permit.ts'
 import { refusedAnswer, successPairs } from '../keys/reply.ts'
 import type { Refusal, SavedState } from '../ports.ts'
 import { closeIfUnread, sendHead, sendMessage } from '../response/send.ts'
@@ -47,19 +48,19 @@ export async function snapshotRoutes(
   const lenient = { ...FOR_BACKUPS, schema, attachValidation: true }
   app.get<{ Querystring: { quorum: unknown } }>('/muster/v1/snapshot', lenient, async (request, reply) => {
     if (request.query.quorum !== false) {
-      const refusal = await new Promise<Refusal | undefined>((done) => member.quorumRead(done))
+      const refusal = await new Promise<Refusal | Denial | undefined>((done) => request.permit.quorumRead(done))
+      if (refusal !== undefined && 'denied' in refusal) throw rejectionOf(refusal)
       if (refusal !== undefined) return replyWith(reply, refusedAnswer(member, refusal))
-      await guard.admitAgain(request, 'backup')
     }
     if (!sending.take(request.socket)) throw new HttpError(503, 'too many snapshots (exportsMax reached)')
     const response = reply.hijack().raw
-    guard.standings.attend(response, request.caller, (caller) => caller.rejection('backup') === undefined)
+    const holds = guard.streams.track(response, request.permit)
     const opened = ({ index }: SavedState): void => {
       audit.action(request.caller, 'backup.taken', { index })
       sendHead(response, 200, successPairs(member, index).with(1, 'application/octet-stream'))
     }
     try {
-      await send(response, member.openSavedState(), opened, limits.stallMsMax)
+      await send(response, member.openSavedState(), opened, holds, limits.stallMsMax)
     } catch (error) {
       log.error({ err: error }, 'a snapshot could not be sent to its end')
       // What was cut off has no digest, so nobody takes it for whole.
@@ -76,12 +77,13 @@ async function send(
   response: ServerResponse,
   opening: Promise<SavedState>,
   opened: (state: SavedState) => void,
+  holds: () => boolean,
   stallMsMax: number,
 ): Promise<void> {
   const state = await opening
   let isBegun = false
   for await (const piece of state.bytes) {
-    if (response.destroyed) return
+    if (response.destroyed || !holds()) return
     if (!isBegun) opened(state)
     isBegun = true
     if (!response.write(piece) && !(await drained(response, stallMsMax))) return

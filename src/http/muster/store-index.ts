@@ -7,6 +7,7 @@
 
 import type { FastifyInstance } from 'fastify'
 import { ADVANCED_INDEX_MAX } from '../../api.ts'
+import { type Denial, rejectionOf } from '../access/permit.ts'
 import { refusedAnswer, successPairs } from '../keys/reply.ts'
 import type { WriteAnswer } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -40,14 +41,15 @@ const schema = {
 
 export async function storeIndexRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
   type Body = { readonly to?: number | null; readonly skipTo?: number | null }
-  app.post<{ Body: Body }>('/muster/v1/index', rootCommand(schema, WANTED), async ({ body }, reply) => {
+  app.post<{ Body: Body }>('/muster/v1/index', rootCommand(schema, WANTED), async ({ body, permit }, reply) => {
     const to = body.to ?? body.skipTo
     if (typeof to !== 'number') throw new HttpError(400, WANTED)
     const kind = to === body.to ? 'advanceIndex' : 'skipIndex'
     if (kind === 'skipIndex' && member.holdingBack() !== undefined) {
       throw new HttpError(409, 'skipTo needs every member to run release 1.1.0 or newer')
     }
-    const answer = await new Promise<WriteAnswer>((done) => member.write({ kind, to }, done))
+    const answer = await new Promise<WriteAnswer | Denial>((done) => permit.write({ kind, to }, done, false))
+    if ('denied' in answer) throw rejectionOf(answer)
     if (!answer.ok) return replyWith(reply, refusedAnswer(member, answer))
     const { index } = answer.event
     replyWith(reply, { status: 200, pairs: successPairs(member, index), body: `{"index":${index}}\n` })

@@ -65,7 +65,7 @@ export function buildApp(context: RouteContext, resources: Resources): FastifyIn
       if (!(error instanceof Refused)) throw error
       const pairs = [
         ...errorPairs(context.member, error.index),
-        ...(error.status === 401 ? denialPairs(request.caller) : []),
+        ...(error.status === 401 ? denialPairs(request.permit.caller) : []),
       ]
       replyWithError(reply, { status: error.status, pairs, body: error.body })
     })

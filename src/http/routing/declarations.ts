@@ -3,12 +3,14 @@
 import type { FastifyInstance, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify'
 import type { Access, Caller } from '../access/caller.ts'
 import { denialPairs } from '../access/denial.ts'
+import type { Permit } from '../access/permit.ts'
 import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { LargeWork } from '../keys/large-work.ts'
+import { UNCONFIRMED_TEXT } from '../keys/reply.ts'
 import { readBody } from '../request/body.ts'
 import { parseBoundedJson } from '../request/bounded-json.ts'
 import type { RouteContext } from './context.ts'
-import { Rejection } from './errors.ts'
+import { HttpError, Rejection } from './errors.ts'
 import { addHeaders } from './reply.ts'
 
 declare module 'fastify' {
@@ -16,11 +18,13 @@ declare module 'fastify' {
     /**
      * Who may call the route while authentication is enabled. Beside the levels of `Access`:
      * - `anyone`: no login is looked at.
-     * - `perKey`: the handler refuses, by `request.caller`. Only for `/v2`, where a wrong parameter is reported before a wrong login.
+     * - `perKey`: the handler refuses, by `request.permit`. Only for `/v2`, where a wrong parameter is reported before a wrong login.
      */
     readonly access: Access | 'anyone' | 'perKey'
     /** What `access` is instead with `--require-login`. */
     readonly lockedTo?: Access
+    /** The route changes something without an entry of the log, so no fence protects it. The member catches up before it admits a request. */
+    readonly isUnlogged?: true
     /** With 0 a body is thrown away unread. */
     readonly bodyBytesMax: number
     /** For all its bodies together, instead of the server's. A flood of large values then does not lock the route out. */
@@ -28,7 +32,9 @@ declare module 'fastify' {
   }
   interface FastifyRequest {
     /** Not set where `access` is `anyone`. */
-    caller: Caller
+    permit: Permit
+    /** The holder of the permit. */
+    readonly caller: Caller
   }
 }
 
@@ -40,10 +46,15 @@ export const FOR_ROOT = { config: { access: 'root', bodyBytesMax: 0 } } as const
 
 /** `request.body` becomes Latin-1 text, or the parsed JSON where the route has a schema for it. */
 export function enforceDeclarations(app: FastifyInstance, { guard, budget, large, requireLogin }: RouteContext): void {
-  app.decorateRequest('caller')
+  app.decorateRequest('permit')
+  app.decorateRequest('caller', {
+    getter(this: FastifyRequest) {
+      return this.permit?.holder
+    },
+  })
   app.addContentTypeParser('*', (request, _payload, done) => receiveBody(request, budget, done))
   app.addHook('onRoute', (route) => {
-    const { lockedTo, bodyBytesMax } = route.config ?? {}
+    const { lockedTo, bodyBytesMax, isUnlogged } = route.config ?? {}
     const access = (requireLogin ? lockedTo : undefined) ?? route.config?.access
     if (access === undefined || bodyBytesMax === undefined) {
       throw new Error(`${route.method} ${route.url} must declare config.access and config.bodyBytesMax`)
@@ -53,13 +64,18 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
     }
     if (route.schema?.body !== undefined) append(route, 'preValidation', waitForTurn(large), parseBody)
     if (access === 'anyone') return
+    const grant = (request: FastifyRequest, caller: Caller): boolean => {
+      request.permit = guard.permit(caller)
+      return access === 'perKey' || request.permit.require((now) => now.rejection(access) === undefined)
+    }
     const admit: onRequestHookHandler = (request, reply, done) => {
+      if (request.permit?.isValid()) return done()
       guard.identify(request.raw, (caller) => {
         caller.asksWhy = request.headers['x-muster-login'] === 'explain'
-        request.caller = caller
-        if (access === 'perKey' || caller.rejection(access) === undefined) return done()
-        const decide = (now: Caller): void => {
-          request.caller = now
+        if (grant(request, caller) || access === 'perKey') return done()
+        const decide = (reconsidered: Caller): void => {
+          if (grant(request, reconsidered)) return done()
+          const now = request.permit.caller
           const rejection = now.rejection(access)
           if (rejection instanceof Rejection && rejection.reason === 'unauthorized')
             addHeaders(reply, denialPairs(now, access))
@@ -71,8 +87,13 @@ export function enforceDeclarations(app: FastifyInstance, { guard, budget, large
       })
     }
     if (access !== 'perKey') append(route, 'onRequest', admit)
-    // A body may come slowly, and rights may be lost meanwhile.
-    if (access === 'perKey' || bodyBytesMax > 0) append(route, 'preHandler', admit)
+    if (isUnlogged) {
+      append(route, 'preHandler', async () => {
+        if (!(await guard.catchUp())) throw new HttpError(503, UNCONFIRMED_TEXT)
+      })
+    }
+    // A body or another hook may have taken time, and rights may be lost meanwhile.
+    append(route, 'preHandler', admit)
   })
 }
 

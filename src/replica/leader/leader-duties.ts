@@ -5,7 +5,6 @@
  */
 import type { Raft } from '../../raft/raft.ts'
 import type { Membership } from '../../raft/types.ts'
-import { Level } from '../../store/commands/level.ts'
 import type { ReplicaParts } from '../parts.ts'
 import type { Requests } from '../requests/requests.ts'
 import { type Expirer, nextExpiryMs } from './expirer.ts'
@@ -28,7 +27,7 @@ export class LeaderDuties {
 
   propose(membership: Membership): void {
     const { raft, store, clock, requests, expirer } = this.#parts
-    const raise = store.level < Level.transactions ? this.#raiser.due(store.level, membership, raft.term) : undefined
+    const raise = this.#raiser.due(store, membership, raft.term)
     if (raise !== undefined && raft.propose([requests.proposal(raise)]) === 'accepted') {
       this.#raiser.proposed(raise, raft.term)
     }

@@ -86,12 +86,12 @@ export class Requests {
     return false
   }
 
-  /** The next proposal of this member: `command`, numbered. Its byline is left out until every member can read it. */
+  /** The next proposal of this member: `command`, numbered. Its byline and its fence are left out until every member can read them. */
   proposal(command: Command): Proposal {
     const { level } = this.#parts.store
     assert(level >= COMMANDS[command.kind].level, 'a command is proposed only when every member knows it')
     const known = level >= Level.transactions || command.by === undefined ? command : { ...command, by: undefined }
-    return this.#number(EntryKind.command, encodeCommand(known))
+    return this.#number(EntryKind.command, encodeCommand(known, level))
   }
 
   /** Makes changes of the membership, and proposals of them. */

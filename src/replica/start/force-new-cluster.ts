@@ -11,6 +11,7 @@ import { crc32 } from 'node:zlib'
 import { type Entry, EntryKind, type MemberId, memberId, type SnapshotMeta } from '../../raft/types.ts'
 import type { Command } from '../../store/commands/command.ts'
 import { decodeCommand } from '../../store/commands/command-codec.ts'
+import { UNCONDITIONAL } from '../../store/commands/fence.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import { leaveGap } from '../../store/tree/index-gaps.ts'
 import type { FactChanges, Facts, RaftState } from '../disk.ts'
@@ -51,7 +52,7 @@ export function commandOfChange({ data }: Entry, store: StateMachine, self: stri
   const voters = store.members.list().map(({ id }) => memberId(id))
   if (refusalOf(change, { voters, learners: [] }, store.members) !== undefined) return undefined
   return change.kind === 'remove' && change.id === self
-    ? { kind: 'skipIndex', to: store.storeIndex + 1 }
+    ? { kind: 'skipIndex', to: store.storeIndex + 1, fence: UNCONDITIONAL }
     : storeCommandOf(change)
 }
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path'
 import type { CatalogPort, KeyIndexesPort } from '../../http/consul/ports.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
-import type { MemberPort } from '../../http/ports.ts'
+import type { ConsensusPort, MemberPort } from '../../http/ports.ts'
 import { HttpServer } from '../../http/server.ts'
 import type { Metrics } from '../../platform/metrics.ts'
 import { packageFolder } from '../../platform/package-version.ts'
@@ -12,7 +12,7 @@ import { memorySharesOf } from '../health/memory-rules.ts'
 import { advertisedHosts } from '../start/listen.ts'
 
 interface Served {
-  readonly member: MemberPort
+  readonly member: MemberPort & ConsensusPort
   readonly cluster: ClusterView
   readonly catalog: CatalogPort
   readonly keyIndexes: KeyIndexesPort

@@ -8,6 +8,7 @@ import type { MemberJson, StoreStatsJson } from '../../api.ts'
 import type { DiskUsage } from '../../disk/usage.ts'
 import type {
   AlarmView,
+  ConsensusPort,
   FollowerStats,
   HoldingBack,
   LevelAnswer,
@@ -27,7 +28,7 @@ import type { Role } from '../../raft/types.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import type { Command, Renewal } from '../../store/commands/command.ts'
+import type { Command, Fence, Renewal } from '../../store/commands/command.ts'
 import { Level } from '../../store/commands/level.ts'
 import { holdingBack, reachAccessLevel } from '../cluster/level-on-demand.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
@@ -70,7 +71,7 @@ export interface MemberPortOptions {
 }
 
 /** A port with a life: it measures traffic until it is ended. */
-export interface EndingMemberPort extends MemberPort {
+export interface EndingMemberPort extends MemberPort, ConsensusPort {
   end(): void
 }
 
@@ -153,10 +154,11 @@ class ReplicaPort implements EndingMemberPort {
     return this.#clock.wallMs() + this.#time.aheadMs
   }
 
-  write(command: Command, done: (answer: WriteAnswer) => void, author?: string): void {
+  write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence?: Fence): void {
     // A refresh makes no event that could have an author.
     const isSigned = author !== undefined && !('refresh' in command && command.refresh)
-    this.#writes.write(isSigned ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command, done)
+    const by = isSigned ? { timeMs: this.wallNowMs(), author } : undefined
+    this.#writes.write({ ...command, by, fence }, done)
   }
 
   renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void {

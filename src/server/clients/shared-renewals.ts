@@ -5,9 +5,11 @@
  */
 
 import assert from 'node:assert'
+import { ErrorCode } from '../../api.ts'
 import type { RenewAnswer } from '../../http/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Renewal } from '../../store/commands/command.ts'
+import { failure } from '../../store/commands/outcome.ts'
 import type { Overload } from '../health/overload.ts'
 
 /** A renewal waits for a part of its TTL, within bounds. That counts from the last entry, so at an idle member it goes at once. */
@@ -59,8 +61,10 @@ export class SharedRenewals {
       if ('condition' in answer) return waiting.forEach(({ done }) => void done(answer))
       assert(answer.ok && answer.found !== undefined, 'the store refuses no renewal')
       let at = 0
-      for (const { renewal, done } of waiting) {
-        done({ index: answer.event.index, found: answer.found.slice(at, at + renewal.paths.length) })
+      const { index } = answer.event
+      for (const [position, { renewal, done }] of waiting.entries()) {
+        if (answer.fenced?.has(position)) done(failure(ErrorCode.unauthorized, 'Insufficient credentials', index))
+        else done({ ok: true, index, found: answer.found.slice(at, at + renewal.paths.length) })
         at += renewal.paths.length
       }
     })

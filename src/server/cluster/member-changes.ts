@@ -7,7 +7,7 @@
  */
 import assert from 'node:assert'
 import type { MemberJson } from '../../api.ts'
-import type { MemberChangeAnswer, MemberChangesPort } from '../../http/ports.ts'
+import type { Authorize, MemberChangeAnswer, MemberChangesPort } from '../../http/ports.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import type { MemberAnswer } from '../../replica/membership/member-changes.ts'
@@ -47,31 +47,48 @@ export class MemberChanges implements MemberChangesPort {
     this.#parts = parts
   }
 
-  add(peerUrls: readonly string[], done: Parameters<MemberChangesPort['add']>[1]): void {
+  add(peerUrls: readonly string[], done: Parameters<MemberChangesPort['add']>[1], authorize: Authorize): void {
     const objection = this.#objectionToAdding()
     const id = addedMemberId(peerUrls, this.#parts.clock.wallMs())
     if (objection !== undefined) done(this.#refuse('add', objection))
     else {
-      this.#ask({ kind: 'add', id, peerUrls }, (answer) => {
+      this.#ask({ kind: 'add', id, peerUrls }, authorize, (answer) => {
         done(answer.ok ? { ok: true, member: { id, name: '', peerURLs: peerUrls, clientURLs: [] } } : answer)
       })
     }
   }
 
-  update(id: string, peerUrls: readonly string[], done: (answer: MemberChangeAnswer) => void): void {
-    this.#ask({ kind: 'update', id: memberId(id), peerUrls }, done)
+  update(
+    id: string,
+    peerUrls: readonly string[],
+    done: (answer: MemberChangeAnswer) => void,
+    authorize: Authorize,
+  ): void {
+    this.#ask({ kind: 'update', id: memberId(id), peerUrls }, authorize, done)
   }
 
-  remove(id: string, done: (answer: MemberChangeAnswer) => void): void {
+  remove(id: string, done: (answer: MemberChangeAnswer) => void, authorize: Authorize): void {
     const { members } = this.#parts.replica.store
     const isKnown = members.get(id) !== undefined
     const objection = isKnown ? this.#objectionToRemoving(memberId(id)) : undefined
     if (objection !== undefined) done(this.#refuse('remove', objection))
-    else this.#ask({ kind: 'remove', id: memberId(id) }, done)
+    else this.#ask({ kind: 'remove', id: memberId(id) }, authorize, done)
   }
 
-  #ask(request: MemberRequest, done: (answer: MemberChangeAnswer) => void): void {
-    this.#parts.replica.changeMembers(request, (answer) => done(this.#told(request, answer)))
+  /** Authorization needs a majority. It comes after the objections, which explain why there is none. */
+  #ask(request: MemberRequest, authorize: Authorize, done: (answer: MemberChangeAnswer) => void): void {
+    const answered = (answer: MemberAnswer): void => done(this.#told(request, answer))
+    authorize((refusal) => {
+      if (refusal === undefined) this.#parts.replica.changeMembers(request, answered)
+      else if (refusal === 'denied') done({ ok: false, reason: 'denied' })
+      else
+        done(
+          this.#refuse(
+            request.kind,
+            objectionOf(refusal.condition === 'MUSTER_OVERLOADED' ? refusal.condition : 'MUSTER_TIMEOUT'),
+          ),
+        )
+    })
   }
 
   #told(request: MemberRequest, answer: MemberAnswer): MemberChangeAnswer {

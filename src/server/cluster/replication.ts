@@ -85,8 +85,8 @@ export function buildReplication(
     reached: (other, url) => replica.members.reachedAt(other, url),
   })
   const settings = replicaSettings(config, id, diskBytes, memoryBytes)
-  const agreedLevel: AgreedLevel = (member) => {
-    if (member !== id) return transport.agreedLevelOf(member)
+  const agreedLevel: AgreedLevel = (member, orLastKnown) => {
+    if (member !== id) return transport.agreedLevelOf(member, orLastKnown)
     return removedHolders(replica.store, clusterId).length > 0 ? Level.first : agreedLevelOf(config)
   }
   const replica: Replica = new Replica({

@@ -32,6 +32,8 @@ interface Row<K extends Command['kind']> {
   readonly level: (typeof Level)[keyof typeof Level]
   readonly encoding: Encoding<K>
   readonly growth: Growth<CommandOf<K>>
+  /** Exempt from fences (`fence.ts`): no client asks for it, or it has a stricter condition of its own. Never change this for a released kind. */
+  readonly isUnfenced?: true
 }
 
 /** Any command: its code, then its fields. */
@@ -51,13 +53,13 @@ export const COMMANDS: { readonly [K in Command['kind']]: Row<K> } = {
   compareAndSwap: { code: 4, level: Level.first, encoding: COMPARE_AND_SWAP, growth: KEY_GROWTH },
   delete: { code: 5, level: Level.first, encoding: DELETE, growth: NO_GROWTH },
   compareAndDelete: { code: 6, level: Level.first, encoding: COMPARE_AND_DELETE, growth: NO_GROWTH },
-  expire: { code: 7, level: Level.first, encoding: EXPIRE, growth: NO_GROWTH },
-  putMember: { code: 8, level: Level.first, encoding: PUT_MEMBER, growth: NO_GROWTH },
-  removeMember: { code: 9, level: Level.first, encoding: REMOVE_MEMBER, growth: NO_GROWTH },
-  auth: { code: 10, level: Level.first, encoding: AUTH, growth: NO_GROWTH },
+  expire: { code: 7, level: Level.first, encoding: EXPIRE, growth: NO_GROWTH, isUnfenced: true },
+  putMember: { code: 8, level: Level.first, encoding: PUT_MEMBER, growth: NO_GROWTH, isUnfenced: true },
+  removeMember: { code: 9, level: Level.first, encoding: REMOVE_MEMBER, growth: NO_GROWTH, isUnfenced: true },
+  auth: { code: 10, level: Level.first, encoding: AUTH, growth: NO_GROWTH, isUnfenced: true },
   advanceIndex: { code: 11, level: Level.first, encoding: ADVANCE_INDEX, growth: NO_GROWTH },
   // Proposed only when every member has agreed to the new level in its handshake.
-  raiseLevel: { code: 12, level: Level.first, encoding: RAISE_LEVEL, growth: NO_GROWTH },
+  raiseLevel: { code: 12, level: Level.first, encoding: RAISE_LEVEL, growth: NO_GROWTH, isUnfenced: true },
   transaction: {
     code: 13,
     level: Level.transactions,
@@ -65,12 +67,16 @@ export const COMMANDS: { readonly [K in Command['kind']]: Row<K> } = {
     growth: TRANSACTION_GROWTH,
   },
   skipIndex: { code: 14, level: Level.transactions, encoding: SKIP_INDEX, growth: NO_GROWTH },
-  access: { code: 15, level: Level.access, encoding: packed('access'), growth: NO_GROWTH },
+  access: { code: 15, level: Level.access, encoding: packed('access'), growth: NO_GROWTH, isUnfenced: true },
   purge: { code: 16, level: Level.access, encoding: packed('purge'), growth: NO_GROWTH },
   renew: { code: 17, level: Level.access, encoding: RENEW, growth: NO_GROWTH },
 }
 
 const BY_CODE = new Map(Object.values(COMMANDS).map(({ code, encoding }) => [code, encoding]))
+
+export function isFenced(command: Command): boolean {
+  return rowOf(command).isUnfenced !== true
+}
 
 export function growsStore(command: Command, tree: Pick<Keyspace, 'find' | 'walk'>): boolean {
   return rowOf(command).growth.grows(command, tree)

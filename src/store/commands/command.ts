@@ -196,10 +196,23 @@ export interface TransactionCommand {
   readonly note: string
 }
 
+/** The state of access that a write was authorized by. `fence.ts` checks it when the write is applied. */
+export interface Fence {
+  /** Store index of the last change of users, roles or tokens that the authorizing member had applied. */
+  readonly authIndex: number
+  /**
+   * JSON of a list of `AuthKey`, whose records all existed at `authIndex`. The auth flag is implied.
+   * It stays text because it is needed only after a change of access, and one string is cheaper to decode than several.
+   */
+  readonly keysJson: string
+}
+
 /** What one request renews. */
 export interface Renewal {
   readonly ttl: Ttl
   readonly paths: readonly string[]
+  /** Many clients share an entry, so each renewal has its own. */
+  readonly fence?: Fence | undefined
 }
 
 /**
@@ -232,7 +245,7 @@ export type Command = (
   | AdvanceIndexCommand
   | SkipIndexCommand
   | RaiseLevelCommand
-) & { readonly by?: Byline | undefined }
+) & { readonly by?: Byline | undefined; readonly fence?: Fence | undefined }
 
 export type CommandOf<K extends Command['kind']> = Extract<Command, { readonly kind: K }>
 

@@ -29,7 +29,7 @@ const packr = new Packr({ useRecords: false, copyBuffers: true })
 /** For every new kind that is not on the hot path: its fields by name, as MessagePack. */
 export function packed<K extends Command['kind']>(kind: K): Encoding<K> {
   return {
-    write(writer, { kind: _kind, by: _by, ...fields }: Command) {
+    write(writer, { kind: _kind, by: _by, fence: _fence, ...fields }: Command) {
       const bytes = packr.pack(fields)
       writer.u32(bytes.length)
       writer.bytes(bytes)

@@ -17,6 +17,8 @@ export const Level = {
   transactions: 2,
   /** Tokens, many changes of users and roles at once, purges, and shared renewals. It is raised at their first use, so 1.1.0 can come back until then. */
   access: 3,
+  /** Writes carry a fence (`fence.ts`). It is raised once the cluster has a user or a role, so a cluster without any can go back to 1.3.0. */
+  fences: 4,
 } as const
 
 /** The highest that this release knows. */
@@ -26,6 +28,7 @@ const FIRST_RELEASES: Readonly<Record<(typeof Level)[keyof typeof Level], string
   1: '1.0.0',
   2: '1.1.0',
   3: '1.2.0',
+  4: '1.4.0',
 }
 
 /** The oldest release that can run a cluster of this level. Undefined: one after ours. */

@@ -30,6 +30,8 @@ export interface Success {
   readonly events?: readonly Event[]
   /** Of a renewal: what stands at each of its paths afterwards, in order. Those with a TTL were renewed. */
   readonly found?: readonly (Node | undefined)[]
+  /** Of a renewal: the positions of the renewals that did not pass their fence. Nothing is found at their paths. */
+  readonly fenced?: ReadonlySet<number>
 }
 
 export type Outcome = Success | Failure

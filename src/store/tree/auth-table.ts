@@ -20,6 +20,8 @@ const CHANGED = 'changed'
 const DIRECTORY_STEPS = 3
 
 export type AuthSection = 'users' | 'roles' | 'tokens'
+/** `changed` is written by every change. */
+export type AuthKey = typeof ENABLED | typeof CHANGED | `${AuthSection}/${string}`
 
 /** Reads users, roles, tokens and the flag out of the tree. */
 export class AuthTable {
@@ -49,7 +51,7 @@ export class AuthTable {
   }
 
   /** Store index at which the flag or a record was last written. Undefined: there is no such record. */
-  writtenAt(key: typeof ENABLED | `${AuthSection}/${string}`): number | undefined {
+  writtenAt(key: AuthKey): number | undefined {
     return this.#tree().find(`${ROOT}/${key}`)?.modifiedIndex
   }
 

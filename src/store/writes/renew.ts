@@ -4,22 +4,30 @@
  * Owns: what is passed over, and the one store index. A fleet does this all day, so it makes no event and no view, and reads no value.
  */
 
-import type { RenewCommand } from '../commands/command.ts'
+import type { Fence, RenewCommand } from '../commands/command.ts'
+import type { Success } from '../commands/outcome.ts'
 import type { Counters } from '../saving/rows.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
 import { type Node, renewed } from '../tree/node.ts'
 import { deadlineOf } from './writes.ts'
 
-/** @returns what stands at each path afterwards. A permanent key stays so: somebody wrote it by hand. */
+/** A permanent key stays so: somebody wrote it by hand. */
 export function renew(
   tree: Keyspace,
   counters: Counters,
   { renewals }: RenewCommand,
   clockMs: number,
-): readonly (Node | undefined)[] {
+  passes: (fence: Fence | undefined) => boolean,
+): Required<Pick<Success, 'found' | 'fenced'>> {
+  const fenced = new Set<number>()
   const found: (Node | undefined)[] = []
   let index = 0
-  for (const { ttl, paths } of renewals) {
+  for (const [position, { ttl, paths, fence }] of renewals.entries()) {
+    if (!passes(fence)) {
+      fenced.add(position)
+      for (const _ of paths) found.push(undefined)
+      continue
+    }
     const deadlineMs = deadlineOf(ttl, clockMs)
     for (const path of paths) {
       const cursor = tree.walk(path)
@@ -33,5 +41,5 @@ export function renew(
       found.push(cursor.node)
     }
   }
-  return found
+  return { found, fenced }
 }

@@ -59,7 +59,7 @@ test('who asks for a lock is judged when the whole request is there', async () =
 })
 
 describe('a watch', () => {
-  test('is judged when it begins', async () => {
+  test('needs its right when it begins, and ends when its user is removed', async () => {
     expect((await ask('GET', '/v2/keys/al?wait=true')).status).toBe(401)
     expect((await ask('GET', '/v2/keys/al?wait=true', [basic('al', 'wrong')])).status).toBe(401)
     const connection = await http.connect()
@@ -67,7 +67,7 @@ describe('a watch', () => {
     await connection.until('the head', (text) => text.includes('\r\n\r\n'))
     put({ key: 'users/al', value: undefined })
     http.member.apply({ kind: 'set', path: '/al/x/y', value: '1', dir: false, ttl: undefined, refresh: false })
-    expect(parseAnswer(await connection.answer()).body).toContain('"key":"/al/x/y"')
+    expect(await connection.untilClosed()).not.toContain('/al/x/y')
   })
 
   test('whose login is checked while the server begins to end is ended with it', { timeout: 60_000 }, async () => {

@@ -65,3 +65,10 @@ test('all hear of an entry that failed', () => {
   vi.runAllTimers()
   expect(answers).toEqual([refusal, refusal, refusal])
 })
+
+test('only the renewal that was fenced off gets error 110', () => {
+  const { answers, add } = start({ ok: true, event: { index: 5 }, found: [undefined, undefined], fenced: new Set([1]) })
+  for (const key of ['/a', '/b', '/c']) add([key])
+  vi.runAllTimers()
+  expect(answers.map(({ code }) => code)).toEqual([undefined, undefined, 110])
+})

@@ -23,6 +23,8 @@ interface Setup {
   readonly answer?: MemberAnswer
 }
 
+const ALLOW = (done) => done(undefined)
+
 function makeChanges({ others, unstarted = [], learners = [], isStrict = true, answer = { ok: true } }: Setup) {
   const store = new StateMachine()
   store.found(
@@ -73,7 +75,7 @@ const JUST_NOW = NOW_MS - 100
 describe('adding', () => {
   test('is asked for with an id made of URLs and time, and tells the new member', () => {
     const { changes, asked, heard, hear } = makeChanges({ others: { b2: LONG_AGO, c3: LONG_AGO } })
-    changes.add(URLS, hear)
+    changes.add(URLS, hear, ALLOW)
     expect(asked).toMatchObject([{ kind: 'add', peerUrls: URLS }])
     expect(heard).toEqual([{ ok: true, member: { id: asked[0]?.id, name: '', peerURLs: URLS, clientURLs: [] } }])
   })
@@ -106,20 +108,20 @@ describe('adding', () => {
     ],
   ])('is refused while %s, and the answer and the log say what to wait for', (_, setup, sentence) => {
     const strict = makeChanges(setup)
-    strict.changes.add(URLS, strict.hear)
+    strict.changes.add(URLS, strict.hear, ALLOW)
     expect(strict.asked).toEqual([])
     expect(strict.heard).toEqual([{ ok: false, reason: 'failed', why: `${sentence} (MUSTER_MEMBERS_UNSETTLED)` }])
     expect(strict.reasons).toHaveLength(1)
     expect(strict.reasons[0]).toContain(sentence)
 
     const lax = makeChanges({ ...setup, isStrict: false })
-    lax.changes.add(URLS, lax.hear)
+    lax.changes.add(URLS, lax.hear, ALLOW)
     expect(lax.asked).toHaveLength(1)
   })
 
   test('a second member to the first is always possible', () => {
     const { changes, asked, hear } = makeChanges({ others: {} })
-    changes.add(URLS, hear)
+    changes.add(URLS, hear, ALLOW)
     expect(asked).toHaveLength(1)
   })
 })
@@ -142,7 +144,7 @@ describe('removing', () => {
     ['one that is not there: for the log to say', { others: {} }, 'dd', true],
   ] as const)('%s', (_, setup, id, isAsked) => {
     const { changes, asked, heard, hear } = makeChanges(setup)
-    changes.remove(id, hear)
+    changes.remove(id, hear, ALLOW)
     expect(asked).toHaveLength(isAsked ? 1 : 0)
     expect(heard).toEqual([isAsked ? { ok: true } : FAILED])
   })
@@ -161,6 +163,15 @@ test.each([
   [condition('MUSTER_TIMEOUT'), FAILED],
 ] as const)('what ends as %j is told as %j', (answer, told) => {
   const { changes, heard, hear } = makeChanges({ others: {}, answer })
-  changes.update('a1', URLS, hear)
+  changes.update('a1', URLS, hear, ALLOW)
   expect(heard).toEqual([told])
+})
+
+test.for([
+  ['denied', { ok: false, reason: 'denied' }],
+  [condition('MUSTER_TIMEOUT'), FAILED],
+] as const)('nothing is proposed if authorization ends in %j', ([refusal, told]) => {
+  const { changes, asked, heard, hear } = makeChanges({ others: {} })
+  changes.update('a1', URLS, hear, (done) => done(refusal))
+  expect([asked, heard]).toEqual([[], [told]])
 })

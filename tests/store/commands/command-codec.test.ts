@@ -8,7 +8,7 @@ import { ADVANCED_INDEX_MAX } from '../../../src/api.ts'
 import { ByteReader, ByteWriter } from '../../../src/store/bytes.ts'
 import type { Command } from '../../../src/store/commands/command.ts'
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
-import { COMMANDS } from '../../../src/store/commands/command-table.ts'
+import { COMMANDS, isFenced } from '../../../src/store/commands/command-table.ts'
 import { packed } from '../../../src/store/commands/encodings.ts'
 import { Level } from '../../../src/store/commands/level.ts'
 import { cases } from '../../support/search.ts'
@@ -74,6 +74,19 @@ test.for(Object.keys(COMMANDS))('%s is what it was after encoding and decoding',
   )
 })
 
+test('a fence survives encoding, with or without a byline', () => {
+  const fence = fc.record({ authIndex: fc.maxSafeNat(), keysJson: value })
+  const by = maybe(fc.record({ timeMs: fc.maxSafeNat(), author: value }))
+  fc.assert(
+    fc.property(anyCommand.filter(isFenced), fence, by, (plain, fence, by) => {
+      const fenced =
+        plain.kind === 'renew' ? { renewals: plain.renewals.map((each) => ({ ...each, fence })) } : { fence }
+      const command = { ...plain, ...fenced, by }
+      expect(decodeCommand(encodeCommand(command, Level.fences))).toEqual(command)
+    }),
+  )
+})
+
 test('the encoding for new kinds carries all sorts of fields', () => {
   fc.assert(
     fc.property(anyCommand, (command) => {
@@ -100,7 +113,7 @@ test('a kind that no release knows has a level that no release has', () => {
 test('earlier bytes stay as they are while later commands are encoded', () => {
   fc.assert(
     fc.property(fc.array(anyCommand, { maxLength: 20 }), (commands) => {
-      expect(commands.map(encodeCommand).map(decodeCommand)).toEqual(commands)
+      expect(commands.map((each) => encodeCommand(each)).map(decodeCommand)).toEqual(commands)
     }),
   )
 })

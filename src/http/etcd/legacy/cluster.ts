@@ -12,7 +12,7 @@ import type { MemberChangeAnswer } from '../../ports.ts'
 import { JSON_TYPE } from '../../response/send.ts'
 import type { RouteContext } from '../../routing/context.ts'
 import { FOR_ANYONE, FOR_ROOT } from '../../routing/declarations.ts'
-import { HttpError } from '../../routing/errors.ts'
+import { HttpError, Rejection } from '../../routing/errors.ts'
 import { replyNotFound, replyWith } from '../../routing/reply.ts'
 import { auditMembers } from '../members.ts'
 
@@ -47,8 +47,11 @@ export async function legacyClusterRoutes(app: FastifyInstance, { member, audit 
   app.delete('/v2/admin/machines/:name', FOR_ROOT, async (request, reply) => {
     const found = named(request)
     if (found === undefined) return replyNotFound(reply)
-    const answer = await new Promise<MemberChangeAnswer>((done) => member.memberChanges.remove(found.id, done))
+    const answer = await new Promise<MemberChangeAnswer>((done) =>
+      member.memberChanges.remove(found.id, done, request.permit.authorize),
+    )
     auditMembers(audit, request, 'removed', answer, { name: found.id })
+    if (!answer.ok && answer.reason === 'denied') throw new Rejection('unauthorized')
     if (!answer.ok) throw new HttpError(500, 'Internal Server Error')
     return ''
   })

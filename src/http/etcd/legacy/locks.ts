@@ -10,6 +10,7 @@ import type { Command, Ttl } from '../../../store/commands/command.ts'
 import type { Failure } from '../../../store/commands/outcome.ts'
 import type { Node } from '../../../store/tree/node.ts'
 import type { WatchAnswer } from '../../../store/watches/watch.ts'
+import type { Denial, Permit } from '../../access/permit.ts'
 import type { Peer } from '../../clients/client-table.ts'
 import type { SharedLimit } from '../../clients/shared-limit.ts'
 import type { MemberPort, Refusal, WriteAnswer } from '../../ports.ts'
@@ -28,7 +29,7 @@ const TIMER_MS_MAX = 2 ** 31 - 1
 export type LockAnswer =
   | { readonly kind: 'done'; readonly text: string }
   /** The store's no, or a condition of the world. */
-  | { readonly kind: 'failed'; readonly answer: Failure | Refusal }
+  | { readonly kind: 'failed'; readonly answer: Failure | Refusal | Denial }
   /** The place is gone, or its time to wait is over. In words for the client. */
   | { readonly kind: 'lost'; readonly why: string }
   /** A limit of this member is reached. */
@@ -47,7 +48,7 @@ export interface AcquireRequest {
   readonly gone: AbortSignal
   /** Called once if the request has to wait for another place. */
   readonly onQueued: () => void
-  readonly author: string
+  readonly permit: Permit
   readonly peer: Peer
 }
 
@@ -82,25 +83,25 @@ export class Locks {
     index: string,
     value: string,
     ttlSeconds: number,
-    author: string,
+    permit: Permit,
   ): Promise<LockAnswer> {
-    const place = await this.#find(directory, index, value)
+    const place = await this.#find(directory, index, value, permit)
     if ('kind' in place) return place
     const kept = value === '' ? (place.value ?? '') : value
     const ttl = this.#ttl(ttlSeconds)
-    return answerOf(await this.#write({ kind: 'update', path: place.key, value: kept, ttl, refresh: false }, author))
+    return answerOf(await this.#write({ kind: 'update', path: place.key, value: kept, ttl, refresh: false }, permit))
   }
 
   /** Gives the place of `index`, or the one that holds `value`, away. */
-  async release(directory: string, index: string, value: string, author: string): Promise<LockAnswer> {
-    const place = await this.#find(directory, index, value)
+  async release(directory: string, index: string, value: string, permit: Permit): Promise<LockAnswer> {
+    const place = await this.#find(directory, index, value, permit)
     if ('kind' in place) return place
-    return answerOf(await this.#write({ kind: 'delete', path: place.key, dir: false, recursive: false }, author))
+    return answerOf(await this.#write({ kind: 'delete', path: place.key, dir: false, recursive: false }, permit))
   }
 
   /** The number or the value of the place that holds the lock; empty when nobody does. */
-  async holder(directory: string, field: 'index' | 'value'): Promise<LockAnswer> {
-    const queue = await this.#queue(directory)
+  async holder(directory: string, field: 'index' | 'value', permit: Permit): Promise<LockAnswer> {
+    const queue = await this.#queue(directory, permit)
     if ('kind' in queue) return queue
     const first = firstPlace(queue, () => true)
     if (first === undefined) return { kind: 'done', text: '' }
@@ -108,11 +109,11 @@ export class Locks {
   }
 
   async #acquire(request: AcquireRequest): Promise<LockAnswer> {
-    const { directory, value, author } = request
+    const { directory, value, permit } = request
     if (value !== '') {
-      const queue = await this.#queue(directory)
+      const queue = await this.#queue(directory, permit)
       if ('kind' in queue) {
-        if (queue.kind !== 'failed' || 'condition' in queue.answer) return queue
+        if (queue.kind !== 'failed' || !('code' in queue.answer)) return queue
       } else {
         const mine = firstPlace(queue, (place) => place.value === value)
         if (mine !== undefined) return this.#join(request, mine.key)
@@ -122,24 +123,25 @@ export class Locks {
     const path = directory
     const made = await this.#write(
       { kind: 'create', path, value: value || NO_VALUE, dir: false, ttl, inOrder: true },
-      author,
+      permit,
     )
     if (!made.ok) return { kind: 'failed', answer: made }
     const { key } = made.event.node
     const answer = await this.#join(request, key)
     // Its client waits no more, and nobody else knows the place.
-    if (answer.kind !== 'done') await this.#write({ kind: 'delete', path: key, dir: false, recursive: false }, author)
+    if (answer.kind !== 'done')
+      await new Promise((done) => permit.rollBack({ kind: 'delete', path: key, dir: false, recursive: false }, done))
     return answer
   }
 
   /** Waits until the place at `key` is the first. */
   async #join(request: AcquireRequest, key: string): Promise<LockAnswer> {
-    const { directory, ttlSeconds, waitMsMax, gone } = request
+    const { directory, ttlSeconds, waitMsMax, gone, permit } = request
     const isBehind = typeof standing(this.#member.store.tree.find(directory), key) === 'object'
     if (isBehind && waitMsMax !== 0) request.onQueued()
     const timeout = waitMsMax === undefined ? undefined : AbortSignal.timeout(Math.min(waitMsMax, TIMER_MS_MAX))
     const stop = timeout === undefined ? gone : AbortSignal.any([gone, timeout])
-    const rest = ttlSeconds === 0 ? undefined : this.#keepAlive(key, ttlSeconds)
+    const rest = ttlSeconds === 0 ? undefined : this.#keepAlive(key, ttlSeconds, permit)
     let waited: Waited
     try {
       waited = await this.#wait(directory, key, stop)
@@ -148,15 +150,16 @@ export class Locks {
     }
     if (waited.kind !== 'acquired') return waited
     if (gone.aborted) return ENDED
+    if (!permit.isValid()) return { kind: 'failed', answer: { ok: false, denied: permit.caller } }
     if (ttlSeconds !== 0) {
-      const refreshed = await this.#refresh(key, ttlSeconds)
+      const refreshed = await this.#refresh(key, ttlSeconds, permit)
       if (!refreshed.ok) return { kind: 'failed', answer: refreshed }
     }
     return { kind: 'done', text: numberOf(key) }
   }
 
   /** Refreshes a place twice in its TTL, one refresh at a time. Returns how to stop that. */
-  #keepAlive(key: string, ttlSeconds: number): () => void {
+  #keepAlive(key: string, ttlSeconds: number, permit: Permit): () => void {
     const aliveMs = Math.min(Math.max(ALIVE_MS_MIN, ttlSeconds * 500), TIMER_MS_MAX)
     let timer: NodeJS.Timeout | undefined
     let isOver = false
@@ -165,7 +168,7 @@ export class Locks {
     }
     const refresh = (): void => {
       const command = this.#refreshing(key, ttlSeconds)
-      this.#member.write(command, again)
+      permit.write(command, again)
     }
     again()
     return () => {
@@ -218,8 +221,8 @@ export class Locks {
   }
 
   /** The place of a number, or the one that holds a value; both as they are after all that was acknowledged. */
-  async #find(directory: string, index: string, value: string): Promise<Node | LockAnswer> {
-    const queue = await this.#queue(directory)
+  async #find(directory: string, index: string, value: string, permit: Permit): Promise<Node | LockAnswer> {
+    const queue = await this.#queue(directory, permit)
     if ('kind' in queue) return queue
     const number = index.replace(/^0+(?=\d)/, '')
     const place = firstPlace(queue, (each) => (index === '' ? each.value === value : numberOf(each.key) === number))
@@ -229,8 +232,8 @@ export class Locks {
   }
 
   /** The directory of a lock. */
-  async #queue(directory: string): Promise<Node | Exclude<LockAnswer, { readonly kind: 'done' }>> {
-    const refusal = await new Promise<Refusal | undefined>((done) => this.#member.quorumRead(done))
+  async #queue(directory: string, permit: Permit): Promise<Node | Exclude<LockAnswer, { readonly kind: 'done' }>> {
+    const refusal = await new Promise<Refusal | Denial | undefined>((done) => permit.quorumRead(done))
     if (refusal !== undefined) return { kind: 'failed', answer: refusal }
     const found = this.#member.store.tree.get(directory)
     if ('ok' in found) return { kind: 'failed', answer: found }
@@ -243,16 +246,16 @@ export class Locks {
   }
 
   /** A refresh is no event, so that the queue behind it does not wake up. */
-  #refresh(path: string, ttlSeconds: number): Promise<WriteAnswer> {
-    return this.#write(this.#refreshing(path, ttlSeconds))
+  #refresh(path: string, ttlSeconds: number, permit: Permit): Promise<WriteAnswer | Denial> {
+    return this.#write(this.#refreshing(path, ttlSeconds), permit)
   }
 
   #refreshing(path: string, ttlSeconds: number): Command {
     return { kind: 'update', path, value: '', ttl: this.#ttl(ttlSeconds), refresh: true }
   }
 
-  #write(command: Command, author?: string): Promise<WriteAnswer> {
-    return new Promise((done) => this.#member.write(command, done, author))
+  #write(command: Command, permit: Permit): Promise<WriteAnswer | Denial> {
+    return new Promise((done) => permit.write(command, done))
   }
 
   #ttl(seconds: number): Ttl | undefined {
@@ -261,6 +264,6 @@ export class Locks {
   }
 }
 
-function answerOf(answer: WriteAnswer): LockAnswer {
+function answerOf(answer: WriteAnswer | Denial): LockAnswer {
   return answer.ok ? { kind: 'done', text: '' } : { kind: 'failed', answer }
 }

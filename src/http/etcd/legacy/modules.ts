@@ -7,6 +7,7 @@
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import { ErrorCode } from '../../../api.ts'
 import { cleanPath } from '../../../store/tree/path.ts'
+import type { Permit } from '../../access/permit.ts'
 import type { Peer } from '../../clients/client-table.ts'
 import { endWithClient } from '../../connections/half-close.ts'
 import { exceededKeyLimit } from '../../keys/key-limits.ts'
@@ -28,7 +29,7 @@ interface Call {
   readonly form: URLSearchParams
   readonly gone: AbortSignal
   readonly onQueued: () => void
-  readonly author: string
+  readonly permit: Permit
   readonly peer: Peer
 }
 
@@ -52,44 +53,44 @@ export async function moduleRoutes(app: FastifyInstance, context: RouteContext):
     })
   })
   module(app, '/mod/v2/lock', context, {
-    GET: ({ directory, form }) => {
+    GET: ({ directory, form, permit }) => {
       const field = form.get('field') || 'value'
       if (field !== 'index' && field !== 'value') return { code: ErrorCode.invalidField, cause: 'Get' }
-      return locks.holder(directory, field)
+      return locks.holder(directory, field, permit)
     },
     POST: (call) => acquire(locks, call, call.form.get('value') ?? ''),
-    PUT: ({ directory, form, author }) => {
+    PUT: ({ directory, form, permit }) => {
       const ttlSeconds = wholeNumber(form.get('ttl'))
       if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Renew' }
       const { index, value } = placeOf(form)
       if (index === '' && value === '') return { code: ErrorCode.indexOrValueRequired, cause: 'Renew' }
-      return locks.renew(directory, index, value, ttlSeconds, author)
+      return locks.renew(directory, index, value, ttlSeconds, permit)
     },
-    DELETE: ({ directory, form, author }) => {
+    DELETE: ({ directory, form, permit }) => {
       const { index, value } = placeOf(form)
       if (index === '' && value === '') return { code: ErrorCode.indexOrValueRequired, cause: 'Release' }
       if (index !== '' && value !== '') return { code: ErrorCode.indexAndValue, cause: 'Release' }
-      return locks.release(directory, index, value, author)
+      return locks.release(directory, index, value, permit)
     },
   })
   module(app, '/mod/v2/leader', context, {
-    GET: ({ directory }) => locks.holder(directory, 'value'),
+    GET: ({ directory, permit }) => locks.holder(directory, 'value', permit),
     PUT: (call) => {
       const name = call.form.get('name') ?? ''
       return name === '' ? { code: ErrorCode.nameRequired, cause: 'Set' } : acquire(locks, call, name)
     },
-    DELETE: ({ directory, form, author }) => {
+    DELETE: ({ directory, form, permit }) => {
       const name = form.get('name') ?? ''
       return name === ''
         ? { code: ErrorCode.nameRequired, cause: 'Delete' }
-        : locks.release(directory, '', name, author)
+        : locks.release(directory, '', name, permit)
     },
   })
 }
 
 function acquire(
   locks: Locks,
-  { directory, form, gone, onQueued, author, peer }: Call,
+  { directory, form, gone, onQueued, permit, peer }: Call,
   value: string,
 ): Promise<LockAnswer> | Wrong {
   const timeout = form.get('timeout') ?? ''
@@ -98,7 +99,7 @@ function acquire(
   const ttlSeconds = wholeNumber(form.get('ttl'))
   if (ttlSeconds === undefined) return { code: ErrorCode.ttlNotNumber, cause: 'Acquire' }
   const waitMsMax = timeoutSeconds === undefined ? undefined : timeoutSeconds * 1000
-  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone, onQueued, author, peer })
+  return locks.acquire({ directory, value, ttlSeconds, waitMsMax, gone, onQueued, permit, peer })
 }
 
 function module(
@@ -116,9 +117,12 @@ function module(
       if (refusal !== undefined) throw new Refused(refusal.code, refusal.cause)
       // A lock is keys like others: whoever may not write them may not take it.
       const question = { key: directory, write: method !== 'GET', recursive: false }
-      const caller = request.caller.may(question) ? request.caller : await guard.reconsider(request.caller)
+      const permit = guard.permit(
+        request.caller.may(question) ? request.caller : await guard.reconsider(request.caller),
+      )
       if (request.socket.destroyed) return
-      if (!caller.may(question)) return replyWith(reply, deniedAnswer(member, caller))
+      if (!permit.require((caller) => caller.may(question)))
+        return replyWith(reply, deniedAnswer(member, permit.caller))
       const client = new AbortController()
       reply.raw.on('close', () => client.abort())
       // A client that has gone must not get a lock. A leader's PUT also renews, so it ends with its client only if it has to wait.
@@ -127,10 +131,13 @@ function module(
       const answer = await serve({
         directory,
         form: formOf(request),
-        author: caller.author,
+        permit,
         peer: request.socket,
         gone,
-        onQueued: () => endWithClient(reply.raw),
+        onQueued: () => {
+          endWithClient(reply.raw)
+          guard.streams.track(reply.raw, permit)
+        },
       })
       if ('code' in answer) throw new Refused(answer.code, answer.cause)
       if (answer.kind === 'done') reply.send(answer.text)

@@ -1,0 +1,25 @@
+/** Names the records that a caller's rights depend on, so that the store can refuse a write after one has changed (`store/commands/fence.ts`). */
+import type { Fence } from '../store/commands/command.ts'
+import type { AuthKey } from '../store/tree/auth-table.ts'
+import { isRoot } from './access.ts'
+import { type AuthRecords, GUEST, type Token, type User } from './records.ts'
+
+/** Every entry carries these names. The writes of a user with more roles are fenced against any change of access instead, and so retried more often. */
+export const FENCE_ROLES_MAX = 32
+
+/** @param user As `records` has it now. Undefined: a guest. */
+export function fenceOf(records: AuthRecords, user: User | undefined, token: Token | undefined): Fence {
+  return { authIndex: records.index, keysJson: JSON.stringify(keysOf(records, user, token)) }
+}
+
+function keysOf(records: AuthRecords, user: User | undefined, token: Token | undefined): readonly AuthKey[] {
+  if (!records.enabled) return []
+  if (user === undefined) return [`roles/${GUEST}`]
+  const roles = isRoot(user) ? [] : (user.roles ?? [])
+  if (roles.length > FENCE_ROLES_MAX) return ['changed']
+  const keys: AuthKey[] = [`users/${user.user}`]
+  if (token !== undefined) keys.push(`tokens/${token.id}`)
+  // A role without a record is built in or grants nothing, so it has nothing to lose.
+  for (const role of roles) if (records.role(role) !== undefined && !records.isBuiltIn(role)) keys.push(`roles/${role}`)
+  return keys
+}

@@ -1,0 +1,65 @@
+/** The store applies a write only if the records that authorized it are unchanged. */
+import { expect, test } from 'vitest'
+import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
+import { Level } from '../../../src/store/commands/level.ts'
+import { AuthRig } from '../../support/auth-rig.ts'
+import { command, ttl } from '../../support/store-rig.ts'
+
+function start(level: number = Level.fences) {
+  const auth = new AuthRig()
+  const { store } = auth.rig
+  auth.rig.do({ kind: 'raiseLevel', to: level })
+  auth.user('ann')
+  auth.enable()
+  const fence = { authIndex: store.auth.index, keysJson: '["users/ann"]' }
+  /** @param proposerLevel The level that its proposer has applied. */
+  const apply = (asked, proposerLevel = level) =>
+    store.apply(
+      { index: store.appliedIndex + 1, term: 1, stampMs: 0 },
+      decodeCommand(encodeCommand(asked, proposerLevel)),
+    )
+  return { auth, store, fence, apply }
+}
+
+test.for([
+  ['nothing', true, () => {}],
+  ['another record', true, (auth) => auth.user('bo')],
+  ['its record', false, (auth) => auth.user('ann', [])],
+  ['its record, by a removal', false, (auth) => auth.put({ key: 'users/ann', value: undefined })],
+  ['the flag, to enabled', false, (auth) => auth.enable()],
+  ['the flag, to disabled', true, (auth) => auth.put({ key: 'enabled', value: 'false' })],
+])('after a change of %s, a write passes: %s', ([, passes, change]) => {
+  const { auth, store, fence, apply } = start()
+  change(auth)
+  const { storeIndex } = store
+  expect(apply({ ...command.set('/k'), fence })).toMatchObject(passes ? { ok: true } : { ok: false, code: 110 })
+  expect(store.storeIndex).toBe(storeIndex + Number(passes))
+})
+
+test('a write is refused if its proposer had not yet applied the level of fences', () => {
+  const { fence, apply } = start()
+  expect(apply({ ...command.set('/k'), fence }, Level.access)).toMatchObject({ ok: false, code: 110 })
+})
+
+test('below that level a write has the bytes and the outcome that it has in 1.3.0', () => {
+  const { auth, fence, apply } = start(Level.access)
+  auth.user('ann', [])
+  expect(encodeCommand({ ...command.set('/k'), fence }, Level.access)).toEqual(encodeCommand(command.set('/k')))
+  expect(apply({ ...command.set('/k'), fence }).ok).toBe(true)
+})
+
+test("a member's own write passes", () => {
+  expect(start().apply(command.set('/k')).ok).toBe(true)
+})
+
+test('a renewal that is fenced off does not hold up the others of its entry', () => {
+  const { auth, store, fence, apply } = start()
+  for (const key of ['/a', '/b']) apply(command.set(key, '', { ttl: ttl(1) }))
+  auth.user('ann', [])
+  const renewals = [
+    { paths: ['/a'], ttl: ttl(9), fence },
+    { paths: ['/b'], ttl: ttl(9), fence: { ...fence, keysJson: '[]' } },
+  ]
+  expect(apply({ kind: 'renew', renewals })).toMatchObject({ fenced: new Set([0]), found: [undefined, { key: '/b' }] })
+  expect(['/a', '/b'].map((key) => store.tree.find(key).deadlineMs)).toEqual([1, 9])
+})
