@@ -1,5 +1,6 @@
 /** All bugs that `npm run mutants` puts in, one at a time, in the order of the table. */
 
+import { ACCESS_BUGS } from './access-bugs.ts'
 import { ADMISSION_BUGS } from './admission-bugs.ts'
 import type { Bug } from './bug.ts'
 import { DISK_BUGS } from './disk-bugs.ts'
@@ -15,6 +16,7 @@ export const BUGS: readonly Bug[] = [
   ...RAFT_BUGS,
   ...REPLICA_BUGS,
   ...STORE_BUGS,
+  ...ACCESS_BUGS,
   ...DISK_BUGS,
   ...ADMISSION_BUGS,
   ...SIMULATOR_BUGS,

@@ -13,8 +13,8 @@ export const SIMULATOR_BUGS: readonly Bug[] = [
   {
     name: 'simulated clients that wait for no answer overload a healed cluster',
     file: 'tests/sim/soak.ts',
-    find: 'for (const client of [...bankers, ...renewers]) client.stop()\n  await mustServe(world, well)',
-    put: 'await mustServe(world, well)\n  for (const client of [...bankers, ...renewers]) client.stop()',
+    find: 'for (const client of [...bankers, ...renewers, ...logins]) client.stop()\n  await mustServe(world, well)',
+    put: 'await mustServe(world, well)\n  for (const client of [...bankers, ...renewers, ...logins]) client.stop()',
     risks: 'neither',
     regression: { seed: 528561988, kind: 'changing' },
   },

@@ -25,6 +25,7 @@ import { LogsChecker } from './checkers/logs.ts'
 import { MembersChecker } from './checkers/members.ts'
 import { PlainReadsChecker } from './checkers/plain-reads.ts'
 import { PromisesChecker } from './checkers/promises.ts'
+import { RevocationsChecker } from './checkers/revocations.ts'
 import { SingleChangesChecker } from './checkers/single-changes.ts'
 import { TotalOrderChecker } from './checkers/total-order.ts'
 import { TransfersChecker } from './checkers/transfers.ts'
@@ -36,6 +37,7 @@ export class Judge {
   readonly linearizable = new LinearizableChecker()
   readonly expiry = new ExpiryChecker()
   readonly transfers = new TransfersChecker()
+  readonly revocations = new RevocationsChecker()
   readonly watches: WatchesChecker
   readonly #checkers: readonly Checker[]
   /** Who cares for what happens most often: asking all each time slows every run. */
@@ -53,6 +55,7 @@ export class Judge {
       new TotalOrderChecker(),
       new KeysChecker(),
       this.transfers,
+      this.revocations,
       this.linearizable,
       new PlainReadsChecker(),
       this.expiry,

@@ -7,6 +7,8 @@ import { runSeed } from './soak.ts'
 
 /** Every third seed has a cluster of 1 to 3 members. */
 const SMALL_EVERY = 3
+/** Of the others, every fifth revokes logins. */
+const REVOKING_EVERY = 5
 const PROGRESS_EVERY = 1000
 
 const [from = Number.NaN, to = Number.NaN] = process.argv.slice(2).map(Number)
@@ -26,7 +28,8 @@ let failed = 0
 let seed = from
 for (; seed <= to && !isInterrupted; seed++) {
   try {
-    const { faults, ...counts } = await runSeed(seed, seed % SMALL_EVERY === 0 ? 'small' : 'changing')
+    const large = seed % REVOKING_EVERY === 0 ? 'revoking' : 'changing'
+    const { faults, ...counts } = await runSeed(seed, seed % SMALL_EVERY === 0 ? 'small' : large)
     for (const [name, count] of Object.entries({ ...counts, ...faults })) sums[name] = (sums[name] ?? 0) + count
   } catch (error) {
     failed++

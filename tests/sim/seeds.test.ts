@@ -17,6 +17,8 @@ const SHARE = COUNT >= 100 ? 1 : 1 / 4
 const MEMBERS = (process.env['SIM_MEMBERS'] ?? 'changing') as Membership
 /** Of the seeds, so many are run with a cluster of 1 to 3 members too, where one vote decides. */
 const SMALL_SHARE = 0.4
+/** And so many with logins that are revoked. */
+const REVOKING_SHARE = 0.2
 
 type Totals = {
   -readonly [Name in keyof RunCounts]: number
@@ -52,6 +54,12 @@ if (ONE !== undefined) {
     const total = await runSeeds(smallCount, 'small')
     expect(total.acknowledged).toBeGreaterThan(smallCount * 30 * SHARE)
     if (COUNT >= 100) expect(total.changes).toBeGreaterThan(smallCount)
+  })
+
+  const revokingCount = Math.ceil(COUNT * REVOKING_SHARE)
+  test(`${revokingCount} seeds from ${SEED} on break nothing while logins are revoked`, async () => {
+    const total = await runSeeds(revokingCount, 'revoking')
+    if (COUNT >= 100) expect(total.revokedRequests).toBeGreaterThan(revokingCount)
   })
 
   test('a seed gives the same run every time', async () => {

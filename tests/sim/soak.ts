@@ -10,6 +10,7 @@ import { SimClient } from './clients.ts'
 import { asFailure, report } from './failure.ts'
 import { Nemesis } from './faults.ts'
 import { returnLate } from './late-return.ts'
+import { SimLogins } from './logins.ts'
 import { drawChanges, drawPlan, drawSmall, type Plan } from './plan.ts'
 import { Prng } from './prng.ts'
 import { mustServe, mustSettle } from './progress.ts'
@@ -39,14 +40,16 @@ export interface RunCounts {
   readonly simulatedMs: number
   /** Members that joined or left. */
   readonly changes: number
+  /** Requests that a member admitted after their login had been revoked. */
+  readonly revokedRequests: number
 }
 
 interface RunReport extends RunCounts {
   readonly faults: Nemesis['counts']
 }
 
-/** Whether a run's members stay, change, or change in a cluster of 1 to 3. */
-export type Membership = 'fixed' | 'changing' | 'small'
+/** Whether a run's members stay, change, or change in a cluster of 1 to 3. `revoking`: they change, and logins are issued and revoked. */
+export type Membership = 'fixed' | 'changing' | 'small' | 'revoking'
 
 export const NOTHING: RunCounts = {
   acknowledged: 0,
@@ -57,6 +60,7 @@ export const NOTHING: RunCounts = {
   delivered: 0,
   simulatedMs: 0,
   changes: 0,
+  revokedRequests: 0,
 }
 
 /**
@@ -68,13 +72,18 @@ export async function runSeed(seed: number, membership: Membership): Promise<Run
   const random = new Prng(seed)
   const fixed = drawPlan(random)
   const settings = drawSettings(random, fixed.isHasty)
-  const draw = { fixed: () => fixed, changing: drawChanges, small: drawSmall }[membership]
+  const draw = { fixed: () => fixed, changing: drawChanges, small: drawSmall, revoking: drawChanges }[membership]
   const plan = draw(fixed, random)
   const world = await World.create({ seed, members: plan.members, settings, digestEvery: plan.digestEvery })
   const rejected = (error: unknown): void => world.fail(error)
   process.on('unhandledRejection', rejected)
   try {
-    return await runPlan(world, plan, seed % 2 === 0, seed % 4 === 0)
+    const revokes = membership === 'revoking'
+    return await runPlan(world, plan, {
+      isUpgraded: revokes || seed % 2 === 0,
+      renews: !revokes && seed % 4 === 0,
+      revokes,
+    })
   } catch (error) {
     const failure = asFailure(error)
     const replay = `SIM_SEED=${seed} SIM_MEMBERS=${membership} npx vitest run tests/sim/seeds.test.ts`
@@ -85,11 +94,19 @@ export async function runSeed(seed: number, membership: Membership): Promise<Run
   }
 }
 
-/** @param isUpgraded The cluster gets transactions and authors at some moment of the run. @param renews Then shared renewals too. */
-async function runPlan(world: World, plan: Plan, isUpgraded: boolean, renews: boolean): Promise<RunReport> {
+interface Workload {
+  /** The cluster gets transactions and authors at some moment of the run. */
+  readonly isUpgraded: boolean
+  /** Then it gets shared renewals too. */
+  readonly renews: boolean
+  readonly revokes: boolean
+}
+
+async function runPlan(world: World, plan: Plan, { isUpgraded, renews, revokes }: Workload): Promise<RunReport> {
   const clients = Array.from({ length: plan.clients }, (_, i) => new SimClient(world, `c${i + 1}`, plan.client))
   const bankers = isUpgraded ? [new SimBanker(world, plan.client), new SimBanker(world, plan.client)] : []
   const renewers = renews ? [startRenewer(world, plan.client)] : []
+  const logins = revokes ? [new SimLogins(world, plan.client)] : []
   if (isUpgraded) {
     world.timeline.in(world.random.wait(plan.faultMs / 8), () => {
       world.agreedLevel = LEVEL_MAX
@@ -101,7 +118,7 @@ async function runPlan(world: World, plan: Plan, isUpgraded: boolean, renews: bo
   await world.run(plan.faultMs)
   const well = nemesis.heal()
   // These wait for no answer. Where an append holds one entry, they can ask for more than any healthy cluster commits.
-  for (const client of [...bankers, ...renewers]) client.stop()
+  for (const client of [...bankers, ...renewers, ...logins]) client.stop()
   await mustServe(world, well)
   for (const client of [...clients, ...readers]) client.stop()
   // Who was added joins, who was removed leaves, and who is told to stop has time to.
@@ -122,6 +139,7 @@ async function runPlan(world: World, plan: Plan, isUpgraded: boolean, renews: bo
     delivered: watches.deliveredCount,
     simulatedMs: world.nowMs,
     changes: world.changeCount,
+    revokedRequests: world.judge.revocations.lateCount,
     faults: nemesis.counts,
   }
 }

@@ -24,6 +24,8 @@ export class KeysChecker implements Checker {
   applied({ entry, command, outcome, events, first }: Applied): void {
     // Bookkeeping of the cluster, as the list of members and the index are: it makes no event, and names nothing that was there.
     if (!first || command?.kind === 'putMember' || command?.kind === 'advanceIndex') return
+    // A command that was fenced off has compared nothing.
+    if (outcome?.ok === false && outcome.code === ErrorCode.unauthorized) return
     if (command?.kind === 'renew' && outcome?.ok === true) {
       for (const path of command.renewals.flatMap(({ paths }) => paths)) {
         const node = this.#versions.get(path)?.at(-1)?.node
