@@ -12,9 +12,9 @@ import { releasedServer } from './release.ts'
 
 const DESCRIPTION = 'muster-cluster/admin/cluster.yaml'
 
-/** A command of release 1.2.0, for a shell. */
-export async function released(program) {
-  return `${quoted(NODE)} ${quoted((await releasedServer('1.2.0')).replace('musterd.ts', `${program}.ts`))}`
+/** A command of an earlier release, for a shell. */
+export async function released(program, version = '1.2.0') {
+  return `${quoted(NODE)} ${quoted((await releasedServer(version)).replace('musterd.ts', `${program}.ts`))}`
 }
 
 export async function stop(member) {

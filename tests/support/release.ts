@@ -8,7 +8,7 @@ import { promisify } from 'node:util'
 import { ROOT } from './child.ts'
 import { scratchDir } from './scratch.ts'
 
-const COMMITS = { '1.0.0': '801d593', '1.1.0': '5aa6529', '1.2.0': '820ee64' } as const
+const COMMITS = { '1.0.0': '801d593', '1.1.0': '5aa6529', '1.2.0': '820ee64', '1.3.0': '377f425' } as const
 const run = promisify(execFile)
 
 /** Its `musterd`. Fails in a clone without history. */

@@ -1,4 +1,4 @@
-/** A running cluster from `muster init` of release 1.2.0, with TLS and tokens. Each member can change its release. */
+/** A running cluster from `muster init` of an earlier release, with TLS and tokens. Each member can change its release. */
 import { onTestFailed } from 'vitest'
 import { eventually } from './eventually.ts'
 import { initCluster, released, stop } from './init-cluster.ts'
@@ -7,8 +7,8 @@ import { initCluster, released, stop } from './init-cluster.ts'
 export const NEW = { muster: 'muster', musterd: 'musterd' }
 
 /** @param prepare Runs for each member when the folders are written, before any starts. */
-export async function startReleasedCluster(names = ['a', 'b', 'c'], prepare = undefined) {
-  const old = { muster: await released('muster'), musterd: await released('musterd') }
+export async function startReleasedCluster(names = ['a', 'b', 'c'], prepare = undefined, version = '1.2.0') {
+  const old = { muster: await released('muster', version), musterd: await released('musterd', version) }
   const site = await initCluster(names, old.muster)
   const members = new Map()
   const start = (line) => {

@@ -120,7 +120,7 @@ test.runIf(isInstalled('nginx'))(
     }
 
     const [first, second, leader] = await site.leaderLast()
-    await restart(first, NEW)
+    await restart(first, { musterd: `${NEW.musterd} --allow-downgrade` })
     await deploy('z', NEW)
     await restartingOldCopies(() => badChange(NEW, 'eleven'))
     await restart(second, NEW)

@@ -1,0 +1,66 @@
+/** A revoked token does nothing more through a real member that is behind, and a cluster of 1.3.0 gains that by a rolling upgrade. */
+import { expect, test } from 'vitest'
+import { hashOf, idOf } from '../../../src/auth/token-text.ts'
+import { eventually } from '../../support/eventually.ts'
+import { keepWriting } from '../../support/keep-writing.ts'
+import { NEW, startReleasedCluster } from '../../support/released-cluster.ts'
+import { startSeveredCluster } from '../../support/severed-cluster.ts'
+
+const FENCED = /features of release 1.4.0 are enabled/
+
+test('a member that hears nothing of a revocation neither writes nor reads for the token, and serves other tokens', async () => {
+  const { cluster, wire } = await startSeveredCluster()
+  const [m1, , m3] = cluster.urls
+  const send = (authorization, url, method, body) => fetch(url, { method, headers: { authorization }, body })
+  const asRoot = (method, path, body) => send(`Basic ${btoa('root:pw')}`, m1 + path, method, JSON.stringify(body))
+  await asRoot('PUT', '/v2/auth/users/root', { user: 'root', password: 'pw' })
+  await asRoot('PUT', '/v2/auth/enable')
+  const issue = async () => (await asRoot('POST', '/muster/v1/tokens', { user: 'root' })).json()
+  const [revoked, valid] = [await issue(), await issue()]
+  const atThird = ({ token }, method, target) => send(`Bearer ${token}`, `${m3}/v2/keys${target}`, method)
+  await eventually('another leader than the third', async () => {
+    if ((await (await fetch(`${m3}/v2/stats/self`)).json()).state === 'StateFollower') return true
+    await asRoot('POST', '/muster/v1/leader', {})
+    return false
+  })
+  expect((await atThird(valid, 'PUT', '/db?value=before')).status).toBe(201)
+
+  wire.stall()
+  expect((await asRoot('DELETE', `/muster/v1/tokens/${revoked.id}`)).status).toBe(200)
+  expect((await atThird(revoked, 'GET', '/db')).status, 'it still admits the token').toBe(200)
+  const late = [atThird(revoked, 'PUT', '/db?value=after'), atThird(revoked, 'GET', '/db?quorum=true')]
+  const unrelated = atThird(valid, 'PUT', '/other?value=1')
+  await eventually('the forwarded write', async () => (await asRoot('GET', '/v2/keys/other')).ok)
+  wire.resume()
+
+  expect((await Promise.all([...late, unrelated])).map(({ status }) => status)).toEqual([401, 401, 201])
+  expect((await (await asRoot('GET', '/v2/keys/db?quorum=true')).json()).node.value).toBe('before')
+})
+
+test('a cluster of 1.3.0 with TLS and tokens fails no write while it is upgraded', { timeout: 240_000 }, async () => {
+  const site = await startReleasedCluster(undefined, undefined, '1.3.0')
+  const { old, members, restart, run } = site
+  await site.healthy()
+  const endWrites = keepWriting(site.connect(), '/writes')
+  const rotateToken = async () => {
+    const [token] = /muster_\w{48}/.exec(await run('muster token add root'))
+    await run(`muster token revoke ${idOf(hashOf(token))}`)
+  }
+  const [first, second, last] = await site.leaderLast()
+  // The first member can go back for as long as another still runs 1.3.0.
+  for (const [name, release] of [
+    [first, NEW],
+    [second, NEW],
+    [first, old],
+    [last, NEW],
+  ]) {
+    await restart(name, release)
+    await rotateToken()
+  }
+  expect([...members.values()].map(({ stderr }) => stderr).join()).not.toMatch(FENCED)
+  await restart(first, NEW)
+  await members.get(last).untilOutput(FENCED)
+  await rotateToken()
+  await endWrites(5)
+  await site.healthy()
+})
