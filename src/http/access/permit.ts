@@ -130,13 +130,13 @@ export class Permit {
     done: (answer: Answer | Refusal | Denial) => void,
     attempt = 1,
   ): void {
-    this.revalidate((denial) => {
-      if (denial !== undefined) return done(denial)
-      if (attempt > WRITE_ATTEMPTS_MAX) return done(TOO_MANY_ATTEMPTS)
-      propose(this.#holder.fence, (answer) => {
-        if ('code' in answer && answer.code === ErrorCode.unauthorized) this.#propose(propose, done, attempt + 1)
-        else done(answer)
-      })
+    if (!this.isValid())
+      return this.revalidate((denial) => (denial === undefined ? this.#propose(propose, done, attempt) : done(denial)))
+    if (attempt > WRITE_ATTEMPTS_MAX) return done(TOO_MANY_ATTEMPTS)
+    propose(this.#holder.fence, (answer) => {
+      const isFencedOff = !answer.ok && 'code' in answer && answer.code === ErrorCode.unauthorized
+      if (isFencedOff) this.#propose(propose, done, attempt + 1)
+      else done(answer)
     })
   }
 }

@@ -70,14 +70,22 @@ export abstract class ClusterCall {
   /** The cluster has decided on its write. */
   protected decided(): void {}
 
-  async #inFlight<T>(begin: (done: (result: T) => void) => void): Promise<T> {
+  /** Not async: thousands of renewals wait here, and the garbage collector would copy a suspended frame for each. */
+  #inFlight<T>(begin: (done: (result: T) => void) => void): Promise<T> {
     const { inFlight } = this.context
     if (!inFlight.take(this.#socket)) throw overloaded('inFlightMax')
+    const { promise, resolve } = Promise.withResolvers<T>()
     try {
-      return await new Promise<T>(begin)
-    } finally {
+      begin((result) => {
+        inFlight.give(this.#socket)
+        resolve(result)
+      })
+    } catch (error) {
+      // The member has not taken it, so no result will come.
       inFlight.give(this.#socket)
+      throw error
     }
+    return promise
   }
 }
 

@@ -28,7 +28,7 @@ export async function serveRenewal(call: ClusterCall, { keys, ttl }: RenewBody, 
   if (!isCaughtUp && isAllowed.includes(false)) throw unauthorized()
   // Whoever may renew none of them writes no entry, and raises no level.
   if (!isAllowed.includes(true)) rights.demand('write', paths[0] as string)
-  const allowed = paths.filter((_, at) => isAllowed[at])
+  const allowed = isAllowed.includes(false) ? paths.filter((_, at) => isAllowed[at]) : paths
   const { index, found } = await call.renew({ paths: allowed, ttl: makeTtl(ttl, member.wallNowMs()) })
   const nodes = found.values()
   const results = paths.map((key, at) => ({

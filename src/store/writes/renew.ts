@@ -4,7 +4,7 @@
  * Owns: what is passed over, and the one store index. A fleet does this all day, so it makes no event and no view, and reads no value.
  */
 
-import type { Fence, RenewCommand } from '../commands/command.ts'
+import type { Fence, Renewal, RenewCommand } from '../commands/command.ts'
 import type { Success } from '../commands/outcome.ts'
 import type { Counters } from '../saving/rows.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
@@ -22,7 +22,8 @@ export function renew(
   const fenced = new Set<number>()
   const found: (Node | undefined)[] = []
   let index = 0
-  for (const [position, { ttl, paths, fence }] of renewals.entries()) {
+  for (let position = 0; position < renewals.length; position += 1) {
+    const { ttl, paths, fence } = renewals[position] as Renewal
     if (!passes(fence)) {
       fenced.add(position)
       for (const _ of paths) found.push(undefined)
