@@ -11,14 +11,15 @@ const FENCED = /features of release 1.4.0 are enabled/
 test('a member that hears nothing of a revocation neither writes nor reads for the token, and serves other tokens', async () => {
   const { cluster, wire } = await startSeveredCluster()
   const [m1, , m3] = cluster.urls
-  const send = (authorization, url, method, body) => fetch(url, { method, headers: { authorization }, body })
+  const send = (authorization, url, method, body) =>
+    fetch(url, { method, headers: { authorization, 'content-type': 'application/json' }, body })
   const asRoot = (method, path, body) => send(`Basic ${btoa('root:pw')}`, m1 + path, method, JSON.stringify(body))
   await asRoot('PUT', '/v2/auth/users/root', { user: 'root', password: 'pw' })
   await asRoot('PUT', '/v2/auth/enable')
   const issue = async () => (await asRoot('POST', '/muster/v1/tokens', { user: 'root' })).json()
   const [revoked, valid] = [await issue(), await issue()]
   const atThird = ({ token }, method, target) => send(`Bearer ${token}`, `${m3}/v2/keys${target}`, method)
-  await eventually('another leader than the third', async () => {
+  await eventually('the third to be a follower', async () => {
     if ((await (await fetch(`${m3}/v2/stats/self`)).json()).state === 'StateFollower') return true
     await asRoot('POST', '/muster/v1/leader', {})
     return false

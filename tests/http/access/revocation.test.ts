@@ -145,7 +145,8 @@ const STREAMS = [
   ['GET', '/muster/v1/events?key=/db'],
 ]
 const AS_ROOT = { ...REVOCATIONS['a revoked token'], before: [ann(['root'])] }
-const titled = (requests) => requests.map((request) => [request.join(' '), request])
+const titled = (requests) =>
+  requests.map((request) => [request.filter((part) => typeof part === 'string').join(' '), request])
 
 async function expectDenied(revocation, request) {
   const { member, change, fallBehind, statusOf, handOver, setLogLevel } = await start(revocation)
@@ -177,7 +178,7 @@ async function expectEnded(revocation, request) {
 
 describe('a revoked login', () => {
   test.for(titled(KEY_REQUESTS))('is denied: %s', ([, request]) =>
-    expectDenied(REVOCATIONS['a narrowed role'], request),
+    expectDenied(REVOCATIONS['a user who lost a role'], request),
   )
   test.for(titled(ROOT_REQUESTS))('of root is denied: %s', ([, request]) => expectDenied(AS_ROOT, request))
   test.for(titled(STREAMS))('gets no later event: %s', ([, request]) =>
