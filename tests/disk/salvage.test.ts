@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { mergeRemains } from '../../src/disk/salvage/merge.ts'
 import { readRemains } from '../../src/disk/salvage/remains.ts'
+import { Level } from '../../src/store/commands/level.ts'
 import { type Bounds, contentOf, LoneMember, noise, seeded, valuesOf } from '../support/data-damage.ts'
 import { flipIn } from '../support/random-damage.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -52,6 +53,24 @@ test('the log has the keys of a damaged block', async () => {
   await flipIn(directory, 'table', value)
   await remove('history')
   expect(await salvaged(directory)).toEqual(values)
+})
+
+test('the log restores a write that passed its fence, and none that a revoked login sent', async () => {
+  const directory = await scratchDir()
+  const member = await LoneMember.start(directory)
+  const change = (...puts) => member.do({ kind: 'auth', prevAuthIndex: member.store.auth.index, puts })
+  await member.do({ kind: 'raiseLevel', to: Level.fences })
+  await change({ key: 'users/ann', value: '{}' }, { key: 'users/bo', value: '{}' }, { key: 'enabled', value: 'true' })
+  const authIndex = member.store.auth.index
+  const write = (user) => member.do({ ...command.set(`/${user}`), fence: { authIndex, keysJson: `["users/${user}"]` } })
+  await change({ key: 'users/ann', value: undefined })
+  await write('bo')
+  await expect(write('ann')).rejects.toThrow(/refused/)
+  await member.stop()
+  const remains = await readRemains(directory)
+  const nodes = new Map([...remains.nodes].filter(([key]) => key !== '/bo'))
+  const { store } = mergeRemains({ ...remains, nodes, events: [] }, Date.now())
+  expect([...valuesOf(store).keys()]).toEqual(['/bo'])
 })
 
 test('a log that reaches back to the founding has every key of a checkpoint that is gone', async () => {

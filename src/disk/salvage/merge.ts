@@ -9,6 +9,7 @@
 import type { Entry } from '../../raft/types.ts'
 import { ByteWriter } from '../../store/bytes.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
+import { isFencedOff } from '../../store/commands/fence.ts'
 import { type Event, isRemoval } from '../../store/events/event.ts'
 import { takeNodes } from '../../store/saving/cut.ts'
 import { Rebuilder } from '../../store/saving/rebuild.ts'
@@ -36,7 +37,8 @@ export function mergeRemains(remains: Remains, wallMs: number): Salvaged {
     if (isRemoval(event)) removals.set(key, event.index)
     else if (isNewer(event, nodes)) nodes.set(key, nodeOf(event, marks.stampMs - wallMs))
   }
-  for (const [path, node] of replayed(remains.entries, marks)) {
+  const reserved = [...nodes.values()].filter((node): node is Node => node?.key.startsWith('0/') === true)
+  for (const [path, node] of replayed(remains.entries, marks, rebuild(reserved, marks))) {
     if (!nodes.has(path) && !pathsAbove(path, true).some((one) => removals.has(one))) nodes.set(path, node)
   }
   const kept = [...nodes.values()]
@@ -78,8 +80,10 @@ function nodeOf({ node }: Event, clockAheadMs: number): Node {
 /**
  * The keys that the last applied entries leave in an empty store. Only writes count whose outcome does not depend on what was there before
  * these entries. Their indexes are not known, and become that of the state.
+ *
+ * @param access has the last users, roles and tokens. A write that passes its fence there has passed it earlier too.
  */
-function replayed(entries: readonly Entry[], marks: Marks): ReadonlyMap<string, Node> {
+function replayed(entries: readonly Entry[], marks: Marks, access: StateMachine): ReadonlyMap<string, Node> {
   const to = entries.findIndex(({ index }) => index === marks.appliedIndex) + 1
   // A hole may have held a delete.
   const from = entries.slice(0, to).findLastIndex((entry, at) => entry.index !== marks.appliedIndex - (to - 1 - at)) + 1
@@ -87,10 +91,12 @@ function replayed(entries: readonly Entry[], marks: Marks): ReadonlyMap<string, 
   const unsure = new Set<string>()
   for (const entry of entries.slice(from, to)) {
     const command = commandOf(entry)
-    const isUnsure = command !== undefined && dependsOnPast(command)
+    const isUnsure = command !== undefined && (dependsOnPast(command) || isFencedOff(access, command))
     if (isUnsure) for (const { path } of keyChangesOf(command)) unsure.add(path)
     else if (command?.kind === 'set') unsure.delete(command.path)
-    store.apply(entry, isUnsure || command?.kind === 'create' ? undefined : command)
+    // Without access records this store checks no fence. It could not, since its indexes are not the real ones.
+    const isSkipped = isUnsure || ['create', 'auth', 'access'].includes(command?.kind ?? '')
+    store.apply(entry, isSkipped ? undefined : command)
   }
   const nodes = new Map<string, Node>()
   for (const [path, node] of takeNodes(store.tree)) {
