@@ -28,7 +28,7 @@ const FIRST_RELEASES: Readonly<Record<(typeof Level)[keyof typeof Level], string
   1: '1.0.0',
   2: '1.1.0',
   3: '1.2.0',
-  4: '1.4.0',
+  4: '2.0.0',
 }
 
 /** The oldest release that can run a cluster of this level. Undefined: one after ours. */

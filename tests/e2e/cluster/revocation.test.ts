@@ -6,7 +6,7 @@ import { keepWriting } from '../../support/keep-writing.ts'
 import { NEW, startReleasedCluster } from '../../support/released-cluster.ts'
 import { startSeveredCluster } from '../../support/severed-cluster.ts'
 
-const FENCED = /features of release 1.4.0 are enabled/
+const FENCED = /features of release 2.0.0 are enabled/
 
 test('a member that hears nothing of a revocation neither writes nor reads for the token, and serves other tokens', async () => {
   const { cluster, wire } = await startSeveredCluster()
