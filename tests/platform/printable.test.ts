@@ -51,7 +51,7 @@ describe.each(['pretty', 'json'] as const)('the log in its %s form', (format) =>
 })
 
 test('tables of the tool keep their lines', () => {
-  const member = { id: '1', name: NASTY, peerURLs: [], clientURLs: [], status: undefined, lag: undefined }
+  const member = { id: '1', name: NASTY, peerURLs: [], clientURLs: [], state: 'down' as const }
   const unknown = { healthy: false, learner: false, memoryBytes: undefined, storageBytes: undefined, problem: NASTY }
   const report = { healthy: false, clusterId: 'c', leader: '1', term: 1, storeIndex: 1, alarms: [`member ${NASTY}`] }
   const table = renderStatus({ ...report, members: [{ ...member, ...unknown }] })

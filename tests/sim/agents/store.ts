@@ -1,5 +1,6 @@
 /** The real state machine behind the real handlers of the API. Raft is left out: the simulator of the cluster searches that. */
 import { SILENT } from '../../../src/agents/log.ts'
+import { Permit } from '../../../src/http/access/permit.ts'
 import { Call } from '../../../src/http/changes/call.ts'
 import { EventStreams } from '../../../src/http/changes/event-streams.ts'
 import { serveHistory } from '../../../src/http/changes/history.ts'
@@ -36,7 +37,7 @@ export class SimStore extends FakeMember {
     slices: new Slices(1),
     meter: new RequestMeter(),
     large: { decided() {} },
-    guard: { standings: { attend: () => () => true } },
+    guard: { streams: { track: () => () => true } },
   }
   readonly #keys = new KeysHandler(this.#context)
   readonly #streams = new EventStreams(this.#context)
@@ -77,12 +78,12 @@ export class SimStore extends FakeMember {
     return outcome
   }
 
-  override write(command, done, author): void {
+  override write(command, done, author, fence?): void {
     // Registrations have a reserve.
     const isRefused =
       this.isFull && !JSON.stringify(command).includes('"path":"/services/') && growsStore(command, this.store.tree)
     if (isRefused) done({ ok: false, condition: 'MUSTER_NO_SPACE' })
-    else super.write(command, done, author)
+    else super.write(command, done, author, fence)
   }
 
   /** Undefined deletes the key. */
@@ -104,7 +105,8 @@ export class SimStore extends FakeMember {
   async serve({ method, target, form: body = '' }, { name, rights }, response): Promise<void> {
     const [path, query = ''] = target.split('?')
     const may = ({ key, write }) => rights[write ? 'write' : 'read'].some((prefix) => key.startsWith(prefix))
-    const caller = { author: name, may }
+    // Nobody's rights change during a day.
+    const permit = new Permit({ consensus: this, refresh: (caller) => caller }, { author: name, may })
     const answer = (status, text) =>
       sendAnswer(response, { status, pairs: errorPairs(this, this.storeIndex), body: text })
     try {
@@ -116,11 +118,11 @@ export class SimStore extends FakeMember {
           stream: (write) => write(response),
           fail: (error) => Promise.reject(error),
         }
-        return this.#keys.handle({ method, path: key, query, body }, caller, client)
+        return this.#keys.handle({ method, path: key, query, body }, permit, client)
       }
       if (path === '/v2/members') return answer(200, JSON.stringify({ members: this.members() }))
       if (path === '/v2/members/leader') return answer(200, JSON.stringify(this.members()[0]))
-      const reply = { raw: response, request: { caller }, hijack: () => reply }
+      const reply = { raw: response, request: { permit }, hijack: () => reply }
       await this.#serveChanges(
         path,
         new Call(this.#context, reply),
@@ -137,7 +139,7 @@ export class SimStore extends FakeMember {
     const query = Object.fromEntries(
       [...params].map(([name, text]) => [name, name === 'key' ? text : JSON.parse(text)]),
     )
-    const past = new Past(this, UNLIMITED, undefined)
+    const past = new Past(this, UNLIMITED, call.permit)
     if (path === '/muster/v1/txn') return serveTransaction(call, body)
     if (path === '/muster/v1/renew') return serveRenewal(call, body)
     if (path === '/muster/v1/revert') return serveRevert(call, body, past)
