@@ -61,11 +61,10 @@ test('authentication is enabled, a service and a person get rights, she loses th
   const watch = (login) =>
     fetch(`${url}/v2/keys/config/other?wait=true`, { headers: { authorization: `Basic ${btoa(login)}` } })
   expect(await reads()).toEqual([200, 200])
-  const [byPassword, byToken] = await Promise.all(logins.map(watch))
+  const watches = await Promise.all(logins.map(watch))
   await asRoot(`${leave}\nmuster set /config/other later`)
   expect(await reads()).toEqual([401, 401])
-  expect(await byToken.text().catch(() => '')).toBe('')
-  expect(await byPassword.text(), 'the exception of which the page warns').toContain('later')
+  for (const open of watches) expect(await open.text().catch(() => '')).toBe('')
 
   await asRoot('muster auth disable')
   expect(await status('GET', '/services')).toBe(200)
