@@ -19,7 +19,7 @@ import type { ClusterTime } from './cluster-time.ts'
 import type { SpaceWatch } from './disk-space.ts'
 import { isFull } from './disk-space-rules.ts'
 import type { MemoryWatch } from './memory.ts'
-import { allowanceNeededBy, clusterAllowanceOf, isDeleteEntry, permits } from './write-allowance.ts'
+import { allowanceNeededBy, clusterAllowanceOf, deletesKeys, isDeleteEntry, permits } from './write-allowance.ts'
 
 /** Between two rounds, milliseconds: while all have room, and while one has not. */
 const ROUND_MS = 5_000
@@ -116,6 +116,8 @@ export class PeerVitals implements VitalsPort {
       // The sender may not have heard of the shortage yet, or run a release that does not know allowances.
       if (message.kind === 'propose') return this.#takes(message.proposals, space.allowance === 'deletes')
       if (message.kind !== 'append' || message.entries.length === 0) return true
+      // If the majority can do without this member, it spends its last headroom only on entries that give room back.
+      if (this.#isOutpaced && !message.entries.some(deletesKeys)) return false
       // If the majority needs this member, it takes whatever fits. The deletes that would help it may be behind these entries.
       return !dropsEntries && this.#takes(message.entries, this.#isOutpaced)
     })
@@ -205,7 +207,7 @@ export class PeerVitals implements VitalsPort {
   }
 
   #judge(): void {
-    const { replica, memory, space } = this.#parts
+    const { replica, memory } = this.#parts
     const { voters } = replica.members.membership
     const nowMs = performance.now()
     const vitalsOf = (id: MemberId): Pick<Vitals, 'room' | 'allowance'> | undefined => {
@@ -221,8 +223,7 @@ export class PeerVitals implements VitalsPort {
     // A member that is down counts too: it has to hold the store when it comes back.
     memory.share(voters.length, [this.#own(), ...voters.flatMap((id) => this.#heard.get(id) ?? [])])
     // A leader cannot but write.
-    const isOutOfDisk = this.#isOutpaced && space.allowance === 'deletes'
-    if ((this.isAside || isOutOfDisk) && replica.roleView.role === 'leader') replica.handOver()
+    if ((this.isAside || this.#isOutpaced) && replica.roleView.role === 'leader') replica.handOver()
     if (allowance !== 'all') replica.alarms.warn('MUSTER_NO_SPACE', FULL_DISKS[allowance])
     else if (this.#hasSpace && !memory.isFull) replica.alarms.clear('MUSTER_NO_SPACE')
     else

@@ -97,18 +97,33 @@ export function permits(allowance: Allowance, needed: Allowance): boolean {
  */
 export function allowanceNeededBy(command: Command, bytes: number): Allowance {
   if (command.kind === 'renew') return 'small'
-  if (keyChangesOf(command).every(({ kind }) => kind === 'delete' || kind === 'compareAndDelete')) return 'deletes'
+  if (keyChangesOf(command).every(isDelete)) return 'deletes'
   return bytes <= SMALL_WRITE_BYTES_MAX ? 'small' : 'all'
 }
 
 /** Whether an entry or a proposal from another member counts as a delete. */
-export function isDeleteEntry({ kind, data }: Pick<Proposal, 'kind' | 'data'>): boolean {
-  if (kind !== EntryKind.command) return true
+export function isDeleteEntry(entry: Pick<Proposal, 'kind' | 'data'>): boolean {
+  if (entry.kind !== EntryKind.command) return true
+  const command = commandIn(entry)
+  return command !== undefined && allowanceNeededBy(command, entry.data.length) === 'deletes'
+}
+
+/** Whether an entry may give room back. */
+export function deletesKeys(entry: Pick<Proposal, 'kind' | 'data'>): boolean {
+  const command = commandIn(entry)
+  return command !== undefined && keyChangesOf(command).some(isDelete)
+}
+
+function isDelete({ kind }: { readonly kind: string }): boolean {
+  return kind === 'delete' || kind === 'compareAndDelete'
+}
+
+function commandIn({ kind, data }: Pick<Proposal, 'kind' | 'data'>): Command | undefined {
   try {
-    return allowanceNeededBy(decodeCommand(data), data.length) === 'deletes'
+    return kind === EntryKind.command ? decodeCommand(data) : undefined
   } catch (error) {
     // The replica reports an unreadable command when it applies it.
-    if (error instanceof StoreError) return false
+    if (error instanceof StoreError) return undefined
     throw error
   }
 }

@@ -38,6 +38,9 @@ const QUICK: readonly Scenario[] = [
   { members: 3, short: 2, leftMib: 9, valueBytes: 30_000, cure: 'deleting keys one by one' },
 ]
 
+/** The others go on without it, so it falls behind. */
+const ONE_OF_THREE: Scenario = { members: 3, short: 1, leftMib: 13, valueBytes: 30_000, cure: 'freeing the disk' }
+
 function sweep(): readonly Scenario[] {
   const clusters = [
     { members: 1, short: 1 },
@@ -72,7 +75,7 @@ async function startOnSmallDisks(count: number) {
   return { cluster, members, start }
 }
 
-test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], sweep())])(
+test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], [ONE_OF_THREE, ...sweep()])])(
   `$short of $members members with $leftMib MiB free survive overwrites of $valueBytes bytes, and recover by $cure (seed ${SEED})`,
   async ({ members: count, short, leftMib, valueBytes, cure }) => {
     const { cluster, members, start } = await startOnSmallDisks(count)
@@ -132,9 +135,11 @@ test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], sweep())])(
     if (isFilledOffline) await Promise.all(members.map((member) => member.terminate()))
     for (const file of foreignFiles) fillDisk(file, leftMib)
     if (isFilledOffline) await start()
-    for (const { url } of members) {
+    const isMinority = short < count / 2
+    for (const { url } of isMinority ? members.slice(0, short) : members) {
       const status = async () => JSON.stringify(await cluster.client.json(url, '/muster/v1/status'))
-      await eventually('the alarm', async () => /too (few|many) members/.test(await status()))
+      const alarm = isMinority ? /MUSTER_LOW_SPACE/ : /too (few|many) members/
+      await eventually('the alarm', async () => alarm.test(await status()))
     }
     await overwrite()
     await Promise.all(members.map((member, at) => (at === 0 ? member.terminate() : member.kill())))

@@ -58,8 +58,11 @@ test.for([
   expect(vitals.admit([ENTRIES, HEARTBEAT, VOTE])).toEqual(row.taken)
 })
 
-test('a member that the majority does not need takes entries only while a checkpoint fits, except deletes', () => {
-  expect(memberWith('small').takes()).toMatchObject({ fromClients: 'small delete', appended: 'large small delete' })
+test('a member that the majority does not need takes entries only for the deletes among them', () => {
+  const mixed = { kind: 'append', entries: [...entriesOf(WRITES.small), ...entriesOf(WRITES.delete)] }
+  expect(memberWith('small').vitals.admit([mixed])).toEqual([mixed])
+  expect(memberWith('deletes').vitals.admit([mixed]), 'no checkpoint would fit').toEqual([])
+  expect(memberWith('small').takes()).toMatchObject({ fromClients: 'small delete', appended: 'delete' })
   expect(memberWith('deletes').takes()).toMatchObject({ fromClients: 'delete', appended: 'delete' })
 })
 
