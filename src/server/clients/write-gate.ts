@@ -7,7 +7,7 @@
 
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { condition, type WriteAnswer } from '../../replica/requests/waiters.ts'
+import { condition, overloaded, type WriteAnswer } from '../../replica/requests/waiters.ts'
 import { type Command, keyChangesOf } from '../../store/commands/command.ts'
 import { addedBytes } from '../../store/commands/command-table.ts'
 import { fitsReserve } from '../health/disk-space-rules.ts'
@@ -18,7 +18,7 @@ import { RegistrationReserve } from './registration-reserve.ts'
 export interface WriteGateParts {
   readonly replica: Pick<Replica, 'write' | 'store'>
   readonly memory: Pick<MemoryWatch, 'reserve' | 'release' | 'isLimitedByDisk' | 'limitBytes'>
-  readonly vitals: Pick<PeerVitals, 'admitWrite'>
+  readonly vitals: Pick<PeerVitals, 'admitWrite' | 'fallsBehind'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   /** Of keys and values in the line; one more write is refused as overload. The HTTP server bounds their number. */
   readonly heldBytesMax: number
@@ -51,6 +51,11 @@ export class WriteGate {
 
   /** As `Replica.write`. */
   write(command: Command, done: Done): void {
+    // The others would apply the write, and its client would time out here. After this refusal, clients of every release ask another member.
+    if (this.#parts.vitals.fallsBehind) {
+      done(overloaded("the limit of this member's disk or memory"))
+      return
+    }
     if (!this.#parts.vitals.admitWrite(command)) {
       done(condition('MUSTER_NO_SPACE'))
       return

@@ -92,6 +92,11 @@ export class PeerVitals implements VitalsPort {
     return this.#parts.memory.stage === 'out' && this.#hasSpace
   }
 
+  /** Whether this member drops entries, for want of memory or disk, while a majority goes on. It can then neither lead nor answer a write. */
+  get fallsBehind(): boolean {
+    return this.isAside || this.#isOutpaced
+  }
+
   /** Whether this member and a majority have the disk space for a write of one of this member's clients. If so, the space is claimed. */
   admitWrite(command: Command): boolean {
     const { space } = this.#parts
@@ -116,10 +121,11 @@ export class PeerVitals implements VitalsPort {
       // The sender may not have heard of the shortage yet, or run a release that does not know allowances.
       if (message.kind === 'propose') return this.#takes(message.proposals, space.allowance === 'deletes')
       if (message.kind !== 'append' || message.entries.length === 0) return true
-      // If the majority can do without this member, it spends its last headroom only on entries that give room back.
-      if (this.#isOutpaced && !message.entries.some(deletesKeys)) return false
-      // If the majority needs this member, it takes whatever fits. The deletes that would help it may be behind these entries.
-      return !dropsEntries && this.#takes(message.entries, this.#isOutpaced)
+      if (dropsEntries) return false
+      // The majority needs this member, so it takes whatever fits into the log.
+      if (!this.#isOutpaced) return this.#takes(message.entries, false)
+      // It keeps its last headroom for a compaction, which only deletes make smaller.
+      return message.entries.some(deletesKeys) && this.#takes(message.entries, true)
     })
   }
 
@@ -223,7 +229,7 @@ export class PeerVitals implements VitalsPort {
     // A member that is down counts too: it has to hold the store when it comes back.
     memory.share(voters.length, [this.#own(), ...voters.flatMap((id) => this.#heard.get(id) ?? [])])
     // A leader cannot but write.
-    if ((this.isAside || this.#isOutpaced) && replica.roleView.role === 'leader') replica.handOver()
+    if (this.fallsBehind && replica.roleView.role === 'leader') replica.handOver()
     if (allowance !== 'all') replica.alarms.warn('MUSTER_NO_SPACE', FULL_DISKS[allowance])
     else if (this.#hasSpace && !memory.isFull) replica.alarms.clear('MUSTER_NO_SPACE')
     else

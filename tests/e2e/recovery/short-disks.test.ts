@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { planThree } from '../../support/comebacks.ts'
 import { eventually } from '../../support/eventually.ts'
 import type { MemberProcess } from '../../support/member-process.ts'
+import { patientClientOf } from '../../support/odd-server.ts'
 import { SEED, sized } from '../../support/search.ts'
 import { fillDisk, mountDisk } from '../../support/small-disk.ts'
 
@@ -91,7 +92,7 @@ test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], [ONE_OF_THREE, ...swee
       const form = { value: valueFor(key, written, valueBytes) }
       const { status, body } = await cluster.client.put(member.url, key, form, { noValueOnSuccess: true })
       if (status < 300) possible.set(key, [written])
-      else if (!body.cause?.startsWith('etcdserver: no space')) possible.get(key)?.push(written)
+      else if (!/^etcdserver: (no space|too many requests)/.test(body.cause)) possible.get(key)?.push(written)
       return status < 300
     }
     const byClients = (work: (member: MemberProcess, own: readonly string[]) => Promise<void>) =>
@@ -175,5 +176,27 @@ test.skipIf(getuid?.() !== 0).for([...QUICK, ...sized([], [ONE_OF_THREE, ...swee
     await start()
     for (const member of members) await expectNothingLost(member)
     expect(members.map(({ output }) => output).join()).not.toMatch(/no space left/i)
+  },
+)
+
+test.skipIf(getuid?.() !== 0)(
+  'one short member of three sends writers to the others, until its disk is freed',
+  async () => {
+    const { cluster, members } = await startOnSmallDisks(3)
+    const [short] = members
+    const put = (value: string) => cluster.client.put(short.url, '/k', { value })
+    const foreignFile = join(short.spec.dataDir, '.foreign')
+    fillDisk(foreignFile, 3)
+    await eventually('the alarm', async () =>
+      JSON.stringify(await cluster.client.json(short.url, '/muster/v1/status')).includes('no room left to compact'),
+    )
+    await eventually('another leader', async () => (await cluster.leader()) !== short)
+
+    expect((await put('refused')).body.cause).toContain("the limit of this member's disk")
+    expect(await patientClientOf(members.map(({ url }) => url)).set('/k', 'sent on')).toMatchObject({ created: true })
+
+    await rm(foreignFile)
+    const { body } = await eventually('a write', () => put('back').then((answer) => answer.status === 200 && answer))
+    expect(body.prevNode.value).toBe('sent on')
   },
 )

@@ -1,5 +1,5 @@
 /** Which writes and which of the other members' messages a member takes. */
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Allowance } from '../../../src/peer/vitals.ts'
 import { EntryKind } from '../../../src/raft/types.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
@@ -30,6 +30,7 @@ function memberWith(allowance: Allowance, others: readonly (Allowance | undefine
     store: { appliedIndex: 10 },
     members: { membership: { voters: ['a', 'b', 'c'] } },
     roleView: { role: 'follower' },
+    handOver: vi.fn(),
     alarms: new Alarms(SILENT),
   }
   const memory = { stage: 'ample', ownLimitBytes: 1, share() {} }
@@ -58,12 +59,22 @@ test.for([
   expect(vitals.admit([ENTRIES, HEARTBEAT, VOTE])).toEqual(row.taken)
 })
 
-test('a member that the majority does not need takes entries only for the deletes among them', () => {
+test('a member that the majority does not need takes only batches that delete keys', () => {
   const mixed = { kind: 'append', entries: [...entriesOf(WRITES.small), ...entriesOf(WRITES.delete)] }
   expect(memberWith('small').vitals.admit([mixed])).toEqual([mixed])
   expect(memberWith('deletes').vitals.admit([mixed]), 'no checkpoint would fit').toEqual([])
   expect(memberWith('small').takes()).toMatchObject({ fromClients: 'small delete', appended: 'delete' })
   expect(memberWith('deletes').takes()).toMatchObject({ fromClients: 'delete', appended: 'delete' })
+})
+
+test.for([
+  { others: [], fallsBehind: true },
+  { others: ['small'], fallsBehind: false },
+])('a short leader hands over only if the majority has more room (%#)', ({ others, fallsBehind }) => {
+  const { vitals, replica } = memberWith('small', others)
+  replica.roleView.role = 'leader'
+  vitals.exchange('c', { room: 'ample', wallMs: 0 })
+  expect([vitals.fallsBehind, replica.handOver.mock.calls.length]).toEqual([fallsBehind, Number(fallsBehind)])
 })
 
 test('a member that the majority needs takes all entries, but lets no more be proposed', () => {
