@@ -18,7 +18,6 @@ import {
 } from '../../../src/disk/backup/contents.ts'
 import type { SnapshotHead } from '../../../src/disk/backup/format.ts'
 import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
-import { printable } from '../../../src/platform/printable.ts'
 import { checkBootstrap } from '../../../src/server/config/bootstrap.ts'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
@@ -27,6 +26,7 @@ import { OPTIONS } from '../../../src/server/config/options.ts'
 import { type RestoredAccess, restoredAccess } from '../../../src/server/recovery/restored-access.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
+import { print, printLine } from '../cli/output.ts'
 import { group } from '../cli/progress.ts'
 import { addSave } from './snapshot-save.ts'
 import { ago, bytesText } from './snapshot-text.ts'
@@ -109,7 +109,7 @@ async function status(file: string, json: boolean): Promise<void> {
   const needs = releaseNeeded(contents)
   const summary = summarize(store)
   if (json) {
-    print(JSON.stringify({ ...head, ...summary, fileDigest, bytes, needs }))
+    printLine(JSON.stringify({ ...head, ...summary, fileDigest, bytes, needs }))
     return
   }
   const { keys, directories, withTtl, users, roles, auth, digest } = summary
@@ -123,7 +123,7 @@ async function status(file: string, json: boolean): Promise<void> {
     ['needs', `muster ${needs} or newer`],
     ['digest', digest],
   ]
-  for (const [name = '', text] of lines) print(`${name.padEnd(8)}${text}`)
+  for (const [name = '', text] of lines) printLine(`${name.padEnd(8)}${text}`)
 }
 
 function takenText({ takenAt }: SnapshotHead): string {
@@ -141,10 +141,10 @@ async function show(file: string, path: string, { recursive = false, json = fals
   if (node === undefined) throw new RangeError(`${file} has nothing at ${path}`)
   const line = (each: SavedNode): string => (json ? jsonOf(each, head) : each.dir ? `${each.key}/` : each.key)
   if (!node.dir) {
-    print(json ? jsonOf(node, head) : (node.value ?? ''), false)
+    print(json ? jsonOf(node, head) : (node.value ?? ''))
     return
   }
-  for (const each of recursive ? nodesOf(node) : childrenOf(node)) print(line(each))
+  for (const each of recursive ? nodesOf(node) : childrenOf(node)) printLine(line(each))
 }
 
 function jsonOf(
@@ -201,17 +201,17 @@ async function restoreMember(file: string, flags: RestoreFlags): Promise<void> {
   const { storeIndex } = contents.store
   sayIfListedAtDefault(config.initialAdvertisePeerUrls, restored.memberId)
   if (flags.json === true) {
-    print(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex, tokens }))
+    printLine(JSON.stringify({ dataDir, name, memberId, clusterId, keys, digest, index: storeIndex, tokens }))
     return
   }
-  print(
+  printLine(
     `${dataDir}: ${group(keys)} keys of ${takenText(contents.head)}, for member ${name} of the new cluster ${clusterId}`,
   )
-  print(`The index goes on at ${storeIndex}; digest ${digest}`)
-  if (tokens.length > 0) print('These tokens are valid again, even if you revoked them after the snapshot:')
-  for (const { id, user, note = '' } of tokens) print(`  ${id}  ${user}  ${note}`.trimEnd())
+  printLine(`The index goes on at ${storeIndex}; digest ${digest}`)
+  if (tokens.length > 0) printLine('These tokens are valid again, even if you revoked them after the snapshot:')
+  for (const { id, user, note = '' } of tokens) printLine(`  ${id}  ${user}  ${note}`.trimEnd())
   const others = members.filter((member) => member.name !== name).map((member) => member.name)
-  if (others.length > 0) print(`Restore the same file for ${others.join(' and ')} too, then start them all.`)
+  if (others.length > 0) printLine(`Restore the same file for ${others.join(' and ')} too, then start them all.`)
 }
 
 /** Options of a later start do not change what the data say, and nothing fails until another machine needs this member. */
@@ -232,9 +232,4 @@ function memberArguments(flags: object): readonly string[] {
     const value = given[flag.replace(/-(\w)/g, (_, letter: string) => letter.toUpperCase())]
     return value === undefined ? [] : [`--${flag}=${value}`]
   })
-}
-
-/** @param isSentence Values are printed as they are, as `muster get` does. */
-function print(text: string, isSentence = true): void {
-  process.stdout.write(`${isSentence ? printable(text) : text}\n`)
 }

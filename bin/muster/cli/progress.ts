@@ -3,9 +3,11 @@
  *
  * Owns: the wording and pace. Standard error gets what passes, standard output what is asked for (with `--json`, everything).
  */
+
 import process from 'node:process'
 import type { Counts, NoteCode, Phase, Report } from '../../../src/agents/transfer/progress.ts'
 import { printable, printableStack } from '../../../src/platform/printable.ts'
+import { print } from './output.ts'
 
 const TERMINAL_MS = 200
 const LINES_MS = 5_000
@@ -80,7 +82,7 @@ export class ProgressDisplay implements Report {
   result(fields: object, lines: readonly string[]): void {
     this.#clear()
     if (this.#json) this.#emit({ event: 'result', ...fields })
-    else for (const line of lines) process.stdout.write(`${printable(line)}\n`)
+    else for (const line of lines) print(printable(line))
   }
 
   end(): void {
@@ -139,7 +141,7 @@ export class ProgressDisplay implements Report {
   }
 
   #emit(fields: object): void {
-    process.stdout.write(`${JSON.stringify(fields)}\n`)
+    print(JSON.stringify(fields))
   }
 }
 

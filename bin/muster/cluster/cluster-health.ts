@@ -8,10 +8,10 @@ import { setTimeout as wait } from 'node:timers/promises'
 import type { Command } from 'commander'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { hint } from '../cli/hints.ts'
+import { printLine } from '../cli/output.ts'
 import { Cluster, type Member } from '../etcdctl/cluster.ts'
 import { acting, command, examples } from '../etcdctl/command.ts'
 import { reported, STATUS } from '../etcdctl/failures.ts'
-import { printLine } from '../etcdctl/print.ts'
 
 const PAUSE_MS = 10_000
 

@@ -18,6 +18,7 @@ import type { ConsoleCluster } from '../../../src/server/console-proxy/console-s
 import { type ConnectionFlags, tlsOf } from '../cli/connection.ts'
 import { endpointsIn, listOf, serversOf } from '../cli/endpoints.ts'
 import { failureText, say } from '../cli/exit.ts'
+import { print } from '../cli/output.ts'
 
 interface ConsoleFlags extends ConnectionFlags {
   readonly listen?: ListenAddress
@@ -162,7 +163,7 @@ function tell(fields: object, message: string): void {
 
 /** Prints where it is, and opens it where there is a browser. */
 function show(url: string, isOpened: boolean): void {
-  process.stdout.write(`${url}\n`)
+  print(url)
   const opener = BROWSERS[process.platform]
   // Without a screen the system's opener would look for a browser in text mode.
   const hasScreen = process.platform !== 'linux' || process.env['DISPLAY'] || process.env['WAYLAND_DISPLAY']

@@ -5,11 +5,11 @@
  */
 import type { Command } from 'commander'
 import type { ConnectionFlags } from '../cli/connection.ts'
+import { printLine } from '../cli/output.ts'
 import { Cluster, type Member, parseJson } from '../etcdctl/cluster.ts'
 import { acting, command, examples, group } from '../etcdctl/command.ts'
 import { AskFailed, CommandFailed, plain, STATUS } from '../etcdctl/failures.ts'
 import { pathUrl } from '../etcdctl/go-url.ts'
-import { printLine } from '../etcdctl/print.ts'
 import { NotYet, retrying, type WaitFlags, withWait } from './retry.ts'
 
 /** Adds the commands. */

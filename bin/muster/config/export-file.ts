@@ -1,7 +1,6 @@
 /** `muster export --format`: a prefix as a file that `muster apply` reads. */
 
 import { writeFile } from 'node:fs/promises'
-import process from 'node:process'
 import type { Command } from 'commander'
 import { demandDirectory } from '../../../src/agents/config/apply.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
@@ -12,6 +11,7 @@ import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { walk } from '../../../src/document/node.ts'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
 import { EXIT, say } from '../cli/exit.ts'
+import { write } from '../cli/output.ts'
 import { counted, withClient } from './run.ts'
 
 export function exportFile(command: Command, prefix: string, format: ExportFormat, output = '-'): Promise<void> {
@@ -21,7 +21,7 @@ export function exportFile(command: Command, prefix: string, format: ExportForma
     demandDirectory(prefix, stored)
     const document = documentOf(prefix, stored)
     const text = writeDocument(prefix, document, format)
-    if (isStandardOutput(output)) process.stdout.write(text)
+    if (isStandardOutput(output)) write(text)
     else await (isStream(output) ? writeFile(output, text) : replaceFile(output, text))
     const expiring = [...stored.keys.values()].filter(({ expires, value }) => expires && value !== undefined).length
     if (expiring > 0) say(`left out: ${counted(expiring, 'key')} with a TTL`)

@@ -6,6 +6,7 @@
 import process from 'node:process'
 import type { EventJson, NodeJson } from '../../../src/client/keys/node.ts'
 import { printable } from '../../../src/platform/printable.ts'
+import { print } from '../cli/output.ts'
 
 /** Go escapes these for the sake of HTML and JavaScript, and has no short form for two more. */
 const ESCAPED = /[<>&\u2028\u2029]|\\[bf]/g
@@ -17,21 +18,6 @@ export function printEvent(event: EventJson, index: number, format = 'simple'): 
   else if (format === 'extended') print(extended(event, index))
   else if (format === 'json') print(eventJson(event))
   else process.stderr.write(`Unsupported output format: ${format}\n`)
-}
-
-/** Prints a line as it is: values are for programs. */
-export function print(line: string): void {
-  process.stdout.write(`${line}\n`)
-}
-
-/** Prints lines about members, users or roles, which may have chosen their names themselves. */
-export function printLine(...lines: readonly string[]): void {
-  for (const line of lines) print(printable(line))
-}
-
-/** Prints lines with names of keys. Programs get them as they are, people as they can be read. */
-export function printNames(lines: readonly string[]): void {
-  for (const line of lines) print(process.stdout.isTTY ? printable(line) : line)
 }
 
 /** An event as Go marshals it, on one line. */

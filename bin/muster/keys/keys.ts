@@ -13,11 +13,12 @@ import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { integer, withUnit } from '../cli/go-values.ts'
 import { hint, hintLine } from '../cli/hints.ts'
+import { printNames } from '../cli/output.ts'
 import { Cluster, parseJson, type Question } from '../etcdctl/cluster.ts'
 import { acting, command, examples } from '../etcdctl/command.ts'
 import { AskFailed, CommandFailed, INVALID_JSON, reported, STATUS } from '../etcdctl/failures.ts'
 import { encodePairs, keyUrl, type Pairs } from '../etcdctl/go-url.ts'
-import { printEvent, printNames } from '../etcdctl/print.ts'
+import { printEvent } from '../etcdctl/print.ts'
 import { adviceOnExtras, adviceOnKeyError } from './key-hints.ts'
 
 /** Bytes of a value that standard input may hold: more than any member takes. */

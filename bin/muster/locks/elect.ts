@@ -11,6 +11,7 @@ import { Election } from '../../../src/client/coordination/election.ts'
 import type { ClientHooks } from '../../../src/client/options.ts'
 import { type ConnectionFlags, connectionOf, wholeSeconds } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
+import { write } from '../cli/output.ts'
 import { failed, HELD_EXIT, HELD_HELP, pathOf, Waiting } from './held-command.ts'
 
 interface ElectFlags extends ConnectionFlags {
@@ -93,14 +94,14 @@ function outageHooks(): ClientHooks {
 
 async function listen(election: Election, signal: AbortSignal): Promise<number> {
   for await (const leader of election.observe({ signal })) {
-    process.stdout.write(leader === undefined ? '-\n' : `${leader.value} ${leader.fence}\n`)
+    write(leader === undefined ? '-\n' : `${leader.value} ${leader.fence}\n`)
   }
   return 0
 }
 
 async function follow(election: Election, id: string, ttl: number, signal: AbortSignal): Promise<number> {
   for await (const standing of election.campaign(id, { ttl, signal })) {
-    process.stdout.write(standing.state === 'leader' ? `leader ${standing.fence}\n` : 'follower\n')
+    write(standing.state === 'leader' ? `leader ${standing.fence}\n` : 'follower\n')
   }
   return 0
 }

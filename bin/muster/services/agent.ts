@@ -3,11 +3,13 @@
  *
  * Owns: its flags and output. Leaves to others: finding the agents (`src/agents/register/control-client.ts`).
  */
+
 import process from 'node:process'
 import type { Command } from 'commander'
 import { drainAt, reportsOf, resyncAll } from '../../../src/agents/register/control-client.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { say } from '../cli/exit.ts'
+import { print } from '../cli/output.ts'
 import { runtimeFolder } from './agent-flags.ts'
 
 const HELP = `
@@ -44,7 +46,7 @@ export function addAgent(program: Command): void {
     .description('check the registered keys now, and repair them')
     .action(() =>
       ending(async () => {
-        process.stdout.write(`${await resyncAll(runtimeFolder())} agents were told\n`)
+        print(`${await resyncAll(runtimeFolder())} agents were told`)
         return 0
       }),
     )
@@ -54,7 +56,7 @@ export function addAgent(program: Command): void {
     .action(() =>
       ending(async () => {
         const agents = (await reportsOf(runtimeFolder())).map(({ report }) => report)
-        process.stdout.write(`${JSON.stringify({ agents }, undefined, 2)}\n`)
+        print(JSON.stringify({ agents }, undefined, 2))
         return agents.length === 0 ? 1 : 0
       }),
     )
@@ -63,7 +65,7 @@ export function addAgent(program: Command): void {
 async function drain(name: string, id: string | undefined, drained: boolean): Promise<number> {
   const { status, body } = await drainAt(runtimeFolder(), name, id, drained)
   if (status === 200) {
-    process.stdout.write(`${body['id']}: ${body['status']}\n`)
+    print(`${body['id']}: ${body['status']}`)
     return 0
   }
   say(body.message ?? `status ${status}`)

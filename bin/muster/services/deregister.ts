@@ -1,10 +1,12 @@
 /** `muster deregister`: removes an instance that has no agent. */
+
 import process from 'node:process'
 import type { Command } from 'commander'
 import { allInstances, deregister } from '../../../src/agents/register/permanent.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { connectionOf } from '../cli/connection.ts'
+import { print } from '../cli/output.ts'
 import { type AgentFlags, announcingOf } from './agent-flags.ts'
 import { exitStatusOf, namedInstance } from './named-instance.ts'
 
@@ -37,5 +39,5 @@ async function run(name: string, id: string | undefined, flags: AgentFlags): Pro
   await using client = new MusterClient(await connectionOf(flags))
   const instance = namedInstance(await allInstances(client, name, settings), name, id)
   await deregister(client, instance, settings)
-  process.stdout.write(`${printable(instance.id)}: removed\n`)
+  print(`${printable(instance.id)}: removed`)
 }

@@ -14,6 +14,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { collect } from '../cli/go-values.ts'
+import { write } from '../cli/output.ts'
 import { INSTANCE_FORMS, type InstanceForm, instanceText, servicesText } from './instance-text.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
@@ -112,7 +113,7 @@ async function sayIfUnknown(client: MusterClient, name: string, options: Discove
 
 async function listServices(client: MusterClient, options: DiscoverOptions, form: 'table' | 'json'): Promise<number> {
   const services = await readAllServices(client, options, options)
-  process.stdout.write(servicesText(services, form))
+  write(servicesText(services, form))
   return EXIT.done
 }
 
@@ -125,7 +126,7 @@ async function listInstances(
   const place = placeOf(name, options)
   const { addresses, records, index, isKnown } = await readService(client, place, options)
   const instances = instancesIn(place, addresses, records)
-  process.stdout.write(instanceText({ name: place.name, instances, index, stale: false }, form))
+  write(instanceText({ name: place.name, instances, index, stale: false }, form))
   if (instances.length > 0) return EXIT.done
   if (!isKnown) say(`there is no service "${place.name}" below ${topOf(options)}: "muster discover" lists the services`)
   else if (instancesIn({ ...place, healthyOnly: false }, addresses, records).length > 0) {
@@ -158,7 +159,7 @@ class Shown {
     const text = instanceText(list, this.#form)
     if (text === this.#text) return
     this.#text = text
-    process.stdout.write(`${text}${this.#form === 'json' ? '' : '\n'}`)
+    write(`${text}${this.#form === 'json' ? '' : '\n'}`)
   }
 
   #away(why: string): void {

@@ -19,6 +19,7 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { spanMs } from '../cli/go-values.ts'
+import { print } from '../cli/output.ts'
 import { exitStatusOf, isNamed, namedInstance, onlyOne } from './named-instance.ts'
 
 /** Longer than the time between two readings of an agent that has no stream. Milliseconds. */
@@ -131,7 +132,7 @@ async function report(
     const instance = instances.find((each) => each.id === id)
     // Addresses and records come over two streams, so an instance that has just lost its address may be missing for a moment.
     if (instance === undefined && (await isListed(client, placeOf(name, { prefix, healthyOnly: false }), id))) continue
-    if (isDone(instance)) return void process.stdout.write(`${printable(id)}: ${instance?.status ?? 'not listed'}\n`)
+    if (isDone(instance)) return print(`${printable(id)}: ${instance?.status ?? 'not listed'}`)
   }
   throw new Error(
     `${sofar}, but the agent of "${id}" has not followed. It may be down, of release 1.0.0, or without the right to read the service`,

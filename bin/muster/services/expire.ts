@@ -7,6 +7,7 @@ import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
+import { print } from '../cli/output.ts'
 
 /** Exit statuses; 4 as of `muster discover`. */
 const EXIT = { done: 0, failed: 1, nobody: 4 } as const
@@ -38,7 +39,7 @@ async function run(name: string, only: string | undefined, flags: ConnectionFlag
     await using client = new MusterClient(await connectionOf(flags))
     let count = 0
     for await (const id of removeUnconfirmed(client, name, only)) {
-      process.stdout.write(`${printable(id)}: removed\n`)
+      print(`${printable(id)}: removed`)
       count += 1
     }
     if (count === 0) say(`there is no such unconfirmed instance: "muster discover ${name}" lists them`)

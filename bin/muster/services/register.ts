@@ -17,6 +17,7 @@ import { withArgumentRules } from '../cli/arguments.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
+import { print } from '../cli/output.ts'
 import { type AgentFlags, addAgentOptions, announcingOf } from './agent-flags.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { addCheckOptions, type CheckFlags, checkOf } from './check-flags.ts'
@@ -93,7 +94,7 @@ async function run(name: string, rest: readonly string[], flags: RegisterFlags, 
   if (flags.permanent === true) {
     await using client = new MusterClient(await connectionOf(flags))
     await registerPermanently(client, services, settings)
-    for (const { instance } of services) process.stdout.write(`${printable(instance.id)}: registered\n`)
+    for (const { instance } of services) print(`${printable(instance.id)}: registered`)
     return 0
   }
   const instances = services.map(({ instance }) => instance)
@@ -131,7 +132,7 @@ export function printKeys(services: readonly Service[], settings: AnnounceSettin
   for (const { instance, exposedPort } of services) {
     for (const { path, value, kind } of keysOf(instance, settings.layouts, { ...settings, exposedPort })) {
       const ttl = kind === 'shared' || kind === 'inside' || settings.ttl === 0 ? '' : ` ttl=${settings.ttl}`
-      process.stdout.write(`${path}${ttl}${value === '' ? '' : ` ${value}`}\n`)
+      print(`${path}${ttl}${value === '' ? '' : ` ${value}`}`)
     }
   }
 }

@@ -12,9 +12,9 @@ import process from 'node:process'
 import { REQUEST_FILE, requestText } from '../../../src/auth/lost-password.ts'
 import { pause } from '../../../src/platform/backoff.ts'
 import { replaceFile } from '../../../src/platform/replace-file.ts'
+import { printLine } from '../cli/output.ts'
 import { askPassword } from '../cli/password.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
-import { printLine } from '../etcdctl/print.ts'
 
 /** A member that runs looks every second; one that does not is not waited for. Milliseconds. */
 const TAKEN_MS_MAX = 5_000

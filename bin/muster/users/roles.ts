@@ -10,10 +10,10 @@ import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { collect } from '../cli/go-values.ts'
 import { hint } from '../cli/hints.ts'
+import { print, printLine } from '../cli/output.ts'
 import { acting, command, examples, group } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 import { cleanPath } from '../etcdctl/go-url.ts'
-import { print, printLine } from '../etcdctl/print.ts'
 import { AuthApi } from './auth-api.ts'
 
 interface RoleFlags extends ConnectionFlags {

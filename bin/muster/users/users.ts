@@ -8,10 +8,10 @@ import process from 'node:process'
 import type { Command } from 'commander'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { collect } from '../cli/go-values.ts'
+import { printLine } from '../cli/output.ts'
 import { askPassword } from '../cli/password.ts'
 import { acting, command, examples, group } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
-import { printLine } from '../etcdctl/print.ts'
 import { AuthApi } from './auth-api.ts'
 
 interface UserFlags extends ConnectionFlags {

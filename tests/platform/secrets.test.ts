@@ -1,6 +1,6 @@
-/** Which values the console masks. */
+/** Which values look like secrets. */
 import { expect, test } from 'vitest'
-import { looksSecret } from '../../console/secrets.ts'
+import { looksSecret } from '../../src/platform/secrets.ts'
 
 test.for([
   ['/app/DB_PASSWORD', 'x', true],
