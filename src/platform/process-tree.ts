@@ -212,6 +212,8 @@ function handles(pid: number, signal: NodeJS.Signals): boolean {
 function isMuster(pid: number): boolean {
   const [runtime = '', ...args] = readProc(String(pid), 'cmdline').split('\0')
   const script = args.find((arg) => !arg.startsWith('-')) ?? ''
+  // The tool has given itself that title if its arguments held a password.
+  if (runtime.startsWith('muster ')) return true
   return basename(runtime).startsWith('node') && /^muster(\.[jt]s)?$/.test(basename(script))
 }
 

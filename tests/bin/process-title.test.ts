@@ -1,0 +1,18 @@
+import { expect, test } from 'vitest'
+import { fullProgram } from '../../bin/muster/main.ts'
+import { withoutSecrets } from '../../bin/runtime/process-title.ts'
+
+test('the value of every option that takes a password or a header is hidden, in each spelling', async () => {
+  const below = (command) => [...command.options, ...command.commands.flatMap(below)]
+  const secret = below(await fullProgram()).filter(({ flags }) => /PASSWORD|<HEADER>|<TOKEN>/.test(flags))
+  const flags = secret.flatMap(({ short, long }) => [short, long, long.slice(1)]).filter(Boolean)
+  expect(flags).toContain('--check-user')
+  for (const flag of flags)
+    expect(withoutSecrets([flag, 'a:b', `${flag}=a:b`, 'web'])).toEqual([flag, '***', `${flag}=***`, 'web'])
+})
+
+test('so are the login and the query of a URL, and nothing else', () => {
+  const plain = ['--password-file', 'f', '--endpoints', 'https://a:2379', 'set', '/mail', 'ann@example.com']
+  expect(withoutSecrets(plain)).toEqual(plain)
+  expect(withoutSecrets(['--check=http://ann:p@ss@web/up?token=t'])).toEqual(['--check=http://***@web/up?***'])
+})
