@@ -6,6 +6,7 @@
  */
 import process from 'node:process'
 import { Command } from 'commander'
+import { printableLines } from '../../src/platform/printable.ts'
 import { addGlobalOptions } from './cli/connection.ts'
 import { type CommandFile, dispatch, withAllCommands } from './cli/dispatch.ts'
 import { noteConnection } from './cli/hints.ts'
@@ -107,6 +108,7 @@ function makeProgram(): Command {
     .enablePositionalOptions()
     .helpOption('-h, --help', 'show help')
     .version('', '-v, --version', 'print the version')
+    .configureOutput({ outputError: (text, write) => write(printableLines(text)) })
     .exitOverride((reason) => process.exit(reason.exitCode === 0 ? 0 : 2))
   return addGlobalOptions(program)
 }

@@ -39,7 +39,7 @@ export interface InstanceList {
   readonly instances: readonly ServiceInstance[]
   /** Store index of the newest change that it shows, or of the reading. */
   readonly index: number
-  /** No server can be asked at present: this is what was known before. */
+  /** No member can confirm at present that this is current. */
   readonly stale: boolean
 }
 
@@ -52,8 +52,8 @@ export async function discoverNow(
   { signal, ...look }: DiscoverOptions = {},
 ): Promise<InstanceList> {
   const place = placeOf(name, look)
-  const { addresses, records, index } = await readService(client, place, { signal })
-  return { name: place.name, instances: instancesIn(place, addresses, records), index, stale: false }
+  const { addresses, records, index, isStale } = await readService(client, place, { signal })
+  return { name: place.name, instances: instancesIn(place, addresses, records), index, stale: isStale }
 }
 
 /**

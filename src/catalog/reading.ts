@@ -25,14 +25,22 @@ export interface ServiceKeys {
   /** Whether it has a directory. That stays when the last instance goes. */
   readonly isKnown: boolean
   readonly index: number
+  /** No member could confirm that they are current. */
+  readonly isStale: boolean
 }
 
 /** @throws ClientError; the signal's reason. */
 export async function readService(client: Keys, place: ServicePlace, options: ReadOptions): Promise<ServiceKeys> {
   // Addresses first: a record is written before its address, so that each address finds its record.
-  const { values: addresses, isThere, index } = await readValues(client, place.directory, options)
+  const { values: addresses, isThere, index, isStale } = await readValues(client, place.directory, options)
   const records = place.records === undefined ? undefined : await readValues(client, place.records, options)
-  return { addresses, records: records?.values ?? new Map(), isKnown: isThere, index }
+  return {
+    addresses,
+    records: records?.values ?? new Map(),
+    isKnown: isThere,
+    index,
+    isStale: isStale || records?.isStale === true,
+  }
 }
 
 /** All instances of all services, by name and in that order. @throws RegisterError on a prefix that is none; as `readService`. */
@@ -40,18 +48,24 @@ export async function readAllServices(
   client: Keys,
   look: LookOptions,
   options: ReadOptions,
-): Promise<ReadonlyMap<string, readonly ServiceInstance[]>> {
+): Promise<{ readonly services: ReadonlyMap<string, readonly ServiceInstance[]>; readonly isStale: boolean }> {
   const top = topOf(look)
   const found: [string, readonly ServiceInstance[]][] = []
-  let names = (await readValues(client, top, options)).directories
+  let isStale = false
+  const read = async (directory: string): Promise<Listing> => {
+    const listing = await readValues(client, directory, options)
+    isStale ||= listing.isStale
+    return listing
+  }
+  let names = (await read(top)).directories
   while (names.length > 0) {
     const left = names.values()
     const deeper: string[] = []
     const work = async (): Promise<void> => {
       for (const name of left) {
         const place = placeAt(top, name, look)
-        const { values, directories } = await readValues(client, place.directory, options)
-        const records = place.records === undefined ? undefined : await readValues(client, place.records, options)
+        const { values, directories } = await read(place.directory)
+        const records = place.records === undefined ? undefined : await read(place.records)
         const instances = instancesIn(place, values, records?.values ?? new Map())
         // What only stands between the top and a name with a slash is no service, and neither is a directory of other keys.
         const isEmpty = values.size === 0 && directories.length === 0
@@ -63,7 +77,7 @@ export async function readAllServices(
     await Promise.all(Array.from({ length: READS_AT_ONCE }, work))
     names = deeper
   }
-  return new Map(found.sort(([one], [other]) => (one < other ? -1 : 1)))
+  return { services: new Map(found.sort(([one], [other]) => (one < other ? -1 : 1))), isStale }
 }
 
 /** As `placeOf`, for a name that was found in the store and need not be one that may be registered. */
@@ -78,6 +92,7 @@ export interface Listing {
   readonly directories: readonly string[]
   readonly isThere: boolean
   readonly index: number
+  readonly isStale: boolean
 }
 
 /** @throws ClientError; the signal's reason. */
@@ -85,17 +100,20 @@ export async function readValues(client: Keys, directory: string, options: ReadO
   const values = new Map<string, string>()
   const directories: string[] = []
   try {
-    const { node, index } = await client.get(directory, { signal: options.signal, quorum: options.quorum === true })
+    const { node, index, stale } = await client.get(directory, {
+      signal: options.signal,
+      quorum: options.quorum === true,
+    })
     for (const { key = '', value, dir } of node.nodes ?? []) {
       const id = idIn(directory === '/' ? '' : directory, key)
       if (id !== undefined && dir === true) directories.push(id)
       else if (id !== undefined && value !== undefined) values.set(id, value)
     }
-    return { values, directories, isThere: true, index }
+    return { values, directories, isThere: true, index, isStale: stale === true }
   } catch (error) {
     // A service's name may be so long that no key fits below it.
     const isTooLong = error instanceof ApiError && error.keyLimit !== undefined
     if (!isTooLong && !isNothingThere(error)) throw error
-    return { values, directories, isThere: false, index: error.index }
+    return { values, directories, isThere: false, index: error.index, isStale: error.stale }
   }
 }

@@ -64,6 +64,8 @@ export class ApiError extends ClientError {
   readonly sentence: string
   /** A guest counts as accepted. */
   login: LoginVerdict
+  /** The member said that its data may be old. A key that it does not find may exist. */
+  stale = false
 
   /**
    * @param earlier The same call was sent before, with a fate that nobody knows: then neither is this one's.

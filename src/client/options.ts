@@ -98,7 +98,7 @@ export interface ClientHooks {
 }
 
 export interface ClientOptions {
-  /** Client URLs of one cluster, or `host:port`, which means http. */
+  /** Client URLs of one cluster, or `host:port`. That means https if `tls` names a CA or a certificate, and otherwise http. */
   readonly endpoints: readonly string[]
   /** In which order they are tried; at random by default, so that many clients spread over the members. */
   readonly order?: 'random' | 'given'

@@ -40,7 +40,7 @@ describe('options', () => {
     ['--no-sync member --debug list', ['--no-sync', '--debug', 'member', 'list', '--']],
     ['--ca-file f --cacert g get', ['--ca-file=f', '--ca-file=g', 'get', '--']],
     ['set /a x --ttl 5', ['set', '--ttl=5', '--', '/a', 'x']],
-    ['set /a --ttl=-5 x', ['set', '--ttl=-5', '--', '/a', 'x']],
+    ['set /a --swap-with-value=-5 x', ['set', '--swap-with-value=-5', '--', '/a', 'x']],
     ['mk /q --in-order job', ['mk', '--in-order', '--', '/q', 'job']],
     ['export -o f', ['export', '--output=f', '--']],
     ['-o json export -o f', ['--output=json', 'export', '--output=f', '--']],
@@ -73,12 +73,23 @@ describe('options', () => {
       'render --status-addr host',
       'invalid value "host" for flag -status-addr: "host" is not an address: expected HOST:PORT',
     ],
+    ['set /motd hello world', 'too many arguments: set takes at most 2. Quote an argument that contains spaces'],
+    ['rm /a /b', 'too many arguments: rm takes at most 1. Quote an argument that contains spaces'],
+    ['render now', 'too many arguments: render takes none'],
+    ['set /a --tll 5', 'flag provided but not defined: -tll'],
+    ['set /a 1 -o yaml', 'Unsupported output format: yaml. Expected one of simple, extended, json'],
+    ['set /a 1 --ttl -1', 'invalid value "-1" for flag -ttl: a TTL is not negative'],
+    ['--endpoints= rm /a', 'invalid value "" for flag -endpoints: it is empty'],
+    ...['set /a 1 --swap-with', 'rm /a --with'].flatMap((start) => [
+      [`${start}-value=`, expect.stringContaining('cannot compare with an empty value')],
+      [`${start}-index 0`, expect.stringContaining('no key has that index')],
+    ]),
     ['get /a --output', 'flag needs an argument: -output'],
     ['--=x', 'bad flag syntax: --=x'],
     ['export --patience 11', 'invalid value "11" for flag -patience: Expected a whole number from 0 to 9.'],
     ['export f --nosuch', 'flag provided but not defined: -nosuch'],
   ])('%s is wrong', (line, problem) => {
-    expect(read(line)).toBe(problem)
+    expect(read(line)).toEqual(problem)
   })
 })
 
@@ -106,15 +117,15 @@ describe('arguments', () => {
 
   test('reach the command as they are, whatever they are', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.string()), async (args) => {
+      fc.asyncProperty(fc.array(fc.string(), { maxLength: 2 }), async (args) => {
         const made = program()
         let got: readonly string[] = []
         made.commands
-          .find((command) => command.name() === 'get')
+          .find((command) => command.name() === 'set')
           ?.action((_words, command: Command) => {
             got = command.args
           })
-        const reading = readArguments(made, ['get', '--', ...args])
+        const reading = readArguments(made, ['set', '--', ...args])
         if (reading.kind !== 'run') throw new Error(reading.kind)
         await made.parseAsync([...reading.words], { from: 'user' })
         expect(got).toEqual(args)

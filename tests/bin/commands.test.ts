@@ -200,27 +200,68 @@ test('two questions for a password take a line each, and a command that is start
   expect([held.code, held.stdout]).toEqual([0, 'the rest\n'])
 })
 
-test('a value that no process can have in its environment ends no watcher', async () => {
+/** Its command is a line of shell. */
+function execWatch(key: string, from: number, script: string, ...flags: readonly string[]): Child {
+  return start(['exec-watch', '-r', '--after-index', `${from}`, ...flags, key, '--', 'sh', '-c', script])
+}
+
+test('exec-watch does not pass off a value that no process can have as an empty one', async () => {
   await put('/exec/big', 'x')
-  const from = String(Number((await fetch(`${member.url}/v2/keys/exec/big`)).headers.get('x-etcd-index')))
-  const child = start([
-    'exec-watch',
-    '-r',
-    '--after-index',
-    from,
-    '/exec',
-    '--',
-    'sh',
-    '-c',
-    'echo "<$ETCD_WATCH_VALUE>"',
-  ])
-  await put('/exec/big', 'a\0b')
-  await child.untilOutput(/ETCD_WATCH_VALUE is not set: it has a zero byte/)
-  await put('/exec/big', 'y'.repeat(200_000))
-  await child.untilOutput(/ETCD_WATCH_VALUE is not set: it has 200017 bytes/)
-  await put('/exec/big', 'small')
+  const from = await storeIndex()
+  const child = execWatch('/exec', from, 'echo "<$ETCD_WATCH_VALUE>"')
+  const blind = execWatch('/exec', from, 'printenv ETCD_WATCH_VALUE || echo "<unset>"', '--no-value')
+  for (const value of ['a\0b', 'y'.repeat(200_000), 'small']) await put('/exec/big', value)
   await child.untilOutput(/<small>/)
-  expect(child.stdout.match(/<>/g)).toHaveLength(2)
+  expect(child.stdout).toBe('<small>\n')
+  await child.untilOutput(/not run for \/exec\/big: .* a zero byte.*\n.* 200017 bytes/)
+  await blind.untilOutput(/(<unset>\n){3}/)
+})
+
+test('exec-watch runs one command at a time, reports a failure, and tells of each key of a removed directory', async () => {
+  const from = await storeIndex()
+  for (const value of ['1', '2', '3']) await put('/order/d/a', value)
+  await muster(['rm', '-r', '/order/d'])
+  // The first command has by far the most work.
+  const work = 'if [ "$ETCD_WATCH_VALUE" = 1 ]; then i=0; while [ $i -lt 50000 ]; do i=$((i+1)); done; fi'
+  const child = execWatch('/order', from, `${work}; echo $ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE; exit 3`)
+  await child.untilOutput(/(the command for \/order\/d\/a failed with exit status 3.*){4}/s)
+  await child.untilOutput(/^delete/m)
+  expect(child.stdout).toBe('set /order/d/a 1\nset /order/d/a 2\nset /order/d/a 3\ndelete /order/d/a\n')
+})
+
+test('exec-watch makes up for changes that the history has lost', async () => {
+  for (const name of ['kept', 'changed', 'gone']) await put(`/lost/${name}`, 'old')
+  const child = execWatch('/lost', await storeIndex(), 'echo $ETCD_WATCH_ACTION $ETCD_WATCH_KEY $ETCD_WATCH_VALUE')
+  await put('/lost/kept', 'seen')
+  await child.untilOutput(/seen/)
+  // Its stream must end while it is stopped, or the events would wait in its socket.
+  child.kill('SIGSTOP')
+  onTestFinished(() => child.kill('SIGCONT'))
+  await member.kill()
+  await member.start()
+  await put('/lost/changed', 'new')
+  await muster(['rm', '/lost/gone'])
+  await muster(['purge', '/lost', '--yes'])
+  child.kill('SIGCONT')
+  await child.untilOutput(/changed new/)
+  expect(child.stdout).toBe('set /lost/kept seen\ndelete /lost/gone\nset /lost/changed new\n')
+  expect(child.stderr).toContain('resync')
+})
+
+test('a value that is not UTF-8 is refused, on standard input and as an argument', async () => {
+  const piped = await withInput(['set', '/binary'], Buffer.from([0x30, 0x82, 0xff]))
+  const script = `exec "$0" "$1" set /binary "$(printf '\\202\\377')"`
+  const given = startChild('sh', ['-c', script, NODE, MUSTER], { env: { MUSTER_ENDPOINTS: member.url } })
+  expect([piped.code, (await given.exited).code]).toEqual([1, 1])
+  for (const { stderr } of [piped, given]) expect(stderr).toContain('value is not UTF-8')
+  expect((await fetch(`${member.url}/v2/keys/binary`)).status).toBe(404)
+})
+
+test('dots in a key or a name lead to no other resource', async () => {
+  await put('/dots', 'x')
+  expect(await muster(['get', '../../dots'])).toMatchObject({ code: 0, stdout: 'x\n' })
+  expect((await muster(['user', 'remove', '../../keys/dots'])).code).toBe(1)
+  expect((await fetch(`${member.url}/v2/keys/dots`)).status).toBe(200)
 })
 
 /** The endpoint of a cluster of three: the member, one that is gone, and one that has not started. */

@@ -43,6 +43,7 @@ test('mistakes with commands, flags and keys', async () => {
   const cases = [
     ['put /a 1', 3, "No help topic for 'put'", 'use muster set KEY VALUE'],
     ['set /a 1 --ttl 30sec', 1, 'invalid value "30sec" for flag -ttl: parse error', '--ttl 30'],
+    ['set /a 1 --tll 30', 1, 'flag provided but not defined: -tll', 'did you mean --ttl'],
     ['rm /d', 4, 'Error:  102: Not a file (/d)', 'add -r'],
     ['rmdir /d', 4, 'Error:  108: Directory not empty (/d)', 'muster rm -r'],
     ['get /d', 1, '/d: is a directory', 'muster ls'],
@@ -54,11 +55,6 @@ test('mistakes with commands, flags and keys', async () => {
     expect(second).toMatch(/^muster: hint: /)
     expect(second).toContain(cure)
   }
-  expect(await muster(url, '--no-sync set /b two words')).toEqual({
-    code: 0,
-    stdout: 'two\n',
-    stderr: 'muster: hint: extra arguments were ignored: quote a value that contains spaces\n',
-  })
 })
 
 test('auth enable says what guests may still do, its advice works, and a missing login is named', async () => {

@@ -46,7 +46,7 @@ test('beside odd records every reader shows the good one', async () => {
   const addresses = body.map(({ Service }) => formatAddress({ host: Service.Address, port: Service.Port }))
   expect([...new Set(addresses)].sort()).toEqual(['10.0.0.5:81', '127.0.0.1:80'])
 
-  const services = await readAllServices(client, {}, {})
+  const { services } = await readAllServices(client, {}, {})
   expect(undecodable([...services])).toEqual([])
   expect(services.get('web').map(({ id }) => id)).toContain('good')
 

@@ -31,8 +31,7 @@ describe('keys', () => {
     const odd = '\0\n\r\t %41+&;=#"{[]},:\\\'\x7f\u0080ü☃😀\ufeff'
     await client.set('/odd', odd)
     expect((await client.get('/odd')).node.value).toBe(odd)
-    await client.set('/half', 'a\ud800b')
-    expect((await client.get('/half')).node.value).toBe('a\ufffdb')
+    await expect(client.set('/half', 'a\ud800b')).rejects.toThrow('half of a surrogate pair')
     for (const value of [JSON.stringify({ a: ['b', "c's"] }), '字=水']) {
       expect(encodeForm({ value, ttl: undefined, dir: true })).toBe(`value=${value}&dir=true`)
     }

@@ -12,6 +12,24 @@ afterEach(() => {
   vi.useRealTimers()
 })
 
+describe('with a CA or a certificate', () => {
+  const urlsOf = (texts, tls = { caFile: 'ca.pem' }) => new Endpoints(texts, 'given', tls).urls
+
+  test.for([{ ca: 'PEM' }, { caFile: 'f' }, { cert: 'PEM' }, { connectionFile: 'f' }])(
+    '%o makes HOST:PORT https',
+    (tls) => {
+      expect(urlsOf(['a:2379'], tls)).toEqual(['https://a:2379'])
+      expect(urlsOf(['a:2379'], {})).toEqual(['http://a:2379'])
+    },
+  )
+
+  test('http is refused, but on loopback and beside https', () => {
+    expect(() => urlsOf(['http://127.0.0.1:1', 'http://a:1'])).toThrow('http://a:1 has no TLS: use https://a:1')
+    expect(urlsOf(['http://127.0.0.1:1'])).toHaveLength(1)
+    expect(urlsOf(['http://a:1', 'https://a:2'])).toHaveLength(2)
+  })
+})
+
 describe('the one to ask', () => {
   test('is the first of those given, or any of them', () => {
     expect(new Endpoints([A, B, C], 'given').pick([])).toBe(A)

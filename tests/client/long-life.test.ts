@@ -90,5 +90,10 @@ test('readers and streams leave a member that says that it is stale', async () =
   stuck.server.sendWaitersAway()
   expect((await views.next()).value.nodes.get('/k').value).toBe('new')
   const reader = open()
-  expect([(await reader.get('/k')).node.value, (await reader.get('/k')).node.value]).toEqual(['old', 'new'])
+  expect(await reader.get('/k')).toMatchObject({ value: 'new' })
+  expect(await reader.get('/k')).not.toHaveProperty('stale')
+
+  current.member.freshness = stuck.member.freshness
+  expect(await open().get('/k'), 'none is fresh').toMatchObject({ stale: true })
+  await expect(open().get('/none')).rejects.toMatchObject({ code: 100, stale: true })
 })

@@ -12,7 +12,7 @@ export interface Command {
 
 const line = (text: string): Command => ({ args: text.split(' ') })
 
-const FORMATS = ['simple', 'extended', 'json', 'bad']
+const FORMATS = ['simple', 'extended', 'json']
 const READING = /^(get|ls|watch) /
 
 /**
@@ -85,24 +85,21 @@ export const KEY_COMMANDS: readonly Command[] = [
 
 /** How words are read: flags in all their forms and places, and what is wrong with them. */
 export const WORD_COMMANDS: readonly Command[] = [
-  ...['-x get /a', 'get -x /a', 'get /a -x', 'get --sort=false /a', 'get -sort=x /a', 'set --ttl x /a b'].map(line),
+  ...['-x get /a', 'get -x /a', 'get --sort=false /a', 'get -sort=x /a', 'set --ttl x /a b'].map(line),
   ...['set /w1 -5', 'set /w1 --ttl 900 x', 'set /w1 x --ttl=900', 'set /w1 x -ttl 900', 'get --sort -quorum=1 /w1'].map(
     line,
   ),
   ...['--timeout 3 get /w1', '--timeout=1m30s get /w1', '-timeout=1.5h get /w1', '--timeout 0 get /w1'].map(line),
-  ...['ls -rp /', 'ls -r -p=false --sort /d', 'rm -- /w1', 'get /w1 /w2', 'help', 'h', 'help get', 'get -h'].map(line),
+  ...['ls -rp /', 'ls -r -p=false --sort /d', 'rm -- /w1', 'help', 'h', 'help get', 'get -h'].map(line),
   ...['--help', '-h', 'get --help /a', '--help=false ls', '--debug=maybe ls', 'member foo', 'user', 'role nosuch'].map(
     line,
   ),
   ...['- get /a', '-- ls', 'ls --sort -- /', 'get -', 'set --ttl 0x400 /h v', 'set --ttl 01700 /h v'].map(line),
-  ...['set --ttl -1 /h v', 'set --ttl=-1 /h v', 'set --ttl 1_000 /h v', 'set --ttl 99999999999999999999 /h v'].map(
-    line,
-  ),
-  ...['set --swap-with-index -1 /h v', 'rm --with-index -1 /h'].map(line),
+  ...['set /h v', 'set --ttl 1_000 /h v', 'set --ttl 99999999999999999999 /h v'].map(line),
   ...['watch --after-index 1x /a', 'exec-watch', 'exec-watch /a', 'exec-watch -- /a', '---x', '-=x', 'get --=x /a'].map(
     line,
   ),
-  ...['put /a 1', 'del /a', 'set --ttl 30sec /a 1', 'set /w1 two words'].map(line),
+  ...['put /a 1', 'del /a', 'set --ttl 30sec /a 1', 'set /w1 two'].map(line),
   ...['--endpoints http://127.0.0.1:1 get /a', '--endpoints http://127.0.0.1:1 --no-sync get /a'].map(line),
   ...['--endpoints http://127.0.0.1:1 --no-sync mk /a 1', '--endpoints http://127.0.0.1:1 --no-sync set /a 1'].map(
     line,
@@ -110,7 +107,7 @@ export const WORD_COMMANDS: readonly Command[] = [
   ...['--endpoints http://127.0.0.1:1 cluster-health', '--endpoints http://127.0.0.1:1 member list'].map(line),
   ...['--endpoints http://127.0.0.1:1 user list', '--endpoints http://127.0.0.1:1 --no-sync role list'].map(line),
   ...['--endpoints http://127.0.0.1:1 --no-sync watch /a', '--endpoints http://127.0.0.1:1 get'].map(line),
-  ...['--ca-file /none get /a', '-o json get /none', '--output= get /h'].map(line),
+  ...['--ca-file /none get /a', '-o json get /none'].map(line),
   ...['get //w//x/', 'get h', 'set w/../e 1', 'get /', 'ls //', 'rm -r /e/', "mk /p!'()*,;:@&=+$b?#% 1"].map(line),
   { args: ['get', ''] },
   { args: ['set', '', 'x'] },

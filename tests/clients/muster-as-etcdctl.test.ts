@@ -89,7 +89,8 @@ async function startOne(kind: string): Promise<Server> {
 
 /**
  * Help is each program's own, and muster adds hints on lines of their own. It does not send a change to a second server
- * when the first may have made it, and says so. In messages it shows control characters escaped.
+ * when the first may have made it, and says so. In messages it shows control characters escaped. Its curl commands are quoted for a shell, and
+ * hide passwords.
  */
 function comparable(said: string): string {
   const [stdout = '', rest = ''] = said.split('--- stderr\n')
@@ -99,5 +100,10 @@ function comparable(said: string): string {
     /\n(muster: hint: |stty: |; error #|muster: the change may have)[^\n]*(?=\n|--- ended)/g,
     '',
   )
-  return `${shown}--- stderr\n${stderr.split('\n').map(printable).join('\n')}`
+  return `${shown}--- stderr\n${stderr.split('\n').map(unquotedCurl).map(printable).join('\n')}`
+}
+
+function unquotedCurl(line: string): string {
+  if (!line.startsWith('cURL Command: ')) return line
+  return line.replace(/['"\\]/g, '').replace(/password:[^,}]*/, 'password:')
 }

@@ -33,9 +33,14 @@ export interface BadFlag {
 export interface ArgumentRules {
   /** After the first argument, one with a dash is positional when no option has that name, as in `set /key -5`. */
   readonly takesDashes?: boolean
+  /** For a command that declares no arguments to commander. */
+  readonly argumentsMax?: number
   /** A `--` behind the first argument is an argument. */
   readonly keepsSeparator?: boolean
 }
+
+/** Of the `--output` that all commands share. */
+const FORMATS: readonly string[] = ['simple', 'extended', 'json']
 
 const RULES = new WeakMap<Command, ArgumentRules>()
 
@@ -66,6 +71,8 @@ class ArgumentReader {
   /** Flags of which a later value has replaced an earlier one. */
   readonly #overridden: string[] = []
   readonly #args: string[] = []
+  /** The first argument that looks like a flag. */
+  #unknownFlag: string | undefined
 
   constructor(program: Command, argv: readonly string[]) {
     this.#command = program
@@ -85,14 +92,31 @@ class ArgumentReader {
       if (end !== undefined) return end
     }
     if (this.#isGroup) return { kind: 'help', command: this.#command }
+    const surplus = this.#surplus()
+    if (surplus !== undefined) return surplus
     const own = this.#given.filter(({ owner }) => owner === this.#command)
     const shared = this.#given.filter(({ owner }) => owner !== this.#command)
+    const format = shared.findLast(({ option }) => option.name() === 'output')?.value
+    // A command with an `--output` of its own gets the value, and checks it.
+    if (format !== undefined && !FORMATS.includes(format) && this.#find('output')?.owner !== this.#command)
+      return this.#wrong(`Unsupported output format: ${format}. Expected one of ${FORMATS.join(', ')}`)
     const words = [...shared.map(asWord), ...this.#path, ...own.map(asWord), '--', ...this.#args]
     return { kind: 'run', words, overridden: this.#overridden }
   }
 
   get #isGroup(): boolean {
     return this.#command.parent === null || this.#command.commands.length > 0
+  }
+
+  /** The arguments are not shown: they may be the rest of a secret. */
+  #surplus(): Reading | undefined {
+    const declared = this.#command.registeredArguments
+    const max = RULES.get(this.#command)?.argumentsMax ?? (declared.at(-1)?.variadic ? Infinity : declared.length)
+    if (this.#args.length <= max) return undefined
+    const name = this.#unknownFlag
+    if (name !== undefined) return this.#wrong(`flag provided but not defined: -${name}`, { name })
+    const takes = max === 0 ? 'none' : `at most ${max}. Quote an argument that contains spaces`
+    return this.#wrong(`too many arguments: ${this.#path.join(' ')} takes ${takes}`)
   }
 
   #takeArgument(word: string): Reading | undefined {
@@ -168,6 +192,7 @@ class ArgumentReader {
     if (this.#args.length === 0 || RULES.get(this.#command)?.takesDashes !== true) {
       return this.#wrong(`flag provided but not defined: -${name}`, { name })
     }
+    if (/^[a-z][\w-]*$/i.test(name)) this.#unknownFlag ??= name
     this.#args.push(word)
     return undefined
   }

@@ -26,9 +26,10 @@ import {
 import { say } from './exit.ts'
 import { durationMs, withUnit } from './go-values.ts'
 import { noteConnection } from './hints.ts'
+import type { StaleFlags } from './stale.ts'
 
 /** What commander makes of the options that stand before any command: `command.optsWithGlobals()`. */
-export interface ConnectionFlags extends EndpointFlags {
+export interface ConnectionFlags extends EndpointFlags, StaleFlags {
   /** `USER[:PASSWORD]`. */
   readonly username?: string
   readonly user?: string
@@ -72,9 +73,12 @@ const STANDARD_ERROR: ClientLogger = {
 export function addGlobalOptions(program: Command): Command {
   const options = [
     new Option('--connection <FILE>', 'file with endpoints, CA and token, from muster init (or MUSTER_CONNECTION)'),
-    new Option('--endpoints <URLS>', 'client URLs, comma-separated (default: 127.0.0.1, ports 2379 and 4001)'),
-    new Option('-C, --peers <URLS>', 'the same as --endpoints').hideHelp(),
-    new Option('--endpoint <URLS>', 'the same as --endpoints').hideHelp(),
+    new Option(
+      '--endpoints <URLS>',
+      'client URLs, comma-separated (default: 127.0.0.1, ports 2379 and 4001)',
+    ).argParser(notEmpty),
+    new Option('-C, --peers <URLS>', 'the same as --endpoints').argParser(notEmpty).hideHelp(),
+    new Option('--endpoint <URLS>', 'the same as --endpoints').argParser(notEmpty).hideHelp(),
     new Option('-u, --username <USER[:PASSWORD]>', 'log in as this user; prompts if the password is missing'),
     new Option('--user <USER[:PASSWORD]>', 'the same as --username').hideHelp(),
     new Option('--password-file <FILE>', "file with that user's password; read again when it changes"),
@@ -87,6 +91,7 @@ export function addGlobalOptions(program: Command): Command {
     new Option('--total-timeout <DURATION>', 'timeout of the command, except for watches (default: 5s)').argParser(
       durationMs,
     ),
+    new Option('--allow-stale', 'exit with 0 even if no member can confirm that its data is current'),
     new Option('--no-sync', 'use only the given endpoints, not those that members advertise'),
     new Option('-D, --discovery-srv <DOMAIN>', 'find the endpoints in the SRV records of this domain'),
     new Option('--insecure-discovery', 'also accept SRV records of endpoints without TLS'),
@@ -186,6 +191,12 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
     if (/^\d+$/.test(text) && number >= min && number <= max) return number
     throw new InvalidArgumentError(`Expected a whole number from ${min} to ${max}.`)
   }
+}
+
+/** For an option whose absence means something else, so that an unset variable of a script is no silent default. For commander. */
+export function notEmpty(text: string): string {
+  if (text === '') throw new InvalidArgumentError('it is empty')
+  return text
 }
 
 /** A duration such as `30` or `2m`, as whole seconds. For commander. */

@@ -6,6 +6,7 @@
  */
 import process from 'node:process'
 import type { Command } from 'commander'
+import { printable } from '../../../src/platform/printable.ts'
 import { readArguments } from './arguments.ts'
 import { hint } from './hints.ts'
 
@@ -74,12 +75,12 @@ export async function dispatch(
       return
     }
     case 'unknown':
-      process.stderr.write(`No help topic for '${reading.word}'\n`)
+      process.stderr.write(`No help topic for '${printable(reading.word)}'\n`)
       hint((await import('./usage-hints.ts')).adviceOnCommand(reading.group, reading.word))
       process.exitCode = NO_SUCH_COMMAND
       return
     case 'wrong':
-      await reportUsageError(program, reading.command, reading.problem)
+      await reportUsageError(program, reading.command, printable(reading.problem))
       if (reading.flag !== undefined)
         hint((await import('./usage-hints.ts')).adviceOnFlag(reading.command, reading.flag))
   }

@@ -13,6 +13,7 @@ import { type ListenAddress, parseListen } from '../../../src/agents/ambassador/
 import { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { Endpoints, originOf } from '../../../src/client/failover/endpoints.ts'
+import type { ClientTls } from '../../../src/client/transport/credentials.ts'
 import { packageFolder } from '../../../src/platform/package-version.ts'
 import type { ConsoleCluster } from '../../../src/server/console-proxy/console-server.ts'
 import { type ConnectionFlags, tlsOf } from '../cli/connection.ts'
@@ -82,12 +83,14 @@ function clustersOf(text: string, before: readonly ConsoleCluster[] = []): reado
   const [, name, urls] = /^([^=/]+)=(.+)$/s.exec(text) ?? []
   if (name === undefined || urls === undefined) throw new InvalidArgumentError('expected NAME=URL,URL')
   if (before.some((each) => each.name === name)) throw new InvalidArgumentError(`the name ${name} is already used`)
-  return [...before, { name, endpoints: urlsOf(endpointsIn(urls)) }]
+  // Only a check: whether they need https depends on options that may come later.
+  urlsOf(endpointsIn(urls))
+  return [...before, { name, endpoints: endpointsIn(urls) }]
 }
 
-function urlsOf(texts: readonly string[]): readonly string[] {
+function urlsOf(texts: readonly string[], tls?: ClientTls): readonly string[] {
   try {
-    const { urls } = new Endpoints(texts, 'given')
+    const { urls } = new Endpoints(texts, 'given', tls)
     const withPath = urls.find((url) => originOf(url) !== url)
     if (withPath !== undefined)
       throw new RangeError(`cannot serve a console for ${withPath}: name members without a path`)
@@ -101,7 +104,7 @@ function urlsOf(texts: readonly string[]): readonly string[] {
 /** Opens the console of the first member that has one; the exit status. */
 async function openMember(flags: ConsoleFlags): Promise<number> {
   const { endpoints } = await serversOf(flags)
-  const urls = urlsOf(endpoints)
+  const urls = urlsOf(endpoints, tlsOf(flags))
   await using client = new MusterClient({ endpoints: urls, syncMs: 0, tls: tlsOf(flags) })
   const failures: string[] = []
   for (const url of urls) {
@@ -127,7 +130,9 @@ async function serve(flags: ConsoleFlags): Promise<number> {
   const { host, port } = flags.listen ?? { host: '127.0.0.1', port: 0 }
   const { ConsoleServer } = await import('../../../src/server/console-proxy/console-server.ts')
   const server = new ConsoleServer({
-    clusters: flags.cluster ?? [await clusterAtEndpoints(flags)],
+    clusters: flags.cluster?.map((each) => ({ ...each, endpoints: urlsOf(each.endpoints, tlsOf(flags)) })) ?? [
+      await clusterAtEndpoints(flags),
+    ],
     folder,
     tls: tlsOf(flags),
     log: { debug() {}, info() {}, warn: tell, error: tell },
@@ -147,7 +152,7 @@ async function serve(flags: ConsoleFlags): Promise<number> {
 }
 
 async function clusterAtEndpoints(flags: ConsoleFlags): Promise<ConsoleCluster> {
-  const urls = urlsOf((await serversOf(flags)).endpoints)
+  const urls = urlsOf((await serversOf(flags)).endpoints, tlsOf(flags))
   return { name: new URL(urls[0] as string).hostname, endpoints: urls }
 }
 

@@ -13,7 +13,7 @@ import { tlsSentence } from '../../../src/client/transport/tls-failures.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
 import { verifyingOptions } from '../../../src/platform/tls-trust.ts'
 import { ownClientUrl } from '../../../src/server/config/own-url.ts'
-import { type ConnectionFlags, connectionCa, tlsFilesOf } from '../cli/connection.ts'
+import { type ConnectionFlags, connectionCa, tlsFilesOf, tlsOf } from '../cli/connection.ts'
 import { areServersGiven, areServersInVariables, ourVariable, serversOf, variable } from '../cli/endpoints.ts'
 import { adviceOn, hint } from '../cli/hints.ts'
 
@@ -72,7 +72,11 @@ async function askedFor(flags: HealthcheckFlags): Promise<Asked> {
     return { urls: [ownClientUrl(process.env, await folderUrls())], isOwn: true }
   }
   const { endpoints, servername } = await serversOf(flags)
-  return { urls: new Endpoints(endpoints, 'given').urls, isOwn: false, servername }
+  return {
+    urls: new Endpoints(endpoints, 'given', tlsOf(flags)).urls,
+    isOwn: false,
+    servername,
+  }
 }
 
 /** Where the member listens whose file of options the environment names. */

@@ -4,6 +4,7 @@
  * Owns: the commands, their flags and sentences. `promote` and `--wait` are muster's own.
  */
 import type { Command } from 'commander'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { printLine } from '../cli/output.ts'
 import { Cluster, type Member, parseJson } from '../etcdctl/cluster.ts'
@@ -59,9 +60,14 @@ async function add(made: Command): Promise<void> {
   const named = (await membersOf(cluster)).flatMap((member) =>
     member.peerURLs.map((peerUrl) => `${member.id === id ? name : member.name}=${peerUrl}`),
   )
-  printLine('', `ETCD_NAME=${JSON.stringify(name)}`)
-  printLine(`ETCD_INITIAL_CLUSTER=${JSON.stringify(named.join(','))}`)
+  printLine('', `ETCD_NAME=${quoted(name)}`)
+  printLine(`ETCD_INITIAL_CLUSTER=${quoted(named.join(','))}`)
   printLine('ETCD_INITIAL_CLUSTER_STATE="existing"')
+}
+
+/** In double quotes, as etcdctl has it, where those are safe in a shell. */
+function quoted(text: string): string {
+  return /[$`"\\!\p{Cc}]/u.test(text) ? commandLine([text]) : `"${text}"`
 }
 
 /** Nobody gives a vote by hand: muster's members get theirs once they have caught up, etcd's have it at once. */

@@ -11,14 +11,18 @@
 import process from 'node:process'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { Choice, shuffled } from '../../../src/client/failover/choice.ts'
+import { firstFresh } from '../../../src/client/failover/fresh-member.ts'
 import { failoverUrls } from '../../../src/client/failover/own-cluster.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { Http } from '../../../src/client/transport/http.ts'
 import { ShortWire } from '../../../src/client/transport/short-wire.ts'
 import { isPlain, isUnknownCa, refusalOf, tlsSentence } from '../../../src/client/transport/tls-failures.ts'
+import { printable } from '../../../src/platform/printable.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { PublishedUrls } from '../cli/endpoints.ts'
 import { hintLine, httpsAdvice, noteConnection } from '../cli/hints.ts'
+import { reportStale } from '../cli/stale.ts'
 import { NotYet } from '../cluster/retry.ts'
 import { AskFailed, ClusterFailed, CommandFailed, INVALID_JSON, reported, STATUS } from './failures.ts'
 
@@ -26,6 +30,7 @@ const TIMEOUT_MS_DEFAULT = 2_000
 const TOTAL_TIMEOUT_MS_DEFAULT = 5_000
 /** The longest that a timer can wait: some 24 days. */
 const NO_LIMIT_MS = 2 ** 31 - 1
+const PASSWORD_FIELD = /"password":"(?:[^"\\]|\\.)*"/
 
 /** One request. */
 export interface Question {
@@ -48,6 +53,8 @@ export interface Reply {
   readonly index: number
   readonly text: string
   readonly denial?: string | undefined
+  /** The member says that its data may be old, and no fresh one was found. */
+  readonly isStale: boolean
 }
 
 /** A member as `/v2/members` shows it. */
@@ -68,6 +75,7 @@ interface ListedMember extends Omit<Member, 'peerURLs' | 'clientURLs'> {
 export class Cluster {
   readonly options: ClientOptions
   readonly debug: boolean
+  readonly #flags: ConnectionFlags
   readonly #http: Http
   readonly #timeoutMs: number
   readonly #totalMs: number
@@ -77,6 +85,7 @@ export class Cluster {
 
   private constructor(flags: ConnectionFlags, options: ClientOptions) {
     this.options = options
+    this.#flags = flags
     this.debug = flags.debug === true
     this.#http = new Http({ ...options, retry: { attemptsMax: 1 } }, (settings) => new ShortWire(settings))
     this.#timeoutMs = timerMs(flags.timeout ?? TIMEOUT_MS_DEFAULT) || NO_LIMIT_MS
@@ -115,7 +124,7 @@ export class Cluster {
 
   /** A line for `--debug`. */
   note(line: string): void {
-    if (this.debug) process.stderr.write(`${line}\n`)
+    if (this.debug) process.stderr.write(`${printable(line)}\n`)
   }
 
   /** The members. @throws ClusterFailed; AskFailed. */
@@ -149,8 +158,21 @@ export class Cluster {
     }
   }
 
-  /** Asks one server after the other. @throws ClusterFailed when none could answer; AskFailed when time ran out or it is refused for now. */
+  /**
+   * Asks one server after the other. A read goes on to a fresh member. If there is none, it returns what a stale one says, and sets the exit status.
+   * @throws ClusterFailed when none could answer; AskFailed when time ran out or it is refused for now.
+   */
   async ask(question: Question): Promise<Reply> {
+    const reply = await this.#askAny(question)
+    if (!reply.isStale || question.method !== 'GET') return reply
+    const fresh = await firstFresh(this.#http, this.endpoints)
+    if (fresh !== undefined) this.#choice.use(fresh)
+    const best = fresh === undefined ? reply : await this.#askAny(question)
+    if (best.isStale && question.waits !== true) process.exitCode = reportStale(this.#flags)
+    return best
+  }
+
+  async #askAny(question: Question): Promise<Reply> {
     const total = question.waits === true ? undefined : AbortSignal.timeout(this.#totalMs)
     const failures: string[] = []
     const hints = new Set<string>()
@@ -247,10 +269,12 @@ export class Cluster {
     this.note(`got endpoints(${this.endpoints.join(',')}) after sync`)
   }
 
-  #showCurl(endpoint: string, { method, target, body }: Question): void {
+  #showCurl(endpoint: string, { method, target, body, json }: Question): void {
     if (!this.debug) return
-    const data = body === undefined ? '' : ` -d ${JSON.stringify(body)}`
-    process.stderr.write(`cURL Command: curl -X ${method} ${endpoint}${target}${data}\n`)
+    // A body in JSON may hold the password of a user.
+    const data =
+      body === undefined ? [] : ['-d', json === true ? body.replace(PASSWORD_FIELD, '"password":"***"') : body]
+    this.note(`cURL Command: ${commandLine(['curl', '-X', method, endpoint + target, ...data])}`)
   }
 }
 

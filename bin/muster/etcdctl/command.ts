@@ -8,9 +8,7 @@ import { type ArgumentRules, withArgumentRules } from '../cli/arguments.ts'
 import { likeEtcdctl } from '../cli/dispatch.ts'
 import { concluding } from './failures.ts'
 
-/**
- * Adds a command to a group. `args` is for the help only: each command looks at its arguments itself, as etcdctl's do.
- */
+/** Adds a command to a group. @param args One word for each argument that it takes. It reports a missing one itself, in etcdctl's words. */
 export function command(
   group: Command,
   name: string,
@@ -19,7 +17,9 @@ export function command(
   rules: ArgumentRules = {},
 ): Command {
   const added = group.command(name).description(description).usage(`[options] ${args}`.trim())
-  return likeEtcdctl(withArgumentRules(added, { takesDashes: true, ...rules })).allowExcessArguments()
+  // For members, users and roles etcdctl refuses surplus arguments too, so those commands keep its words.
+  const argumentsMax = group.parent !== null || args.includes('...') ? Infinity : (args.match(/\S+/g)?.length ?? 0)
+  return likeEtcdctl(withArgumentRules(added, { takesDashes: true, argumentsMax, ...rules })).allowExcessArguments()
 }
 
 /** Adds a group of commands, e.g. `member`. */

@@ -11,14 +11,16 @@ export type Pairs = Readonly<Record<string, string | Buffer | number | boolean |
 const PATH_PLAIN = /[\w.~$&+,/:;=@-]/
 const FORM_PLAIN = /[\w.~-]/
 
-/** `/v2/keys` with a key: `..`, `.` and empty names are resolved, a slash at the end stays. */
+/** `/v2/keys` with a key: `..`, `.` and empty names are resolved within the key, a slash at the end stays. */
 export function keyUrl(key: string, query: Pairs): string {
   const text = encodePairs(query)
   return `${escaped(joined('/v2/keys', key), PATH_PLAIN, '%20')}${text === '' ? '' : `?${text}`}`
 }
 
-/** A path below `/v2`, e.g. of a user. */
+/** A path below `/v2`, e.g. of a user. @throws RangeError on a name that would lead to another resource. */
 export function pathUrl(...names: readonly string[]): string {
+  const astray = names.find((name) => name.split('/').includes('..'))
+  if (astray !== undefined) throw new RangeError(`"${astray}" is not a name: it has ".." in it`)
   return escaped(
     joined('/v2', names.filter((name) => name !== '').join('/')).replace(/(?<=.)\/$/, ''),
     PATH_PLAIN,
@@ -46,8 +48,8 @@ export function cleanPath(path: string): string {
 }
 
 function joined(prefix: string, path: string): string {
-  const clean = cleanPath(`${prefix}/${path}`)
-  return path.endsWith('/') && clean !== '/' ? `${clean}/` : clean
+  const clean = cleanPath(prefix + cleanPath(path))
+  return path.endsWith('/') ? `${clean}/` : clean
 }
 
 function formText(value: string | Buffer | number | boolean): string {

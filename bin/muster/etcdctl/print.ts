@@ -3,7 +3,6 @@
  *
  * Owns: the three forms, and JSON as Go writes it. Leaves to others: what was asked (keys, watch).
  */
-import process from 'node:process'
 import type { EventJson, NodeJson } from '../../../src/client/keys/node.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { print } from '../cli/output.ts'
@@ -16,8 +15,7 @@ const SHORT_FORMS: Readonly<Record<string, string>> = { '\\b': '\\u0008', '\\f':
 export function printEvent(event: EventJson, index: number, format = 'simple'): void {
   if (format === 'simple') print(event.action === 'delete' ? previous(event) : (event.node.value ?? ''))
   else if (format === 'extended') print(extended(event, index))
-  else if (format === 'json') print(eventJson(event))
-  else process.stderr.write(`Unsupported output format: ${format}\n`)
+  else print(eventJson(event))
 }
 
 /** An event as Go marshals it, on one line. */

@@ -4,10 +4,6 @@
  * Owns: which errors of the keys API are mistakes with a cure. A key that is missing or already exists is an ordinary answer for `get`
  * and `mk`, which scripts ask for on purpose, so those get none.
  */
-import type { Command } from 'commander'
-
-/** Commands that take a value after the key. */
-const WRITERS: ReadonlySet<string> = new Set(['set', 'mk', 'update'])
 
 /** What to do about an error of the keys API. @param message As etcdctl prints it: the code comes first. */
 export function adviceOnKeyError(command: string, message: string): string | undefined {
@@ -27,18 +23,4 @@ export function adviceOnKeyError(command: string, message: string): string | und
     default:
       return undefined
   }
-}
-
-/** etcdctl silently ignores extra arguments and unknown flags after the key. So do we, but not silently. */
-export async function adviceOnExtras(made: Command): Promise<string | undefined> {
-  const isWriter = WRITERS.has(made.name())
-  const extras = made.args.slice(isWriter ? 2 : 1)
-  if (extras.length === 0) return undefined
-  const [, flag] = extras.map((extra) => /^--?([a-z][\w-]*)(=|$)/i.exec(extra)).find((found) => found !== null) ?? []
-  if (flag === undefined) {
-    // They are not shown: they may be the rest of a secret.
-    return `extra arguments were ignored: ${isWriter ? 'quote a value that contains spaces' : `${made.name()} takes one key`}`
-  }
-  const { adviceOnFlag } = await import('../cli/usage-hints.ts')
-  return `the unknown flag -${flag} was ignored: ${adviceOnFlag(made, { name: flag }) ?? `see muster ${made.name()} --help`}`
 }

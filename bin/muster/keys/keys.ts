@@ -5,21 +5,21 @@
  * outcomes are shown (print).
  */
 
-import { Buffer } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import process from 'node:process'
-import type { Command } from 'commander'
+import { type Command, InvalidArgumentError } from 'commander'
 import type { EventJson, NodeJson } from '../../../src/client/keys/node.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { integer, withUnit } from '../cli/go-values.ts'
-import { hint, hintLine } from '../cli/hints.ts'
+import { hintLine } from '../cli/hints.ts'
 import { printNames } from '../cli/output.ts'
-import { Cluster, parseJson, type Question } from '../etcdctl/cluster.ts'
+import { Cluster, parseJson, type Question, type Reply } from '../etcdctl/cluster.ts'
 import { acting, command, examples } from '../etcdctl/command.ts'
 import { AskFailed, CommandFailed, INVALID_JSON, reported, STATUS } from '../etcdctl/failures.ts'
 import { encodePairs, keyUrl, type Pairs } from '../etcdctl/go-url.ts'
 import { printEvent } from '../etcdctl/print.ts'
-import { adviceOnExtras, adviceOnKeyError } from './key-hints.ts'
+import { adviceOnKeyError } from './key-hints.ts'
 
 /** Bytes of a value that standard input may hold: more than any member takes. */
 const STDIN_BYTES_MAX = 64 * 1024 * 1024
@@ -38,7 +38,7 @@ interface KeyFlags extends ConnectionFlags {
   readonly p?: boolean
 }
 
-const TTL = ['--ttl <SECONDS>', 'time to live; 0 never expires', withUnit(integer)] as const
+const TTL = ['--ttl <SECONDS>', 'time to live; 0 never expires', withUnit(ttlSeconds)] as const
 
 /** Adds the commands. */
 export function addKeyCommands(program: Command): void {
@@ -54,8 +54,8 @@ export function addKeyCommands(program: Command): void {
   command(program, 'rm', 'remove a key or a directory', '<key>')
     .option('--dir', 'allow removing an empty directory')
     .option('-r, --recursive', 'remove a directory with everything in it')
-    .option('--with-value <VALUE>', 'only if the key has this value')
-    .option('--with-index <INDEX>', 'only if the key was last modified at this index', integer)
+    .option('--with-value <VALUE>', 'only if the key has this value', comparedValue)
+    .option('--with-index <INDEX>', 'only if the key was last modified at this index', comparedIndex)
     .addHelpText('after', examples('rm /a', 'rm /services -r', 'rm /lock --with-value mine'))
     .action(onKey(remove))
   command(program, 'rmdir', 'remove a key or an empty directory', '<key>')
@@ -75,8 +75,8 @@ export function addKeyCommands(program: Command): void {
     .action(onKey(list, '/'))
   command(program, 'set', 'set the value of a key', '<key> [value]')
     .option(...TTL)
-    .option('--swap-with-value <VALUE>', 'only if the key has this value')
-    .option('--swap-with-index <INDEX>', 'only if the key was last modified at this index', integer)
+    .option('--swap-with-value <VALUE>', 'only if the key has this value', comparedValue)
+    .option('--swap-with-index <INDEX>', 'only if the key was last modified at this index', comparedIndex)
     .addHelpText('after', examples('set /a 1', 'set /a --ttl 30 <file', 'set /a 2 --swap-with-value 1', 'set -- /a -5'))
     .action(onKey(set))
   command(program, 'setdir', 'create a directory, replacing a key of that name', '<key>')
@@ -107,7 +107,6 @@ function onKey(work: Work, keyDefault?: string): ReturnType<typeof acting> {
         'Error:  key required',
         hintLine(`usage: muster ${made.name()} ${made.usage()}`),
       )
-    hint(await adviceOnExtras(made))
     try {
       await work(cluster, key, flags, made.args)
     } catch (error) {
@@ -129,7 +128,7 @@ async function make(cluster: Cluster, key: string, flags: KeyFlags, args: readon
 
 async function set(cluster: Cluster, key: string, flags: KeyFlags, args: readonly string[]): Promise<void> {
   const form = { value: await readValue(args), ttl: ttlOf(flags) }
-  const query = { prevValue: flags.swapWithValue || undefined, prevIndex: indexOf(flags.swapWithIndex) }
+  const query = { prevValue: flags.swapWithValue, prevIndex: flags.swapWithIndex }
   const { event, index } = await put(cluster, key, query, form)
   printEvent(event, index, flags.output)
 }
@@ -156,8 +155,8 @@ async function remove(cluster: Cluster, key: string, flags: KeyFlags): Promise<v
   const query = {
     dir: flags.dir,
     recursive: flags.recursive,
-    prevValue: flags.withValue || undefined,
-    prevIndex: indexOf(flags.withIndex),
+    prevValue: flags.withValue,
+    prevIndex: flags.withIndex,
   }
   const { event, index } = await ask(cluster, { method: 'DELETE', target: keyUrl(key, query), once: true })
   if (event.node.dir !== true || !isSimple(flags)) printEvent(event, index, flags.output)
@@ -196,18 +195,25 @@ interface FoundEvent {
   readonly index: number
 }
 
-function read(cluster: Cluster, key: string, { sort, quorum, recursive }: KeyFlags): Promise<FoundEvent> {
-  const query = { quorum: quorum === true, recursive: recursive === true, sorted: sort === true }
-  return ask(cluster, { method: 'GET', target: keyUrl(key, query) })
+async function read(cluster: Cluster, key: string, flags: KeyFlags): Promise<FoundEvent> {
+  const query = { quorum: flags.quorum === true, recursive: flags.recursive === true, sorted: flags.sort === true }
+  const reply = await cluster.ask({ method: 'GET', target: keyUrl(key, query) })
+  // A script may take status 4 to mean that the key does not exist.
+  if (reply.status === 404 && reply.isStale && flags.allowStale !== true)
+    throw new CommandFailed(STATUS.unhealthy, `Error:  ${refusal(reply.text)}`)
+  return foundIn(reply)
 }
 
 function put(cluster: Cluster, key: string, query: Pairs, form: Pairs, once = false): Promise<FoundEvent> {
   return ask(cluster, { method: 'PUT', target: keyUrl(key, query), body: encodePairs(form), once })
 }
 
-/** @throws AskFailed with the server's message when it refuses. */
 async function ask(cluster: Cluster, question: Question): Promise<FoundEvent> {
-  const { status, index, text } = await cluster.ask(question)
+  return foundIn(await cluster.ask(question))
+}
+
+/** @throws AskFailed with the server's message when it refuses. */
+function foundIn({ status, index, text }: Reply): FoundEvent {
   if (status === 200 || status === 201) return { event: eventOf(text), index }
   throw new AskFailed(refusal(text))
 }
@@ -226,9 +232,25 @@ export function refusal(text: string): string {
   return printable(`${said?.errorCode ?? 0}: ${said?.message ?? ''} (${said?.cause ?? ''}) [${said?.index ?? 0}]`)
 }
 
-/** 0: none. A negative one becomes the index that Go makes of it, which no key has: the comparison fails, as etcdctl's does. */
-function indexOf(given = 0): string | undefined {
-  return given === 0 ? undefined : `${BigInt.asUintN(64, BigInt(given))}`
+/** etcdctl takes an empty value for no condition, so a script with an unset variable overwrites anything. */
+function comparedValue(text: string): string {
+  if (text === '')
+    throw new InvalidArgumentError('the API cannot compare with an empty value. Compare the index instead')
+  return text
+}
+
+/** Likewise with index 0. */
+function comparedIndex(text: string): number {
+  const index = integer(text)
+  if (index < 1) throw new InvalidArgumentError('no key has that index. To write only a new key, use muster mk')
+  return index
+}
+
+/** etcdctl takes a negative TTL for none, so a key that is overdue would stay for ever. */
+function ttlSeconds(text: string): number {
+  const seconds = integer(text)
+  if (seconds < 0) throw new InvalidArgumentError('a TTL is not negative')
+  return seconds
 }
 
 /** Of directories etcdctl says nothing in this form. */
@@ -236,7 +258,6 @@ function isSimple({ output = 'simple' }: KeyFlags): boolean {
   return output === 'simple'
 }
 
-/** Not positive: none, as etcdctl takes it. */
 function ttlOf({ ttl = 0 }: KeyFlags): number | undefined {
   return ttl > 0 ? ttl : undefined
 }
@@ -244,6 +265,8 @@ function ttlOf({ ttl = 0 }: KeyFlags): number | undefined {
 /** The second argument, or all of standard input. @throws CommandFailed when there is neither. */
 async function readValue(args: readonly string[]): Promise<string | Buffer> {
   const [, value] = args
+  // Node.js has put that character in the place of each byte that is not UTF-8.
+  if (value?.includes('\ufffd')) throw notText('If it really has the character U+FFFD, give it on standard input')
   if (value !== undefined) return value
   const pieces: Buffer[] = []
   let bytes = 0
@@ -258,5 +281,16 @@ async function readValue(args: readonly string[]): Promise<string | Buffer> {
       'Error:  value required',
       hintLine('give the value after the key, separated by a space, or on standard input'),
     )
-  return Buffer.concat(pieces)
+  const whole = Buffer.concat(pieces)
+  if (!isUtf8(whole)) throw notText('Convert text with iconv')
+  return whole
+}
+
+/** The API returns values in JSON, which would replace such bytes. */
+function notText(advice: string): CommandFailed {
+  return new CommandFailed(
+    STATUS.wrong,
+    'Error:  value is not UTF-8, so it could not be read back',
+    hintLine(`encode binary data with base64. ${advice}`),
+  )
 }

@@ -15,7 +15,8 @@ import { ApiError } from '../../../src/client/errors.ts'
 import type { EventJson } from '../../../src/client/keys/node.ts'
 import type { ClientHooks } from '../../../src/client/options.ts'
 import { printable } from '../../../src/platform/printable.ts'
-import type { ConnectionFlags } from '../cli/connection.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
+import { type ConnectionFlags, wholeNumber } from '../cli/connection.ts'
 import { say } from '../cli/exit.ts'
 import { integer } from '../cli/go-values.ts'
 import { print, printNames } from '../cli/output.ts'
@@ -24,13 +25,20 @@ import { acting, command, examples } from '../etcdctl/command.ts'
 import { AskFailed, CommandFailed, reported, STATUS } from '../etcdctl/failures.ts'
 import { keyUrl } from '../etcdctl/go-url.ts'
 import { printEvent } from '../etcdctl/print.ts'
-import { ExecPool } from './exec-pool.ts'
+import { changesOf } from './caught-up-watch.ts'
+import { ExecPool, RUNNING_MAX } from './exec-pool.ts'
 import { eventOf, refusal } from './keys.ts'
 
 interface WatchFlags extends ConnectionFlags {
   readonly forever?: boolean
   readonly afterIndex?: number
   readonly recursive?: boolean
+}
+
+interface ExecFlags extends WatchFlags {
+  readonly parallel: number
+  /** False with `--no-value`. */
+  readonly value: boolean
 }
 
 const NO_LOGIN = '110: The request requires user authentication (Insufficient credentials) [0]'
@@ -42,7 +50,7 @@ so on standard error, and -o json prints {"action":"resync","index":INDEX}. Read
 
 const EXEC_HELP = `
 The command finds the change in ETCD_WATCH_ACTION, ETCD_WATCH_KEY, ETCD_WATCH_VALUE and ETCD_WATCH_MODIFIED_INDEX. It runs once
-for each change, in parallel, at most 64 at a time.`
+for each change, in order and one at a time. If changes were lost, it runs for each key that differs now, as "set" or "delete".`
 
 /** Adds the commands. */
 export function addWatchCommands(program: Command): void {
@@ -58,6 +66,13 @@ export function addWatchCommands(program: Command): void {
   })
     .option(...AFTER_INDEX)
     .option('-r, --recursive', 'include the keys below it')
+    .option(
+      '--parallel <COUNT>',
+      'run so many at a time; an older change may then finish last',
+      wholeNumber(1, RUNNING_MAX),
+      1,
+    )
+    .option('--no-value', 'leave ETCD_WATCH_VALUE out, for values that are large or secret')
     .addHelpText('after', EXEC_HELP)
     .addHelpText('after', examples("exec-watch -r /services -- sh -c 'echo $ETCD_WATCH_KEY'"))
     .action(acting(execWatch))
@@ -73,14 +88,15 @@ async function watch(made: Command): Promise<void> {
     await printNext(cluster, key, flags)
     return
   }
-  await follow(cluster, key, flags, {
-    event: async (event, index) => {
-      if (event.node.dir !== true) printChange(event, index, flags)
+  const { afterIndex = 0, recursive = false } = flags
+  await following(cluster, async (client) => {
+    for await (const seen of client.watch(key, { recursive, from: afterIndex > 0 ? afterIndex + 1 : 0 })) {
+      if (seen.kind === 'resync') {
+        say(`resync: changes up to index ${seen.index} may be lost, read the keys again`)
+        if (flags.output === 'json') print(JSON.stringify({ action: 'resync', index: seen.index }))
+      } else if (seen.event.node.dir !== true) printChange(seen.event, seen.index, flags)
       if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
-    },
-    resync: (index) => {
-      if (flags.output === 'json') print(JSON.stringify({ action: 'resync', index }))
-    },
+    }
   })
 }
 
@@ -115,25 +131,24 @@ function printChange(event: EventJson, index: number, { recursive, output }: Wat
 }
 
 async function execWatch(made: Command): Promise<void> {
-  const flags: WatchFlags = made.optsWithGlobals()
+  const flags: ExecFlags = made.optsWithGlobals()
   await using cluster = await Cluster.open(flags)
   const { key, argv } = keyAndCommand(made.args)
   process.once('SIGINT', () => process.exit(0))
-  const children = new ExecPool(argv)
-  await follow(cluster, key, flags, {
-    event: async (event) => {
-      const { node } = event
-      if (node.dir === true) process.stderr.write(`Ignored dir ${printable(node.key ?? '')} change\n`)
+  const children = new ExecPool(argv, flags.parallel)
+  await following(cluster, async (client) => {
+    for await (const { action, node } of changesOf(client, key, flags)) {
+      const { key: changed = '', value = '', modifiedIndex = 0 } = node
+      if (node.dir === true) process.stderr.write(`Ignored dir ${printable(changed)} change\n`)
       else {
-        await children.start({
-          ETCD_WATCH_ACTION: event.action,
-          ETCD_WATCH_MODIFIED_INDEX: `${node.modifiedIndex ?? 0}`,
-          ETCD_WATCH_KEY: node.key ?? '',
-          ETCD_WATCH_VALUE: node.value ?? '',
+        await children.start(changed, {
+          ETCD_WATCH_ACTION: action,
+          ETCD_WATCH_MODIFIED_INDEX: `${modifiedIndex}`,
+          ETCD_WATCH_KEY: changed,
+          ETCD_WATCH_VALUE: flags.value ? value : undefined,
         })
       }
-    },
-    resync: () => {},
+    }
   })
 }
 
@@ -143,30 +158,19 @@ function keyAndCommand(args: readonly string[]): { readonly key: string; readonl
   if (first === undefined || second === undefined || (second === '--' && args.length === 2)) {
     throw new CommandFailed(STATUS.wrong, 'Error:  key and command to exec required')
   }
-  if (args.indexOf('--') > 0) return { key: first, argv: args.slice(args.indexOf('--') + 1) }
+  if (second === '--') return { key: first, argv: args.slice(2) }
+  if (args.indexOf('--') > 1)
+    throw new CommandFailed(STATUS.wrong, 'Error:  too many arguments: exec-watch takes one key')
   return { key: args.at(-1) as string, argv: args.slice(0, -1) }
 }
 
-interface Follower {
-  event(event: EventJson, index: number): Promise<void>
-  /** Events up to this index were lost. */
-  resync(index: number): void
-}
-
-/** All changes, for ever. */
-async function follow(cluster: Cluster, key: string, flags: WatchFlags, follower: Follower): Promise<void> {
-  const { afterIndex = 0, recursive = false } = flags
+/** Runs a loop that outlasts failures of members. */
+async function following(cluster: Cluster, loop: (client: MusterClient) => Promise<void>): Promise<void> {
   await using client = new MusterClient({ ...cluster.options, hooks: outageNotes(cluster) })
   // The client would learn of the other members only a second later. If it fails now, it tries again then.
   if (cluster.hasAdvertisedUrls) await client.sync().catch(() => {})
   try {
-    for await (const seen of client.watch(key, { recursive, from: afterIndex > 0 ? afterIndex + 1 : 0 })) {
-      if (seen.kind === 'event') await follower.event(seen.event, seen.index)
-      else {
-        say(`resync: changes up to index ${seen.index} may be lost, read the keys again`)
-        follower.resync(seen.index)
-      }
-    }
+    await loop(client)
   } catch (error) {
     // In the form in which etcdctl prints it.
     if (error instanceof ApiError && error.status === 401) throw reported(STATUS.refused, new AskFailed(NO_LOGIN))
@@ -179,7 +183,7 @@ function outageNotes(cluster: Cluster): ClientHooks {
   let isOut = false
   return {
     request: ({ method, target, endpoint, status }) => {
-      cluster.note(`cURL Command: curl -X ${method} ${endpoint}${target}`)
+      cluster.note(`cURL Command: ${commandLine(['curl', '-X', method, endpoint + target])}`)
       if (!isOut || status === 0 || status >= 500) return
       isOut = false
       say(`going on with ${endpoint}`)

@@ -15,6 +15,7 @@ import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
 import { collect } from '../cli/go-values.ts'
 import { write } from '../cli/output.ts'
+import { reportStale } from '../cli/stale.ts'
 import { INSTANCE_FORMS, type InstanceForm, instanceText, servicesText } from './instance-text.ts'
 import { addLookupOptions, type LookupFlags, lookupOf } from './lookup-flags.ts'
 
@@ -35,7 +36,7 @@ includes those that are critical or draining, and says why they are.
 --follow prints the whole list now and after each change: JSON on one line, other formats followed by an empty line.
 If no server answers, the last list stays valid. Standard error says so, and JSON is printed again with "stale":true.
 
-Exit status: 0 done; 1 no server answered; 4 no instance (without --follow).
+Exit status: 0 done; 1 no server answered; 4 no instance; 5 the list may be stale. With --follow, 4 and 5 do not occur.
 
 Examples:
   muster discover
@@ -85,8 +86,12 @@ async function run(name: string | undefined, flags: DiscoverFlags): Promise<numb
       ...(await connectionOf(flags)),
       ...(flags.follow === true ? { hooks: { retry: ({ error }) => shown.failed(error) } } : {}),
     })
-    if (name === undefined) return await listServices(client, options, form === 'json' ? form : 'table')
-    if (flags.follow !== true) return await listInstances(client, name, options, form)
+    if (name === undefined || flags.follow !== true) {
+      const { status, isStale } = await (name === undefined
+        ? listServices(client, options, form === 'json' ? form : 'table')
+        : listInstances(client, name, options, form))
+      return (isStale && reportStale(flags)) || status
+    }
     let isFirst = true
     for await (const list of discover(client, name, options)) {
       shown.show(list)
@@ -111,10 +116,15 @@ async function sayIfUnknown(client: MusterClient, name: string, options: Discove
   if (read?.isThere === false) say(`there is no service "${place.name}" below ${topOf(options)} yet: waiting for it`)
 }
 
-async function listServices(client: MusterClient, options: DiscoverOptions, form: 'table' | 'json'): Promise<number> {
-  const services = await readAllServices(client, options, options)
+interface Listed {
+  readonly status: number
+  readonly isStale: boolean
+}
+
+async function listServices(client: MusterClient, options: DiscoverOptions, form: 'table' | 'json'): Promise<Listed> {
+  const { services, isStale } = await readAllServices(client, options, options)
   write(servicesText(services, form))
-  return EXIT.done
+  return { status: EXIT.done, isStale }
 }
 
 async function listInstances(
@@ -122,17 +132,17 @@ async function listInstances(
   name: string,
   options: DiscoverOptions,
   form: InstanceForm,
-): Promise<number> {
+): Promise<Listed> {
   const place = placeOf(name, options)
-  const { addresses, records, index, isKnown } = await readService(client, place, options)
+  const { addresses, records, index, isKnown, isStale } = await readService(client, place, options)
   const instances = instancesIn(place, addresses, records)
-  write(instanceText({ name: place.name, instances, index, stale: false }, form))
-  if (instances.length > 0) return EXIT.done
+  write(instanceText({ name: place.name, instances, index, stale: isStale }, form))
+  if (instances.length > 0) return { status: EXIT.done, isStale }
   if (!isKnown) say(`there is no service "${place.name}" below ${topOf(options)}: "muster discover" lists the services`)
   else if (instancesIn({ ...place, healthyOnly: false }, addresses, records).length > 0) {
     say(`no instance of "${place.name}" is healthy: --all says why`)
   }
-  return EXIT.nobody
+  return { status: EXIT.nobody, isStale }
 }
 
 /** What was printed, and whether it is said that it may be old. */

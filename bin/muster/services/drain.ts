@@ -17,6 +17,7 @@ import { REASON_CHARS_MAX, type ServiceInstance } from '../../../src/catalog/rec
 import { settleAnnouncing } from '../../../src/catalog/settings.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { type ConnectionFlags, connectionOf } from '../cli/connection.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { print } from '../cli/output.ts'
@@ -114,7 +115,7 @@ async function undrain(run: Run, given: string | undefined): Promise<void> {
     // One that was listed is missing for a moment, between its record and its address.
     if (instance === undefined) return !instances.some((each) => each.id === id)
     if (instance.reason !== LOCAL_DRAIN) return instance.status !== 'draining'
-    throw new Error(`"${id}" was ${LOCAL_DRAIN}: run "muster agent undrain ${name}" there`)
+    throw new Error(`"${id}" was ${LOCAL_DRAIN}: run this there: ${commandLine(['muster', 'agent', 'undrain', name])}`)
   }
   await report(run, id, isDone, 'the drain is gone from the store')
 }

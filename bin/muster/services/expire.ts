@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { removeUnconfirmed } from '../../../src/catalog/unconfirmed.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { printable } from '../../../src/platform/printable.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
@@ -42,7 +43,8 @@ async function run(name: string, only: string | undefined, flags: ConnectionFlag
       print(`${printable(id)}: removed`)
       count += 1
     }
-    if (count === 0) say(`there is no such unconfirmed instance: "muster discover ${name}" lists them`)
+    if (count === 0)
+      say(`there is no such unconfirmed instance. To list them: ${commandLine(['muster', 'discover', name])}`)
     return count === 0 ? EXIT.nobody : EXIT.done
   } catch (error) {
     if (!(error instanceof Error)) throw error

@@ -13,6 +13,7 @@ import type { CallOptions } from '../keys/key-options.ts'
 import type { ClientOptions } from '../options.ts'
 import { CROWDED_MS, type Http } from '../transport/http.ts'
 import { ENDPOINTS_MAX } from './choice.ts'
+import { LOOPBACK } from './endpoints.ts'
 import { MEMBERS } from './fetch-identity.ts'
 import { failoverUrls } from './own-cluster.ts'
 
@@ -20,7 +21,6 @@ import { failoverUrls } from './own-cluster.ts'
 const SOON_MS = 1_000
 /** A client that hears of changes asks in one of so many rounds. */
 const SPARED_ROUNDS = 10
-const LOOPBACK = /^https?:\/\/(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(?:[:/]|$)/
 
 /** Keeps the endpoints of one client. */
 export class EndpointSync {
@@ -48,8 +48,10 @@ export class EndpointSync {
     // They hold nobody: a program that has nothing else to do ends.
     this.#timer = setInterval(() => void this.#again(true).then(() => this.#returnToOwn()), syncMs).unref()
     http.doubtMembers = () => this.#askSoon()
-    if (options.syncMs === undefined) this.#askSoon()
-    else void this.#again()
+    if (options.syncMs === undefined) {
+      http.learnMembers = () => this.#askWarily().catch(() => {})
+      this.#askSoon()
+    } else void this.#again()
   }
 
   /** @throws ClientError. */

@@ -5,11 +5,14 @@
  * noticing failures (http), asking for the members (endpoint-sync).
  */
 import { doubledMs } from '../../platform/backoff.ts'
+import type { ClientTls } from '../transport/credentials.ts'
 import { Choice, ENDPOINTS_MAX } from './choice.ts'
 
 /** A server that failed once is tried last for so long; twice as long each further time. Milliseconds. */
 const AWAY_MS_MIN = 1_000
 const AWAY_MS_MAX = 60_000
+
+export const LOOPBACK = /^https?:\/\/(?:localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])(?:[:/]|$)/
 
 interface Endpoint {
   readonly url: string
@@ -32,13 +35,17 @@ export class Endpoints {
   readonly #choice: Choice
 
   /**
-   * @param texts URLs, or `host:port`, which means http. A path is where a reverse proxy serves the API.
+   * @param texts URLs, or `host:port`. A path is where a reverse proxy serves the API.
    * @param order whether the first one is tried first, or any.
-   * @throws RangeError when there is none, too many, or one is not a URL of http or https.
+   * @param tls If it names a CA or a certificate, the user wants TLS, and `host:port` means https.
+   * @throws RangeError when there is none, too many, one is not a URL of http or https, or TLS is wanted and none has it.
    */
-  constructor(texts: readonly string[], order: 'random' | 'given') {
-    this.#given = [...new Set(texts.map(parseEndpoint))]
+  constructor(texts: readonly string[], order: 'random' | 'given', tls: ClientTls = {}) {
+    const wantsTls = Boolean(tls.ca || tls.caFile || tls.cert || tls.certFile)
+    const scheme = wantsTls || tls.connectionFile ? 'https' : 'http'
+    this.#given = [...new Set(texts.map((text) => parseEndpoint(text, scheme)))]
     if (this.#given.length === 0) throw new RangeError('no endpoint is given')
+    if (wantsTls) demandTls(this.#given)
     if (this.#given.length > ENDPOINTS_MAX) throw new RangeError(`more than ${ENDPOINTS_MAX} endpoints are given`)
     this.#givenOrigins = new Set(this.#given.map(originOf))
     this.#isOrdered = order === 'given' || this.#given.length === 1
@@ -181,11 +188,20 @@ export function originOf(endpoint: string): string {
   return pathAt < 0 ? endpoint : endpoint.slice(0, pathAt)
 }
 
+/** Plain HTTP on loopback does not leave the machine. A list with both schemes is that of a cluster on its way to TLS. @throws RangeError */
+function demandTls(urls: readonly string[]): void {
+  const exposed = urls.find((url) => !LOOPBACK.test(url))
+  if (exposed === undefined || urls.some((url) => url.startsWith('https:'))) return
+  throw new RangeError(
+    `a CA or a certificate is given, but ${exposed} has no TLS: use ${exposed.replace('http:', 'https:')}, or give neither`,
+  )
+}
+
 /** An endpoint as it is given, without a trailing slash. @throws RangeError when it is none. */
-function parseEndpoint(text: string): string {
+function parseEndpoint(text: string, scheme: string): string {
   const given = text.trim()
   const shown = withoutLogin(given)
-  const full = given.includes('://') ? given : `http://${given}`
+  const full = given.includes('://') ? given : `${scheme}://${given}`
   if (!URL.canParse(full)) throw new RangeError(`"${shown}" is not an endpoint: expected http://HOST:PORT`)
   const url = new URL(full)
   if (url.protocol !== 'http:' && url.protocol !== 'https:') {

@@ -66,6 +66,8 @@ export interface Found<T = string> extends EventJson {
   readonly clusterId: string
   /** Status 201: the key is new. */
   readonly created: boolean
+  /** The member said that its data may be old, and no fresh one was found. */
+  readonly stale?: true
 }
 
 export interface ListOptions extends CallOptions {

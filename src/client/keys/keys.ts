@@ -200,6 +200,7 @@ export class Keys {
     return {
       index: open.index,
       clusterId: open.clusterId,
+      ...(open.isStale && { stale: true }),
       nodes: nodesOf(open, this.#prefix, this.#http, options.signal),
     }
   }
@@ -330,6 +331,7 @@ function callOf({ signal, timeoutMs, attemptsMax, endpoint }: CallOptions): Call
 function foundIn<T>(answer: Answer, { action, node, prevNode }: EventJson, value: T | undefined): Found<T> {
   const { index, raftIndex, raftTerm, clusterId, status } = answer
   const found = { action, node, value, index, raftIndex, raftTerm, clusterId, created: status === 201 }
+  if (answer.isStale && answer.reads) return { ...found, stale: true }
   return prevNode === undefined ? found : { ...found, prevNode }
 }
 

@@ -17,6 +17,8 @@ export interface Listing {
   readonly index: number
   /** Empty when the server does not tell. */
   readonly clusterId: string
+  /** As of `Found`. */
+  readonly stale?: true
   /** All nodes, a directory before what it holds, the listed one first. Begin within a minute, and read it to the end or break out. */
   readonly nodes: AsyncIterable<readonly ListedNode[]>
 }

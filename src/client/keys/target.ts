@@ -46,7 +46,12 @@ export function encodeForm(parameters: Parameters): string {
 }
 
 function encodeFormText(text: string): string {
-  return PLAIN_TEXT.test(text) ? text : text.toWellFormed().replace(NOT_IN_FORM, encodeURIComponent)
+  if (PLAIN_TEXT.test(text)) return text
+  if (!text.isWellFormed())
+    throw new RangeError(
+      'the value has half of a surrogate pair, which UTF-8 cannot hold: encode binary data as base64',
+    )
+  return text.replace(NOT_IN_FORM, encodeURIComponent)
 }
 
 /** Half of a surrogate pair has no UTF-8; it becomes U+FFFD rather than an error. */

@@ -21,12 +21,14 @@ export interface BadAnswer {
   readonly earlier: ClientError | undefined
   readonly login?: LoginVerdict
   readonly denial?: string | undefined
+  readonly isStale?: boolean
 }
 
 /** The error that an answer with a bad status stands for. */
 export function errorOf(answer: BadAnswer): ApiError {
   const error = parseError(answer)
   error.login = answer.login
+  error.stale = answer.isStale === true
   if (answer.denial !== undefined) error.message += `: ${answer.denial}`
   return error
 }

@@ -15,6 +15,7 @@ import type { LoginVerdict } from '../errors.ts'
 import { ApiError, type ClientError, isRefusal, isStoreFull } from '../errors.ts'
 import { Endpoints } from '../failover/endpoints.ts'
 import { MEMBERS } from '../failover/fetch-identity.ts'
+import { FreshSearch } from '../failover/fresh-member.ts'
 import { LeaderCheck } from '../failover/leader-check.ts'
 import { OwnCluster } from '../failover/own-cluster.ts'
 import { RetryBudget } from '../failover/retry-budget.ts'
@@ -48,6 +49,8 @@ export interface Answer {
   readonly login: LoginVerdict
   /** With status 401: why, if the server says so. */
   readonly denial?: string | undefined
+  /** The server says that its data may be old. */
+  readonly isStale: boolean
 }
 
 /** All requests of one client. */
@@ -65,18 +68,21 @@ export class Http {
   })
   /** Called when the list of members may be another one. */
   doubtMembers = (): void => {}
+  /** Asks for them now. */
+  learnMembers = async (): Promise<void> => {}
   /** It is lean, and the cluster takes its renewals. */
   hasRenewed = false
   readonly #wire: Carrier
   /** A program that says how often to try has none. */
   readonly #budget: RetryBudget | undefined
   readonly #over = new AbortController()
+  readonly #freshSearch = new FreshSearch(this)
   #requests = 0
   #polls = 0
 
   /** @throws RangeError on options that make no sense. */
   constructor(options: ClientOptions, makeWire: (settings: Settings) => Carrier) {
-    this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random')
+    this.endpoints = new Endpoints(options.endpoints, options.order ?? 'random', options.tls)
     this.settings = settingsOf(options, this.cluster)
     this.leaderCheck = new LeaderCheck(this, this.settings.leaderLookMs)
     this.streams = new StreamSupport(options.streams ?? true)
@@ -95,11 +101,24 @@ export class Http {
    */
   ask(ask: Ask): Promise<Answer> {
     return this.#run(ask, async (endpoint, attempt, earlier) => {
-      const open = await this.#send(endpoint, ask, attempt)
+      const open = await this.#sendToFresh(endpoint, ask, attempt)
       const text = await readAll(open, ask)
-      const { status, index, raftIndex, raftTerm, clusterId, login, denial } = open
+      const { status, index, raftIndex, raftTerm, clusterId, login, denial, isStale } = open
       const reads = isRead(ask)
-      const answer = { status, index, raftIndex, raftTerm, clusterId, endpoint, text, reads, earlier, login, denial }
+      const answer = {
+        status,
+        index,
+        raftIndex,
+        raftTerm,
+        clusterId,
+        endpoint,
+        text,
+        reads,
+        earlier,
+        login,
+        denial,
+        isStale,
+      }
       if (status >= 500 && ask.anyStatus !== true) throw errorOf(answer)
       return answer
     })
@@ -111,10 +130,9 @@ export class Http {
    */
   open(ask: Ask): Promise<OpenAnswer> {
     return this.#run(ask, async (endpoint, attempt) => {
-      const answer = await this.#send(endpoint, ask, attempt)
+      const answer = await this.#sendToFresh(endpoint, ask, attempt)
       if (answer.status === 200) return answer
-      const { status, index, login, denial } = answer
-      throw errorOf({ status, text: await readAll(answer, ask), index, reads: true, earlier: undefined, login, denial })
+      throw errorOf({ ...answer, text: await readAll(answer, ask), reads: true, earlier: undefined })
     })
   }
 
@@ -316,6 +334,17 @@ export class Http {
         if (this.#over.signal.aborted) throw closedError(earlier === undefined)
       }
     }
+  }
+
+  /** A stale answer to a read counts only if no member is fresh. Watches look after that themselves. @throws staleError: ask again. */
+  async #sendToFresh(endpoint: string, ask: Ask, attempt: number): Promise<OpenAnswer> {
+    const answer = await this.#send(endpoint, ask, attempt)
+    if (!answer.isStale || !isRead(ask) || ask.waits === true || ask.endpoint !== undefined) return answer
+    if ((ask.attemptsMax ?? this.settings.retry.attemptsMax) === 1) return answer
+    answer.body.on('error', () => {})
+    if (!(await unlessAborted(this.#freshSearch.leave(endpoint), ask.signal))) return answer
+    answer.body.destroy()
+    throw staleError(endpoint)
   }
 
   async #send(endpoint: string, ask: Ask, attempt: number, mayLogInAgain = true): Promise<OpenAnswer> {

@@ -11,7 +11,7 @@ import { ApiError, ClientError } from '../errors.ts'
 import { type ChangeJson, type EventJson, type NodeJson, parseEvent, plainEvent } from '../keys/node.ts'
 import type { Prefix } from '../keys/prefix.ts'
 import { keyTarget } from '../keys/target.ts'
-import { errorOf } from '../transport/failures.ts'
+import { errorOf, staleError } from '../transport/failures.ts'
 import type { Answer, Http } from '../transport/http.ts'
 import type { Position } from './history.ts'
 import { Inbox } from './inbox.ts'
@@ -205,7 +205,7 @@ async function readTree(
   for (let failures = 1; !isOver(); failures += 1) {
     try {
       const answer = await http.ask({ method: 'GET', target, timeoutMs, signal })
-      onContact?.(undefined)
+      onContact?.(answer.isStale ? staleError(answer.endpoint) : undefined)
       return { node: nodeOf(answer, prefix), index: answer.index, clusterId: answer.clusterId }
     } catch (error) {
       if (isOver()) return undefined
