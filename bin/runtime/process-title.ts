@@ -2,7 +2,8 @@
 import process from 'node:process'
 
 /** Options whose value may hold a password or a token. This runs before the commands are loaded, so a test compares it with their options. */
-const SECRET_OPTION = /^--?(?:u|user|username|from-username|password|check-user|check-header)(?==|$)/
+const SECRET_OPTION =
+  /^--?(?:u|user|username|from-username|password|check-user|check-header|initial-cluster-token)(?==|$)/
 /** The login and the query of a URL. */
 const URL_SECRETS = /(?<=:\/\/)\S*(?=@)|(?<=:\/\/[^\s?]*\?)\S+/g
 const HIDDEN = '***'
