@@ -4,7 +4,7 @@ import type { DocumentNode } from './node.ts'
 import { spelled, typeInYaml } from './scalars.ts'
 
 /** Text that goes into the file as it is. */
-class Verbatim {
+export class Verbatim {
   readonly text: string
 
   constructor(text: string) {
@@ -12,7 +12,7 @@ class Verbatim {
   }
 }
 
-const VERBATIM: ScalarTag = {
+export const VERBATIM: ScalarTag = {
   tag: '!verbatim',
   default: true,
   identify: (value) => value instanceof Verbatim,

@@ -5,6 +5,7 @@
  */
 
 import { isShapeKey } from '../../document/shape.ts'
+import { RenderError } from './errors.ts'
 import { type DocumentScope, documentFunction } from './functions/document.ts'
 import { ENCODE_FUNCTIONS } from './functions/encode.ts'
 import { KeyView, keyFunctions } from './functions/keys.ts'
@@ -33,7 +34,7 @@ export function parseConfdTemplate(file: string, source: string): ParsedTemplate
   return parseTemplate(file, source, (name) => NAMES.has(name))
 }
 
-/** Renders it. @throws TemplateFailedError */
+/** Renders it. @throws TemplateFailedError; RenderError when names cannot be looked up. */
 export async function renderText(
   template: ParsedTemplate,
   values: ReadonlyMap<string, string>,
@@ -44,11 +45,16 @@ export async function renderText(
   for (let round = 1; ; round += 1) {
     try {
       const text = renderTemplate(template, functions, null)
-      if (!names.missing || round >= ROUNDS_MAX) return text
+      if (!names.missing) return text
     } catch (error) {
       // An empty list in place of an answer that is still to come may be what failed.
-      if (!(error instanceof TemplateFailedError) || !names.missing || round >= ROUNDS_MAX) throw error
+      if (!(error instanceof TemplateFailedError) || !names.missing) throw error
     }
+    if (round >= ROUNDS_MAX)
+      throw new RenderError(
+        'MUSTER_RENDER_LOOKUP',
+        `the template's look-ups depend on each other more than ${ROUNDS_MAX} deep`,
+      )
     await names.ask()
   }
 }

@@ -193,11 +193,7 @@ export class TemplateJob {
     }
     // What a disk that was full left of it, or an editor that is just writing.
     if (source === '') throw new RenderError('MUSTER_RENDER_CONFIG', `${src} is empty`)
-    if (this.#parsed?.source !== source) {
-      this.#parsed = { source, template: parseConfdTemplate(basename(src), source) }
-      for (const warning of this.#parsed.template.warnings)
-        this.#settings.log.warn({ template: this.resource.name }, warning)
-    }
+    if (this.#parsed?.source !== source) this.#parsed = { source, template: parseConfdTemplate(basename(src), source) }
     return this.#parsed.template
   }
 }

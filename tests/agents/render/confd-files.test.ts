@@ -26,6 +26,12 @@ const { keys, cases } = JSON.parse(readFileSync(join(import.meta.dirname, 'confd
   readonly cases: readonly Recorded[]
 }
 
+/** confd writes a wrong file from these, or passes over a field. We refuse them, with this message. */
+const REFUSED: Readonly<Record<string, string>> = {
+  'conditions with a function in between': 'parentheses take no arguments',
+  'fields of the first versions': 'the value is missing',
+}
+
 /** All at once, as they would stand in one directory: none keeps another from being made. */
 test('a directory of public kinds of files is made as confd 0.16 makes it', async () => {
   const env = { APP: 'shop', NODE: 'node1' }
@@ -48,6 +54,10 @@ test('a directory of public kinds of files is made as confd 0.16 makes it', asyn
   ])
   for (const [at, { name, output, ours, mode }] of cases.entries()) {
     const made = await rig.read(`out${at}/file`)
+    if (name in REFUSED) {
+      expect.soft([made, problems.get(`${at}.toml`)], name).toEqual([undefined, expect.stringContaining(REFUSED[name])])
+      continue
+    }
     expect.soft(made, `${name}: ${problems.get(`${at}.toml`)}`).toBe(ours?.output ?? output)
     expect
       .soft(problems.get(`${at}.toml`) === undefined, `${name}: ${problems.get(`${at}.toml`)}`)

@@ -1,11 +1,13 @@
 /** Templates get documents with their lists, types and hidden names, and never a part of a transaction. */
 import { expect, test } from 'vitest'
+import { parseConfdTemplate, renderText } from '../../../src/agents/render/render-text.ts'
 import { put } from '../../support/documents.ts'
 import { eventually } from '../../support/eventually.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 
 test.for([
   ['{{toJSON (document "/app")}}', 'keys = ["/app"]', '{"z":1.10,"db":{"_id":7,"on":false},"l":["no",null],"e":{}}'],
+  ['{{with document "/app"}}{{.z}} {{gt .z 1}} {{toJSON .z}}{{end}}', 'keys = ["/app"]', '1.10 true 1.10'],
   ['{{toYAML (document "/l")}}', 'prefix = "/app"\nkeys = ["/"]', '- no\n- ~'],
   ['{{range $name, $_ := document "/app"}}{{$name}} {{end}}', 'keys = ["/app"]', 'z db l e '],
   ['{{with document "/app/db"}}{{add ._id 1}}{{if .on}}!{{end}}{{end}}', 'keys = ["/app/db"]', '8'],
@@ -21,6 +23,68 @@ test.for([
     expect(await rig.read('a')).toBe(expected)
   }
 })
+
+const JSON_TEXT = '{"v":1.10,"limit":2500000.5,"id":12345678901234567891,"n":2,"zero":0.0,"off":false,"none":null}'
+
+/** With the fields of `JSON_TEXT` at the dot. */
+function renderWithJson(source: string): Promise<string> {
+  const resolver = { addresses: async () => [], services: async () => [] }
+  const template = parseConfdTemplate('t', `{{with json (getv "/json")}}${source}{{end}}`)
+  const keys = new Map(Object.entries({ '/json': JSON_TEXT, '/password': 'Zq9-secret' }))
+  return renderText(template, keys, { env: {}, nowMs: () => 0, resolver, missingIsEmpty: false, utc: true })
+}
+
+test.for([
+  ['{{.v}} {{.limit}} {{.id}} {{print .v .n}} {{.v | html}}', '1.10 2500000.5 12345678901234567891 1.10 2 1.10'],
+  [
+    '{{printf "%v %s %q %5v %.1f %03d %.0f" .v .v .v .v .n .n .id}}',
+    '1.10 1.10 "1.10"  1.10 2.0 002 12345678901234567891',
+  ],
+  ['{{toJSON (map "a" .v)}} {{toYAML (map "a" .v)}} {{toJSON .none}}', '{"a":1.10} a: 1.10 null'],
+  ['{{eq .v 1.1}} {{eq .n 2}} {{eq .n 2.0}} {{lt .v .n}} {{ne .n .v}} {{not .zero}}', 'true true true true true true'],
+  ['{{mul .n 3}} {{index (seq 0 .n) .n}} {{printf "%*d" .n 1}}', '6 2  1'],
+  ['{{if .typo}}a{{end}}{{with .typo.deep}}b{{end}}{{range .typo}}c{{end}}{{$x := .typo}}{{not $x}}', 'true'],
+  [
+    '{{eq .typo "a"}} {{eq .typo nil}} {{ne .none 1}} {{or .typo "b"}} {{.none | and 1 | not}}',
+    'false true true b true',
+  ],
+  ['{{default 5 .typo}} {{.none | default "a"}} {{default 5 .zero}} {{default true .off}}', '5 a 0.0 false'],
+])('prints %s', async ([source, expected]) => {
+  expect(await renderWithJson(source)).toBe(expected)
+})
+
+test.for([
+  '.typo',
+  '.none',
+  '.typo.deep',
+  'index . "typo"',
+  'or .typo .none',
+  'print .typo',
+  'println .none',
+  '.typo | printf "%s"',
+  'printf "%v" (map "a" .typo)',
+  'urlquery .typo',
+  'toJSON .typo',
+  'toYAML (map "a" .typo)',
+  'join .typo ","',
+  'toUpper .typo',
+])('fails to print %s', async (pipeline) => {
+  await expect(renderWithJson(`{{${pipeline}}}`)).rejects.toThrow('the value is missing or null')
+})
+
+test.for(['base64Decode "/w=="', 'slice "é" 1', 'add .id 1', 'add .v 1'])(
+  '%s fails, and does not approximate',
+  (pipeline) => expect(renderWithJson(`{{${pipeline}}}`)).rejects.toMatchObject({ code: 'MUSTER_TEMPLATE_FAILED' }),
+)
+
+test.for(['{{atoi $p}}', '{{parseBool $p}}', '{{json $p}}', '{{range $p}}{{end}}', '{{printf "%d" $p}}'])(
+  'the error of %s quotes no value',
+  (action) =>
+    expect(renderWithJson(`{{$p := getv "/password"}}${action}`)).rejects.toMatchObject({
+      code: 'MUSTER_TEMPLATE_FAILED',
+      message: expect.not.stringContaining('Zq9'),
+    }),
+)
 
 test('a document whose shape was not looked for is an error, and not text', async () => {
   const rig = await startRenderRig()

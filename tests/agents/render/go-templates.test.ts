@@ -24,10 +24,40 @@ const KEYS = new Map(Object.entries(keys))
 /** The clock of the recording. Its zone was UTC. */
 const NOW_MS = Date.UTC(2026, 0, 5, 15, 4, 9, 120)
 
-/** What we print instead: confd finds next to nothing in the root, and files without it are no good. See docs/render.md. */
-const OTHERWISE: Readonly<Record<string, string>> = {
-  ls: '[api readme web] [api readme web] [a b c] [a] [app html json myapp services special top upstream] [] []',
-  lsdir: '[api web] [api web] [] [app json myapp services special upstream] [database]',
+/** The intended differences, which docs/render.md lists. Each turns what Go printed into what we print. */
+const OTHER_OUTPUT: Readonly<Record<string, (printed: string) => string>> = {
+  // confd finds next to nothing in the root.
+  ls: () => '[api readme web] [api readme web] [a b c] [a] [app html json myapp services special top upstream] [] []',
+  lsdir: () => '[api web] [api web] [] [app json myapp services special upstream] [database]',
+  'random 37': (printed) => printed.repeat(4),
+  // Numbers of JSON print as they were written.
+  'print lists and maps': asWritten,
+  'range map': asWritten,
+  'json fields': asWritten,
+  'json array': asWritten,
+  'random 5': asWritten,
+  // They also take part in arithmetic, which does not wrap around.
+  'error: json number to int': () => '8081',
+  arithmetic: (printed) => printed.replace('-9223372036854775808', '9223372036854775808'),
+}
+
+/** Go prints a placeholder for a missing value, and we fail. With that placeholder as its default, the output has to be Go's. */
+const WITH_DEFAULT: Readonly<Record<string, readonly [from: string, to: string]>> = {
+  'print bools and nil': ['print nil', 'print (default "<nil>" nil)'],
+  dollar: ['{{$}}', '{{default "<no value>" $}}'],
+  block: ['{{.}}', '{{default "<no value>" .}}'],
+  index: ['"no"}}', '"no" | default "<no value>"}}'],
+  'json fields': ['$j.missing', 'default "<no value>" $j.missing'],
+  'json null': ['{{$j.nested.y}}', '{{default "<no value>" $j.nested.y}}'],
+  'random 3': ['. |', '. | default "<nil>" |'],
+  'random 36': ['$ |', '$ | default "<nil>" |'],
+}
+
+/** Go prints its complaints about a format, such as `%!d(string=x)`, and we fail. */
+const WRONG_FORMATS = ['printf wrong', 'printf missing and extra']
+
+function asWritten(printed: string): string {
+  return printed.replaceAll('1.2345678e+07', '12345678').replace('443 1e+06', '443 1e6')
 }
 
 function render(template: string): Promise<string> {
@@ -40,13 +70,21 @@ function render(template: string): Promise<string> {
   })
 }
 
-test.each(cases.filter(({ error }) => error === undefined))('$name', async ({ name, template, output = '' }) => {
-  // This one goes through `ls "/"` too, and prints the same for each name.
-  const times = name === 'random 37' ? 4 : 1
-  expect(await render(template)).toBe(OTHERWISE[name] ?? output.repeat(times))
+const isPrinted = ({ name, error }: Recorded): boolean => error === undefined || name in OTHER_OUTPUT
+
+test.each(cases.filter(isPrinted))('$name', async ({ name, template, output = '' }) => {
+  if (WRONG_FORMATS.includes(name)) {
+    for (const [action] of template.matchAll(/\{\{.*?\}\}/g))
+      if (!action.includes('100%%')) await expect(render(action), action).rejects.toThrow('error calling printf')
+    return
+  }
+  const rewrite = WITH_DEFAULT[name]
+  if (rewrite !== undefined) await expect(render(template)).rejects.toThrow('the value is missing or null')
+  const source = rewrite === undefined ? template : template.split(rewrite[0]).join(rewrite[1])
+  expect(await render(source)).toBe(OTHER_OUTPUT[name]?.(output) ?? output)
 })
 
-test.each(cases.filter(({ error }) => error !== undefined))(
+test.each(cases.filter((one) => !isPrinted(one)))(
   '$name is refused, in the same line',
   async ({ template, error = '' }) => {
     const line = /^template: t\.tmpl:(\d+)/.exec(error)?.[1]

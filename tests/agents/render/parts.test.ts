@@ -117,7 +117,9 @@ describe('names of hosts', () => {
   test('that never end are given up', async () => {
     const resolver = { ...QUIET.resolver, addresses: (host: string) => Promise.resolve([`${host}x`]) }
     const source = '{{define "r"}}{{range lookupIP .}}{{template "r" .}}{{end}}{{end}}{{template "r" "a"}}'
-    await expect(renderText(parseConfdTemplate('t', source), new Map(), { ...QUIET, resolver })).resolves.toBe('')
+    await expect(renderText(parseConfdTemplate('t', source), new Map(), { ...QUIET, resolver })).rejects.toThrow(
+      'more than 10 deep',
+    )
   })
 })
 

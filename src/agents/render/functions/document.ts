@@ -5,7 +5,7 @@ import { scalarValue } from '../../../document/scalars.ts'
 import { decodeShape, isShapeKey, shapeAt } from '../../../document/shape.ts'
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
-import { OrderedMap, type Value } from '../template/values.ts'
+import { Numeral, OrderedMap, type Value } from '../template/values.ts'
 import { cleanPath } from './glob.ts'
 
 export interface DocumentScope {
@@ -66,6 +66,7 @@ function keysAndShapes(values: ReadonlyMap<string, string>, expiring: ReadonlySe
 }
 
 function valueFrom(node: DocumentNode): Value {
+  if (node.type === 'number') return new Numeral(node.text)
   if (!isCollection(node)) return scalarValue(node)
   const { type, children } = node
   const value =

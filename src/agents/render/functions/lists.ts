@@ -1,10 +1,9 @@
 /**
- * confd's functions on numbers, lists and maps.
+ * confd's functions on numbers, lists and maps, and `default`.
  */
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
-import { quote } from '../template/quoted.ts'
-import { isList, lengthOf, Struct, type Value } from '../template/values.ts'
+import { isList, isNil, lengthOf, Struct, type Value } from '../template/values.ts'
 
 /** Elements of one `seq`. */
 const SEQ_MAX = 100_000n
@@ -24,10 +23,18 @@ export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<str
   ['sortByLength', { parameters: ['strings'], run: ([list = null]) => byLength(list, (one) => one) }],
   ['sortKVByLength', { parameters: ['any'], run: ([list = null]) => byLength(list, keyOf) }],
   ['map', { parameters: [], rest: 'any', run: makeMap }],
+  // Not for 0, false or "", as Helm's is: those are settings too.
+  ['default', { parameters: ['any', 'any'], run: ([other = null, value = null]) => (isNil(value) ? other : value) }],
 ])
 
 function arithmetic(job: Whole): TemplateFunction {
-  return { parameters: ['int', 'int'], run: ([a, b]) => BigInt.asIntN(64, job(a as bigint, b as bigint)) }
+  return { parameters: ['int', 'int'], run: ([a, b]) => job(in64Bits(a as bigint), in64Bits(b as bigint)) }
+}
+
+/** Go wraps around. Our results are exact, so the bound on operands is what keeps them from growing without end. */
+function in64Bits(whole: bigint): bigint {
+  if (BigInt.asIntN(64, whole) !== whole) throw new FunctionError('the number does not fit into 64 bits')
+  return whole
 }
 
 function notZero(number: bigint): bigint {
@@ -37,16 +44,14 @@ function notZero(number: bigint): bigint {
 
 function atoi(text: string): bigint {
   const whole = /^[+-]?\d+$/.test(text) ? BigInt(text.replace(/^\+/, '')) : undefined
-  if (whole === undefined) throw new FunctionError(`strconv.Atoi: parsing ${quote(text)}: invalid syntax`)
-  if (BigInt.asIntN(64, whole) !== whole)
-    throw new FunctionError(`strconv.Atoi: parsing ${quote(text)}: value out of range`)
-  return whole
+  if (whole === undefined) throw new FunctionError('the text is not a whole number')
+  return in64Bits(whole)
 }
 
 function parseBool(text: string): boolean {
   if (['1', 't', 'T', 'TRUE', 'true', 'True'].includes(text)) return true
   if (['0', 'f', 'F', 'FALSE', 'false', 'False'].includes(text)) return false
-  throw new FunctionError(`strconv.ParseBool: parsing ${quote(text)}: invalid syntax`)
+  throw new FunctionError('the text is neither true nor false')
 }
 
 function seq(first: bigint, last: bigint): Value {

@@ -88,8 +88,11 @@ export class Names {
 
   #look(key: string, look: () => Promise<readonly Value[]>): readonly Value[] {
     const known = this.#answers.get(key)
-    if (known === undefined && this.#answers.size + this.#wanted.size < NAMES_MAX) this.#wanted.set(key, look)
-    return known ?? []
+    if (known !== undefined) return known
+    this.#wanted.set(key, look)
+    if (this.#answers.size + this.#wanted.size > NAMES_MAX)
+      throw new RenderError('MUSTER_RENDER_LOOKUP', `the template looks up more than ${NAMES_MAX} names`)
+    return []
   }
 }
 

@@ -3,7 +3,7 @@
  */
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
-import type { Value } from '../template/values.ts'
+import { Numeral, textOfBytes, type Value } from '../template/values.ts'
 import { baseOf, dirOf } from './glob.ts'
 
 /** Whole numbers as `split` counts them fit. */
@@ -69,28 +69,31 @@ function decode(text: string): string {
   const plain = text.replace(/[\r\n]/g, '')
   const wellFormed = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/.exec(plain)
   if (wellFormed === null) throw new FunctionError('illegal base64 data')
-  return Buffer.from(plain, 'base64').toString('utf8')
+  return textOfBytes(Buffer.from(plain, 'base64'))
 }
 
 function parseJson(text: string, kind: 'object' | 'array'): Value {
   let parsed: unknown
   try {
-    parsed = JSON.parse(text)
-  } catch (error) {
-    throw new FunctionError(error instanceof Error ? error.message : String(error))
+    parsed = JSON.parse(text, keepNumerals)
+  } catch {
+    // The parser's own message quotes the text.
+    throw new FunctionError('the text is not valid JSON')
   }
   if (parsed === null) return kind === 'array' ? [] : new Map()
   const isArray = Array.isArray(parsed)
-  if (typeof parsed !== 'object' || isArray !== (kind === 'array')) {
-    const want = kind === 'array' ? '[]interface {}' : 'map[string]interface {}'
-    throw new FunctionError(`json: cannot unmarshal ${isArray ? 'array' : typeof parsed} into Go value of type ${want}`)
+  if (typeof parsed !== 'object' || parsed instanceof Numeral || isArray !== (kind === 'array')) {
+    throw new FunctionError(`the text is not a JSON ${kind}`)
   }
   return fromJson(parsed)
 }
 
-/** All numbers of JSON are floats, as in Go. */
+function keepNumerals(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
+  return typeof value === 'number' ? new Numeral(context?.source ?? String(value)) : value
+}
+
 function fromJson(value: unknown): Value {
   if (Array.isArray(value)) return value.map(fromJson)
-  if (typeof value !== 'object' || value === null) return value as Value
+  if (typeof value !== 'object' || value === null || value instanceof Numeral) return value as Value
   return new Map(Object.entries(value).map(([name, inner]) => [name, fromJson(inner)]))
 }

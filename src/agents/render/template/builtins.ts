@@ -6,9 +6,9 @@
 import { equalsAny, order } from './compare.ts'
 import { FunctionError } from './errors.ts'
 import type { FunctionTable, TemplateFunction } from './functions.ts'
-import { printResult } from './print.ts'
+import { entryOf } from './members.ts'
 import { sprint, sprintf, sprintln } from './printf.ts'
-import { isList, isMap, isTrue, lengthOf, typeName, type Value } from './values.ts'
+import { isList, isMap, isNil, isTrue, lengthOf, Numeral, textOfBytes, typeName, type Value } from './values.ts'
 
 /** `and` and `or` stand here with their parameters, so that their arguments are counted; the evaluator runs them. */
 const LAZY: TemplateFunction = { parameters: ['any'], rest: 'any', run: (values) => values.at(-1) ?? null }
@@ -23,9 +23,9 @@ export const BUILTINS: FunctionTable = new Map<string, TemplateFunction>([
   ['print', { parameters: [], rest: 'any', run: sprint }],
   ['println', { parameters: [], rest: 'any', run: sprintln }],
   ['printf', { parameters: ['string'], rest: 'any', run: ([format, ...values]) => sprintf(String(format), values) }],
-  ['html', { parameters: [], rest: 'any', run: (values) => escapeHtml(shown(values)) }],
-  ['js', { parameters: [], rest: 'any', run: (values) => escapeJs(shown(values)) }],
-  ['urlquery', { parameters: [], rest: 'any', run: (values) => escapeQuery(shown(values)) }],
+  ['html', { parameters: [], rest: 'any', run: (values) => escapeHtml(sprint(values)) }],
+  ['js', { parameters: [], rest: 'any', run: (values) => escapeJs(sprint(values)) }],
+  ['urlquery', { parameters: [], rest: 'any', run: (values) => escapeQuery(sprint(values)) }],
   ['call', { parameters: ['any'], rest: 'any', run: callOf }],
   ['eq', { parameters: ['any'], rest: 'any', run: ([first = null, ...others]) => equalsAny(first, others) }],
   ['ne', { parameters: ['any', 'any'], run: ([a = null, b = null]) => !equalsAny(a, [b]) }],
@@ -35,20 +35,15 @@ export const BUILTINS: FunctionTable = new Map<string, TemplateFunction>([
   ['ge', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) >= 0 }],
 ])
 
-/** What an escaper escapes: nil shows as an action shows it. */
-function shown(values: readonly Value[]): string {
-  return sprint(values.map((value) => (value === null ? printResult(value) : value)))
-}
-
 function callOf([value = null]: readonly Value[]): Value {
-  throw new FunctionError(value === null ? 'call of nil' : `non-function of type ${typeName(value)}`)
+  throw new FunctionError(isNil(value) ? 'call of nil' : `non-function of type ${typeName(value)}`)
 }
 
 function elementOf(value: Value, key: Value): Value {
-  if (value === null) throw new FunctionError('index of untyped nil')
+  if (isNil(value)) throw new FunctionError('index of untyped nil')
   if (isMap(value)) {
     if (typeof key !== 'string') throw new FunctionError(`value has type ${typeName(key)}; should be string`)
-    return value.get(key) ?? null
+    return entryOf(value, key)
   }
   if (isList(value)) return value[indexIn(key, value.length)] ?? null
   if (typeof value === 'string') {
@@ -65,13 +60,14 @@ function indexIn(key: Value, length: number): number {
 }
 
 function indexNumber(key: Value): bigint {
-  if (key === null) throw new FunctionError('cannot index slice/array with nil')
+  if (key instanceof Numeral) return indexNumber(key.value)
+  if (isNil(key)) throw new FunctionError('cannot index slice/array with nil')
   if (typeof key !== 'bigint') throw new FunctionError(`cannot index slice/array with type ${typeName(key)}`)
   return key
 }
 
 function sliceOf(value: Value, bounds: readonly Value[]): Value {
-  if (value === null) throw new FunctionError('slice of untyped nil')
+  if (isNil(value)) throw new FunctionError('slice of untyped nil')
   if (bounds.length > 3) throw new FunctionError(`too many slice indexes: ${bounds.length}`)
   if (typeof value === 'string' && bounds.length === 3) throw new FunctionError('cannot 3-index slice a string')
   if (typeof value !== 'string' && !isList(value))
@@ -84,9 +80,7 @@ function sliceOf(value: Value, bounds: readonly Value[]): Value {
   })
   const [from = 0, to = whole.length] = at
   if (from > to) throw new FunctionError(`invalid slice index: ${from} > ${to}`)
-  return whole instanceof Buffer
-    ? whole.subarray(from, to).toString('utf8')
-    : (whole as readonly Value[]).slice(from, to)
+  return whole instanceof Buffer ? textOfBytes(whole.subarray(from, to)) : (whole as readonly Value[]).slice(from, to)
 }
 
 const HTML: Readonly<Record<string, string>> = {

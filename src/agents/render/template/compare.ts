@@ -1,10 +1,10 @@
 /**
  * `eq`, `ne`, `lt`, `le`, `gt`, `ge`.
  *
- * Owns: what may be compared with what, as in Go.
+ * Owns: what may be compared with what, as in Go. A numeral also compares with any number, since its author may write 2 today and 2.5 tomorrow.
  */
 import { FunctionError } from './errors.ts'
-import { compareBytes, Struct, typeName, type Value } from './values.ts'
+import { compareBytes, isNil, Numeral, Struct, typeName, type Value } from './values.ts'
 
 /** Whether the first equals any of the others. @throws FunctionError when they cannot be compared. */
 export function equalsAny(first: Value, others: readonly Value[]): boolean {
@@ -13,7 +13,8 @@ export function equalsAny(first: Value, others: readonly Value[]): boolean {
 }
 
 function equals(a: Value, b: Value): boolean {
-  if (a === null || b === null) return a === b
+  if (isNil(a) || isNil(b)) return isNil(a) && isNil(b)
+  if (a instanceof Numeral || b instanceof Numeral) return numberOf(a) <= numberOf(b) && numberOf(a) >= numberOf(b)
   if (typeof a === 'object' && typeof b === 'object') {
     if (a instanceof Struct && b instanceof Struct && a.typeName === b.typeName) return a === b || haveSameFields(a, b)
     throw new FunctionError(`non-comparable type ${typeName(a)}: ${typeName(b)}`)
@@ -29,11 +30,20 @@ function haveSameFields(a: Struct, b: Struct): boolean {
 
 /** Negative, 0 or positive. @throws FunctionError when they have no order. */
 export function order(a: Value, b: Value): number {
-  for (const value of [a, b]) {
-    if (typeof value === 'object' || typeof value === 'boolean') throw new FunctionError('invalid type for comparison')
-  }
+  if (a instanceof Numeral || b instanceof Numeral) return compareNumbers(numberOf(a), numberOf(b))
+  const hasNoOrder = (value: Value): boolean => isNil(value) || typeof value === 'object' || typeof value === 'boolean'
+  if (hasNoOrder(a) || hasNoOrder(b)) throw new FunctionError('invalid type for comparison')
   if (typeof a !== typeof b) throw new FunctionError('incompatible types for comparison')
   if (typeof a === 'string' && typeof b === 'string') return compareBytes(a, b)
-  const [left, right] = [a as number | bigint, b as number | bigint]
-  return left < right ? -1 : Number(left > right)
+  return compareNumbers(numberOf(a), numberOf(b))
+}
+
+function compareNumbers(a: number | bigint, b: number | bigint): number {
+  return a < b ? -1 : Number(a > b)
+}
+
+function numberOf(value: Value): number | bigint {
+  if (value instanceof Numeral) return value.value
+  if (typeof value === 'number' || typeof value === 'bigint') return value
+  throw new FunctionError('incompatible types for comparison')
 }

@@ -41,5 +41,9 @@ export class TemplateFailedError extends Error {
   }
 }
 
-/** A function cannot do what it was asked; the evaluator adds where. Never leaves the template. */
+/** A function cannot do what it was asked; the evaluator adds where. It quotes no value, since logs and status pages show it. */
 export class FunctionError extends Error {}
+
+export function noValue(): FunctionError {
+  return new FunctionError('the value is missing or null: correct its name, test it with if or with, or give a default')
+}

@@ -6,8 +6,8 @@
 import type { FunctionTable } from './functions.ts'
 import type { Body, Branch, ParsedTemplate, Span, Statement } from './nodes.ts'
 import { PipelineRunner } from './pipeline.ts'
-import { printResult } from './print.ts'
-import { isList, isMap, isTrue, sortedKeys, typeName, type Value } from './values.ts'
+import { printValue } from './print.ts'
+import { isList, isMap, isNil, isTrue, sortedKeys, typeName, type Value } from './values.ts'
 
 /** Characters of one rendering. A file of more is no configuration. */
 const OUTPUT_CHARS_MAX = 64 * 1024 * 1024
@@ -58,8 +58,11 @@ class Evaluation {
         this.#print(statement.text, undefined)
         return 'on'
       case 'action': {
-        const value = this.#runner.value(statement.pipeline, dot)
-        if (statement.pipeline.targets.length === 0) this.#print(printResult(value), statement.pipeline)
+        const { pipeline } = statement
+        const value = this.#runner.value(pipeline, dot)
+        if (pipeline.targets.length > 0) return 'on'
+        const text = this.#runner.guard(pipeline, undefined, () => printValue(value))
+        this.#print(text, pipeline)
         return 'on'
       }
       case 'template': {
@@ -94,11 +97,8 @@ class Evaluation {
       if (keys.length > 0) {
         return this.#each(branch, keys.length, (at) => [keys[at] ?? '', value.get(keys[at] ?? '') ?? null])
       }
-    } else if (value !== null) {
-      throw this.#runner.failure(
-        branch.pipeline,
-        `range can't iterate over ${printResult(value)} of type ${typeName(value)}`,
-      )
+    } else if (!isNil(value)) {
+      throw this.#runner.failure(branch.pipeline, `range can't iterate over a value of type ${typeName(value)}`)
     }
     return branch.otherwise === undefined ? 'on' : this.#body(branch.otherwise, dot)
   }

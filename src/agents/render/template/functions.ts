@@ -3,8 +3,8 @@
  *
  * Owns: the types of parameters, and the check of arguments against them. Leaves to others: the functions.
  */
-import { FunctionError } from './errors.ts'
-import { isList, typeName, type Value } from './values.ts'
+import { FunctionError, noValue } from './errors.ts'
+import { isList, MISSING, Numeral, typeName, type Value } from './values.ts'
 
 /** What a parameter takes. `strings` is a list of nothing but strings. */
 export type ParameterType = 'any' | 'int' | 'string' | 'strings' | 'map'
@@ -51,6 +51,7 @@ export function checkArgument(value: Value, type: ParameterType): Value {
       return value
     case 'int':
       if (typeof value === 'bigint') return value
+      if (value instanceof Numeral) return checkArgument(value.value, type)
       break
     case 'string':
       if (typeof value === 'string') return value
@@ -62,6 +63,7 @@ export function checkArgument(value: Value, type: ParameterType): Value {
     case 'map':
       if (value === null || value instanceof Map) return value
   }
+  if (value === MISSING) throw noValue()
   if (value === null) throw new FunctionError(`invalid value; expected ${GO_NAMES[type]}`)
   throw new FunctionError(`wrong type for value; expected ${GO_NAMES[type]}; got ${typeName(value)}`)
 }

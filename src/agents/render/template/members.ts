@@ -6,7 +6,7 @@
 import { FunctionError } from './errors.ts'
 import { checkArgument, checkCount, type TemplateFunction, typeAt } from './functions.ts'
 import { Moment } from './moment.ts'
-import { isList, isMap, Struct, typeName, type Value } from './values.ts'
+import { isList, isMap, isNil, MISSING, Struct, typeName, type Value } from './values.ts'
 
 type Method = (moment: Moment, values: readonly Value[]) => Value
 
@@ -38,12 +38,17 @@ export function memberOf(value: Value, name: string, values: readonly Value[]): 
   if (value instanceof Moment) return methodOf(value, name, values)
   if (isMap(value) || value instanceof Struct) {
     if (values.length > 0) throw new FunctionError(`${name} is not a method but has arguments`)
-    const found = isMap(value) ? (value.get(name) ?? null) : value.fields.get(name)
+    const found = isMap(value) ? entryOf(value, name) : value.fields.get(name)
     if (found !== undefined) return found
   }
-  if (value === null) return null
+  if (isNil(value)) return MISSING
   const type = isList(value) ? typeName(value) : `type ${typeName(value)}`
   throw new FunctionError(`can't evaluate field ${name} in ${type}`)
+}
+
+export function entryOf(map: ReadonlyMap<string, Value>, name: string): Value {
+  const found = map.get(name)
+  return found === undefined ? MISSING : found
 }
 
 function methodOf(moment: Moment, name: string, values: readonly Value[]): Value {

@@ -77,8 +77,6 @@ export interface ParsedTemplate {
   readonly main: Body
   /** `{{define}}` and `{{block}}`, by name. */
   readonly defined: ReadonlyMap<string, Body>
-  /** What it says that has no effect, a sentence each. */
-  readonly warnings: readonly string[]
 }
 
 /** Line from 1, column in UTF-8 bytes from 0, as Go counts. */

@@ -45,13 +45,7 @@ class Parser {
   run(): ParsedTemplate {
     const { body, ending } = this.#body('top')
     if (ending.word !== 'end of file') throw this.#reader.error(`unexpected {{${ending.word}}}`)
-    return {
-      file: this.#file,
-      source: this.#source,
-      main: body,
-      defined: this.#defined,
-      warnings: this.#pipelines.warnings,
-    }
+    return { file: this.#file, source: this.#source, main: body, defined: this.#defined }
   }
 
   /** Statements up to `{{end}}`, `{{else` or the end of the file. The word itself is taken, its closing delimiter after `else` is not. */

@@ -20,8 +20,6 @@ const DEPTH_MAX = 200
 export class PipelineParser {
   readonly #reader: TokenReader
   readonly #isFunction: KnownNames
-  /** What was read and has no effect. */
-  readonly warnings: string[] = []
   #variables: string[] = ['$']
   #depth = 0
 
@@ -70,11 +68,6 @@ export class PipelineParser {
         throw this.#reader.error(`non executable command in pipeline stage ${at + 2}`)
       }
     })
-    // `(eq .a "x") or (eq .a "y")`: Go took it before 1.14, confd 0.16 with it, and looked at the parenthesis only.
-    if (commands.some(({ words }, stage) => words[0]?.kind === 'group' && (words.length > 1 || stage > 0))) {
-      const advice = 'write the function before its arguments: or (…) (…)'
-      this.warnings.push(this.#reader.note(`arguments after parentheses have no effect; ${advice}`))
-    }
     return { targets, assigns, commands, at, end: commands.at(-1)?.end ?? at }
   }
 

@@ -103,6 +103,9 @@ export class PipelineRunner {
       case 'chain':
         return this.#chain(this.#operand(first.of, dot, 'any'), first.names, command, rest, dot, piped)
       case 'group':
+        // `(eq .a "x") or (eq .a "y")`: before 1.14 Go looked only at the first parentheses, and so does confd 0.16.
+        if (rest.length > 0 || piped !== undefined)
+          throw this.failure(command, 'parentheses take no arguments: write the function first, as in or (…) (…)')
         return this.value(first.pipeline, dot)
     }
     if (rest.length > 0 || piped !== undefined) {
@@ -123,7 +126,7 @@ export class PipelineRunner {
   ): Value {
     const values = rest.map((word) => this.#operand(word, dot, 'any'))
     if (piped !== undefined) values.push(piped)
-    return this.#guard(span, undefined, () => {
+    return this.guard(span, undefined, () => {
       if (names.length === 0 && values.length > 0) throw new FunctionError("can't give argument to non-function")
       return names.reduce((value, name, at) => memberOf(value, name, at === names.length - 1 ? values : []), from)
     })
@@ -133,17 +136,17 @@ export class PipelineRunner {
     const definition = this.#functions.get(name)
     assert(definition !== undefined, 'the parser knows all functions')
     const count = rest.length + (piped === undefined ? 0 : 1)
-    this.#guard(span, undefined, () => checkCount(name, definition, count))
+    this.guard(span, undefined, () => checkCount(name, definition, count))
     if (name === 'and' || name === 'or') return this.#lazy(name, rest, dot, piped)
     const values = rest.map((word, at) => {
       const type = typeAt(definition, at)
       const value = this.#operand(word, dot, type)
-      return this.#guard(word, undefined, () => checkArgument(value, type))
+      return this.guard(word, undefined, () => checkArgument(value, type))
     })
     if (piped !== undefined) {
-      values.push(this.#guard(span, undefined, () => checkArgument(piped, typeAt(definition, rest.length))))
+      values.push(this.guard(span, undefined, () => checkArgument(piped, typeAt(definition, rest.length))))
     }
-    return this.#guard(span, name, () => definition.run(values))
+    return this.guard(span, name, () => definition.run(values))
   }
 
   /** `and` and `or` look no further than they must. */
@@ -153,7 +156,7 @@ export class PipelineRunner {
       value = this.#operand(word, dot, 'any')
       if (isTrue(value) === (name === 'or')) return value
     }
-    return piped ?? value
+    return piped === undefined ? value : piped
   }
 
   /** @param type What it is for: a number has no type of its own. */
@@ -198,7 +201,8 @@ export class PipelineRunner {
     return at
   }
 
-  #guard<T>(span: Span, name: string | undefined, job: () => T): T {
+  /** Adds the place to a FunctionError. @param name The function that is called. */
+  guard<T>(span: Span, name: string | undefined, job: () => T): T {
     try {
       return job()
     } catch (error) {

@@ -3,7 +3,8 @@
  *
  * Owns: the text of every kind of value, the digits of floats. Leaves to others: verbs, widths and flags (printf).
  */
-import { isList, isMap, Struct, sortedKeys, type Value } from './values.ts'
+import { noValue } from './errors.ts'
+import { isList, isMap, MISSING, Struct, sortedKeys, type Value } from './values.ts'
 
 /** Lists within maps within lists: what JSON holds is bounded by its text, and this by the stack. */
 const DEPTH_MAX = 500
@@ -13,8 +14,9 @@ const EXPONENT_LIMIT = 6
 /** Prints one value that stands within another. */
 export type PrintOne = (value: Value, depth: number) => string
 
-/** As `%v` prints it; nil is `<nil>`. */
+/** As `%v` prints it. Nil is `<nil>` within a list or map. @throws FunctionError on nil by itself, and on what is missing. */
 export function printValue(value: Value, depth = 0): string {
+  if (value === MISSING || (value === null && depth === 0)) throw noValue()
   switch (typeof value) {
     case 'string':
       return value
@@ -28,12 +30,7 @@ export function printValue(value: Value, depth = 0): string {
   }
 }
 
-/** What an action prints: nil is "no value". */
-export function printResult(value: Value): string {
-  return value === null ? '<no value>' : printValue(value)
-}
-
-/** Lists, maps, records and times. @param named `%+v`: fields with their names. */
+/** Lists, maps, records, times and numerals. @param named `%+v`: fields with their names. */
 export function printComposite(value: Value & object, printOne: PrintOne, named: boolean, depth: number): string {
   if (depth > DEPTH_MAX) return '...'
   const one = (inner: Value): string => printOne(inner, depth + 1)

@@ -1,11 +1,13 @@
 /**
  * `printf`, `print` and `println`: Go's verbs, flags, widths and precisions.
  *
- * Owns: the grammar of a format and the text for what does not fit its verb. Leaves to others: values as such (print).
+ * Owns: the grammar of a format, and which value fits which verb. Leaves to others: values as such (print).
  */
+import { FunctionError, noValue } from './errors.ts'
+import { checkArgument } from './functions.ts'
 import { exponentForm, fixedForm, generalForm, printComposite, printValue, special } from './print.ts'
 import { quote } from './quoted.ts'
-import { isList, isMap, Struct, typeName, type Value } from './values.ts'
+import { isList, isMap, MISSING, Numeral, Struct, typeName, type Value } from './values.ts'
 
 /** Characters that a width or a precision may ask for, as in Go. */
 const WIDTH_MAX = 1_000_000
@@ -37,14 +39,14 @@ export function sprintln(values: readonly Value[]): string {
   return `${values.map((value) => printValue(value)).join(' ')}\n`
 }
 
-/** Go's Sprintf. What does not fit prints as Go prints it, `%!d(string=x)`; nothing throws. */
+/** Go's Sprintf. @throws FunctionError where Go would print a complaint, such as `%!d(string=x)`, into the file. */
 export function sprintf(format: string, values: readonly Value[]): string {
   let used = 0
   const number = (text: string | undefined): number | undefined => {
     if (text !== '*') return text === undefined ? undefined : Math.min(Number(text), WIDTH_MAX)
-    const value = values[used]
+    const value = checkArgument(values[used] ?? MISSING, 'int')
     used += 1
-    return typeof value === 'bigint' ? Math.max(-WIDTH_MAX, Math.min(Number(value), WIDTH_MAX)) : undefined
+    return Math.max(-WIDTH_MAX, Math.min(Number(value), WIDTH_MAX))
   }
   const text = format.replace(
     VERB,
@@ -52,9 +54,9 @@ export function sprintf(format: string, values: readonly Value[]): string {
       const width = number(widthText)
       const hasPoint = /\.(\*|\d+)?[^.]?$/u.test(whole) && whole.includes('.')
       const precision = hasPoint ? (number(precisionText) ?? 0) : undefined
-      if (verb === '') return '%!(NOVERB)'
+      if (verb === '') throw new FunctionError('the format ends without a verb: write %% for a percent sign')
       if (verb === '%') return '%'
-      if (used >= values.length) return `%!${verb}(MISSING)`
+      if (used >= values.length) throw new FunctionError('the format has more verbs than arguments')
       const minus = flags.includes('-') || (width ?? 0) < 0
       const form: Form = {
         verb,
@@ -71,21 +73,17 @@ export function sprintf(format: string, values: readonly Value[]): string {
       return formatOne(values[used - 1] as Value, form, 0)
     },
   )
-  if (used >= values.length) return text
-  const extra = values
-    .slice(used)
-    .map((value) => (value === null ? '<nil>' : `${typeName(value)}=${printValue(value)}`))
-  return `${text}%!(EXTRA ${extra.join(', ')})`
+  if (used < values.length) throw new FunctionError('the format has fewer verbs than arguments')
+  return text
 }
 
 function formatOne(value: Value, given: Form, depth: number): string {
   // With %v a plus asks for the names of fields, not for signs.
   const form = given.verb === 'v' && given.plus ? { ...given, plus: false, named: true } : given
   if (form.verb === 'T') return pad(typeName(value), form)
-  if (value === null) {
-    if (depth > 0) return '<nil>'
-    return form.verb === 'v' ? pad('<nil>', form) : `%!${form.verb}(<nil>)`
-  }
+  if (value === MISSING || (value === null && depth === 0)) throw noValue()
+  if (value === null) return '<nil>'
+  if (value instanceof Numeral) return formatNumeral(value, form)
   switch (typeof value) {
     case 'string':
       return formatText(value, form)
@@ -99,6 +97,16 @@ function formatOne(value: Value, given: Form, depth: number): string {
       if (!isList(value) && !isMap(value) && !(value instanceof Struct)) return formatText(value.toString(), form)
       return printComposite(value, (inner, at) => formatOne(inner, form, at), form.named, depth)
   }
+}
+
+/** As it was written, unless the format asks for another form. */
+function formatNumeral({ text, value }: Numeral, form: Form): string {
+  const isAsWritten = form.precision === undefined && !form.zero && !form.space && !form.sharp
+  if ('sq'.includes(form.verb) || (form.verb === 'v' && isAsWritten)) return formatText(text, form)
+  if (typeof value === 'number') return formatFloat(value, form)
+  // confd's templates print JSON's whole numbers with `%.0f`, and a float would lose the digits of a large one.
+  if (form.verb === 'f' && form.precision === 0) return formatWhole(value, { ...form, verb: 'd', precision: undefined })
+  return 'gGeEfF'.includes(form.verb) ? formatFloat(Number(value), form) : formatWhole(value, form)
 }
 
 function formatText(text: string, form: Form): string {
@@ -202,7 +210,6 @@ function pad(text: string, form: Form): string {
   return (form.zero ? '0' : ' ').repeat(missing) + text
 }
 
-/** Flags and widths hold for what is shown in place of it too. */
-function wrong(value: Value, form: Form): string {
-  return `%!${form.verb}(${typeName(value)}=${formatOne(value, { ...form, verb: 'v' }, 0)})`
+function wrong(value: Value, { verb }: Form): never {
+  throw new FunctionError(`%${verb} cannot print a value of type ${typeName(value)}: use %v`)
 }

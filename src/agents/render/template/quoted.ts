@@ -3,13 +3,14 @@
  *
  * Owns: escapes. Leaves to others: where a string begins and ends (lexer).
  */
+import { isUtf8 } from 'node:buffer'
 
 const SIMPLE: Readonly<Record<string, number>> = { a: 7, b: 8, f: 12, n: 10, r: 13, t: 9, v: 11, '\\': 92 }
 const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F]{8})|([\s\S]))|[^\\]+/gy
 
 /**
- * What stands between the marks of a Go string or character; undefined when it is malformed. Bytes that make no UTF-8 together
- * become U+FFFD: our strings are text.
+ * What stands between the marks of a Go string or character; undefined when it is malformed, or when its bytes are no UTF-8: our
+ * strings are text.
  */
 export function unquote(text: string, mark: '"' | "'"): string | undefined {
   if (!text.includes('\\')) return text
@@ -35,7 +36,8 @@ export function unquote(text: string, mark: '"' | "'"): string | undefined {
       parts.push(Buffer.from([byte]))
     } else parts.push(Buffer.from(whole))
   }
-  return at === text.length ? Buffer.concat(parts).toString('utf8') : undefined
+  const bytes = Buffer.concat(parts)
+  return at === text.length && isUtf8(bytes) ? bytes.toString('utf8') : undefined
 }
 
 const NAMED: Readonly<Record<string, string>> = {

@@ -30,11 +30,6 @@ export class TokenReader {
     return placeOf(this.#source, this.#tokens[Math.max(0, this.#next - 1)]?.at ?? 0).line
   }
 
-  /** A sentence about the word that was taken last, which is no error. */
-  note(remark: string): string {
-    return `template: ${this.#file}:${this.line}: ${remark}`
-  }
-
   /** The word after the next with 1. */
   peek(ahead = 0): Token {
     return this.#tokens[Math.min(this.#next + ahead, this.#tokens.length - 1)] as Token

@@ -3,14 +3,21 @@
  *
  * Owns: their representation, names of types, truth, length. Leaves to others: printing (print), functions.
  *
- * A whole number is a `bigint` and a float a `number`: `{{1}}` and `{{1.0}}`, or a port out of JSON, print differently. Maps are
- * never objects, so that no key meets a prototype. `null` is Go's nil as well as "no value".
+ * A whole number is a `bigint` and a float a `number`, as in Go. A number from the store is a `Numeral`. Maps are never objects, so that no
+ * key meets a prototype. `null` is Go's nil, and `MISSING` its "no value".
  */
+import { isUtf8 } from 'node:buffer'
+import { scalar } from '../../../document/node.ts'
+import { scalarValue } from '../../../document/scalars.ts'
 import { FunctionError } from './errors.ts'
 import type { Moment } from './moment.ts'
 
+/** A field that does not exist. It tests like nil, but no function turns it into text: `toJSON` would write a misspelt field as `null`. */
+export const MISSING = Symbol('missing')
+
 export type Value =
   | null
+  | typeof MISSING
   | boolean
   | bigint
   | number
@@ -19,6 +26,22 @@ export type Value =
   | ReadonlyMap<string, Value>
   | Struct
   | Moment
+  | Numeral
+
+/** A number of a document or of JSON. It prints as it was written, and computes by its value. */
+export class Numeral {
+  readonly text: string
+  readonly value: bigint | number
+
+  constructor(text: string) {
+    this.text = text
+    this.value = scalarValue(scalar('', 'number', text)) as bigint | number
+  }
+
+  toString(): string {
+    return this.text
+  }
+}
 
 /** A record with fields of fixed names: a key with its value, an SRV record. */
 export class Struct {
@@ -37,6 +60,10 @@ export class Struct {
 /** A map of a document, which keeps the order of its file. */
 export class OrderedMap extends Map<string, Value> {}
 
+export function isNil(value: Value): value is null | typeof MISSING {
+  return value === null || value === MISSING
+}
+
 export function isList(value: Value): value is readonly Value[] {
   return Array.isArray(value)
 }
@@ -47,7 +74,8 @@ export function isMap(value: Value): value is ReadonlyMap<string, Value> {
 
 /** As Go's `%T` says it, nearly: lists do not know what they may hold, only what they hold. */
 export function typeName(value: Value): string {
-  if (value === null) return '<nil>'
+  if (isNil(value)) return '<nil>'
+  if (value instanceof Numeral) return typeName(value.value)
   if (typeof value === 'string') return 'string'
   if (typeof value === 'bigint') return 'int'
   if (typeof value === 'number') return 'float64'
@@ -61,7 +89,8 @@ export function typeName(value: Value): string {
 
 /** Go's `if`: false, zero, nil and what is empty are false. */
 export function isTrue(value: Value): boolean {
-  if (value === null) return false
+  if (isNil(value)) return false
+  if (value instanceof Numeral) return isTrue(value.value)
   if (typeof value === 'boolean') return value
   if (typeof value === 'bigint') return value !== 0n
   if (typeof value === 'number') return value !== 0
@@ -74,7 +103,13 @@ export function lengthOf(value: Value): number {
   if (typeof value === 'string') return Buffer.byteLength(value)
   if (isMap(value)) return value.size
   if (isList(value)) return value.length
-  throw new FunctionError(value === null ? 'len of nil pointer' : `len of type ${typeName(value)}`)
+  throw new FunctionError(isNil(value) ? 'len of nil pointer' : `len of type ${typeName(value)}`)
+}
+
+/** Our strings are text. @throws FunctionError on other bytes, which decoding would replace. */
+export function textOfBytes(bytes: Buffer): string {
+  if (!isUtf8(bytes)) throw new FunctionError('the result is not valid UTF-8, and templates write only text')
+  return bytes.toString('utf8')
 }
 
 /** Keys in the order in which Go ranges over and prints them. */
