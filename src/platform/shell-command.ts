@@ -4,6 +4,7 @@
  * Owns: its process group, which is killed as a whole, and the end of its output. Leaves to others: its timeout, and the words for its end.
  */
 import { spawn } from 'node:child_process'
+import process from 'node:process'
 import type { Readable } from 'node:stream'
 import { noteIfStuck, refusalOf } from './stuck-commands.ts'
 
@@ -17,6 +18,8 @@ export interface ShellOptions {
   readonly signal: AbortSignal
   /** Stuck runs are counted by it. */
   readonly name: string
+  /** Added to its environment. A value that travels here cannot become code. */
+  readonly variables?: Readonly<Record<string, string>>
   /** Of more output, the end is kept. */
   readonly outputCharsMax: number
   /** Whether what it leaves in the background may go on writing to its outputs. */
@@ -34,7 +37,8 @@ export function runShell(command: string, options: ShellOptions): Promise<{ end:
   const why = refusalOf(name)
   if (why !== undefined) return Promise.resolve({ end: { kind: 'refused', why }, output: '' })
   return new Promise((done) => {
-    const child = spawn('/bin/sh', ['-c', command], { stdio: ['ignore', 'pipe', 'pipe'], detached: true })
+    const env = { ...process.env, ...options.variables }
+    const child = spawn('/bin/sh', ['-c', command], { env, stdio: ['ignore', 'pipe', 'pipe'], detached: true })
     const { pid } = child
     // Without a descriptor left there is an error to come, and no streams.
     const pipes = [child.stdout, child.stderr].filter(Boolean)

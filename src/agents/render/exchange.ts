@@ -7,9 +7,9 @@
  * A file that was replaced owes its readers a reload until one succeeds, whatever happens in between: confd forgets it when the command
  * fails, since the file is the same the next time.
  */
+import { checkCommandOf, looksBeside } from './check-command.ts'
 import { RenderError } from './errors.ts'
 import { runReload, signalReaders } from './reload.ts'
-import { looksBeside, renderFields } from './render-text.ts'
 import { runCommand } from './shell.ts'
 import { keepFile, removeFile, type StagedFile } from './stage.ts'
 import type { JobSettings, TemplateJob } from './template-job.ts'
@@ -102,13 +102,15 @@ export class Exchange {
 
   /** @param path The new file. @param done The commands that have run already. */
   async #check({ resource }: TemplateJob, path: string, done: Set<string>): Promise<void> {
-    const words = renderFields('check_cmd', resource.checkCommand ?? '', { src: path, dest: resource.dest })
-    if (done.has(words)) return
-    done.add(words)
-    const result = await runCommand(words, resource.commandMs, this.#kill, resource.checkCommand)
+    const source = resource.checkCommand ?? ''
+    const { line, variables } = checkCommandOf(source, { src: path, dest: resource.dest })
+    const run = source.includes('{{') ? JSON.stringify([line, variables]) : line
+    if (done.has(run)) return
+    done.add(run)
+    const result = await runCommand(line, resource.commandMs, this.#kill, source, variables)
     if (result.ok) return
     // Under the name of the place it is for: the staged one is another each time.
-    const said = result.output === '' ? '' : `: ${result.output.replaceAll(path, resource.dest)}`
+    const said = result.output === '' ? '' : `: ${result.output.replaceAll(path, () => resource.dest)}`
     throw new RenderError('MUSTER_RENDER_CHECK', `check_cmd ${result.how}${said}`)
   }
 

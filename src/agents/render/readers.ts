@@ -4,8 +4,8 @@
  * Owns: the rule. Two resources have the same reader if they have the same `reload_cmd`, signal the same process, or have the same check of
  * the files in place.
  */
+import { looksBeside } from './check-command.ts'
 import { meansChild } from './reload.ts'
-import { looksBeside } from './render-text.ts'
 import type { TemplateResource } from './resource.ts'
 import type { JobSettings } from './template-job.ts'
 

@@ -18,7 +18,6 @@ import { renderTemplate } from './template/evaluate.ts'
 import type { FunctionTable } from './template/functions.ts'
 import type { ParsedTemplate } from './template/nodes.ts'
 import { parseTemplate } from './template/parser.ts'
-import type { Value } from './template/values.ts'
 
 /** A template that asks for a name that it learned by asking for a name, and so on. */
 const ROUNDS_MAX = 10
@@ -57,21 +56,6 @@ export async function renderText(
       )
     await names.ask()
   }
-}
-
-/** Renders a text with fields only, as confd does with `{{.src}}` in a check command. @throws Template errors. */
-export function renderFields(name: string, source: string, fields: Readonly<Record<string, string>>): string {
-  const dot = new Map<string, Value>(Object.entries(fields))
-  return renderTemplate(
-    parseTemplate(name, source, (word) => BUILTINS.has(word)),
-    BUILTINS,
-    dot,
-  )
-}
-
-/** Whether a check command looks at the new file beside its place, by `{{.src}}`, rather than at what is in place. */
-export function looksBeside(command: string): boolean {
-  return /\{\{[^}]*\.src\b/.test(command)
 }
 
 function functionsOn(values: ReadonlyMap<string, string>, settings: RenderSettings, names: Names): FunctionTable {

@@ -29,13 +29,14 @@ export async function runCommand(
   timeoutMs: number,
   signal?: AbortSignal,
   name = command,
+  variables: Readonly<Record<string, string>> = {},
 ): Promise<CommandResult> {
   const kill = new AbortController()
   const interrupt = (): void => kill.abort('was interrupted')
   const timer = setTimeout(() => kill.abort(`took longer than ${timeoutMs / 1000} s`), timeoutMs)
   signal?.addEventListener('abort', interrupt, { once: true })
   if (signal?.aborted === true) interrupt()
-  const options = { signal: kill.signal, name, outputCharsMax: OUTPUT_CHARS_MAX, mayStartDaemons: true }
+  const options = { signal: kill.signal, name, variables, outputCharsMax: OUTPUT_CHARS_MAX, mayStartDaemons: true }
   const { end, output } = await runShell(command, options)
   clearTimeout(timer)
   signal?.removeEventListener('abort', interrupt)

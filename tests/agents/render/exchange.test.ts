@@ -1,6 +1,8 @@
 /** What is in place when a new file proves to be no good: only in its place, or only when its readers take it. */
+import { execFileSync } from 'node:child_process'
 import { readdir, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
+import { checkCommandOf } from '../../../src/agents/render/check-command.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type RenderRig, startRenderRig } from '../../support/render-rig.ts'
 
@@ -49,6 +51,42 @@ describe('a check that looks at the files in place, as `nginx -t` does', () => {
     expect(await rig.agent.once(rig.over.signal)).toBe(false)
     expect([await rig.read('web'), await strangersIn(rig)]).toEqual([undefined, []])
     expect(rig.log.lines).toEqual(['error there is no file yet: check_cmd ended with status 1: bad'])
+  })
+})
+
+describe('a path in a check', () => {
+  const PATH = `my  app/$(echo ran)\`echo ran\`;'"\\*\n$&.conf`
+
+  test.for([
+    ['{{.src}}', PATH],
+    ['"{{.src}}"', PATH],
+    ["'{{.dest}}'", PATH],
+    ['--config={{.src}}.x', `--config=${PATH}.x`],
+    ['"--config={{.src}}x"', `--config=${PATH}x`],
+    ['{{printf "%q" .src}}', PATH],
+    ['"$(printf %s {{.src}})"', PATH],
+    ['"`printf %s \'{{.src}}\'`"', PATH],
+    [`\\'"'"'"'{{.src}}`, `''"${PATH}`],
+    ["a # it's\nprintf '[%s]' {{.src}}", `a][${PATH}`],
+  ])('is one word of text in %s', ([words, expected]) => {
+    const { line, variables } = checkCommandOf(`printf '[%s]' ${words}`, { src: PATH, dest: PATH })
+    expect(execFileSync('/bin/sh', ['-c', line], { env: variables, encoding: 'utf8' })).toBe(`[${expected}]`)
+  })
+
+  test('is refused in a script for another shell, unless it is harmless there', () => {
+    const inScript = (src: string) => checkCommandOf(`sh -c "test -s '{{.src}}'"`, { src, dest: src })
+    expect(() => inScript(PATH)).toThrow('pass it as an argument')
+    expect(() => checkCommandOf('sh -c "cd $(dirname {{.src}})"', { src: PATH, dest: PATH })).toThrow('quoted script')
+    expect([inScript('/etc/a.conf').line, inScript('my app').variables.muster_check_src]).toEqual([
+      `sh -c "test -s '/etc/a.conf'"`,
+      'my app',
+    ])
+  })
+
+  test('names the new file', async () => {
+    const rig = await startRenderRig()
+    await rig.template('a $(b)', 'good', 'check_cmd = "grep good {{.src}}"')
+    expect([await rig.agent.once(rig.over.signal), await rig.read('a $(b)')]).toEqual([true, 'good'])
   })
 })
 
