@@ -12,7 +12,7 @@ import { syncFolder } from './sync-folder.ts'
 /** Ends the name of a draft. The next writer removes one that a killed process has left. */
 export const UNFINISHED = '.part'
 export const MODE_BITS = 0o7777
-const MODE_PRIVATE = 0o600
+export const MODE_PRIVATE = 0o600
 /** Sticky and writable by all, as /tmp is. */
 const SHARED_FOLDER = 0o1002
 
@@ -25,8 +25,8 @@ export interface Permissions {
 export interface ReplaceOptions {
   /** Of a file that does not exist yet, before the umask. Default: only its owner has access. */
   readonly mode?: number
-  /** Instead of those of the old file. */
-  readonly permissions?: Permissions
+  /** Instead of those of the old file. Without a mode, it gets that of a new file. */
+  readonly permissions?: Omit<Permissions, 'mode'> & { readonly mode: number | undefined }
   /** Only muster manages this file, so what lies at its path passes nothing on, and a symlink there is not followed. */
   readonly isInternal?: boolean
   /** For writers that may work on one file at the same time. */
@@ -70,13 +70,18 @@ export class Draft {
     const draftPath = options.draftPath?.(target) ?? target + UNFINISHED
     // Not through whatever lies there: it may be a link, or open in another process.
     await rm(draftPath, { force: true })
-    const file = await open(draftPath, 'wx', wanted === undefined ? (options.mode ?? MODE_PRIVATE) : MODE_PRIVATE)
+    const file = await open(draftPath, 'wx', wanted?.mode === undefined ? (options.mode ?? MODE_PRIVATE) : MODE_PRIVATE)
     const draft = new Draft(draftPath, file, target)
     try {
-      draft.disowned = wanted && (await grant(file, wanted))
+      if (wanted !== undefined) {
+        const { uid, gid, mode = (await file.stat()).mode } = wanted
+        draft.disowned = await grant(file, { mode, uid, gid })
+      }
       draft.#stats = await file.stat()
-      if (old !== undefined && wanted === old && draft.#stats.gid !== old.gid && dependsOnGroup(old))
-        throw new RangeError(`${path} would lose its group ${old.gid}: run this as a member of that group, or as root`)
+      if (wanted !== undefined && draft.#stats.gid !== wanted.gid && dependsOnGroup(draft.#stats.mode))
+        throw new RangeError(
+          `${path} would lose its group ${wanted.gid}: run this as a member of that group, or as root`,
+        )
       return draft
     } catch (error) {
       await file.close()
@@ -144,7 +149,7 @@ export async function targetOf(path: string): Promise<string> {
 }
 
 /** In a folder like /tmp, anybody could leave a file or a link to get at what we write. */
-async function isPlanted(path: string): Promise<boolean> {
+export async function isPlanted(path: string): Promise<boolean> {
   const found = await lstat(path).catch(ifMissing)
   if (found === undefined || found.uid === process.geteuid?.()) return false
   const folder = await stat(dirname(path))
@@ -169,7 +174,8 @@ async function grant(file: FileHandle, { mode, uid, gid }: Permissions): Promise
   return refusal
 }
 
-function dependsOnGroup({ mode }: Stats): boolean {
+/** Whether the group decides who may read. */
+export function dependsOnGroup(mode: number): boolean {
   return (mode & 0o044) === 0o040
 }
 

@@ -89,6 +89,7 @@ export async function startRenderRig(options: RenderRigOptions = {}): Promise<Re
       noop: false,
       syncOnly: false,
       keepStageFile: false,
+      hasLogin: false,
       surroundings: { env: {}, nowMs: Date.now, resolver: NOBODY, utc: true },
       reloadPorts: { tellChild: undefined, env: {}, ...options.reloadPorts },
       log,

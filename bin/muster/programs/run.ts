@@ -3,6 +3,7 @@
 import { resolve } from 'node:path'
 import process from 'node:process'
 import type { Command } from 'commander'
+import { loginName } from '../../../src/agents/login.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { Follower } from '../../../src/agents/render/follower.ts'
@@ -74,11 +75,10 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   keepHeapSmall()
   using signals = new Signals()
   await using stack = new AsyncDisposableStack()
+  const connection = await connectionOf(flags)
   const cache = stack.use(cacheOf(flags, 'run', [groupName, prefixes, confdir && resolve(confdir)], log))
   const { hooks } = new StoreHealth(log)
-  const client = stack.use(
-    new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks, connectionsMax: 1, lean: true }),
-  )
+  const client = stack.use(new MusterClient({ ...connection, logger: log, hooks, connectionsMax: 1, lean: true }))
   const streams = new SharedStream(client)
   const instance = stack.use(
     new OwnInstance({ client, streams, service, settings, shutdownMs: flags.shutdownTimeout, log }),
@@ -121,7 +121,8 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
     MUSTER_SERVICE_NAME: name,
     ...serviceVariables(instance.agent.status, socketPath),
   })
-  const options = { supervisor, group, prefixes, upcase, wait, baseEnv, reloadSignal, cache, log }
+  const hasLogin = loginName(connection) !== undefined
+  const options = { supervisor, group, prefixes, upcase, wait, baseEnv, reloadSignal, hasLogin, cache, log }
   const configuration = new Configuration(options)
   const source = new DocumentSource(streams, log)
   if (directory !== undefined) await templates?.followTemplates(directory, source, configuration, options)

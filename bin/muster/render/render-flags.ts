@@ -17,7 +17,7 @@ import type { HostPort } from '../../../src/catalog/names.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
 import { cacheOption } from '../cli/cache-flag.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
-import { wholeSeconds } from '../cli/connection.ts'
+import { tlsFilesOf, wholeSeconds } from '../cli/connection.ts'
 import { ourVariable } from '../cli/endpoints.ts'
 import { collect } from '../cli/go-values.ts'
 import { type KillFlags, killOptions, signalOf, waitOf } from '../programs/program-flags.ts'
@@ -150,6 +150,9 @@ function addressOf(text: string): HostPort {
 /** Decides: flags first, then the file, then variables. @throws RenderError; Error when flags make no sense. */
 export async function settingsOf(flags: RenderFlags): Promise<RenderSettings> {
   const path = settingsPath(flags)
+  // Without it, another cluster might be read, or a check of certificates be left out.
+  if (flags.configFile !== undefined && !existsSync(path))
+    throw new Error(`the settings file ${path} does not exist: correct or leave out --config-file`)
   const file = readConfdSettings(path, process.env)
   const backend = flags.backend ?? file.backend ?? 'etcd'
   if (backend !== 'etcd') throw new Error(`the backend ${backend} is not supported: only etcd, with the v2 API`)
@@ -179,7 +182,6 @@ function settingsPath({ configFile, confdir }: RenderFlags): string {
 
 function warningsOn(flags: RenderFlags, file: ConfdSettings, path: string): readonly string[] {
   const warnings: string[] = []
-  if (flags.configFile !== undefined && !existsSync(path)) warnings.push(`the settings file ${path} does not exist`)
   if (file.unknown.length > 0) warnings.push(`${path} has settings without effect: ${file.unknown.join(', ')}`)
   // confd 0.16 takes the file's, against its own documentation, so somebody may have got used to that.
   for (const name of ['prefix', 'confdir', 'noop', 'interval'] as const) {
@@ -221,11 +223,16 @@ async function nodesOf(flags: RenderFlags, file: ConfdSettings): Promise<readonl
   const domain = flags.srvDomain ?? file.srvDomain
   const record = flags.srvRecord ?? file.srvRecord ?? (domain === undefined ? undefined : `_etcd._tcp.${domain}`)
   if (record !== undefined) {
-    const scheme = flags.scheme ?? file.scheme ?? 'http'
+    const scheme = flags.scheme ?? file.scheme ?? (namesCertificates(flags, file) ? 'https' : 'http')
     const found = await resolveSrv(record)
     return found.map(({ name, port }) => `${scheme}://${name.replace(/\.$/, '')}:${port}`)
   }
   return ourVariable('ENDPOINTS') === undefined ? file.nodes : []
+}
+
+function namesCertificates(flags: RenderFlags, file: ConfdSettings): boolean {
+  const ofConfd = [flags.clientCaKeys, flags.clientCakeys, flags.clientCert, file.clientCaKeys, file.clientCert]
+  return [...ofConfd, ...Object.values(tlsFilesOf(flags))].some((path) => path !== undefined)
 }
 
 function levelOf({ logLevel, quiet, verbose, debug }: RenderFlags, file: ConfdSettings): string {

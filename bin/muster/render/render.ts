@@ -8,6 +8,7 @@
 import { resolve } from 'node:path'
 import process from 'node:process'
 import type { Command } from 'commander'
+import { loginName } from '../../../src/agents/login.ts'
 import { Agent } from '../../../src/agents/render/agent.ts'
 import { KEYS_MAX, readDirectory } from '../../../src/agents/render/directory.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
@@ -107,7 +108,10 @@ async function run(
     cache,
     source: new DocumentSource(client, log),
     load: () => readDirectory({ directory, prefix, wait: flags.wait, hasCommand }),
-    settings: workSettings(flags, settings, child, goodFiles, log),
+    settings: {
+      ...workSettings(flags, settings, child, goodFiles, log),
+      hasLogin: loginName(connection) !== undefined,
+    },
     log,
   })
   const { mode } = settings
@@ -144,7 +148,7 @@ function workSettings(
   child: Supervisor | undefined,
   goodFiles: GoodFiles | undefined,
   log: RenderLog,
-): JobSettings {
+): Omit<JobSettings, 'hasLogin'> {
   const tellChild = async (signal: NodeJS.Signals | undefined): Promise<boolean> => {
     // Before it is started it has nothing to be told: it will read the new file.
     if (child === undefined || !child.isRunning) return false

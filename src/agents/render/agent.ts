@@ -106,10 +106,10 @@ export class Agent implements KeysUser {
     return indexes.includes(undefined) ? undefined : Math.max(0, ...indexes.map((index) => index ?? 0))
   }
 
-  /** Looks at everything once. True: all files are as they should be. @throws RenderError from the directory. */
+  /** Looks at everything once. True: there are files, and all are as they should be. @throws RenderError from the directory. */
   async once(signal: AbortSignal): Promise<boolean> {
     this.#fetchAll(this.#take(this.#options.load()))
-    return (await this.#round(signal)) && this.#broken.length === 0
+    return (await this.#round(signal)) && this.#broken.length === 0 && this.#jobs.length > 0
   }
 
   /** Looks at everything every so often, and sooner after a failure, until the signal aborts. @throws RenderError from the directory, at first. */

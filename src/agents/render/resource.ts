@@ -6,6 +6,7 @@
  */
 import { join } from 'node:path'
 import { parse } from 'smol-toml'
+import { dependsOnGroup } from '../../platform/replace-file.ts'
 import type { Wait } from './duration.ts'
 import { Fields, fieldOf, wrong } from './fields.ts'
 import { cleanPath } from './functions/glob.ts'
@@ -34,7 +35,7 @@ export interface TemplateResource {
   readonly keys: readonly string[]
   /** Taken off the keys that the template sees. `/` for none. */
   readonly prefix: string
-  /** Undefined: as the file has it, else 0644. */
+  /** Undefined: as the file has it, else 0644 less the umask, or 0600 with a login. */
   readonly mode: number | undefined
   /** Undefined: as the file has it, else those of this process. */
   readonly uid: number | undefined
@@ -112,7 +113,10 @@ export function parseResource(name: string, text: string, defaults: ResourceDefa
     const somebody = 'reload_pid_file, reload_container or a COMMAND after --'
     throw wrong(name, `reload_signal ${signal} has nothing to signal: expected ${somebody}`)
   }
-  // A misspelt field would otherwise do nothing, in silence.
-  for (const field of fields.unknown()) warnings.push(`unknown field ${field}: it has no effect`)
+  // It may be a misspelt check or mode.
+  const [unknown] = fields.unknown()
+  if (unknown !== undefined) throw wrong(name, `unknown field ${unknown}: correct or remove it`)
+  if (fields.text('group') !== undefined && resource.gid === undefined && dependsOnGroup(resource.mode ?? 0))
+    throw wrong(name, 'its group does not exist on this machine, so mode would let another group read the file')
   return { ...resource, warnings }
 }

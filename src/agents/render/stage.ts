@@ -5,14 +5,16 @@
  */
 
 import { randomBytes } from 'node:crypto'
-import { mkdir, readFile, rm, stat } from 'node:fs/promises'
+import { lstat, mkdir, readFile, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import process from 'node:process'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import {
   Draft,
   ifMissing,
+  isPlanted,
   MODE_BITS,
+  MODE_PRIVATE,
   NotSynced,
   type Permissions,
   replaceFile,
@@ -20,7 +22,8 @@ import {
 } from '../../platform/replace-file.ts'
 import { RenderError, reasonOf } from './errors.ts'
 
-const MODE_DEFAULT = 0o644
+/** Before the umask. */
+const MODE_PUBLIC = 0o644
 
 export interface FileRule {
   readonly dest: string
@@ -30,6 +33,10 @@ export interface FileRule {
   readonly backup: boolean
   /** The folders above it are made if they are missing. */
   readonly makesFolder?: boolean
+  /** Without a `mode`, a new file is for its owner only. */
+  readonly isPrivate?: boolean
+  /** It gets its mode only when it takes its place. */
+  readonly isSpare?: boolean
 }
 
 /** A file that is ready to take the place of another. Call `replace` or `discard`. */
@@ -73,7 +80,10 @@ export async function stageFile(rule: FileRule, text: string | Buffer): Promise<
 export async function keepFile(dest: string): Promise<StagedFile | undefined> {
   const present = await look(dest)
   if (present === undefined) return undefined
-  return stageFile({ dest, mode: undefined, uid: undefined, gid: undefined, backup: false }, present.bytes)
+  return stageFile(
+    { dest, mode: undefined, uid: undefined, gid: undefined, backup: false, isSpare: true },
+    present.bytes,
+  )
 }
 
 /** Takes away what a file was put in place of that was not there. @throws RenderError */
@@ -86,18 +96,27 @@ export async function removeFile(dest: string): Promise<void> {
 }
 
 async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<StagedFile> {
+  // Its owner, its mode or its link would decide who gets the text.
+  if ((await isPlanted(rule.dest)) && (await lstat(rule.dest)).uid !== rule.uid)
+    throw new Error('it belongs to another user, in a folder where anybody may create files: remove it, or set owner')
   const dest = await targetOf(rule.dest)
   if (rule.makesFolder === true) await mkdir(dirname(dest), { recursive: true })
   const present = await look(dest)
-  const mode = rule.mode ?? present?.mode ?? MODE_DEFAULT
+  const mode = rule.mode ?? present?.mode
   const uid = rule.uid ?? present?.uid ?? process.geteuid?.() ?? 0
   const gid = rule.gid ?? present?.gid ?? process.getegid?.() ?? 0
   const draftPath = (target: string): string => join(dirname(target), `.${basename(target)}.${suffix}`)
-  const draft = await Draft.open(dest, { permissions: { mode, uid, gid }, draftPath })
+  const draft = await Draft.open(dest, {
+    mode: rule.isPrivate === true ? MODE_PRIVATE : MODE_PUBLIC,
+    permissions: { mode, uid, gid },
+    draftPath,
+  })
   const discard = (): Promise<void> => draft[Symbol.asyncDispose]()
   try {
+    if (rule.isSpare === true) await draft.file.chmod(MODE_PRIVATE)
     await draft.file.writeFile(bytes)
-    await draft.seal()
+    // Sealing restores the mode, and `commit` does that for a spare.
+    await (rule.isSpare === true ? draft.file.sync() : draft.seal())
   } catch (error) {
     await discard()
     throw error
@@ -108,8 +127,11 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
   const replace = async (): Promise<string | undefined> => {
     try {
       // Under the name that the resource gives it: whoever looks for it knows of no other.
-      if (rule.backup && present !== undefined)
-        await replaceFile(`${rule.dest}.bak`, present.bytes, { permissions: present, draftPath }).catch(whyNotSynced)
+      if (rule.backup && present !== undefined) {
+        // An operator who restricts the file means its copy too.
+        const permissions = { mode: present.mode & (mode ?? present.mode), uid, gid }
+        await replaceFile(`${rule.dest}.bak`, present.bytes, { permissions, draftPath }).catch(whyNotSynced)
+      }
       return await draft.commit().then(() => undefined, whyNotSynced)
     } catch (error) {
       throw new RenderError('MUSTER_RENDER_WRITE', `cannot replace ${rule.dest}: ${reasonOf(error)}`, error)

@@ -32,6 +32,8 @@ export interface JobSettings {
   readonly syncOnly: boolean
   /** Leave the file that was made beside its place. */
   readonly keepStageFile: boolean
+  /** The keys are read with a login, so other users of this machine may have no right to them. */
+  readonly hasLogin: boolean
   readonly surroundings: Omit<RenderSettings, 'missingIsEmpty'>
   readonly reloadPorts: ReloadPorts
   readonly goodFiles?: GoodFiles | undefined
@@ -99,8 +101,11 @@ export class TemplateJob {
   /** Makes the file, beside its place. @throws RenderError */
   async stage(text: string): Promise<StagedFile> {
     const { resource } = this
-    const { noop, log } = this.#settings
-    const staged = await stageFile({ ...resource, makesFolder: resource.makesFolder && !noop }, text)
+    const { noop, hasLogin, log } = this.#settings
+    const staged = await stageFile(
+      { ...resource, makesFolder: resource.makesFolder && !noop, isPrivate: hasLogin },
+      text,
+    )
     const fields = { template: resource.name, dest: resource.dest, staged: staged.path }
     if (noop) log.info(fields, staged.same ? 'in sync' : 'would be replaced (noop)')
     else this.#sayOwner(staged)

@@ -26,6 +26,7 @@ export interface ConfigurationOptions {
   readonly baseEnv: () => NodeJS.ProcessEnv
   /** Sent when a file has changed. Undefined: the program is restarted. */
   readonly reloadSignal: NodeJS.Signals | undefined
+  readonly hasLogin: boolean
   readonly cache: StateCache | undefined
   readonly log: RenderLog
 }

@@ -29,7 +29,7 @@ export function followTemplates(
   directory: ResourceDirectory,
   source: FeedSource,
   configuration: Configuration,
-  { supervisor, prefixes, cache, log }: ConfigurationOptions,
+  { supervisor, prefixes, hasLogin, cache, log }: ConfigurationOptions,
 ): Promise<void> {
   const agent = new Agent({
     source,
@@ -40,6 +40,7 @@ export function followTemplates(
     load: () => directory,
     settings: {
       isInGroup: true,
+      hasLogin,
       noop: false,
       syncOnly: false,
       keepStageFile: false,

@@ -382,16 +382,20 @@ describe('once', () => {
     expect([await rig.read('bad'), await rig.read('good')]).toEqual([undefined, '1;'])
   })
 
+  test('is false when there is no resource', async () => {
+    const rig = await startRenderRig()
+    expect(await rig.agent.once(rig.over.signal)).toBe(false)
+  })
+
   test('is false when a resource is broken; the others are made all the same, whoever should own them', async () => {
     const rig = await startRenderRig()
     await rig.client.set('/s/a', '1')
     await writeFile(rig.path('conf.d/bad.toml'), '[template]\nsrc = "web.tmpl"')
-    await rig.template('web', LIST, 'keys = ["/s"]\nowner = "nginx-of-elsewhere"\nuser = "www-data"')
+    await rig.template('web', LIST, 'keys = ["/s"]\nowner = "nginx-of-elsewhere"')
     expect(await rig.agent.once(rig.over.signal)).toBe(false)
     expect(await rig.read('web')).toBe('1;')
     expect(rig.log.lines).toEqual([
       'warn owner "nginx-of-elsewhere" does not exist on this machine: the file keeps its owner',
-      'warn unknown field user: it has no effect',
       'error bad.toml: dest is missing; its file is not written',
       'info replaced',
     ])

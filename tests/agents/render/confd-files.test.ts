@@ -29,6 +29,7 @@ const { keys, cases } = JSON.parse(readFileSync(join(import.meta.dirname, 'confd
 /** confd writes a wrong file from these, or passes over a field. We refuse them, with this message. */
 const REFUSED: Readonly<Record<string, string>> = {
   'conditions with a function in between': 'parentheses take no arguments',
+  'a user that no version knew': 'unknown field user',
   'fields of the first versions': 'the value is missing',
 }
 

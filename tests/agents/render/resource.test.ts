@@ -54,17 +54,18 @@ reload_cmd = "/usr/sbin/service nginx restart"`
     })
   })
 
-  test('takes names in any letter case, and passes over what it does not know with a warning', () => {
-    const toml =
-      '[TEMPLATE]\nSRC = "a"\nDest = "/b"\nKeys = ["/c"]\nOwner = "no such user"\nuser = "www-data"\nrelaod_cmd = "x"'
+  test('takes names in any letter case, and passes over an owner of another machine with a warning', () => {
+    const toml = '[TEMPLATE]\nSRC = "a"\nDest = "/b"\nKeys = ["/c"]\nOwner = "no such user"'
     expect(parseResource('web.toml', toml, DEFAULTS)).toMatchObject({
       ...{ src: '/etc/confd/templates/a', dest: '/b', keys: ['/c'], uid: undefined },
-      warnings: [
-        'owner "no such user" does not exist on this machine: the file keeps its owner',
-        'unknown field user: it has no effect',
-        'unknown field relaod_cmd: it has no effect',
-      ],
+      warnings: ['owner "no such user" does not exist on this machine: the file keeps its owner'],
     })
+  })
+
+  test('is refused if a protection that it asks for would be missing', () => {
+    expect(() => parse(`${LEAST}\nchek_cmd = "x"`)).toThrow('unknown field chek_cmd')
+    expect(() => parse(`${LEAST}\ngroup = "no such group"\nmode = "0640"`)).toThrow('another group')
+    expect(parse(`${LEAST}\ngroup = "no such group"\nmode = "0644"`).warnings).toHaveLength(1)
   })
 
   test('may name as many keys as all of them together', () => {

@@ -2,9 +2,9 @@
 
 import { spawnSync } from 'node:child_process'
 import files, { chmod, lstat, mkdir, readdir, readFile, readlink, stat, symlink, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
-import { stageFile } from '../../../src/agents/render/stage.ts'
+import { dirname, join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { keepFile, stageFile } from '../../../src/agents/render/stage.ts'
 import { replaceBuiltin } from '../../support/builtins.ts'
 import { NODE, ROOT } from '../../support/child.ts'
 import { quoted } from '../../support/commands.ts'
@@ -14,9 +14,13 @@ import { scratchDir, startChild } from '../../support/scratch.ts'
 
 /** Files and folders that cannot be written to the disk; places that nothing can be renamed to. */
 const [broken, mounted] = [new Set<string>(), new Set<string>()]
+/** Files that seem to belong to another user. */
+const strangers = new Set<string>()
 
 replaceBuiltin(files, (real) => {
   return {
+    lstat: async (path: string, ...rest: never[]) =>
+      Object.assign(await real.lstat(path, ...rest), strangers.has(path) && { uid: 4242 }),
     open: async (path: string, ...rest: never[]) => {
       // As for users other than root, as whom this may run.
       const isForbidden = (rest[0] as unknown) === 'r+' && ((await real.stat(path)).mode & 0o200) === 0
@@ -33,7 +37,46 @@ replaceBuiltin(files, (real) => {
 const hasNamespaces = spawnSync('unshare', ['-rnm', 'true']).status === 0
 const rule = (dest: string) => ({ dest, mode: undefined, uid: undefined, gid: undefined, backup: false })
 
+const modeOf = async (path: string) => (await stat(path)).mode & 0o777
+
 describe('a staged file', () => {
+  test.for([
+    [0o022, {}, 0o644],
+    [0o027, {}, 0o640],
+    [0o077, {}, 0o600],
+    [0o022, { isPrivate: true }, 0o600],
+    [0o077, { isPrivate: true, mode: 0o644 }, 0o644],
+  ])('that is new heeds the umask %o and %o', async ([umask, more, expected]) => {
+    const dest = join(await scratchDir(), 'file')
+    const before = process.umask(umask)
+    onTestFinished(() => void process.umask(before))
+    const staged = await stageFile({ ...rule(dest), ...more }, 'x')
+    expect(await modeOf(staged.path)).toBe(expected)
+    await staged.replace()
+    expect(await modeOf(dest)).toBe(expected)
+  })
+
+  test('keeps the mode of the old file, and no copy is more readable than the result', async () => {
+    const dest = join(await scratchDir(), 'file')
+    await writeFile(dest, 'before')
+    await chmod(dest, 0o644)
+    await (await stageFile({ ...rule(dest), isPrivate: true }, 'open')).replace()
+    expect(await modeOf(dest)).toBe(0o644)
+    const spare = await keepFile(dest)
+    await (await stageFile({ ...rule(dest), mode: 0o600, backup: true }, 'secret')).replace()
+    expect(await Promise.all([dest, `${dest}.bak`, spare.path].map(modeOf))).toEqual([0o600, 0o600, 0o600])
+    await spare.replace()
+    expect([await readFile(dest, 'utf8'), await modeOf(dest)]).toEqual(['open', 0o644])
+  })
+
+  test('is not handed to a user who has left a file of that name in a shared folder', async () => {
+    const dest = join(await scratchDir(), 'file')
+    await chmod(dirname(dest), 0o1777)
+    await writeFile(dest, '')
+    strangers.add(dest)
+    await expect(stageFile(rule(dest), 'secret')).rejects.toThrow('belongs to another user')
+  })
+
   test('replaces what a link leads to, and the link stays', async () => {
     const folder = await scratchDir()
     await mkdir(join(folder, 'real'))

@@ -1,5 +1,5 @@
 /** `muster render` and `muster env` as processes beside a real member. */
-import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { MusterClient } from '../../../src/client/client.ts'
@@ -78,6 +78,15 @@ describe('muster render', () => {
     expect(await readFile(join(folder, 'out'), 'utf8')).toBe('name = shop\n')
   })
 
+  test('a new file is for its owner only if the keys are read with a login', async () => {
+    const prefix = freshPrefix()
+    await client.set(`${prefix}/password`, 'secret')
+    const folder = await confd(prefix, '{{getv "/password"}}')
+    const child = muster(['render', '--onetime', '--confdir', folder, '--username', 'web:secret'])
+    expect(await child.exited, child.stderr).toEqual({ code: 0, signal: null })
+    expect((await stat(join(folder, 'out'))).mode & 0o777).toBe(0o600)
+  })
+
   test('says what is wrong with the directory, the words and the store, with status 1 or 2', async () => {
     const folder = await scratchDir()
     const broken = muster(['render', '-onetime', '-confdir', folder])
@@ -88,6 +97,8 @@ describe('muster render', () => {
       1,
       expect.stringContaining('the backend consul is not supported'),
     ])
+    const unsettled = muster(['render', '-onetime', '-config-file', join(folder, 'none.toml')])
+    expect([(await unsettled.exited).code, unsettled.stderr]).toEqual([1, expect.stringContaining('does not exist')])
     const wrong = muster(['render', '-interval', 'soon'])
     expect((await wrong.exited).code).toBe(2)
     const dead = await confd('/x', '{{getv "/a"}}')
