@@ -4,7 +4,6 @@ import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { EnvFollower } from '../../../src/agents/env/env-follower.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
-import type { Wait } from '../../../src/agents/render/duration.ts'
 import { Follower } from '../../../src/agents/render/follower.ts'
 import { FetchedKeys, FollowedKeys } from '../../../src/agents/render/keys.ts'
 import type { RenderLog } from '../../../src/agents/render/template-job.ts'
@@ -17,23 +16,29 @@ import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.t
 import { withLog } from '../cli/log.ts'
 import { supervisorOf } from './configured-program.ts'
 import { addGroupOptions, GROUP_HELP, type GroupFlags, groupOf } from './group-flags.ts'
-import { durationOf, environmentOptions, type KillFlags, killOptions, signalOf } from './program-flags.ts'
+import {
+  collectPaths,
+  durationOf,
+  type EnvironmentFlags,
+  environmentOptions,
+  type KillFlags,
+  killOptions,
+  optionalPrefixes,
+  signalOf,
+} from './program-flags.ts'
 import { PASSED_ON, Signals } from './signals.ts'
 
-interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags, KillFlags {
+interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags, KillFlags, EnvironmentFlags {
   readonly onetime?: boolean
   readonly signal?: NodeJS.Signals
   readonly restart?: boolean
-  readonly pristine?: boolean
-  readonly upcase: boolean
   readonly prefix?: readonly string[]
-  readonly wait: Wait
   readonly splay?: number
 }
 
 const HELP = `
 With PREFIX /app, the key /app/db/url becomes the variable DB_URL: letters become capitals, and other characters except
-digits become _. If two keys give the same name, the one that sorts last is used.
+digits become _. COMMAND does not start while a prefix is missing, or two of its keys give the same name.
 
 COMMAND is restarted when keys change, or gets --signal and reads them itself. While the store is unreachable, nothing
 changes.
@@ -41,7 +46,7 @@ ${GROUP_HELP}
 
 Signals: TERM and INT stop COMMAND and exit. HUP, QUIT, USR1, USR2 and WINCH are passed on.
 Exit status: that of COMMAND, or 128 plus the signal's number if a signal ended it; 126 or 127 if it cannot be started;
-1 if the keys cannot be read (--onetime).
+1 if the keys cannot be read or used (--onetime).
 
 Examples:
   muster env /app -- node server.js
@@ -65,7 +70,7 @@ export function addEnv(program: Command): void {
     new Option(
       '--prefix <PREFIX>',
       'a further prefix, whose variables win over earlier ones; may be repeated',
-    ).argParser((prefix: string, before: readonly string[] = []) => [...before, keyPath(prefix)]),
+    ).argParser(collectPaths),
     new Option('--splay <DURATION>', 'after a change, wait a random time up to this').argParser(durationOf),
     cacheOption(),
     ...killOptions(),
@@ -93,6 +98,8 @@ async function run(
   if (flags.group !== undefined && (flags.onetime === true || (flags.signal !== undefined && flags.restart !== true)))
     throw new Error('--group has to restart the program with each version: leave out --onetime and --signal')
   const { wait, upcase } = flags
+  const optional = optionalPrefixes(flags, prefixes)
+  const isInGroup = flags.group !== undefined
   const supervisor = supervisorOf(flags, argv, log)
   const signal = flags.restart === true ? undefined : flags.signal
   const onChange = async (variables: NodeJS.ProcessEnv, index?: number): Promise<void> => {
@@ -105,8 +112,8 @@ async function run(
   signals.stop(supervisor, () => supervisor.force('SIGKILL'))
   signals.on(PASSED_ON, (passed) => supervisor.pass(passed))
   await using cache = cacheOf(flags, 'env', prefixes, log)
-  const splayMs = flags.group === undefined ? (flags.splay ?? 0) : 0
-  const env = new EnvFollower({ cache, prefixes, upcase, splayMs, wait, onChange, log })
+  const splayMs = isInGroup ? 0 : (flags.splay ?? 0)
+  const env = new EnvFollower({ cache, prefixes, optional, isInGroup, upcase, splayMs, wait, onChange, log })
   const store = new StoreHealth(log)
   await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks: store.hooks })
   const source = new DocumentSource(client, log)

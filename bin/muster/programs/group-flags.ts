@@ -6,10 +6,9 @@ import { type Command, InvalidArgumentError } from 'commander'
 import { type Check, settleCheck } from '../../../src/agents/register/checks/check.ts'
 import { Group, type GroupOptions } from '../../../src/agents/rollout/group.ts'
 import { COPY_TTL_SECONDS } from '../../../src/rollout/records.ts'
-import { keyPath } from '../cli/connection.ts'
 import { groupName } from '../config/group-name.ts'
 import { addHealthOptions, type CheckFlags, checkOf } from '../services/check-flags.ts'
-import { durationOf } from './program-flags.ts'
+import { collectPaths, durationOf } from './program-flags.ts'
 
 export interface GroupFlags extends CheckFlags {
   readonly group?: string
@@ -43,11 +42,7 @@ export function addGroupOptions(command: Command, defaultName = 'HOST:PID'): voi
       durationOf,
     )
     .option('--share <PERCENT>', 'how many copies change at once, after the canary (default: 25%)', shareOf)
-    .option(
-      '--live <PATH>',
-      'apply changes below this path at once, without a rollout; may be repeated',
-      (path: string, before: readonly string[] = []) => [...before, keyPath(path)],
-    )
+    .option('--live <PATH>', 'apply changes below this path at once, without a rollout; may be repeated', collectPaths)
     .option('--start-timeout <DURATION>', 'how long --check may take to pass after a change (default: 30s)', durationOf)
   addHealthOptions(command, '1s')
 }

@@ -3,6 +3,7 @@ import { InvalidArgumentError, Option } from 'commander'
 import { DURATION_MAX, DURATION_MS_MAX, parseWait, type Wait } from '../../../src/agents/render/duration.ts'
 import { parseSignal } from '../../../src/agents/render/fields.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
+import { keyPath } from '../cli/connection.ts'
 import { timeMs } from '../cli/go-values.ts'
 
 const WAIT_DEFAULT: Wait = { minMs: 1_000, maxMs: 10_000 }
@@ -26,14 +27,41 @@ export function stopSettingsOf({ killSignal, killTimeout }: KillFlags): Partial<
   return { stopSignal: killSignal, killMs: killTimeout, abandonMs: killTimeout }
 }
 
+export interface EnvironmentFlags {
+  readonly allowMissing?: readonly string[]
+  readonly pristine?: boolean
+  readonly upcase: boolean
+  readonly wait: Wait
+}
+
 export function environmentOptions(): readonly Option[] {
   return [
+    new Option(
+      '--allow-missing <PREFIX>',
+      'start COMMAND even if this prefix does not exist; may be repeated',
+    ).argParser(collectPaths),
     new Option('--pristine', 'pass only the keys, no other variables'),
     new Option('--no-upcase', 'do not convert names to upper case'),
     new Option('--wait <MIN[:MAX]>', 'wait for MIN without changes before restarting, but at most MAX')
       .argParser(waitOf)
       .default(WAIT_DEFAULT, '1s:10s'),
   ]
+}
+
+/** @throws Error when `--allow-missing` names something else than one of the prefixes. */
+export function optionalPrefixes(
+  { allowMissing = [] }: EnvironmentFlags,
+  prefixes: readonly string[],
+): readonly string[] {
+  const stray = allowMissing.find((prefix) => !prefixes.includes(prefix))
+  if (stray !== undefined)
+    throw new Error(`--allow-missing ${stray} is not one of the prefixes: ${prefixes.join(', ')}`)
+  return allowMissing
+}
+
+/** For an option that names a key's path, and may be repeated. */
+export function collectPaths(path: string, before: readonly string[] = []): readonly string[] {
+  return [...before, keyPath(path)]
 }
 
 export function durationOf(text: string): number {

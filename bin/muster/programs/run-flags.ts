@@ -1,24 +1,27 @@
 /** The flags of `muster run`, and their help. Most are those of `register`, `env` and `render`, here with safe defaults. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { Wait } from '../../../src/agents/render/duration.ts'
 import { type CacheFlags, cacheOption } from '../cli/cache-flag.ts'
-import { keyPath } from '../cli/connection.ts'
 import { type AgentFlags, addListingOptions } from '../services/agent-flags.ts'
 import { addInstanceOptions, type InstanceFlags } from '../services/instance-flags.ts'
 import { addGroupOptions, type GroupFlags } from './group-flags.ts'
-import { durationOf, environmentOptions, type KillFlags, killOptions, signalOf } from './program-flags.ts'
+import {
+  collectPaths,
+  durationOf,
+  type EnvironmentFlags,
+  environmentOptions,
+  type KillFlags,
+  killOptions,
+  signalOf,
+} from './program-flags.ts'
 
 /** Traefik applies at most one change in two seconds, and DNS answers are cached for five. */
 const LINGER_MS_DEFAULT = 5_000
 const KILL_SECONDS_DEFAULT = 30
 
-export interface RunFlags extends AgentFlags, InstanceFlags, GroupFlags, KillFlags, CacheFlags {
+export interface RunFlags extends AgentFlags, InstanceFlags, GroupFlags, KillFlags, CacheFlags, EnvironmentFlags {
   readonly config?: readonly string[]
   readonly confdir?: string
   readonly reloadSignal?: NodeJS.Signals
-  readonly pristine?: boolean
-  readonly upcase: boolean
-  readonly wait: Wait
   readonly linger: number
   readonly minHealthy: number
 }
@@ -45,8 +48,8 @@ export function addRunOptions(command: Command): Command {
   const options = [
     new Option(
       '--config <PREFIX>',
-      'keys to pass as variables; may be repeated, and later ones win (default: /config/NAME)',
-    ).argParser((prefix: string, before: readonly string[] = []) => [...before, keyPath(prefix)]),
+      'keys to pass as variables; may be repeated, and later ones win (default: /config/NAME, if it exists)',
+    ).argParser(collectPaths),
     ...environmentOptions(),
     new Option('--confdir <DIR>', 'also write files, from the conf.d and templates in this directory'),
     new Option('--reload-signal <SIGNAL>', 'when a file has changed, send this instead of restarting').argParser(

@@ -29,7 +29,7 @@ import { openReports } from '../services/agent-reports.ts'
 import { checkOf } from '../services/check-flags.ts'
 import { serviceOf } from '../services/instance-flags.ts'
 import { CHECK_DEFAULTS, healthCheckOf, joinGroup, START_MS_DEFAULT } from './group-flags.ts'
-import { stopSettingsOf } from './program-flags.ts'
+import { optionalPrefixes, stopSettingsOf } from './program-flags.ts'
 import { addRunOptions, type RunFlags } from './run-flags.ts'
 import { PASSED_ON, Signals, warnOfKillMode } from './signals.ts'
 import { keepHeapSmall } from './small-heap.ts'
@@ -58,6 +58,9 @@ export function addRun(program: Command): void {
 async function run(name: string, argv: readonly string[], flags: RunFlags, log: CommandLog): Promise<number> {
   const { group: groupName = groupOfService(name), config: prefixes = [`/config/${name}`] } = flags
   const { confdir, reloadSignal, minHealthy, wait, upcase } = flags
+  const allowed = optionalPrefixes(flags, prefixes)
+  // Many services have no settings, and a prefix that was not typed cannot be misspelt.
+  const optional = flags.config === undefined ? prefixes : allowed
   const settings = announcingOf(flags)
   const live = flags.live ?? []
   const exempt = livePathAmong(prefixes, live)
@@ -122,7 +125,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
     ...serviceVariables(instance.agent.status, socketPath),
   })
   const hasLogin = loginName(connection) !== undefined
-  const options = { supervisor, group, prefixes, upcase, wait, baseEnv, reloadSignal, hasLogin, cache, log }
+  const options = { supervisor, group, prefixes, optional, upcase, wait, baseEnv, reloadSignal, hasLogin, cache, log }
   const configuration = new Configuration(options)
   const source = new DocumentSource(streams, log)
   if (directory !== undefined) await templates?.followTemplates(directory, source, configuration, options)

@@ -1,26 +1,31 @@
 /** Follows keys as the variables of a program, and says when they have changed. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { pause } from '../../platform/backoff.ts'
 import { Debounce } from '../render/debounce.ts'
 import type { Wait } from '../render/duration.ts'
-import { reasonOf } from '../render/errors.ts'
+import { RenderError, reasonOf } from '../render/errors.ts'
 import type { Snapshot } from '../render/feed.ts'
 import type { Follower } from '../render/follower.ts'
 import type { Keys, KeysUser } from '../render/keys.ts'
 import { LastGood } from '../render/last-good.ts'
 import type { RenderLog } from '../render/template-job.ts'
 import type { StateCache } from '../state-cache.ts'
-import { type Environment, environmentOf, isSameEnvironment, mergeEnvironments } from './environment.ts'
+import { type Environment, environmentOf, mergeEnvironments } from './environment.ts'
 
 export interface EnvFollowerOptions {
   /** A variable of a later one takes the place of an earlier one's. */
   readonly prefixes: readonly string[]
+  /** Those of the prefixes that need not exist. Any other that is missing may be misspelt. */
+  readonly optional: readonly string[]
+  /** A version of a group records only keys. So a copy cannot tell an empty directory from one that was missing in its version. */
+  readonly isInGroup: boolean
   readonly upcase: boolean
   readonly wait: Wait
   /** A running command hears of a change after a random time up to this, so that its copies do not all go at once. Milliseconds. */
   readonly splayMs: number
   /** Gets the first variables too. If it throws, the program still has the old ones. */
-  readonly onChange: (variables: Environment['variables'], index: number) => Promise<void>
+  readonly onChange: (variables: Environment, index: number) => Promise<void>
   readonly log: RenderLog
   readonly cache?: StateCache | undefined
 }
@@ -53,11 +58,11 @@ export class EnvFollower implements KeysUser {
     return this.#busy
   }
 
-  /** The variables of keys that were read once. @throws RenderError when no process could have them. */
-  once(keys: Keys): Environment['variables'] {
+  /** The variables of keys that were read once. @throws RenderError when the program must not start with them. */
+  once(keys: Keys): Environment {
     const { prefixes } = this.#options
     const snapshots = this.lastGood.read(READER, keys, prefixes) ?? []
-    const { variables } = this.#environment(snapshots)
+    const variables = this.#environment(snapshots)
     this.lastGood.keep(READER, prefixes, snapshots)
     return variables
   }
@@ -94,7 +99,9 @@ export class EnvFollower implements KeysUser {
         this.#problem = undefined
       } catch (error) {
         const problem = reasonOf(error)
-        if (problem !== this.#problem) log.error({}, `the command keeps its environment: ${problem}`)
+        const standing =
+          this.#present === undefined ? 'the command is not started yet' : 'the command keeps its environment'
+        if (problem !== this.#problem) log.error({}, `${standing}: ${problem}`)
         this.#problem = problem
       }
     })
@@ -105,30 +112,38 @@ export class EnvFollower implements KeysUser {
   ): { readonly environment: Environment; readonly index: number } | undefined {
     if (snapshots === undefined) return undefined
     const environment = this.#environment(snapshots)
-    if (this.#present !== undefined && isSameEnvironment(this.#present, environment)) return undefined
+    if (this.#present !== undefined && isDeepStrictEqual(this.#present, environment)) return undefined
     return { environment, index: Math.max(...snapshots.map(({ index }) => index)) }
   }
 
   async #take(environment: Environment, index: number): Promise<void> {
-    await this.#options.onChange(environment.variables, index)
+    await this.#options.onChange(environment, index)
     this.#present = environment
   }
 
   #environment(snapshots: readonly Snapshot[]): Environment {
-    const { prefixes, upcase, log } = this.#options
+    const { prefixes, upcase } = this.#options
     const layers = prefixes.map((prefix, at) => {
       const { missing, values } = snapshots[at] as Snapshot
-      // Misspelt, perhaps; said when it is so at first, and when it comes to be so.
-      if (missing && !this.#missing.has(prefix))
-        log.warn({ prefix }, `${prefix} does not exist: the command gets no variables from it`)
-      if (missing) this.#missing.add(prefix)
-      else this.#missing.delete(prefix)
-      return environmentOf(values, { prefix, upcase })
+      const layer = environmentOf(values, { prefix, upcase })
+      this.#checkPresence(prefix, missing, Object.keys(layer).length === 0)
+      return layer
     })
-    const environment = mergeEnvironments(layers)
-    if (environment.hidden.length > 0) {
-      log.warn({ keys: environment.hidden.slice(0, 10) }, 'other keys give the same variable and are used instead')
+    return mergeEnvironments(layers)
+  }
+
+  #checkPresence(prefix: string, isMissing: boolean, isEmpty: boolean): void {
+    const { optional, isInGroup, log } = this.#options
+    if (!optional.includes(prefix) && (isMissing || (isEmpty && isInGroup))) {
+      const problem = `${prefix} ${isMissing ? 'does not exist' : 'has no keys in this version'}`
+      throw new RenderError(
+        'MUSTER_RENDER_KEY_MISSING',
+        `${problem}: correct it, store keys there, or give --allow-missing`,
+      )
     }
-    return environment
+    if (isMissing && !this.#missing.has(prefix))
+      log.info({ prefix }, `${prefix} does not exist: the command gets no variables from it`)
+    if (isMissing) this.#missing.add(prefix)
+    else this.#missing.delete(prefix)
   }
 }

@@ -4,7 +4,8 @@
  * Owns: the rules for names, the bounds of what a process can be given. They are written down in docs/env.md.
  */
 
-import { isShapeKey } from '../../document/shape.ts'
+import { isShapeKey, shapeKey } from '../../document/shape.ts'
+import { LACKS_HIDDEN_KEYS } from '../render/document-source.ts'
 import { RenderError } from '../render/errors.ts'
 import { compareBytes } from '../render/template/values.ts'
 
@@ -14,11 +15,7 @@ const VARIABLE_BYTES_MAX = 128 * 1024 - 1
 const ENVIRONMENT_BYTES_MAX = 1024 * 1024
 const TOO_MUCH = `all variables together have more than ${ENVIRONMENT_BYTES_MAX} bytes`
 
-export interface Environment {
-  readonly variables: Readonly<Record<string, string>>
-  /** Keys that lost their name to one that comes later in order. */
-  readonly hidden: readonly string[]
-}
+export type Environment = Readonly<Record<string, string>>
 
 export interface EnvironmentRules {
   /** Taken off the keys. */
@@ -38,11 +35,11 @@ export function variableName(key: string, { prefix, upcase }: EnvironmentRules):
   return /^[0-9]/.test(name) ? `_${name}` : name
 }
 
-/** All of them. @throws RenderError when no process could have such an environment. */
+/** All of them. @throws RenderError when no process could have such an environment, or it would lack the value of a key. */
 export function environmentOf(values: ReadonlyMap<string, string>, rules: EnvironmentRules): Environment {
-  const owners = new Map<string, string>()
-  const hidden: string[] = []
-  const variables: Record<string, string> = {}
+  if (values.get(shapeKey(rules.prefix)) === LACKS_HIDDEN_KEYS)
+    throw wrong(`${rules.prefix} has more names that begin with _ than one stream can follow`)
+  const keysByName = new Map<string, string>()
   let bytes = 0
   for (const key of [...values.keys()].filter((one) => !isShapeKey(one)).sort(compareBytes)) {
     const name = variableName(key, rules)
@@ -52,28 +49,19 @@ export function environmentOf(values: ReadonlyMap<string, string>, rules: Enviro
     if (value.includes('\0')) throw wrong(`the value of ${key} contains a zero byte`)
     if (size > VARIABLE_BYTES_MAX) throw wrong(`${key} has ${size} bytes, more than ${VARIABLE_BYTES_MAX}`)
     if (bytes > ENVIRONMENT_BYTES_MAX) throw wrong(TOO_MUCH)
-    const before = owners.get(name)
-    if (before !== undefined) hidden.push(before)
-    owners.set(name, key)
-    variables[name] = value
+    const other = keysByName.get(name)
+    if (other !== undefined) throw wrong(`${other} and ${key} both give ${name}: remove or rename one of them`)
+    keysByName.set(name, key)
   }
-  return { variables, hidden }
+  return Object.fromEntries([...keysByName].map(([name, key]) => [name, values.get(key) ?? '']))
 }
 
 /** Of several prefixes. Where they give the same name, the later one is meant to win. @throws as `environmentOf`. */
 export function mergeEnvironments(layers: readonly Environment[]): Environment {
-  const variables: Record<string, string> = Object.assign({}, ...layers.map((layer) => layer.variables))
+  const variables = Object.fromEntries(layers.flatMap((layer) => Object.entries(layer)))
   const bytes = Object.entries(variables).reduce((sum, [name, value]) => sum + Buffer.byteLength(name + value) + 2, 0)
   if (bytes > ENVIRONMENT_BYTES_MAX) throw wrong(TOO_MUCH)
-  return { variables, hidden: layers.flatMap(({ hidden }) => hidden) }
-}
-
-/** Whether two environments are the same, whatever the order. */
-export function isSameEnvironment(a: Environment, b: Environment): boolean {
-  const names = Object.keys(a.variables)
-  return (
-    names.length === Object.keys(b.variables).length && names.every((name) => a.variables[name] === b.variables[name])
-  )
+  return variables
 }
 
 function wrong(problem: string): RenderError {

@@ -15,6 +15,9 @@ import type { FeedSource, FeedView } from './feed.ts'
 
 type Views = ReadonlyMap<string, FeedView>
 
+/** Stands in for the shape of a document whose hidden keys are not followed. */
+export const LACKS_HIDDEN_KEYS = 'incomplete'
+
 export class DocumentSource implements FeedSource {
   readonly #client: FeedSource
   readonly #log: AgentLog
@@ -164,9 +167,10 @@ class FollowedDocuments {
     return this.#marked(changed)
   }
 
-  /** For views that come without their shapes. An empty one makes `document` fail, where it would turn lists into maps. */
+  /** For views that come without their shapes. One that cannot be decoded makes `document` fail, where it would turn lists into maps. */
   plain(views: Views): Views {
-    const unknown = (path: string) => shapeAt(this.#shapes, path) && new Map([[shapeKey(path), '']])
+    const standIn = (path: string): string => (this.#hidden.get(path)?.length ? LACKS_HIDDEN_KEYS : '')
+    const unknown = (path: string) => shapeAt(this.#shapes, path) && new Map([[shapeKey(path), standIn(path)]])
     return this.#marked(new Map([...views].map(([path, view]) => [path, { ...view, hidden: unknown(path) }])))
   }
 

@@ -20,6 +20,8 @@ export interface ConfigurationOptions {
   readonly supervisor: Supervisor
   readonly group: Stager
   readonly prefixes: readonly string[]
+  /** Those of them that need not exist. */
+  readonly optional: readonly string[]
   readonly upcase: boolean
   readonly wait: Wait
   /** What the program has beside the keys, which win. */
@@ -56,7 +58,7 @@ export class Configuration implements Stager, KeysUser {
       this.#variables = variables
       await this.#startIfComplete()
     }
-    this.#env = new EnvFollower({ ...options, splayMs: 0, onChange })
+    this.#env = new EnvFollower({ ...options, isInGroup: true, splayMs: 0, onChange })
   }
 
   get problem(): string | undefined {

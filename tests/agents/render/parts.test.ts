@@ -8,8 +8,9 @@ import { createServer as createSecureServer } from 'node:https'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { environmentOf, variableName } from '../../../src/agents/env/environment.ts'
+import { environmentOf, mergeEnvironments, variableName } from '../../../src/agents/env/environment.ts'
 import { Debounce } from '../../../src/agents/render/debounce.ts'
+import { LACKS_HIDDEN_KEYS } from '../../../src/agents/render/document-source.ts'
 import { baseOf, cleanPath, globTest } from '../../../src/agents/render/functions/glob.ts'
 import { signalReaders } from '../../../src/agents/render/reload.ts'
 import { parseConfdTemplate, type RenderSettings, renderText } from '../../../src/agents/render/render-text.ts'
@@ -361,16 +362,17 @@ describe('an environment', () => {
     expect(variableName('/x/y', { prefix: '/', upcase: false })).toBe('x_y')
   })
 
-  test('gives a name that two keys share to the later one, and tells of the other', () => {
-    const values = new Map([
-      ['/app/a_b', '2'],
-      ['/app/a/b', '1'],
-    ])
-    const { variables, hidden } = environmentOf(values, { prefix: '/app', upcase: true })
-    expect({ variables, hidden }).toEqual({ variables: { A_B: '2' }, hidden: ['/app/a/b'] })
+  test('takes a name from the later prefix, and loses none', () => {
+    const layer = (prefix: string, ...keys: string[]) =>
+      environmentOf(new Map(keys.map((key) => [`${prefix}/${key}`, prefix])), { prefix, upcase: false })
+    const merged = mergeEnvironments([layer('/defaults', 'a/b', '__proto__'), layer('/app', 'a_b')])
+    expect(JSON.stringify(merged)).toBe('{"__proto__":"/defaults","a_b":"/app"}')
   })
 
   test.each([
+    [Object.entries({ '/a_b': '1', '/a/b': '2' }), '/a/b and /a_b both give A_B'],
+    [Object.entries({ '/a': '1', '/A': '2' }), '/A and /a both give A'],
+    [[['/_muster_shape', LACKS_HIDDEN_KEYS]], 'than one stream can follow'],
     [[['/a', 'x\0y']], /zero byte/],
     [[['/a', 'x'.repeat(128 * 1024)]], /more than 131071$/],
     [Array.from({ length: 11 }, (_, at) => [`/a${at}`, 'x'.repeat(100_000)]), /more than 1048576 bytes$/],

@@ -323,14 +323,36 @@ describe('muster env', () => {
     expect(await child.exited).toEqual({ code: 143, signal: null })
   })
 
-  test('says once that a prefix is not in the store, as when it is misspelt, and starts the command', async () => {
-    const child = muster(['env', '/no/such', '--', 'sh', '-c', 'echo up; exit 3'])
-    expect([(await child.exited).code, child.stdout]).toEqual([3, 'up\n'])
-    expect(child.stderr.match(/\/no\/such does not exist: the command gets no variables from it/g)).toHaveLength(1)
+  test('starts nothing if a prefix does not exist, unless that is allowed', async () => {
+    const prefix = freshPrefix()
+    await client.set(`${prefix}/n`, '1')
+    const once = (...words: string[]) =>
+      muster(['env', '--onetime', prefix, '--prefix', '/no/such', ...words, '--', 'printenv', 'N'])
+    const refused = once()
+    expect([(await refused.exited).code, refused.stdout]).toEqual([1, ''])
+    expect(refused.stderr).toContain('/no/such does not exist')
+    const allowed = once('--allow-missing', '/no/such')
+    expect([(await allowed.exited).code, allowed.stdout]).toEqual([0, '1\n'])
+  })
+
+  test('waits for usable keys, and keeps them while later ones collide or are deleted', async () => {
+    const prefix = freshPrefix()
+    const child = muster(['env', '--wait', '1ms', prefix, '--', 'sh', '-c', 'echo "has $A_B"; exec sleep 600'])
+    await child.untilOutput(/not started yet: .* does not exist/)
+    await client.set(`${prefix}/a/b`, '1')
+    await child.untilOutput(/has 1/)
+    await client.set(`${prefix}/a_b`, '2')
+    await child.untilOutput(/keeps its environment: .* both give A_B/)
+    await client.delete(prefix, { recursive: true })
+    await child.untilOutput(/keeps its environment: .* does not exist/)
+    await client.set(`${prefix}/a_b`, '3')
+    await expect.poll(() => child.stdout).toBe('has 1\nhas 3\n')
   })
 
   test('says what cannot be run, with the status of a shell, and which keys cannot be had', async () => {
-    const missing = muster(['env', '--onetime', '/', '--', '/no/such/program'])
+    const prefix = freshPrefix()
+    await client.set(`${prefix}/n`, '1')
+    const missing = muster(['env', '--onetime', prefix, '--', '/no/such/program'])
     expect((await missing.exited).code).toBe(127)
     expect(missing.stderr).toContain('cannot run /no/such/program')
     const dead = muster(['--endpoint', `http://127.0.0.1:${await freePort()}`, 'env', '--onetime', '/', '--', 'true'])

@@ -74,7 +74,7 @@ test('render reloads the server, and its script lives on', async () => {
 })
 
 test.for([
-  ['env', () => ['env', '/nothing']],
+  ['env', () => ['env', '/nothing', '--allow-missing', '/nothing']],
   ['render', confdir],
   ['register', () => ['register', 'web', '--host', '127.0.0.1', '--port', '1']],
   ['lock', () => ['lock', 'job']],

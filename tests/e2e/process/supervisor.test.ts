@@ -88,7 +88,7 @@ test.skipIf(!hasNamespaces)(
     const commands = [
       ['watch', '--forever', '/x'],
       ['exec-watch', '/x', '--', 'true'],
-      ['env', '/x', '--', 'sleep', '1000'],
+      ['env', '/', '--', 'sleep', '1000'],
     ]
     for (const words of commands) {
       const child = startChild('unshare', [...AS_FIRST, NODE, MUSTER, '--endpoints', member.url, ...words], {
@@ -113,7 +113,7 @@ test.skipIf(!hasNamespaces)('the first process of a container buries orphans (sk
   const member = await startMember()
   // The shell between ends at once, so `sleep` becomes a child of the first process, and dies as one.
   const script = '(sleep 0.3 &) ; (sleep 0.3 &) ; echo begun; exec sleep 1000'
-  const words = [NODE, MUSTER, '--endpoints', member.url, 'env', '/x', '--', 'sh', '-c', script]
+  const words = [NODE, MUSTER, '--endpoints', member.url, 'env', '/', '--', 'sh', '-c', script]
   const child = startChild('unshare', [...AS_FIRST, ...words], { group: true })
   await child.untilOutput(/^begun$/m)
   const first = firstOf(child) ?? Number.NaN

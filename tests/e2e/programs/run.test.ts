@@ -130,6 +130,18 @@ test('without the store the program runs on, stops, starts from the cache, and i
   await rig.saw(second, 'start one alone, TERM unlisted, start two unlisted')
 })
 
+test('a program never starts without a prefix that was named, and a collision stops the rollout', async () => {
+  const rig = await startRunRig(cluster(), 'late')
+  const copy = await rig.copy('--config /config/late/env')
+  await copy.untilOutput(/not started yet: \/config\/late\/env does not exist/)
+  await rig.set('two', 'env/value')
+  await rig.saw(copy, 'start two unlisted')
+  await rig.rollout(/1 of 1/)
+  await rig.set('three', 'env/VALUE')
+  await rig.rollout(/both give VALUE/)
+  await rig.saw(copy, 'start two unlisted')
+})
+
 test('mistakes are told before anything starts', async () => {
   const { run, copy, passing } = await startRunRig(cluster(), 'wrong')
   await copy('--id a')
@@ -138,6 +150,7 @@ test('mistakes are told before anything starts', async () => {
     ['run x --tag a -- true', /with 2: .*--tag needs --port/],
     ['run x --check /health -- true', /needs a whole address/],
     ['run x --reload-signal HUP -- true', /needs --confdir/],
+    ['run x --allow-missing /other -- true', /not one of the prefixes/],
     ['run x --min-healthy 100% -- true', /below 100%/],
     ['run x --live /config/x/a -- true', /restart all copies at once/],
     [`run x --confdir ${await confd('/services/db', 'text')} -- true`, /restart all copies at once/],
