@@ -22,10 +22,30 @@ const REST_MS = 1_000
 /** A large state is written more seldom: the rest is so many times as long as encoding it took. */
 const REST_FACTOR = 50
 const CHECKSUM_BYTES = 4
+/** The entry that says whose the others are. No agent has a key with a zero byte. */
+const ORIGIN_KEY = '\0origin'
+
+/** Where an agent's state comes from. A cache is needed when no member answers, so the cluster's own id cannot be compared. */
+export interface CacheOrigin {
+  /** Members come and go, so one in common makes it the same cluster. */
+  readonly endpoints: readonly string[]
+  /** As `loginName` gives it. */
+  readonly login: string | undefined
+}
+
+export interface CacheOptions {
+  readonly kind: string
+  /** What tells this agent from others of its kind that share the directory. */
+  readonly identity: unknown
+  readonly origin: CacheOrigin
+  /** It saves the state, but gives none back. */
+  readonly isWriteOnly?: boolean
+}
 
 export class StateCache implements AsyncDisposable {
   readonly #file: string
   readonly #log: AgentLog
+  readonly #isWriteOnly: boolean
   #entries = new Map<string, unknown>()
   #savedAt = ''
   #isSaid = false
@@ -35,8 +55,8 @@ export class StateCache implements AsyncDisposable {
   #saving: Promise<void> | undefined
   readonly #closing = new AbortController()
 
-  /** @param identity What tells this agent from others that share the directory. @throws Error when that is not fit for secrets. */
-  constructor(directory: string, kind: string, identity: unknown, log: AgentLog) {
+  /** @throws Error when the directory is not fit for secrets. */
+  constructor(directory: string, { kind, identity, origin, isWriteOnly = false }: CacheOptions, log: AgentLog) {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
     const stats = statSync(directory)
     // A volume of a container belongs to root, and all may write there. The owner of the file is what counts.
@@ -45,16 +65,18 @@ export class StateCache implements AsyncDisposable {
     const hash = createHash('sha256').update(JSON.stringify(identity)).digest('hex').slice(0, 16)
     this.#file = join(directory, `${kind}-${hash}.cache`)
     this.#log = log
+    this.#isWriteOnly = isWriteOnly
     try {
-      this.#load()
+      this.#load(origin)
     } catch (error) {
       const { code, message: reason } = error as NodeJS.ErrnoException
       if (code !== 'ENOENT') log.warn({ file: this.#file, reason }, 'cannot use the cache: waiting for the store')
     }
+    this.#entries.set(ORIGIN_KEY, origin)
   }
 
   get<T>(key: string): T | undefined {
-    return this.#entries.get(key) as T | undefined
+    return this.#isWriteOnly ? undefined : (this.#entries.get(key) as T | undefined)
   }
 
   /** Says once that the application gets what `get` has given. */
@@ -80,7 +102,7 @@ export class StateCache implements AsyncDisposable {
     await this.#saving
   }
 
-  #load(): void {
+  #load(origin: CacheOrigin): void {
     const descriptor = openSync(this.#file, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK)
     try {
       const stats = fstatSync(descriptor)
@@ -88,7 +110,10 @@ export class StateCache implements AsyncDisposable {
       const bytes = readFileSync(descriptor)
       const body = bytes.subarray(CHECKSUM_BYTES)
       if (body.length === 0 || bytes.readUInt32BE() !== crc32(body)) throw new Error('it is damaged')
-      this.#entries = deserialize(body)
+      const entries: Map<string, unknown> = deserialize(body)
+      if (!isSameOrigin(entries.get(ORIGIN_KEY) as CacheOrigin | undefined, origin))
+        throw new Error('it was not saved with these endpoints and this login')
+      this.#entries = entries
       this.#savedAt = stats.mtime.toISOString()
     } finally {
       closeSync(descriptor)
@@ -120,6 +145,10 @@ export class StateCache implements AsyncDisposable {
     checksum.writeUInt32BE(crc32(body))
     await replaceFile(this.#file, [checksum, body], { isInternal: true, draftPath: (file) => `${file}.${process.pid}` })
   }
+}
+
+function isSameOrigin(saved: CacheOrigin | undefined, { endpoints, login }: CacheOrigin): boolean {
+  return saved !== undefined && saved.login === login && saved.endpoints.some((url) => endpoints.includes(url))
 }
 
 function isOurs({ uid }: Stats): boolean {

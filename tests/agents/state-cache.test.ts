@@ -2,9 +2,14 @@
 import { chmodSync, readdirSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { loginName } from '../../src/agents/login.ts'
+import { LastGood } from '../../src/agents/render/last-good.ts'
 import { StateCache } from '../../src/agents/state-cache.ts'
+import { ApiError } from '../../src/client/errors.ts'
 import { LogBook } from '../support/render-rig.ts'
 import { scratchDir } from '../support/scratch.ts'
+
+const ORIGIN = { endpoints: ['http://a', 'http://b'], login: 'user web' }
 
 test.each([
   ['cut short', (file) => truncateSync(file, 12)],
@@ -13,7 +18,7 @@ test.each([
 ])('it comes back for the same agent, unless it is %s', async (_, spoil) => {
   const folder = join(await scratchDir(), 'cache')
   const log = new LogBook()
-  const open = (identity = '/app') => new StateCache(folder, 'env', identity, log)
+  const open = (identity = '/app') => new StateCache(folder, { kind: 'env', identity, origin: ORIGIN }, log)
   const first = open()
   first.set('k', new Map([['a', 'é']]))
   await first[Symbol.asyncDispose]()
@@ -22,4 +27,56 @@ test.each([
   expect([open().get('k'), open('/other').get('k'), log.lines]).toEqual([new Map([['a', 'é']]), undefined, []])
   spoil(file)
   expect([open().get('k'), log.lines]).toEqual([undefined, ['warn cannot use the cache: waiting for the store']])
+})
+
+test('it is used only with the same login, and an endpoint in common', async () => {
+  const folder = await scratchDir()
+  const open = (more = {}) =>
+    new StateCache(folder, { kind: 'env', identity: '', origin: { ...ORIGIN, ...more } }, new LogBook())
+  const first = open()
+  first.set('k', 1)
+  await first[Symbol.asyncDispose]()
+  const others = [
+    { endpoints: ['http://b', 'http://c'] },
+    { endpoints: ['http://c'] },
+    { login: 'user db' },
+    { login: undefined },
+  ]
+  expect(others.map((more) => open(more).get('k'))).toEqual([1, undefined, undefined, undefined])
+})
+
+test('keys that the store refuses leave it', async () => {
+  await using cache = new StateCache(await scratchDir(), { kind: 'env', identity: '', origin: ORIGIN }, new LogBook())
+  const start = (snapshot) => {
+    const lastGood = new LastGood(new LogBook(), cache)
+    lastGood.keep('env', ['/a'], lastGood.read('env', { snapshot }, ['/a']))
+  }
+  const failWith = (error) => () =>
+    start(() => {
+      throw error
+    })
+  start(() => ({ index: 1, missing: false, values: new Map([['/a', 'secret']]) }))
+  expect(failWith(new Error('unreachable'))).not.toThrow()
+  expect(failWith(Object.assign(new ApiError(401, 110, 'denied', '/a', 1), { login: 'accepted' }))).toThrow('denied')
+  expect(failWith(new Error('unreachable'))).toThrow('unreachable')
+})
+
+test('every kind of login has a name, which holds no secret', () => {
+  const logins = [
+    { auth: 'web:secret' },
+    { auth: { token: 'secret' } },
+    { auth: { tokenFile: '/t' } },
+    { auth: { connectionFile: '/c' } },
+    { tls: { certFile: '/p' } },
+    { tls: { cert: 'secret' } },
+  ]
+  expect(logins.map(loginName).map((name) => name.replace(/\b[\da-f]{64}$/, 'HASH'))).toEqual([
+    'user web',
+    'token HASH',
+    'file /t',
+    'file /c',
+    'file /p',
+    'certificate HASH',
+  ])
+  expect(loginName({ tls: { caFile: '/ca' } })).toBeUndefined()
 })

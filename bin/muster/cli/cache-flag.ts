@@ -2,10 +2,14 @@
 
 import { Option } from 'commander'
 import type { AgentLog } from '../../../src/agents/log.ts'
+import { loginName } from '../../../src/agents/login.ts'
 import { StateCache } from '../../../src/agents/state-cache.ts'
+import type { ClientOptions } from '../../../src/client/options.ts'
 
 export interface CacheFlags {
   readonly cacheDir?: string
+  readonly onetime?: boolean
+  readonly allowCached?: boolean
 }
 
 export function cacheOption(): Option {
@@ -15,12 +19,22 @@ export function cacheOption(): Option {
   )
 }
 
+/** For commands with `--onetime`. They never catch up with the store, and their status 0 has to mean current keys. */
+export function allowCachedOption(): Option {
+  return new Option('--allow-cached', 'with --onetime, use the keys in --cache-dir if the store is unreachable')
+}
+
 /** See `StateCache`. Undefined: none is wanted. */
 export function cacheOf(
-  { cacheDir }: CacheFlags,
+  { cacheDir, onetime, allowCached }: CacheFlags,
   kind: string,
   identity: unknown,
   log: AgentLog,
+  connection: ClientOptions = { endpoints: [''] },
 ): StateCache | undefined {
-  return cacheDir ? new StateCache(cacheDir, kind, identity, log) : undefined
+  if (allowCached === true && !cacheDir) throw new Error('--allow-cached needs --cache-dir')
+  if (!cacheDir) return undefined
+  const origin = { endpoints: connection.endpoints, login: loginName(connection) }
+  const isWriteOnly = onetime === true && allowCached !== true
+  return new StateCache(cacheDir, { kind, identity, origin, isWriteOnly }, log)
 }

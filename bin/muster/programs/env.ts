@@ -11,7 +11,7 @@ import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
-import { cacheOf, cacheOption } from '../cli/cache-flag.ts'
+import { allowCachedOption, cacheOf, cacheOption } from '../cli/cache-flag.ts'
 import { type ConnectionFlags, connectionOf, keyPath } from '../cli/connection.ts'
 import { withLog } from '../cli/log.ts'
 import { supervisorOf } from './configured-program.ts'
@@ -29,7 +29,6 @@ import {
 import { PASSED_ON, Signals } from './signals.ts'
 
 interface EnvFlags extends ConnectionFlags, CacheFlags, GroupFlags, KillFlags, EnvironmentFlags {
-  readonly onetime?: boolean
   readonly signal?: NodeJS.Signals
   readonly restart?: boolean
   readonly prefix?: readonly string[]
@@ -73,6 +72,7 @@ export function addEnv(program: Command): void {
     ).argParser(collectPaths),
     new Option('--splay <DURATION>', 'after a change, wait a random time up to this').argParser(durationOf),
     cacheOption(),
+    allowCachedOption(),
     ...killOptions(),
   ]
   for (const option of options) command.addOption(option)
@@ -108,14 +108,15 @@ async function run(
     log.info({ index, signal }, `keys have changed: ${signal === undefined ? 'restarting' : 'signalling'} the command`)
     await (signal === undefined ? supervisor.start() : supervisor.reload(signal))
   }
+  const connection = await connectionOf(flags)
   using signals = new Signals()
   signals.stop(supervisor, () => supervisor.force('SIGKILL'))
   signals.on(PASSED_ON, (passed) => supervisor.pass(passed))
-  await using cache = cacheOf(flags, 'env', prefixes, log)
+  await using cache = cacheOf(flags, 'env', prefixes, log, connection)
   const splayMs = isInGroup ? 0 : (flags.splay ?? 0)
   const env = new EnvFollower({ cache, prefixes, optional, isInGroup, upcase, splayMs, wait, onChange, log })
   const store = new StoreHealth(log)
-  await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks: store.hooks })
+  await using client = new MusterClient({ ...connection, logger: log, hooks: store.hooks })
   const source = new DocumentSource(client, log)
   const group = groupOf(flags, { client, supervisor, wait, log })
   if (flags.onetime === true) {

@@ -79,7 +79,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   using signals = new Signals()
   await using stack = new AsyncDisposableStack()
   const connection = await connectionOf(flags)
-  const cache = stack.use(cacheOf(flags, 'run', [groupName, prefixes, confdir && resolve(confdir)], log))
+  const cache = stack.use(cacheOf(flags, 'run', [groupName, prefixes, confdir && resolve(confdir)], log, connection))
   const { hooks } = new StoreHealth(log)
   const client = stack.use(new MusterClient({ ...connection, logger: log, hooks, connectionsMax: 1, lean: true }))
   const streams = new SharedStream(client)

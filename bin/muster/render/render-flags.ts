@@ -15,7 +15,7 @@ import { reasonOf } from '../../../src/agents/render/errors.ts'
 import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
 import type { HostPort } from '../../../src/catalog/names.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
-import { cacheOption } from '../cli/cache-flag.ts'
+import { allowCachedOption, cacheOption } from '../cli/cache-flag.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { tlsFilesOf, wholeSeconds } from '../cli/connection.ts'
 import { ourVariable } from '../cli/endpoints.ts'
@@ -47,7 +47,6 @@ export interface RenderFlags extends ConnectionFlags, CacheFlags, KillFlags {
   readonly logLevel?: string
   readonly node?: readonly string[]
   readonly noop?: boolean
-  readonly onetime?: boolean
   readonly prefix?: string
   readonly scheme?: string
   readonly srvDomain?: string
@@ -115,6 +114,7 @@ export function addRenderOptions(command: Command): Command {
     ),
     new Option('--restart', 'restart COMMAND after a change instead'),
     cacheOption(),
+    allowCachedOption(),
     ...killOptions(),
     new Option('--sync-only', 'write files without check_cmd and without reloading'),
     new Option('--keep-stage-file', 'keep the temporary file next to the written one'),

@@ -99,7 +99,7 @@ async function run(
   })
   // Where nobody is told of anything, nobody need be named.
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
-  await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log)
+  await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log, connection)
   const reloadsBlindly = (): boolean =>
     !restarts && agent.jobs.every(({ resource }) => resource.checkCommand === undefined)
   const group = groupOf(flags, { client, supervisor, goodFiles, reloadsBlindly, wait: flags.wait ?? WAIT_DEFAULT, log })

@@ -56,6 +56,8 @@ export class LastGood {
       now = snapshotsOf(keys, paths)
       if (now === undefined && (cached === undefined || this.#isPatient)) return undefined
     } catch (error) {
+      // Or the next start in an outage would get what the store has refused.
+      if (isForbidden(error)) this.#cache?.set(name, undefined)
       if (cached === undefined || isForbidden(error)) throw error
       if (!this.#standingIn.has(name)) this.#log.warn({ reason: reasonOf(error) }, 'cannot read the keys')
     }

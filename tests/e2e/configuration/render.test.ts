@@ -347,6 +347,8 @@ describe('muster env', () => {
     await child.untilOutput(/keeps its environment: .* does not exist/)
     await client.set(`${prefix}/a_b`, '3')
     await expect.poll(() => child.stdout).toBe('has 1\nhas 3\n')
+    child.kill('SIGTERM')
+    expect((await child.exited).code).toBe(143)
   })
 
   test('says what cannot be run, with the status of a shell, and which keys cannot be had', async () => {

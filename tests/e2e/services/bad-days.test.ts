@@ -93,7 +93,15 @@ test('env and the ambassador start from their last good state, and then follow t
   for (const each of [env, ambassador]) await each.untilOutput(/starting from the cache/)
   await env.untilOutput(/DB=good/)
   expect(await (await fetch(`http://${listen}/`)).text()).toBe('served')
-  await agent('env', '--onetime', ...cache, '/app', '--', 'env').untilOutput(/DB=good/)
+  const once = (...words) => agent('env', '--onetime', ...cache, ...words, '/app', '--', 'printenv', 'DB')
+  const ends = [once(), once('--allow-cached'), once('--allow-cached', '--username', 'other:secret')].map(
+    async (child) => [(await child.exited).code, child.stdout],
+  )
+  expect(await Promise.all(ends)).toEqual([
+    [1, ''],
+    [0, 'good\n'],
+    [1, ''],
+  ])
   await member.start()
   await env.untilOutput(/DB=mended/)
 })
