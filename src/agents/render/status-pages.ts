@@ -4,7 +4,13 @@ import type { Metric, StatusPages } from '../status-server.ts'
 import { indentedJson } from '../status-server.ts'
 import type { StoreHealth } from '../store-health.ts'
 import type { Agent } from './agent.ts'
-import type { TemplateJob } from './template-job.ts'
+import type { JobState, TemplateJob } from './template-job.ts'
+
+/** A command's output may quote the file, and these pages need no login. */
+const COMMAND_FAILURES: ReadonlyMap<string, string> = new Map([
+  ['MUSTER_RENDER_CHECK', 'check_cmd failed: see the log'],
+  ['MUSTER_RENDER_RELOAD', 'the reload failed: see the log'],
+])
 
 export function renderPages(agent: Agent, store: StoreHealth): StatusPages {
   return {
@@ -50,13 +56,17 @@ function templateOf({ resource, state, pending }: TemplateJob, seenIndex: number
     seenIndex: seenIndex ?? null,
     pending,
     lastSuccess: timeOf(state.lastSuccessMs),
-    lastError: state.error === undefined ? null : { ...state.error, at: timeOf(state.lastErrorMs) },
+    lastError: state.error === undefined ? null : { ...withoutOutput(state.error), at: timeOf(state.lastErrorMs) },
     owesReload: state.owesReload,
     renders: state.renders,
     replaced: state.replaced,
     reloads: state.reloads,
     failures: state.failures,
   }
+}
+
+function withoutOutput({ code, message }: NonNullable<JobState['error']>): object {
+  return { code, message: COMMAND_FAILURES.get(code) ?? message }
 }
 
 function timeOf(ms: number | undefined): string | null {

@@ -1,6 +1,7 @@
 /** Files follow the store: every change, soon, seldom under a storm, and the last good file through every failure. */
 import { chmod, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
+import { renderPages } from '../../../src/agents/render/status-pages.ts'
 import { HISTORY_LIMITS_DEFAULT } from '../../../src/store/options.ts'
 import { eventually } from '../../support/eventually.ts'
 import { type RenderRig, type RenderRigOptions, startRenderRig } from '../../support/render-rig.ts'
@@ -161,6 +162,8 @@ describe('the last good file stays', () => {
     await rig.client.set('/s/a', 'bad')
     await eventually('the error', () => stateOf(rig).error !== undefined)
     expect(stateOf(rig).error).toEqual({ code: 'MUSTER_RENDER_CHECK', message: 'check_cmd ended with status 1: bad;' })
+    const { lastError } = JSON.parse(renderPages(rig.agent, rig.store).status()).templates[0]
+    expect(lastError.message).toBe('check_cmd failed: see the log')
     expect([await rig.read('web'), await rig.read('reloads')]).toEqual(['good;', 'x\n'])
     await rig.client.set('/s/a', 'better')
     await until(rig, 'web', 'better;')

@@ -138,7 +138,8 @@ test('a program never starts without a prefix that was named, and a collision st
   await rig.saw(copy, 'start two unlisted')
   await rig.rollout(/1 of 1/)
   await rig.set('three', 'env/VALUE')
-  await rig.rollout(/both give VALUE/)
+  await copy.untilOutput(/both give VALUE/)
+  await rig.rollout(/refused/)
   await rig.saw(copy, 'start two unlisted')
 })
 
