@@ -23,6 +23,8 @@ interface DnsFlags extends ConnectionFlags, CacheFlags {
   readonly domain?: string
   readonly datacenter?: string
   readonly forward?: string
+  readonly forwardFor?: string
+  readonly forwardServiceNames?: boolean
   /** Milliseconds. */
   readonly ttl?: number
   readonly prefix?: string
@@ -35,7 +37,7 @@ Names, for a service "web" with an instance of the tag "v2":
   v2.web.service.muster    those with the tag; or one instance, by its id
   _web._tcp.service.muster SRV as in RFC 2782
 Records under /skydns are served as SkyDNS 2 serves them. While no server of the cluster answers, names are answered
-from the last known state. Other names are refused, or with --forward passed on for clients of private networks.
+from the last known state. Other names are refused, or with --forward passed on for this machine and --forward-for.
 
 Examples:
   muster dns
@@ -51,6 +53,8 @@ export function addDns(program: Command): void {
     .option('--domain <DOMAINS>', 'domains to serve, comma-separated, such as consul or skydns.local (default: muster)')
     .option('--datacenter <NAME>', 'optional label between "service" and the domain (default: dc1)')
     .option('--forward <SERVERS>', 'DNS servers for all other names, comma-separated (default: none)')
+    .option('--forward-for <SUBNETS>', 'other machines that may use --forward: subnets, comma-separated, or private')
+    .option('--forward-service-names', 'also forward names such as web.service.muster.example.com')
     .option('--ttl <DURATION>', 'how long clients may cache an answer (default: 5s)', spanMs)
     .option('--prefix <PATH>', 'directory of the services (default: /services)')
     .addOption(cacheOption())

@@ -3,10 +3,10 @@
  *
  * Owns: telling them apart by their addresses. Pure. A stranger's address may be forged, and then the answer goes to a victim.
  */
-import { BlockList } from 'node:net'
+import { BlockList, isIP } from 'node:net'
 
 /** Loopback, private, link-local and shared addresses. Source: RFC 6890. */
-const OWN_NETWORKS = new BlockList()
+export const OWN_NETWORKS = new BlockList()
 for (const [net, prefix] of [
   ['127.0.0.0', 8],
   ['10.0.0.0', 8],
@@ -24,9 +24,18 @@ for (const [net, prefix] of [
   OWN_NETWORKS.addSubnet(net, prefix, 'ipv6')
 
 /** @param address as Node.js tells it, with a zone where it has one. */
-export function isOfOwnNetworks(address: string): boolean {
+export function isInSubnet(address: string, subnet: BlockList): boolean {
+  const bare = bareAddress(address)
+  return subnet.check(bare, isIP(bare) === 6 ? 'ipv6' : 'ipv4')
+}
+
+/** A query from this machine to one of its addresses comes from that address, or from loopback. */
+export function isOfThisMachine(from: string, to: string): boolean {
+  const bare = bareAddress(from)
+  return bare === '::1' || bare.startsWith('127.') || bare === bareAddress(to)
+}
+
+function bareAddress(address: string): string {
   const [bare = ''] = address.split('%')
-  const mapped = /^::ffff:([\d.]+)$/i.exec(bare)?.[1]
-  if (mapped !== undefined) return OWN_NETWORKS.check(mapped, 'ipv4')
-  return OWN_NETWORKS.check(bare, bare.includes(':') ? 'ipv6' : 'ipv4')
+  return /^::ffff:([\d.]+)$/i.exec(bare)?.[1] ?? bare
 }

@@ -2,7 +2,7 @@
  * Questions about other names, passed on to the servers that know them.
  *
  * Owns: asking one server after the other, telling their answers from forged ones, how many questions wait. Packets go as they came,
- * but for their number. Leaves to others: who may ask (`server.ts`).
+ * but for their number. Leaves to others: who may ask (`responder.ts`).
  */
 import { randomInt } from 'node:crypto'
 import { createSocket } from 'node:dgram'

@@ -95,7 +95,7 @@ export class DnsServer {
       },
       lookUp: (host, family) => hosts.lookUp(host, family),
     })
-    const responder = new Responder({ zone, forwarder, log, isTooOld })
+    const responder = new Responder({ zone, forwarder, settings, log, isTooOld })
     const sockets: DnsSockets[] = []
     try {
       for (const address of settings.listen) sockets.push(await DnsSockets.open(address, responder))

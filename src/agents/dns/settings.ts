@@ -3,10 +3,12 @@
  *
  * Owns: defaults, reading words, what is refused before anything is opened.
  */
-import { isIP } from 'node:net'
+import { type BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { parseAddress } from '../../catalog/names.ts'
 import { settleAnnouncing } from '../../catalog/settings.ts'
+import { subnetOf } from '../register/own-address.ts'
+import { OWN_NETWORKS } from './client-address.ts'
 import { DnsError } from './errors.ts'
 import { isDnsName } from './record.ts'
 
@@ -27,6 +29,10 @@ export interface DnsFlags {
   readonly datacenter?: string | undefined
   /** Servers for other names, with commas. */
   readonly forward?: string | undefined
+  /** Clients of other machines that may use them: subnets with commas, or `private`. */
+  readonly forwardFor?: string | undefined
+  /** Also forwards names that have `service.DOMAIN` in their middle. */
+  readonly forwardServiceNames?: boolean | undefined
   /** Milliseconds. */
   readonly ttlMs?: number | undefined
   /** Directory of the services. */
@@ -38,6 +44,10 @@ export interface DnsSettings {
   readonly domains: readonly string[]
   readonly datacenter: string
   readonly forward: readonly DnsAddress[]
+  /** Beside this machine. */
+  readonly forwardFor: readonly BlockList[]
+  /** A name that contains one of these is not forwarded. */
+  readonly privateInfixes: readonly string[]
   /** Whole seconds. */
   readonly ttl: number
   readonly prefix: string
@@ -55,6 +65,7 @@ export function settleDns(words: DnsFlags): DnsSettings {
   const circle = forward.find(({ host, port }) => listen.some((own) => own.port === port && isOwn(own.host, host)))
   if (circle !== undefined)
     throw bad(`queries for ${circle.host}:${circle.port} would come back here: name another server`)
+  const forwardFor = listOf(words.forwardFor ?? '').map(clientsOf)
   const domains = listOf(words.domain || 'muster').map(domainOf)
   const datacenter = domainOf(words.datacenter || 'dc1')
   const { ttlMs = TTL_MS_DEFAULT } = words
@@ -62,7 +73,18 @@ export function settleDns(words: DnsFlags): DnsSettings {
   const { prefix } = settleAnnouncing({ layouts: ['registrator'], ...(words.prefix ? { prefix: words.prefix } : {}) })
   // The longest first, or `skydns.local` would never be asked beside `local`.
   const inOrder = domains.toSorted((one, other) => other.length - one.length)
-  return { listen, forward, domains: inOrder, datacenter, ttl: Math.round(ttlMs / 1000), prefix }
+  const infixes = domains.flatMap((domain) => [`.service.${domain}.`, `.service.${datacenter}.${domain}.`])
+  const privateInfixes = words.forwardServiceNames === true ? [] : infixes
+  return {
+    listen,
+    forward,
+    forwardFor,
+    privateInfixes,
+    domains: inOrder,
+    datacenter,
+    ttl: Math.round(ttlMs / 1000),
+    prefix,
+  }
 }
 
 function listOf(text: string): readonly string[] {
@@ -84,6 +106,14 @@ function addressOf(text: string): DnsAddress {
   if (address === undefined || isIP(address.host) === 0)
     throw bad(`"${text}" is not a DNS address: expected an IP address, with :PORT where it is not 53`)
   return { host: address.host, port: isAny ? 0 : address.port }
+}
+
+function clientsOf(text: string): BlockList {
+  try {
+    return text === 'private' ? OWN_NETWORKS : subnetOf(text)
+  } catch {
+    throw bad(`cannot forward for "${text}": expected private, or a subnet such as 10.1.0.0/16`)
+  }
 }
 
 function domainOf(text: string): string {

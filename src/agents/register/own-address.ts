@@ -65,7 +65,8 @@ function allAddresses(): readonly OwnAddress[] {
     .filter(({ address }) => !/^(169\.254\.|fe80:)/i.test(address))
 }
 
-function subnetOf(text: string): BlockList {
+/** @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
+export function subnetOf(text: string): BlockList {
   const [, address = '', bits = ''] = /^([^/%]+)\/(\d{1,3})$/.exec(text) ?? []
   const family = isIP(address)
   if (family === 0 || Number(bits) > (family === 4 ? 32 : 128)) {

@@ -82,7 +82,7 @@ test('strangers are refused, and silence is a failure after the next server was 
   const ask = async (servers: readonly { host: string; port: number }[], from: string): Promise<number> => {
     const forwarder = new Forwarder(servers)
     onTestFinished(() => forwarder.close())
-    const server = new Responder({ zone, forwarder, log: SILENT })
+    const server = new Responder({ zone, forwarder, settings: settleDns({ forwardFor: 'private' }), log: SILENT })
     const reply = await server.answer(questionPacket('db.example.test', 'A'), from, false)
     if (reply === undefined) throw new Error('no answer')
     expect(decode(reply).id).toBe(7)
@@ -92,6 +92,25 @@ test('strangers are refused, and silence is a failure after the next server was 
   expect(await ask([works], '203.0.113.7')).toBe(5)
   expect(await ask([address, works], '192.168.1.7')).toBe(0)
   expect(await ask([address], '192.168.1.7')).toBe(2)
+})
+
+test.each([
+  [{}, '127.0.0.1', 'db.example.test', 'forwarded'],
+  [{}, '::ffff:172.17.0.2', 'db.example.test', 'forwarded'],
+  // The gateway, from which clients of a published port may seem to come.
+  [{}, '172.17.0.1', 'db.example.test', 'REFUSED'],
+  [{ forwardFor: '10.1.0.0/16,fd00::/8' }, '10.1.2.3', 'db.example.test', 'forwarded'],
+  [{ forwardFor: '10.1.0.0/16,fd00::/8' }, 'fd00::7', 'db.example.test', 'forwarded'],
+  [{ forwardFor: '10.1.0.0/16,fd00::/8' }, '10.2.2.3', 'db.example.test', 'REFUSED'],
+  [{}, '127.0.0.1', 'Web.Service.Muster.corp.test', 'NXDOMAIN'],
+  [{ domain: 'consul' }, '127.0.0.1', 'web.service.dc1.consul.corp.test', 'NXDOMAIN'],
+  [{ forwardServiceNames: true }, '127.0.0.1', 'web.service.muster.corp.test', 'forwarded'],
+  [{}, '127.0.0.1', 'www.muster.test', 'forwarded'],
+])('with %j, a query from %s for %s is %s', async (flags, from, name, expected) => {
+  const forwarder = { isOpen: true, ask: async () => 'forwarded' }
+  const responder = new Responder({ zone: { domainOf() {} }, forwarder, settings: settleDns(flags), log: SILENT })
+  const reply = await responder.answer(questionPacket(name, 'A'), from, false, '172.17.0.2')
+  expect(reply === 'forwarded' ? reply : decode(reply).rcode).toBe(expected)
 })
 
 test('words that make no sense are refused before anything is opened', () => {
@@ -107,6 +126,7 @@ test('words that make no sense are refused before anything is opened', () => {
     expect(reasonFor({ listen: '0.0.0.0,::', forward: address })).toContain('would come back here')
   }
   expect(reasonFor({ domain: 'a..b' })).toContain('is not a domain')
+  expect(reasonFor({ forwardFor: '10.0.0.1' })).toContain('expected private, or a subnet')
   expect(reasonFor({ ttlMs: -1 })).toContain('at most a day')
   expect(settleDns({ listen: ':5353,[::1]:53,10.0.0.1' }).listen).toEqual([
     { host: '127.0.0.1', port: 5353 },
