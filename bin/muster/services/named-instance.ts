@@ -1,6 +1,7 @@
 /** Finds the instance that a command line names, by its id or its address. */
 import { formatAddress } from '../../../src/catalog/names.ts'
 import type { ServiceInstance } from '../../../src/catalog/record.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { failureText, say } from '../cli/exit.ts'
 
 /** Exit statuses; 4 as of `muster discover`. */
@@ -31,7 +32,7 @@ export function namedInstance(
   onlyOne(
     meant.map(({ id }) => id),
     `instance${given === undefined ? '' : ` "${given}"`} of "${name}"`,
-    `"muster discover ${name} --all" lists them`,
+    `"${commandLine(['muster', 'discover', name, '--all'])}" lists them`,
   )
   return meant[0] as ServiceInstance
 }

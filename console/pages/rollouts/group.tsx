@@ -1,4 +1,5 @@
 /** One group: its versions, why it has stopped, and its copies. Those that need a look come first. */
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { Version } from '../../../src/rollout/records.ts'
 import { type CopyStatus, progressText, type RolloutStatus, shortId } from '../../../src/rollout/status.ts'
 import { moment, UNKNOWN, whole } from '../../format.ts'
@@ -36,7 +37,8 @@ export function GroupCard({ status }: { readonly status: RolloutStatus }) {
             Stopped at <strong>{failure.copy}</strong>: {failure.reason}
           </p>
           <p>
-            Apply a fix, or take the change back with <code>muster revert {target.change?.index ?? paths[0]}</code>.
+            Apply a fix, or take the change back with{' '}
+            <code>{commandLine(['muster', 'revert', `${target.change?.index ?? paths[0] ?? ''}`])}</code>.
           </p>
         </Notice>
       )}
@@ -76,7 +78,8 @@ export function GroupCard({ status }: { readonly status: RolloutStatus }) {
       </table>
       {copies.length > COPIES_SHOWN_MAX && (
         <p class="quiet">
-          And {whole(copies.length - COPIES_SHOWN_MAX)} more. <code>muster rollout status {group}</code> lists all.
+          And {whole(copies.length - COPIES_SHOWN_MAX)} more.{' '}
+          <code>{commandLine(['muster', 'rollout', 'status', group])}</code> lists all.
         </p>
       )}
     </section>
