@@ -36,7 +36,7 @@ export interface ServiceInstance {
   readonly ttl: number
   /** The registrator that registers it, by its host name; empty: a sidecar or a program of its own. */
   readonly agent: string
-  /** Why it is not `passing`: what its check found, or why it was drained. Missing: nobody says. */
+  /** Why it is not `passing`: how its check failed, or why it was drained. Never a check's output. Missing: nobody says. */
   readonly reason?: string
   /** The check that says so, without anything secret. Missing beside the reason of a drain. */
   readonly check?: string

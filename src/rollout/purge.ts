@@ -48,7 +48,7 @@ export function purgeLane(lane: Lane, stored: ReadonlyMap<string, string>, purge
   const suspects = good && refused && (failure ?? state.earlier) ? changesBetween(good.old, refused.old) : []
   if (good !== undefined && overlap(suspects, changesBetween(good.old, good.clean))) return 'needed'
   const renamed = (version: Version): Version => ({ ...version, id: versions.get(version.id)?.clean.id ?? version.id })
-  // Behind its colon a reason may quote the value.
+  // Agents before 2.0.0 may quote the value behind the colon of a reason.
   const unquoted = (one: Failure | undefined): Failure | undefined =>
     one && { ...one, reason: one.reason.replace(/: .*/s, ''), version: one.version && renamed(one.version) }
   const isLifted = suspects.some(([key, value]) => isWithin(purged.key, key) && presentValue(key) !== value)

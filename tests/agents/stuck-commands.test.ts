@@ -11,7 +11,7 @@ import { scratchDir, startChild } from '../support/scratch.ts'
 
 const REFUSED = /was not started: 32 earlier runs .* process group \d+/
 const never = new AbortController().signal
-const check = (command, signal) => checkCommand(command, signal).then(({ output }) => output)
+const check = (command, signal) => checkCommand(command, signal).then(({ reason, output }) => output || reason)
 const runMany = (run) => Promise.all(Array.from({ length: STUCK_RUNS_MAX }, run))
 
 /** A loop that ends when `hold` is removed. A SIGKILL for its group reaches the shell at most. */
@@ -29,14 +29,14 @@ async function unkillable({ shellDies }) {
 
 test('a health check is not started while too many of its shells are stuck, and is again when they end', async () => {
   const { hold, loop } = await unkillable({ shellDies: false })
-  const command = `${loop}; echo fine`
+  const command = loop
   for (const end of await runMany(() => check(command, AbortSignal.abort())))
     expect(end).toBe('timed out, and cannot be killed')
   expect(await check(command, AbortSignal.abort())).toMatch(REFUSED)
-  expect(await check('echo other', never)).toBe('other')
+  expect(await check('echo other', never)).toBe('exit status 0')
 
   await rm(hold)
-  await eventually('it runs again', async () => (await check(command, never)) === 'fine')
+  await eventually('it runs again', async () => (await check(command, never)) === 'exit status 0')
 })
 
 test('so is a check_cmd whose shells die and leave their children, though its text differs each time', async () => {

@@ -8,6 +8,7 @@ import { CRASH_SECONDS, crashed } from '../../catalog/crash.ts'
 import { LOCAL_DRAIN } from '../../catalog/drain.ts'
 import { keysOf } from '../../catalog/layouts/keys.ts'
 import type { InstanceStatus, ServiceInstance } from '../../catalog/record.ts'
+import { type Diagnosis, isSameDiagnosis } from '../../platform/public-reason.ts'
 import type { CheckResult } from './checks/check.ts'
 import { Checker } from './checks/checker.ts'
 import { checkName } from './checks/reason.ts'
@@ -52,7 +53,8 @@ export class Announcement {
   #override: StatusOverride | undefined
   #checker: Checker | undefined
   #health: CheckResult['status']
-  #reason = ''
+  /** Of the last check. Undefined: there is none yet. */
+  #diagnosis: Diagnosis | undefined
   /** Through the agent's socket or the library. */
   #drained = false
   /** Critical for longer than `deregisterAfter`. */
@@ -80,7 +82,7 @@ export class Announcement {
     this.#service = service
     this.#id = service.instance.id
     this.#health = told?.status ?? service.initialStatus
-    this.#reason = told?.output ?? ''
+    this.#diagnosis = told
     this.#drained = drained
     this.#status = drained ? 'draining' : (override?.status ?? this.#health)
     const collision = { looksFirst: service.replacesOtherAddress !== true, move: () => this.#useFallbackId() }
@@ -113,7 +115,7 @@ export class Announcement {
     const { agreedMsAgo, error = this.#storedDrain.error } = this.#registration
     const { state } = this.#registration
     const store = state === 'pending' && error !== undefined ? 'away' : state
-    const reason = this.#storedDrain.reason ?? this.#override?.reason ?? this.#reason
+    const reason = this.#storedDrain.reason ?? this.#override?.reason ?? this.#diagnosis?.reason ?? ''
     return {
       ...{ name, id, host, port, status: this.#status, since: this.#since, tags, reason, store },
       agreedSecondsAgo: agreedMsAgo === undefined ? null : Math.floor(agreedMsAgo / 1000),
@@ -146,7 +148,7 @@ export class Announcement {
     void this.#checker?.close()
     if (this.#service.check !== undefined) {
       this.#health = 'critical'
-      this.#reason = ''
+      this.#diagnosis = undefined
       if (override === undefined) this.#startChecker()
     }
     this.#update()
@@ -172,13 +174,13 @@ export class Announcement {
   tell(result: CheckResult): void {
     if (this.#closed) return
     const { name, id } = this.#instance
-    const fields = { name, id, status: result.status, reason: result.output }
+    const fields = { name, id, status: result.status, reason: result.reason, output: result.output || undefined }
     if (result.status !== this.#health) this.#around.log.info(fields, 'health has changed')
-    else if (result.status !== 'passing' && result.output !== this.#reason) {
+    else if (result.status !== 'passing' && !isSameDiagnosis(result, this.#diagnosis)) {
       this.#around.log.info(fields, 'the check does not pass')
     }
     this.#health = result.status
-    this.#reason = result.output
+    this.#diagnosis = result
     this.#update()
   }
 
@@ -198,7 +200,7 @@ export class Announcement {
       const staysGood = service.check !== undefined && this.#health !== 'critical' && isSamePlace(before, service)
       if (!staysGood) {
         this.#health = service.initialStatus
-        this.#reason = ''
+        this.#diagnosis = undefined
       }
       this.#begin()
     }
@@ -333,7 +335,7 @@ export class Announcement {
   /** Not before the store has said whether the instance is drained: it would get traffic for a moment after each restart. */
   #tellStore(): void {
     if (this.#looking !== undefined || !this.#storedDrain.isKnown) return
-    if (this.#mayBeListed && this.#told === undefined && this.#status === 'critical' && this.#reason === '') return
+    if (this.#mayBeListed && this.#told === undefined && this.#status === 'critical' && !this.#diagnosis) return
     const { exposedPort } = this.#service
     const shown: ServiceInstance = { ...this.#instance, status: this.#status, since: this.#since, ...this.#why() }
     const wanted = this.#outOfTime ? undefined : shown
@@ -352,9 +354,9 @@ export class Announcement {
   #why(): Pick<ServiceInstance, 'reason' | 'check'> {
     if (this.#drainReason !== undefined) return { reason: this.#drainReason }
     if (this.#override !== undefined) return this.#override
-    if (this.#status === 'passing' || this.#reason === '') return {}
+    if (this.#status === 'passing' || this.#diagnosis === undefined) return {}
     const { check } = this.#service
-    return { reason: this.#reason, ...(check === undefined ? {} : { check: checkName(check.target) }) }
+    return { reason: this.#diagnosis.reason, ...(check === undefined ? {} : { check: checkName(check.target) }) }
   }
 }
 

@@ -11,13 +11,15 @@
 import { RegisterError } from '../../catalog/errors.ts'
 import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs } from '../../platform/backoff.ts'
+import { type PublicReason, publicReason } from '../../platform/public-reason.ts'
 import { SILENT } from '../log.ts'
 import type { Agent } from '../register/agent.ts'
+import type { CheckResult } from '../register/checks/check.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { type Container, type EngineEvent, healthOf, isRunning, isStopSignal } from './container.ts'
 import type { Engine } from './engine.ts'
 import { Nonsense } from './engine-json.ts'
-import { type Described, Holders } from './holders.ts'
+import { type Chosen, type Described, Holders } from './holders.ts'
 import { type Inspected, type InspectRules, inspectContainer } from './inspect.ts'
 
 export interface FollowOptions extends InspectRules {
@@ -205,7 +207,7 @@ export class Follower {
     if (this.#isStopping(id, container, signal) || container.State.Paused === true) return this.#announce(id, undefined)
     const told = healthOf(container)
     const status = told === 'healthy' ? 'passing' : 'critical'
-    const health = told === undefined ? undefined : ({ status, output: `HEALTHCHECK: ${told}` } as const)
+    const health = told === undefined ? undefined : ({ status, reason: healthReason(told) } as const)
     const startedAtMs = Date.parse(container.State.StartedAt ?? '')
     this.#announce(id, { services, health, isStarting: told === 'starting', startedAtMs })
   }
@@ -257,7 +259,7 @@ export class Follower {
     const before = this.#holders.get(id)
     if (before === undefined) return
     const services = before.services.map((service) => ({ ...service, check: undefined, checkedElsewhere: true }))
-    const health = { status: 'critical', output: `the container ended with status ${code}` } as const
+    const health = { status: 'critical', reason: publicReason`the container ended with status ${code}` } as const
     this.#announce(id, { ...before, services, health, isStarting: false })
   }
 
@@ -273,9 +275,25 @@ export class Follower {
     for (const key of this.#holders.set(id, described)) {
       const chosen = this.#holders.chosenFor(key)
       if (chosen === undefined) agent.remove(key)
-      else agent.add(chosen.service, chosen.service.checkedElsewhere ? chosen.health : undefined)
+      else agent.add(chosen.service, resultFor(chosen))
     }
   }
+}
+
+/** Undefined: the agent checks it, or it has no check. */
+function resultFor({ service, health }: Chosen): CheckResult | undefined {
+  if (!service.checkedElsewhere) return undefined
+  return (
+    health ?? {
+      status: service.initialStatus,
+      reason: publicReason`its check cannot be run: see the registrator's log`,
+    }
+  )
+}
+
+function healthReason(health: string): PublicReason {
+  if (health === 'healthy') return publicReason`HEALTHCHECK: healthy`
+  return health === 'starting' ? publicReason`HEALTHCHECK: starting` : publicReason`HEALTHCHECK: unhealthy`
 }
 
 /** Whether an exit status is one of success or of a signal. 255 has the bit 128 too, but is what `exit(-1)` gives. */

@@ -1,5 +1,6 @@
 /** Whether a program works, apart from any trial. It changes only on evidence, so a restart neither cures a copy nor makes it sick. */
 import type { Vitals } from '../../lifecycle/types.ts'
+import { ownWords, type PublicReason, publicReason } from '../../platform/public-reason.ts'
 
 /** Without a check, a new program counts as healthy after so long, or after the settle time if that is shorter. */
 const YOUNG_MS = 3_000
@@ -7,7 +8,7 @@ const YOUNG_MS = 3_000
 export class Condition {
   isStarting = true
   /** Why it does not work. */
-  reason: string | undefined
+  reason: PublicReason | undefined
   /** It has exited by itself, and has not lasted for the settle time since. */
   hasCrashed = false
   hasWorked = false
@@ -22,11 +23,12 @@ export class Condition {
     return this.reason === undefined ? 0 : performance.now() - this.#sinceMs
   }
 
-  update({ upMs, exit, check, output }: Vitals): void {
+  /** The supervisor words `exit` itself, and its `output` is the public reason of a check. */
+  update({ upMs, exit, check, output = '' }: Vitals): void {
     const neededMs = this.hasCrashed ? this.#settleMs : Math.min(this.#settleMs, check === 'none' ? YOUNG_MS : 0)
     this.hasCrashed ||= exit !== undefined
-    if (exit !== undefined) this.fail(exit)
-    else if (check === 'failing') this.fail(`the health check failed: ${output}`)
+    if (exit !== undefined) this.fail(ownWords(exit))
+    else if (check === 'failing') this.fail(publicReason`the health check failed: ${ownWords(output)}`)
     else if (check !== 'pending' && upMs >= neededMs) this.pass()
   }
 
@@ -36,7 +38,7 @@ export class Condition {
     this.reason = undefined
   }
 
-  fail(reason: string): void {
+  fail(reason: PublicReason): void {
     if (this.reason === undefined) this.#sinceMs = performance.now()
     this.isStarting = false
     this.reason = reason

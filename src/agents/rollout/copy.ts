@@ -8,6 +8,7 @@
 import { randomBytes } from 'node:crypto'
 import { ErrorCode } from '../../api.ts'
 import { ApiError } from '../../client/errors.ts'
+import { publicReason } from '../../platform/public-reason.ts'
 import { GAP } from '../../rollout/capacity.ts'
 import { type CopyStep, copyStep, type Decision } from '../../rollout/decide.ts'
 import { keysOf, type Lane, type Report, ROLLOUTS, type State } from '../../rollout/records.ts'
@@ -115,7 +116,8 @@ export class Copy {
     if (version === undefined) return this.#write(report, decision)
     const state = lane.state as State
     const settings = await this.#settings(lane, version)
-    if (settings === undefined) return trials.refuse(state.round, version, 'its keys are no longer in the store')
+    if (settings === undefined)
+      return trials.refuse(state.round, version, { reason: publicReason`its keys are no longer in the store` })
     await this.#write(report, decision)
     if (step.hasGap === true) this.#options.log.warn({}, GAP)
     trials.takeTurn(state, settings)

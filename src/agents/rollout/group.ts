@@ -4,6 +4,7 @@
  * Owns: the wiring, and changing the lane when the agent comes to follow other paths.
  */
 
+import { ownWords } from '../../platform/public-reason.ts'
 import { Debounce } from '../render/debounce.ts'
 import type { Wait } from '../render/duration.ts'
 import type { Follower } from '../render/follower.ts'
@@ -12,6 +13,7 @@ import { FollowedKeys, type Keys, type KeysUser, type Stager } from '../render/k
 import type { Supervisor } from '../supervisor/supervisor.ts'
 import { Copy } from './copy.ts'
 import type { CopyOptions, Newest, Program } from './ports.ts'
+import { problemOf } from './problem.ts'
 import { StagedKeys } from './staged-keys.ts'
 
 export interface GroupOptions extends Omit<CopyOptions, 'paths' | 'program'> {
@@ -122,8 +124,10 @@ export class Group implements Stager {
         keys.isSwitching = false
         if (wasDown && supervisor.starts === starts) await (goodFiles?.restart() ?? supervisor.start())
       },
-      problem: () => user.problem,
-      judge: (forMs, signal) => supervisor.judge(forMs, signal),
+      problem: () => problemOf(user),
+      // The supervisor words its verdicts itself, and gets only the public reason of a check.
+      judge: (forMs, signal) =>
+        supervisor.judge(forMs, signal).then((verdict) => (verdict === undefined ? undefined : ownWords(verdict))),
       vitals: () => (goodFiles?.isRestoring === true ? { upMs: 0, check: 'pending' } : supervisor.vitals),
       hasStarted: () => supervisor.starts > 0,
       mayBeRunning: () => supervisor.isRunning || !supervisor.hasProgram,

@@ -2,6 +2,7 @@
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { Vitals } from '../../lifecycle/types.ts'
+import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
 import type { Report } from '../../rollout/records.ts'
 import type { Settings } from '../../rollout/settings.ts'
 import type { FeedSource } from '../render/feed.ts'
@@ -21,9 +22,9 @@ export interface Program {
   /** Writes, checks and reloads, or restarts. Starts a command that has ended. Never rejects: see `problem`. */
   use(settings: Settings, isOnTrial?: boolean): Promise<void>
   /** Why the settings in use have not reached the program. */
-  problem(): string | undefined
+  problem(): Diagnosis | undefined
   /** Resolves when it has been up and healthy for so long, or the signal aborts. @returns why it has not. */
-  judge(forMs: number, signal: AbortSignal): Promise<string | undefined>
+  judge(forMs: number, signal: AbortSignal): Promise<PublicReason | undefined>
   /** A command that has exited waits for `use`. */
   vitals(): Vitals
   hasStarted(): boolean

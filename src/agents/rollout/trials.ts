@@ -5,6 +5,7 @@
  */
 import { once } from 'node:events'
 import { doubledMs, pause } from '../../platform/backoff.ts'
+import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
 import { isHealthy, isSick } from '../../rollout/queue.ts'
 import { isConfirmed, NO_ROUND, REASON_CHARS_MAX, type Report, type State } from '../../rollout/records.ts'
 import type { Settings } from '../../rollout/settings.ts'
@@ -33,7 +34,7 @@ export class Trials {
   #round = NO_ROUND
   /** `switching`: to a version from which there is no way back. */
   #phase: 'idle' | 'trying' | 'switching' = 'idle'
-  #problem: string | undefined
+  #problem: PublicReason | undefined
   #wentBackMs = Number.NEGATIVE_INFINITY
   #refused: Report['refused']
   #abstention: { readonly version: string; readonly count: number; readonly untilMs: number } | undefined
@@ -106,8 +107,8 @@ export class Trials {
     this.#begin(() => this.#adopt(settings))
   }
 
-  refuse(round: number, version: string, reason: string): void {
-    this.#options.log.error({ version: shortId(version) }, `refusing the new version: ${reason}`)
+  refuse(round: number, version: string, { reason, output }: Diagnosis): void {
+    this.#options.log.error({ version: shortId(version) }, `refusing the new version: ${output ?? reason}`)
     this.#refused = { round, version, reason: shortened(reason), isInTrial: this.#phase === 'trying' }
     this.#onChange()
   }
@@ -123,7 +124,6 @@ export class Trials {
     const runs = this.#runs
     this.#state = state
     if (runs === undefined) return
-    // The reason may quote a value, which must not outlive its version.
     if (this.#refused?.round !== state?.round) this.#refused = undefined
     if (runs.id === state?.target.id && (this.#phase === 'idle' || this.#round === NO_ROUND)) this.#round = state.round
     if (this.#phase === 'trying' && this.#round === NO_ROUND && runs.id !== (program.newest()?.settings ?? runs).id)
@@ -133,7 +133,7 @@ export class Trials {
     if (this.#work?.isWatch !== false) program.trust(!this.isOnTrial)
     // After the way back, a file that kills the program looks good until it has done so again.
     const isSettled = performance.now() >= this.#wentBackMs + this.#options.settleMs
-    this.#problem = program.problem() ?? (isSettled ? undefined : this.#problem)
+    this.#problem = program.problem()?.reason ?? (isSettled ? undefined : this.#problem)
     if (this.#problem !== undefined && !program.hasStarted()) this.#condition.fail(this.#problem)
     else if (!this.isOnTrial || this.#condition.reason !== undefined) this.#condition.update(program.vitals())
   }
@@ -168,15 +168,15 @@ export class Trials {
     const using = program.use(settings, true)
     // The old program may still be draining when another copy refuses the version. Then this one never starts it.
     await Promise.race([using, once(signal, 'abort')])
-    const reason = signal.aborted ? undefined : (program.problem() ?? (await program.judge(settleMs, signal)))
+    const failure = signal.aborted ? undefined : await this.#judge(settleMs, signal)
     if (this.#state?.isAccepted === true && this.#state.target.id === settings.id) {
       // Using the same settings again would not wait for a restart that is under way.
       await using
       return this.#adopt(settings)
     }
-    if (reason !== undefined && wasHealthy) this.refuse(this.#round, settings.id, reason)
-    else if (reason !== undefined) this.#abstain(settings.id, reason)
-    if (reason !== undefined || signal.aborted) {
+    if (failure !== undefined && wasHealthy) this.refuse(this.#round, settings.id, failure)
+    else if (failure !== undefined) this.#abstain(settings.id, failure)
+    if (failure !== undefined || signal.aborted) {
       await this.#switchTo(before, 'going back to')
       this.#wentBackMs = performance.now()
       return
@@ -191,7 +191,7 @@ export class Trials {
     const reason = await this.#options.program.judge(Number.POSITIVE_INFINITY, signal)
     if (reason === undefined || signal.aborted) return
     // It may have gone back to this version from a newer one, whose round is not to blame.
-    this.refuse(runs.id === this.#state?.target.id ? this.#round : NO_ROUND, runs.id, reason)
+    this.refuse(runs.id === this.#state?.target.id ? this.#round : NO_ROUND, runs.id, { reason })
     await this.#switchTo(this.#good as Settings, 'going back to')
   }
 
@@ -209,17 +209,25 @@ export class Trials {
     this.#runs = settings
     await program.use(settings)
     if (!isHealthy(this.report)) return
-    const reason = program.problem() ?? (await program.judge(Math.min(settleMs, RECOVERY_MS), this.#over))
-    if (reason === undefined) return
-    log.error({ version }, `the last good version fails too: ${reason}`)
+    const failure = await this.#judge(Math.min(settleMs, RECOVERY_MS), this.#over)
+    if (failure === undefined) return
+    log.error({ version }, `the last good version fails too: ${failure.output ?? failure.reason}`)
     // Also if that version is unconfirmed. Otherwise the copy would pass for healthy, and refuse the next one.
     this.#condition.update(program.vitals())
   }
 
-  #abstain(version: string, reason: string): void {
+  async #judge(forMs: number, signal: AbortSignal): Promise<Diagnosis | undefined> {
+    const { program } = this.#options
+    const problem = program.problem()
+    if (problem !== undefined) return problem
+    const reason = await program.judge(forMs, signal)
+    return reason === undefined ? undefined : { reason }
+  }
+
+  #abstain(version: string, { reason, output }: Diagnosis): void {
     this.#options.log.warn(
       { version: shortId(version) },
-      `the new version fails, but this copy was not healthy before: ${reason}`,
+      `the new version fails, but this copy was not healthy before: ${output ?? reason}`,
     )
     const count = this.#abstention?.version === version ? this.#abstention.count + 1 : 1
     this.#abstention = {
@@ -253,6 +261,7 @@ export class Trials {
   }
 }
 
-function shortened(text: string): string {
+/** Every reason in a report passes through here, so none can be output. */
+function shortened(text: PublicReason): string {
   return text.slice(0, REASON_CHARS_MAX).toWellFormed()
 }

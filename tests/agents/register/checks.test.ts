@@ -54,7 +54,7 @@ describe('over HTTP', () => {
     const port = await portOf(createHttp((_, response) => response.writeHead(code).end('x')))
     expect(await checkHttp({ kind: 'http', url: `http://127.0.0.1:${port}/` }, never)).toEqual({
       status,
-      output: `status ${code}`,
+      reason: `status ${code}`,
     })
   })
 
@@ -62,7 +62,7 @@ describe('over HTTP', () => {
     const silent = await portOf(createTcp((socket) => socket.on('error', () => {}).resume()))
     expect(await checkHttp({ kind: 'http', url: `http://127.0.0.1:${silent}/` }, soon())).toEqual({
       status: 'critical',
-      output: 'no answer in time',
+      reason: 'no answer in time',
     })
     const endless = await portOf(
       createHttp((_, response) => {
@@ -72,7 +72,7 @@ describe('over HTTP', () => {
       }),
     )
     expect(
-      (await checkHttp({ kind: 'http', url: `http://127.0.0.1:${endless}/` }, AbortSignal.timeout(10_000))).output,
+      (await checkHttp({ kind: 'http', url: `http://127.0.0.1:${endless}/` }, AbortSignal.timeout(10_000))).reason,
     ).not.toBe('no answer in time')
     expect(await checkHttp({ kind: 'http', url: `http://127.0.0.1:${await deadPort()}/` }, never)).toMatchObject({
       status: 'critical',
@@ -83,23 +83,30 @@ describe('over HTTP', () => {
 describe('over TCP', () => {
   test('whoever accepts passes', async () => {
     const port = await portOf(createTcp((socket) => socket.end()))
-    expect(await checkTcp('127.0.0.1', port, never)).toEqual({ status: 'passing', output: 'connected' })
-    expect(await checkTcp('127.0.0.1', await deadPort(), never)).toEqual({ status: 'critical', output: 'ECONNREFUSED' })
+    expect(await checkTcp('127.0.0.1', port, never)).toEqual({ status: 'passing', reason: 'connected' })
+    expect(await checkTcp('127.0.0.1', await deadPort(), never)).toMatchObject({
+      status: 'critical',
+      reason: 'ECONNREFUSED',
+    })
     const aborted = AbortSignal.abort()
     expect(await checkTcp('127.0.0.1', port, aborted)).toMatchObject({ status: 'critical' })
   })
 })
 
 describe('by a command', () => {
-  test('status 0 passes, and its output tells why it does not', async () => {
-    expect(await checkCommand('echo fine', never)).toEqual({ status: 'passing', output: 'fine' })
-    expect(await checkCommand('echo why; exit 3', never)).toEqual({ status: 'critical', output: 'exit status 3 why' })
+  test('status 0 passes, and the output of a failure is kept apart from its reason', async () => {
+    expect(await checkCommand('echo fine', never)).toEqual({ status: 'passing', reason: 'exit status 0' })
+    expect(await checkCommand('echo why; exit 3', never)).toEqual({
+      status: 'critical',
+      reason: 'exit status 3',
+      output: 'why',
+    })
   })
 
   test('that does not end is killed with all that it started', async () => {
     const file = join(await scratchDir(), 'pid')
     const result = await checkCommand(`sleep 600 & echo $! > ${file}; wait`, AbortSignal.timeout(500))
-    expect(result).toEqual({ status: 'critical', output: 'timed out' })
+    expect(result).toMatchObject({ status: 'critical', reason: 'timed out' })
     const pid = Number(await readFile(file, 'utf8'))
     await eventually('its child is gone', () => {
       try {
@@ -112,12 +119,19 @@ describe('by a command', () => {
   })
 
   test('that says too much is cut', async () => {
-    const { output } = await checkCommand('yes | head -c 100000', never)
+    const { output } = await checkCommand('yes | head -c 100000; false', never)
     expect(output.length).toBeLessThanOrEqual(1_024)
   })
 })
 
 describe('a checker', () => {
+  test('gives a supervisor the reason, and never the output', async () => {
+    const { promise, resolve } = Promise.withResolvers()
+    const checker = new Checker(settleCheck({ cmd: 'echo Zq9; exit 3' }, own), new Semaphore(1), undefined, resolve)
+    onTestFinished(() => checker.close())
+    expect(await promise).toEqual({ status: 'critical', output: 'exit status 3', isGood: false })
+  })
+
   test('tells of changes only, and nothing after it was closed', async () => {
     const file = join(await scratchDir(), 'well')
     const check: Check = settleCheck({ cmd: `test -e ${file}`, interval: 0.02, fall: 1 }, own)
@@ -173,5 +187,9 @@ test('a command that cannot be started for want of descriptors is critical, and 
     })`
   const child = startChild('sh', ['-c', 'ulimit -n 64 && exec "$0" -e "$1"', NODE, script])
   expect(await child.exited).toMatchObject({ code: 0 })
-  expect(JSON.parse(child.stdout)).toEqual({ status: 'critical', output: 'spawn /bin/sh EMFILE' })
+  expect(JSON.parse(child.stdout)).toEqual({
+    status: 'critical',
+    reason: 'cannot be started',
+    output: 'spawn /bin/sh EMFILE',
+  })
 })

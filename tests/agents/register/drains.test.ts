@@ -20,7 +20,7 @@ test('an instance that turns healthy before its drain was read gets no address',
   onTestFinished(async () => void (await agent.close(true)))
   const service = settleService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
   agent.add(service)
-  agent.add(service, { status: 'passing', output: '' })
+  agent.add(service, { status: 'passing', reason: '' })
   // Time enough for a write, which this store makes at once.
   for (let turn = 0; turn < 10; turn += 1) await nextTurn()
   expect(store.writes).toEqual([])
@@ -49,11 +49,11 @@ test('the address goes also when the store refuses the record that says why', as
   const agent = new Agent({ store, settings: settleAnnouncing({}), log: SILENT, shutdownMs: 100 })
   onTestFinished(async () => void (await agent.close(false)))
   const service = settleService({ name: 'a', id: 'x', host: 'h', port: 1, checkedElsewhere: true }, 30)
-  agent.add(service, { status: 'passing', output: '' })
+  agent.add(service, { status: 'passing', reason: '' })
   await agent.settled()
   store.write = () =>
     Promise.reject(new ClientError('MUSTER_CLIENT_UNREACHABLE', 'full', { definite: true, retriable: true }))
-  agent.add(service, { status: 'critical', output: 'down' })
+  agent.add(service, { status: 'critical', reason: 'down' })
   await expect.poll(() => [...store.keys.keys()]).toEqual(['/services/a/_meta/x'])
 })
 

@@ -11,7 +11,6 @@ import { type CheckOptions, checkOptionsOf, settleCheck } from '../../../src/age
 import { Checker } from '../../../src/agents/register/checks/checker.ts'
 import { checkHttp } from '../../../src/agents/register/checks/http-check.ts'
 import { type HttpCheckOptions, settleHttp } from '../../../src/agents/register/checks/http-target.ts'
-import { checkName, shownOutput } from '../../../src/agents/register/checks/reason.ts'
 import { Semaphore } from '../../../src/agents/register/semaphore.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
 import { readServices } from '../../../src/agents/register/services-file.ts'
@@ -42,7 +41,7 @@ test('method, headers, query and login reach the service, and the listed statuse
   const options = { method: 'head', headers: { Host: 'shop.example', 'X-Key': 'k' }, status: '200-299,401' }
   expect(await look(`http://me:p%40ss@127.0.0.1:${own.port}/health?full=1`, options)).toEqual({
     status: 'passing',
-    output: 'status 401',
+    reason: 'status 401',
   })
   expect((await look('/', { user: 'me:p@ss', status: 204 })).status).toBe('critical')
   const authorization = `Basic ${btoa('me:p@ss')}`
@@ -61,9 +60,9 @@ test('over HTTPS a certificate needs its name and its CA, unless verifying is sk
   expect((await look('/', { serverName: 'shop.example', ca })).status).toBe('passing')
   expect((await look('/', { serverName: 'shop.example', ca: authority.cert })).status).toBe('passing')
   expect((await look(`https://127.0.0.1:${own.port}/`, { skipVerify: true })).status).toBe('passing')
-  expect((await look('/', { ca })).output).toMatch(/does not match/)
+  expect((await look('/', { ca })).reason).toBe('ERR_TLS_CERT_ALTNAME_INVALID')
   expect((await look('/', { serverName: 'other.example', ca })).output).toMatch(/does not match/)
-  expect((await look('/', { serverName: 'shop.example' })).output).toMatch(/unknown CA: give that CA with --check-ca/)
+  expect((await look('/', { serverName: 'shop.example' })).reason).toMatch(/unknown CA: give that CA with --check-ca/)
 })
 
 test.each<[CheckOptions | string, RegExp]>([
@@ -131,20 +130,6 @@ test('the address is that of an interface or in a subnet, and a choice that noth
   expect(() => hostOf({ subnet: '127.0.0.0/8', host: 'h' })).toThrow(/not both/)
 })
 
-test.each([
-  'PGPASSWORD=hunter2 psql',
-  'curl -u me:hunter2 http://host/',
-  'curl http://me:hunter2@host/',
-  'mysqladmin -phunter2 ping',
-  'redis-cli -a "hunter2" ping',
-  'probe --token hunter2',
-])('the secret of "%s" is hidden in its output, which is one short line', (command) => {
-  const target = { kind: 'cmd', command } as const
-  const shown = shownOutput(target, `exit status 1 wrong: hunter2\n${'x'.repeat(500)} password=other\tlast words`)
-  expect([checkName(target), shown.length]).toEqual(['command', 256])
-  expect(shown).toMatch(/^exit status 1 wrong: \*\*\* x+…x+ password=\*\*\* last words$/)
-})
-
 test('a reason is told when it changes, and ever more seldom if it always does', async () => {
   let [looks, status] = [0, 500]
   const { own } = await serve(
@@ -153,17 +138,17 @@ test('a reason is told when it changes, and ever more seldom if it always does',
       response.writeHead(status === 0 ? 500 + (looks % 90) : status).end()
     }),
   )
-  const told: { output: string; atMs: number }[] = []
+  const told: { reason: string; atMs: number }[] = []
   const checker = new Checker(
     settleCheck({ http: '/', interval: 0.01, timeout: 10 }, own),
     new Semaphore(1),
-    ({ output }) => {
-      told.push({ output, atMs: performance.now() })
+    ({ reason }) => {
+      told.push({ reason, atMs: performance.now() })
     },
   )
   onTestFinished(() => checker.close())
   await eventually('many looks', () => looks > 10)
-  expect(told.map(({ output }) => output)).toEqual(['status 500'])
+  expect(told.map(({ reason }) => reason)).toEqual(['status 500'])
   status = 0
   await eventually('two more reasons', () => told.length === 3)
   expect((told[2]?.atMs ?? 0) - (told[1]?.atMs ?? 0)).toBeGreaterThan(750)

@@ -11,7 +11,7 @@ import { statusesOf } from '../../../src/rollout/status.ts'
 import { startRenderRig } from '../../support/render-rig.ts'
 
 /** A copy that follows /app. `refresh` stands for writing its files and reloading. */
-async function startCopy(supervisor, refresh = async () => {}) {
+async function startCopy(supervisor, refresh = async () => {}, problem = () => {}) {
   const { client, log } = await startRenderRig()
   await client.set('/app/value', 'one')
   const follower = new Follower(new DocumentSource(client, log), log)
@@ -22,7 +22,14 @@ async function startCopy(supervisor, refresh = async () => {}) {
     await group.close()
     await follower.close()
   })
-  return { client, keys: group.stage(follower, ['/app'], { lastGood: { trust() {} }, refresh }) }
+  const user = {
+    lastGood: { trust() {} },
+    refresh,
+    get problem() {
+      return problem()
+    },
+  }
+  return { client, log, keys: group.stage(follower, ['/app'], user) }
 }
 
 test('keys that never stop changing hold up no rollout', async () => {
@@ -37,6 +44,23 @@ test('keys that never stop changing hold up no rollout', async () => {
     await client.set('/app/value', wanted)
     await expect.poll(value).toBe(wanted)
   }
+})
+
+test('the error for which a version is refused reaches the log, and not the store', async () => {
+  let problem: string | undefined
+  const supervisor = new Supervisor()
+  await supervisor.start()
+  onTestFinished(() => supervisor.stop())
+  const refresh = async (isOnTrial) => {
+    problem = isOnTrial ? 'check_cmd said Zq9' : undefined
+  }
+  const { client, log } = await startCopy(supervisor, refresh, () => problem)
+  const status = async () => statusesOf(await readLanes(client, 'web'))[0]
+  await expect.poll(status).toMatchObject({ phase: 'done', updated: 1 })
+  await client.set('/app/value', 'bad')
+  await expect.poll(status).toMatchObject({ failure: { reason: expect.stringContaining('see the log') } })
+  expect(JSON.stringify(await client.get('/_rollouts', { recursive: true }))).not.toContain('Zq9')
+  expect(log.lines).toContain('error refusing the new version: check_cmd said Zq9')
 })
 
 test.for([

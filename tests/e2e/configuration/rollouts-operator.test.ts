@@ -41,7 +41,7 @@ test('an emergency change is accepted though it waits behind a long trial', asyn
   await expect.poll(() => rig.runs(copy)).toMatch(/two$/)
 })
 
-test('a purge takes a secret out of stored versions and reasons, or names the group that needs it', async () => {
+test('a purge takes a secret out of stored versions, or names the group that needs it', async () => {
   const rig = await startRolloutRig(cluster(), 'purged')
   const everything = async () => {
     const tops = ['/_rollouts', '/_rollout_values', '/purged']
@@ -55,7 +55,9 @@ test('a purge takes a secret out of stored versions and reasons, or names the gr
   await rig.client.set('/purged/up/password', 'hunter2')
   await rig.render('a', 'check_cmd = "! grep wrong {{.src}}"', ...rig.inGroup('a'))
   await rig.until({ updated: 1 })
-  expect(await rig.apply('wrong', '--wait')).toContain('hunter2')
+  expect(await rig.apply('wrong', '--wait')).toContain('exit 5')
+  expect(JSON.stringify(await rig.client.get('/_rollouts', { recursive: true }))).not.toContain('hunter2')
+  expect(await everything()).toContain('hunter2')
   expect(await rig.muster('purge', '/purged/_value')).toContain('the rollout of purged still has an old value')
 
   await rig.client.delete('/purged/up/password')

@@ -93,7 +93,7 @@ test('files and variables change with one restart, and a file that its check ref
   const copy = await rig.copy(`--confdir ${folder}`, `env FILE=${folder}/out ${WITNESS}`)
   await rig.passing(1)
   await rig.set('wrong')
-  await rig.rollout(/refused: .*check_cmd/)
+  await rig.rollout(/refused: .*see the log/)
   await rig.client.set('/config/files/value', 'two', { ttl: 600 })
   await copy.untilOutput(/the new version works/)
   await rig.saw(copy, 'start one one unlisted, TERM unlisted, start two two unlisted')

@@ -124,7 +124,7 @@ test('a check that has never passed says why everywhere, without its secrets; di
   expect(instance).toMatchObject({
     host: '127.0.0.1',
     check: `GET http://${address}/health`,
-    reason: `connect ECONNREFUSED ${address}`,
+    reason: 'ECONNREFUSED',
   })
   const [status, record] = [await here('agent status'), JSON.stringify(await client.get('/p/shop/_meta'))]
   for (const text of [agent.stderr, status, record]) {

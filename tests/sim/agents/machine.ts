@@ -38,7 +38,12 @@ const STAND_INS = {
   'platform/text-file.ts': { readTextFile: (path) => current().files.get(path) ?? '' },
   'supervisor/systemd-unit.ts': { unitWillSignalAll: () => false, unitHasSignalledAll: () => false },
   'checks/tcp-check.ts': {
-    checkTcp: async () => ({ status: current().isHealthy() ? 'passing' : 'critical', output: 'simulated' }),
+    // Release 1.2.0 takes the reason from `output`.
+    checkTcp: async () => ({
+      status: current().isHealthy() ? 'passing' : 'critical',
+      reason: 'simulated',
+      output: 'simulated',
+    }),
   },
   'render/stage.ts': { stageFile },
   'cli/log.ts': { withLog },

@@ -6,13 +6,12 @@
  */
 import { RegisterError } from '../../../catalog/errors.ts'
 import { type HostPort, parseAddress } from '../../../catalog/names.ts'
+import type { Diagnosis } from '../../../platform/public-reason.ts'
 import { HTTP_OPTIONS, type HttpCheckOptions, type HttpTarget, settleHttp } from './http-target.ts'
 
 /** What one look at the service found. */
-export interface CheckResult {
+export interface CheckResult extends Diagnosis {
   readonly status: 'passing' | 'warning' | 'critical'
-  /** Why, in a few words, bounded. */
-  readonly output: string
 }
 
 export type CheckTarget =

@@ -1,15 +1,15 @@
 /**
- * Looks at one service again and again, and says so when its status changes, or the reason for a bad one.
+ * Looks at one service again and again, and says so when its status changes, or the reason or output of a bad one.
  *
  * Owns: the loop, the time limit of each look, looking more often until the first success. Leaves to others: one look, counting.
  */
 import type { Health } from '../../../lifecycle/types.ts'
 import { Alarm } from '../../../platform/alarm.ts'
+import { isSameDiagnosis } from '../../../platform/public-reason.ts'
 import type { Semaphore } from '../semaphore.ts'
 import type { Check, CheckResult, CheckTarget } from './check.ts'
 import { checkCommand } from './command-check.ts'
 import { checkHttp } from './http-check.ts'
-import { shownOutput } from './reason.ts'
 import { Tally } from './tally.ts'
 import { checkTcp } from './tcp-check.ts'
 
@@ -17,7 +17,7 @@ import { checkTcp } from './tcp-check.ts'
 const EAGER_MS = 500
 /** After so many looks it is not coming up, and is looked at as others are. */
 const EAGER_LOOKS_MAX = 120
-/** Each new reason is a write to the store, and a command may print the time. So the pause between two doubles up to this. Milliseconds. */
+/** Each new reason is a write to the store, and each new output a line in the log. So the pause between two doubles up to this. Milliseconds. */
 const REASON_PAUSE_MS = { first: 500, max: 300_000 } as const
 
 export class Checker {
@@ -30,11 +30,11 @@ export class Checker {
   readonly #alarm = new Alarm()
   readonly #running: Promise<void>
   readonly #firstLook = Promise.withResolvers<void>()
-  #told = { output: '', pauseMs: 0, atMs: 0 }
+  #told: { readonly result?: CheckResult; readonly pauseMs: number; readonly atMs: number } = { pauseMs: 0, atMs: 0 }
 
   /**
-   * @param onChange is called with a new status and the look that led to it, and with a new reason for a bad one; never after `close`.
-   * @param onEach is called after every look, with what `onChange` got last.
+   * @param onChange is called with a new status and the look that led to it, and with a new diagnosis of a bad one; never after `close`.
+   * @param onEach is called after every look, with the reason that `onChange` got last, and never with output.
    */
   constructor(
     check: Check,
@@ -88,10 +88,9 @@ export class Checker {
       if (this.#over.signal.aborted) return
       const before = this.#tally.status
       const status = this.#tally.note(result)
-      const output = shownOutput(target, result.output)
-      if (status !== before) this.#tell({ status, output }, 0)
-      else if (status !== 'passing' && status === result.status) this.#tellIfNew({ status, output })
-      this.#onEach?.({ status, output: this.#told.output, isGood: result.status !== 'critical' })
+      if (status !== before) this.#tell({ ...result, status }, 0)
+      else if (status !== 'passing' && status === result.status) this.#tellIfNew(result)
+      this.#onEach?.({ status, output: this.#told.result?.reason ?? '', isGood: result.status !== 'critical' })
       this.#firstLook.resolve()
       eagerLooks = status === 'critical' ? Math.max(0, eagerLooks - 1) : 0
       const pauseMs = eagerLooks > 0 ? Math.min(intervalMs, EAGER_MS) : intervalMs * (0.95 + Math.random() / 10)
@@ -100,13 +99,13 @@ export class Checker {
   }
 
   #tellIfNew(result: CheckResult): void {
-    const { output, pauseMs, atMs } = this.#told
-    if (result.output === output || performance.now() < atMs + pauseMs) return
+    const { result: before, pauseMs, atMs } = this.#told
+    if (isSameDiagnosis(result, before) || performance.now() < atMs + pauseMs) return
     this.#tell(result, Math.min(REASON_PAUSE_MS.max, 2 * pauseMs || REASON_PAUSE_MS.first))
   }
 
   #tell(result: CheckResult, pauseMs: number): void {
-    this.#told = { output: result.output, pauseMs, atMs: performance.now() }
+    this.#told = { result, pauseMs, atMs: performance.now() }
     this.#onChange?.(result)
   }
 

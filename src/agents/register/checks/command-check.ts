@@ -3,7 +3,8 @@
  *
  * Owns: what the end of a run means for the check. Leaves to others: the run (`platform/shell-command.ts`).
  */
-import { runShell } from '../../../platform/shell-command.ts'
+import { ownWords, type PublicReason, publicReason } from '../../../platform/public-reason.ts'
+import { runShell, type ShellEnd } from '../../../platform/shell-command.ts'
 import type { CheckResult } from './check.ts'
 
 /** Characters of its output that are kept, the last ones; the rest is read and dropped. */
@@ -13,12 +14,14 @@ const OUTPUT_CHARS_MAX = 1_024
 export async function checkCommand(command: string, signal: AbortSignal): Promise<CheckResult> {
   const options = { signal, name: command, outputCharsMax: OUTPUT_CHARS_MAX, mayStartDaemons: false }
   const { end, output } = await runShell(command, options)
-  if (end.kind === 'stuck') return critical('timed out, and cannot be killed')
-  if (end.kind !== 'exited') return critical(end.why)
-  if (end.code === 0) return { status: 'passing', output }
-  return critical(signal.aborted ? 'timed out' : `${end.by ?? `exit status ${end.code}`} ${output}`)
+  if (end.kind === 'exited' && end.code === 0) return { status: 'passing', reason: publicReason`exit status 0` }
+  return { status: 'critical', reason: reasonFor(end, signal.aborted), output: 'why' in end ? end.why : output }
 }
 
-function critical(output: string): CheckResult {
-  return { status: 'critical', output }
+function reasonFor(end: ShellEnd, isLate: boolean): PublicReason {
+  if (end.kind === 'stuck') return publicReason`timed out, and cannot be killed`
+  if (end.kind === 'refused') return publicReason`not started: too many earlier runs cannot be killed`
+  if (end.kind !== 'exited') return publicReason`cannot be started`
+  if (isLate) return publicReason`timed out`
+  return end.code === null ? ownWords(`${end.by}`) : publicReason`exit status ${end.code}`
 }

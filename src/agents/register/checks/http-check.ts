@@ -10,6 +10,7 @@ import http, { type IncomingMessage } from 'node:http'
 import https, { type RequestOptions } from 'node:https'
 import { isUnknownCa } from '../../../client/transport/tls-failures.ts'
 import { hostNames } from '../../../platform/host-names.ts'
+import { type Diagnosis, diagnosisOf, publicReason } from '../../../platform/public-reason.ts'
 import { verifyingOptions } from '../../../platform/tls-trust.ts'
 import type { CheckResult } from './check.ts'
 import type { HttpTarget } from './http-target.ts'
@@ -22,9 +23,9 @@ export async function checkHttp(target: HttpTarget, signal: AbortSignal): Promis
   try {
     const code = await statusOf(target, signal)
     const passes = target.statuses?.some(([first, last]) => code >= first && code <= last) ?? code < 400
-    return { status: passes ? 'passing' : code === 429 ? 'warning' : 'critical', output: `status ${code}` }
+    return { status: passes ? 'passing' : code === 429 ? 'warning' : 'critical', reason: publicReason`status ${code}` }
   } catch (error) {
-    return { status: 'critical', output: signal.aborted ? 'no answer in time' : reasonOf(error) }
+    return { status: 'critical', ...failureOf(error, signal.aborted) }
   }
 }
 
@@ -66,10 +67,10 @@ function skipBody(response: IncomingMessage): Promise<void> {
   })
 }
 
-/** The reason for an error of several addresses stands in its parts. */
-function reasonOf(error: unknown): string {
-  if (isUnknownCa(error))
-    return "its certificate is signed by an unknown CA: give that CA with --check-ca, or as the check's ca"
-  if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ')
-  return error instanceof Error ? error.message : String(error)
+function failureOf(error: unknown, isLate: boolean): Diagnosis {
+  if (isLate) return { reason: publicReason`no answer in time` }
+  if (!isUnknownCa(error)) return diagnosisOf(error)
+  return {
+    reason: publicReason`its certificate is signed by an unknown CA: give that CA with --check-ca, or as the check's ca`,
+  }
 }
