@@ -194,7 +194,7 @@ registrator_follows() {
   web=$($docker run --detach --name web --publish 127.0.0.1::2379 --env SERVICE_NAME=web muster)
   port=$($docker port "$web" 2379/tcp | head -1 | sed 's/.*://')
   # Its HEALTHCHECK decides when it has an address.
-  if until_true holds "http://$url" services/web/here:web:2379 "127.0.0.1:$port" && $docker kill "$web" &&
+  if until_true holds "http://$url" services/web/here:web:2379 "127.0.0.1:$port" && is_healthy "$web" && $docker kill "$web" &&
     until_true lacks "http://$url" services/web/here:web:2379 && pauses_and_stops "http://$url"; then result=0; fi
   kill "$agent" && wait "$agent" && until_true lacks "http://$url" services/_agents/here || result=1
   [ $result = 0 ] || cat "$work/registrator.log"

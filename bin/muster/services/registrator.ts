@@ -46,6 +46,7 @@ interface RegistratorFlags extends AgentFlags, EngineFlags {
   readonly deregister: 'always' | 'on-success'
   readonly cleanup: boolean
   readonly initialStatus: 'passing' | 'critical'
+  readonly envAttrs?: ContainerRules['envAttrs']
   readonly checkDefault?: string
   readonly allowCmdChecks?: boolean
   /** Milliseconds. */
@@ -60,10 +61,12 @@ REGISTRY is etcd://HOST:PORT,HOST:PORT/PREFIX, etcds://… for TLS, or skydns2:/
 services are stored at the root. Instead of REGISTRY you can give --endpoints, --prefix and --layout.
 
 Labels or environment variables of a container describe its services: SERVICE_NAME, SERVICE_ID, SERVICE_TAGS,
-SERVICE_IGNORE, SERVICE_<KEY>, and SERVICE_<PORT>_<KEY> for one port. Checks are SERVICE_CHECK_HTTP, _HTTPS, _TCP and
+SERVICE_IGNORE, and SERVICE_<PORT>_<KEY> for one port. Checks are SERVICE_CHECK_HTTP, _HTTPS, _TCP and
 _CMD, with _INTERVAL, _TIMEOUT, _RISE, _FALL, _INITIAL_STATUS and _DEREGISTER_AFTER. HTTP checks take
 _HTTP_METHOD, _HEADERS, _USER, _STATUS, _TLS_SERVER_NAME, _TLS_CA and _TLS_SKIP_VERIFY. With no check set, the image's
 HEALTHCHECK is used, then --check-default.
+
+Any other label SERVICE_<KEY> becomes a public attribute. A variable does so only if --env-attrs names it.
 
 Signals: TERM and INT exit and leave the entries to their TTL, so that a restart removes nobody. HUP reads --file
 again, USR1 compares with the containers and the store, and USR2 logs the status.
@@ -101,9 +104,14 @@ export function addRegistrator(program: Command): void {
     .option('--podman [SOCKET]', 'follow Podman instead (default: /run/podman/podman.sock)')
     .option(
       '--initial-status <STATUS>',
-      'status before the first result of a HEALTHCHECK: passing or critical',
+      'status while a HEALTHCHECK has no result, or a check cannot be run: passing or critical',
       statusOf,
-      'passing',
+      'critical',
+    )
+    .option(
+      '--env-attrs <VARIABLES>',
+      'variables of containers to publish as attributes, as in SERVICE_REGION,SERVICE_VERSION; or all (default: none)',
+      variablesOf,
     )
     .option('--check-default <CHECK>', 'check for services that have none: tcp, or /path')
     .option(
@@ -266,6 +274,7 @@ function rulesOf(flags: RegistratorFlags): ContainerRules {
     ipLabel: flags.useIpFromLabel ?? '',
     tags: flags.tags ?? '',
     initialStatus: flags.initialStatus,
+    envAttrs: flags.envAttrs,
     checkDefault: flags.checkDefault === undefined ? undefined : checkOptionsOf(flags.checkDefault),
     deregisterAfter: flags.deregisterAfter === undefined ? undefined : flags.deregisterAfter / 1000,
     allowsCommands: flags.allowCmdChecks === true,
@@ -279,7 +288,9 @@ async function dryRun(
   settings: AnnounceSettings,
 ): Promise<number> {
   const { signal } = new AbortController()
-  const look = { rules, ttl: settings.ttl, log: SILENT }
+  const note = ({ container, err }: { container?: string; err?: Error }, message: string): void =>
+    say([container, message, err?.message].filter(Boolean).join(': '))
+  const look = { rules, ttl: settings.ttl, log: { ...SILENT, info: note, warn: note } }
   printKeys(services, settings)
   const { containers, nonsense } = await engine.list(signal)
   const missing = nonsense === undefined ? [] : [`some of the list: ${nonsense.message}`]
@@ -304,6 +315,13 @@ function whenOf(text: string): 'always' | 'on-success' {
 function statusOf(text: string): 'passing' | 'critical' {
   if (text === 'passing' || text === 'critical') return text
   throw new InvalidArgumentError('Expected passing or critical.')
+}
+
+function variablesOf(text: string): readonly string[] | 'all' {
+  if (text === 'all') return text
+  const names = text.split(',').map((name) => name.trim())
+  if (names.every((name) => /^SERVICE_[^=]+$/.test(name))) return names
+  throw new InvalidArgumentError('Expected all, or names that begin with SERVICE_, separated by commas.')
 }
 
 function switchOf(text: string): boolean {

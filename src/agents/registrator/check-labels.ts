@@ -1,7 +1,7 @@
 /**
  * `SERVICE_CHECK_…`: how a container asks to be checked. Pure.
  *
- * Owns: reading these values. What cannot be read is named and left out: the service itself is registered all the same.
+ * Owns: reading these values. What cannot be read is named and left out.
  */
 
 import { RegisterError } from '../../catalog/errors.ts'
@@ -47,6 +47,15 @@ export function checkOf(
     initialStatus: initialStatusOf(metadata, notes),
   }
   return { ...target, ...Object.fromEntries(Object.entries(times).filter(([, value]) => value !== undefined)) }
+}
+
+/** Whether it names a check, even one that cannot be run. */
+export function asksForCheck(metadata: Metadata): boolean {
+  const kinds = ['http', 'https', 'tcp', 'cmd', 'script', 'ttl']
+  return kinds.some((kind) => {
+    const value = metadata[`check_${kind}`]?.trim() ?? ''
+    return value !== '' && !(kind === 'tcp' && value === 'false')
+  })
 }
 
 /** The status until something is known of its health; undefined: it does not say. */

@@ -6,10 +6,13 @@
  *
  * `SERVICE_<KEY>` and `SERVICE_<port>_<KEY>` come from the environment and from labels. For a port wins over for all. Labels win over
  * the environment, most of which is the image's: who runs a container has to be able to say otherwise than who built it.
+ *
+ * The environment also holds the program's own secrets, such as `SERVICE_PASSWORD`, and attributes are public. So of the environment only
+ * our settings count, and the variables that the operator names.
  */
 import type { ServiceOptions } from '../register/service.ts'
 import { type AddressRules, addressAt, type Port, portsOf } from './addresses.ts'
-import { type CheckRules, checkOf, defaultCheckOf, initialStatusOf } from './check-labels.ts'
+import { asksForCheck, type CheckRules, checkOf, defaultCheckOf, initialStatusOf } from './check-labels.ts'
 import { type Container, healthOf } from './container.ts'
 
 export interface ContainerRules extends AddressRules, CheckRules {
@@ -19,9 +22,15 @@ export interface ContainerRules extends AddressRules, CheckRules {
   readonly explicit: boolean
   /** For every service, separated by commas. */
   readonly tags: string
-  /** What an image with a HEALTHCHECK counts as until that has said something; `passing`. */
+  /** What a container counts as while its HEALTHCHECK has no result, or its own check cannot be run; `critical`. */
   readonly initialStatus?: 'passing' | 'critical'
+  /** Variables that become attributes, as `SERVICE_REGION`, also in their form for one port. Default: none. */
+  readonly envAttrs?: readonly string[] | 'all' | undefined
 }
+
+const PREFIX = 'SERVICE_'
+/** Keys that are no attributes. */
+const SETTING = /^(?:name|id|tags|ignore|check_.*)$/s
 
 /** What came of a container. */
 export interface ContainerServices {
@@ -50,7 +59,7 @@ export function servicesOf(
       notes.push(`not registered: port ${port.exposed} would be a second "${service.id}" of "${service.name}"`)
     } else services.push(service)
   }
-  return { services, notes }
+  return { services, notes: [...new Set(notes)] }
 }
 
 interface Around {
@@ -66,9 +75,9 @@ function serviceAt(
   { isGroup, linked, notes }: Around,
 ): ServiceOptions | undefined {
   const { exposed, proto } = port
-  const { all, forPort } = metadataOf(container, exposed)
+  const { all, forPort, withheld } = metadataOf(container, exposed, rules)
   const metadata = { ...all, ...forPort }
-  const { name: given = '', id = '', tags = '', ignore = '', ...rest } = metadata
+  const { name: given = '', id = '', tags = '', ignore = '' } = metadata
   if (ignore !== '') return undefined
   if (given === '' && rules.explicit) {
     notes.push(`not registered: port ${exposed} has no SERVICE_NAME`)
@@ -81,12 +90,16 @@ function serviceAt(
   }
   const image = container.Config?.Image ?? ''
   const suffix = isGroup && forPort['name'] === undefined ? `-${exposed}` : ''
-  const attrs = Object.entries(rest).filter(([key, value]) => value !== '' && !key.startsWith('check_'))
+  const attrs = Object.entries(metadata).filter(([key, value]) => value !== '' && !SETTING.test(key))
+  if (withheld.length > 0)
+    notes.push(`not published: ${withheld.join(', ')}. For attributes, use labels or name the variables in --env-attrs`)
   const containerName = (container.Name ?? container.Id.slice(0, 12)).replace(/^\//, '')
   const ownCheck = checkOf(metadata, own, rules, notes)
   // A check of its own comes first, then the image's, then the one for all.
-  const checkedElsewhere = ownCheck === undefined && healthOf(container) !== undefined
-  const check = ownCheck ?? (checkedElsewhere ? undefined : defaultCheckOf(rules, proto))
+  const hasHealthcheck = healthOf(container) !== undefined
+  const check = ownCheck ?? (hasHealthcheck ? undefined : defaultCheckOf(rules, proto))
+  // One that asks for a check and gets none keeps its initial status.
+  const checkedElsewhere = check === undefined && (hasHealthcheck || asksForCheck(metadata))
   return {
     name: `${given || imageName(image)}${suffix}`,
     formerName: `${given || imageName(image.split('@')[0] ?? '')}${suffix}`,
@@ -95,27 +108,42 @@ function serviceAt(
     tags: [...splitTags(tags), ...splitTags(rules.tags), ...(proto === 'udp' ? ['udp'] : [])],
     ...(check === undefined ? {} : { check }),
     ...(checkedElsewhere
-      ? { checkedElsewhere, initialStatus: initialStatusOf(metadata, notes) ?? rules.initialStatus ?? 'passing' }
+      ? { checkedElsewhere, initialStatus: initialStatusOf(metadata, notes) ?? rules.initialStatus ?? 'critical' }
       : { checkedElsewhere }),
     asWritten: true,
   }
 }
 
-function metadataOf(
-  { Config }: Container,
-  exposed: number,
-): { readonly all: Record<string, string>; readonly forPort: Record<string, string> } {
-  const all: Record<string, string> = {}
-  const forPort: Record<string, string> = {}
-  const pairs = [...(Config?.Env ?? []).flatMap(splitPair), ...Object.entries(Config?.Labels ?? {})]
-  for (const [name, value] of pairs) {
-    if (!name.startsWith('SERVICE_')) continue
-    const key = name.slice('SERVICE_'.length).toLowerCase()
-    const [, number, rest] = /^(\d+)_(.+)$/s.exec(key) ?? []
-    if (rest === undefined) all[key] = value
-    else if (number === String(exposed)) forPort[rest] = value
+interface ContainerMetadata {
+  readonly all: Record<string, string>
+  readonly forPort: Record<string, string>
+  /** Names of the variables that were left out. */
+  readonly withheld: string[]
+}
+
+function metadataOf({ Config }: Container, exposed: number, { envAttrs = [] }: ContainerRules): ContainerMetadata {
+  const metadata: ContainerMetadata = { all: {}, forPort: {}, withheld: [] }
+  const isNamed = (name: string): boolean =>
+    envAttrs === 'all' || envAttrs.some((one) => one === name || one === PREFIX + keyOf(name).key.toUpperCase())
+  const take = (name: string, value: string): void => {
+    const { port, key } = keyOf(name)
+    if (port === undefined) metadata.all[key] = value
+    else if (port === String(exposed)) metadata.forPort[key] = value
   }
-  return { all, forPort }
+  for (const [name, value] of (Config?.Env ?? []).flatMap(splitPair)) {
+    if (!name.startsWith(PREFIX)) continue
+    if (SETTING.test(keyOf(name).key) || isNamed(name)) take(name, value)
+    else metadata.withheld.push(name)
+  }
+  for (const [name, value] of Object.entries(Config?.Labels ?? {})) if (name.startsWith(PREFIX)) take(name, value)
+  return metadata
+}
+
+/** `SERVICE_80_NAME` → port `80`, key `name`. */
+function keyOf(name: string): { readonly port: string | undefined; readonly key: string } {
+  const whole = name.slice(PREFIX.length).toLowerCase()
+  const [, port, key = whole] = /^(\d+)_(.+)$/s.exec(whole) ?? []
+  return { port, key }
 }
 
 /** What has no value says nothing. */

@@ -77,17 +77,16 @@ test('events that were never told are made up for by listing', async () => {
 
 test('HEALTHCHECK decides while there is no check of its own', async () => {
   const { fake, store, follower, has, lacks } = await followerRig()
-  const sick = fake.run({ ...WEB, health: 'starting' })
+  const sick = fake.run({ ...WEB, health: 'healthy' })
   await follower.start()
-  // Somebody has to tell it otherwise.
   await has('/services/web/h1:web:80')
   fake.become(sick, 'unhealthy')
   await lacks('/services/web/h1:web:80')
   await eventually('the record', () => store.keys.get('/services/web/_meta/h1:web:80')?.includes('"critical"'))
 })
 
-test('one whose HEALTHCHECK has to pass first is known, and has no address until then', async () => {
-  const { fake, store, follower, has } = await followerRig({}, { initialStatus: 'critical' })
+test('one whose HEALTHCHECK is starting is known, and has no address until it passes', async () => {
+  const { fake, store, follower, has } = await followerRig()
   const web = fake.run({ ...WEB, health: 'starting' })
   await follower.start()
   await has('/services/web/_meta/h1:web:80')

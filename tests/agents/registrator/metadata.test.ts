@@ -88,9 +88,25 @@ describe('metadata', () => {
 
   test('becomes attributes; tags are split at commas that are not escaped', () => {
     const env = ['SERVICE_TAGS=a,b\\,c', 'SERVICE_REGION=eu', 'SERVICE_CHECK_TTL=x', 'SERVICE_80_ZONE=2', 'OTHER=1']
-    expect(services({ env }, { tags: 'all' })).toMatchObject([
+    expect(services({ env }, { tags: 'all', envAttrs: ['SERVICE_REGION', 'SERVICE_ZONE'] })).toMatchObject([
       { tags: ['a', 'b,c', 'all'], attrs: { region: 'eu', zone: '2' } },
     ])
+  })
+
+  test('comes from the environment only if it is a setting, or the variable is named', () => {
+    const env = [
+      'SERVICE_NAME=web',
+      'SERVICE_PASSWORD=Zq9',
+      'SERVICE_80_DSN=Zq9',
+      'SERVICE_CHECK_KEY=Zq9',
+      'SERVICE_V=2',
+    ]
+    const found = servicesOf(container({ env, labels: { SERVICE_TEAM: 'shop' } }), RULES, undefined)
+    expect(found.services.map(({ name, attrs }) => [name, attrs])).toEqual([['web', { team: 'shop' }]])
+    expect(found.notes).toEqual([expect.stringContaining('SERVICE_PASSWORD, SERVICE_80_DSN, SERVICE_V.')])
+    expect(JSON.stringify(found)).not.toContain('Zq9')
+    expect(services({ env }, { envAttrs: ['SERVICE_V'] })[0]?.attrs).toEqual({ v: '2' })
+    expect(services({ env }, { envAttrs: 'all' })[0]?.attrs).toEqual({ password: 'Zq9', dsn: 'Zq9', v: '2' })
   })
 
   test('takes a container or a port out', () => {

@@ -275,11 +275,23 @@ const REGISTRIES: readonly Row[] = [
 ]
 
 const HEALTH: readonly Row[] = [
-  ['an image with a HEALTHCHECK that has just begun', { health: 'starting' }, { '/services/nginx/h1:web:80': WEB }],
-  ['unless told otherwise', { health: 'starting' }, {}, { initialStatus: 'critical' }],
-  ['by the container, too', { health: 'starting', labels: { SERVICE_CHECK_INITIAL_STATUS: 'critical' } }, {}],
-  ['one that is well', { health: 'healthy' }, { '/services/nginx/h1:web:80': WEB }, { initialStatus: 'critical' }],
-  ['a check that nobody can read', { env: ['SERVICE_CHECK_HTTP=http://['] }, { '/services/nginx/h1:web:80': WEB }],
+  ['an image with a HEALTHCHECK that has just begun', { health: 'starting' }, {}],
+  ['unless told otherwise', { health: 'starting' }, { '/services/nginx/h1:web:80': WEB }, { initialStatus: 'passing' }],
+  [
+    'by the container, too',
+    { health: 'starting', labels: { SERVICE_CHECK_INITIAL_STATUS: 'passing' } },
+    { '/services/nginx/h1:web:80': WEB },
+  ],
+  ['one that is well', { health: 'healthy' }, { '/services/nginx/h1:web:80': WEB }],
+  ['a check that nobody can read', { env: ['SERVICE_CHECK_HTTP=http://['] }, {}],
+  ['a command that is not allowed', { env: ['SERVICE_CHECK_CMD=true'] }, {}],
+  [
+    'unless that counts as passing',
+    { env: ['SERVICE_CHECK_CMD=true'] },
+    { '/services/nginx/h1:web:80': WEB },
+    { initialStatus: 'passing' },
+  ],
+  ['a check that is turned off', { env: ['SERVICE_CHECK_TCP=false'] }, { '/services/nginx/h1:web:80': WEB }],
   // The old one never looked.
   ['one that is not', { health: 'unhealthy' }, {}],
 ]

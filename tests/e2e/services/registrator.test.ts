@@ -158,6 +158,21 @@ test('what would be written is shown, and one pass can be made', async () => {
   expect(await read('/once/h3:once:80')).toBe('10.0.0.5:9000')
 })
 
+test('the command waits for a HEALTHCHECK, and publishes only the variables that --env-attrs names', async () => {
+  const { engine, registry, read, start } = await rig()
+  const env = ['SERVICE_PASSWORD=Zq9', 'SERVICE_REGION=eu']
+  engine.run({ name: 'slow', env, health: 'starting', ports: { '80/tcp': 9_000 } })
+  const agent = start('-hostname', 'h5', '--env-attrs', 'SERVICE_REGION', registry)
+  const record = await eventually('the record', () => read('/slow/_meta/h5:slow:80'))
+  expect(JSON.parse(record)).toMatchObject({
+    status: 'critical',
+    reason: 'HEALTHCHECK: starting',
+    attrs: { region: 'eu' },
+  })
+  await agent.untilOutput(/not published: SERVICE_PASSWORD/)
+  expect(record + agent.stderr).not.toContain('Zq9')
+})
+
 test('a dry run prints the others of a container of which the engine tells nonsense', async () => {
   const { engine, registry, start } = await rig()
   const odd = engine.run({ name: 'odd', ports: { '1/tcp': 1 } })
