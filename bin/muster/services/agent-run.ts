@@ -124,7 +124,9 @@ export async function runAgent({
     if (flags.once !== true || early !== undefined) return await ended.promise
     await Promise.race([agent.settled(), ended.promise])
     removes = false
-    return 0
+    const unlisted = agent.status.filter(({ status }) => status === 'critical')
+    for (const { name, id, reason } of unlisted) log.error({ name, id, reason }, 'not listed: its check does not pass')
+    return unlisted.length === 0 ? 0 : 1
   } finally {
     over.abort(new Error('told to end'))
     // Each gets its turn, whatever became of the others: what stays open would keep the process.

@@ -9,7 +9,7 @@ import type { Command } from 'commander'
 import { drainAt, reportsOf, resyncAll } from '../../../src/agents/register/control-client.ts'
 import { RegisterError } from '../../../src/catalog/errors.ts'
 import { say } from '../cli/exit.ts'
-import { print } from '../cli/output.ts'
+import { print, printLine } from '../cli/output.ts'
 import { runtimeFolder } from './agent-flags.ts'
 
 const HELP = `
@@ -45,19 +45,20 @@ export function addAgent(program: Command): void {
     .command('resync')
     .description('check the registered keys now, and repair them')
     .action(() =>
-      ending(async () => {
-        print(`${await resyncAll(runtimeFolder())} agents were told`)
-        return 0
+      askingAll(async (onSilent) => {
+        const count = await resyncAll(runtimeFolder(), onSilent)
+        print(`${count} agents were told`)
+        return count
       }),
     )
   agent
     .command('status')
     .description('print the status of all agents as JSON, even while the store is unreachable')
     .action(() =>
-      ending(async () => {
-        const agents = (await reportsOf(runtimeFolder())).map(({ report }) => report)
+      askingAll(async (onSilent) => {
+        const agents = (await reportsOf(runtimeFolder(), onSilent)).map(({ report }) => report)
         print(JSON.stringify({ agents }, undefined, 2))
-        return agents.length === 0 ? 1 : 0
+        return agents.length
       }),
     )
 }
@@ -65,11 +66,21 @@ export function addAgent(program: Command): void {
 async function drain(name: string, id: string | undefined, drained: boolean): Promise<number> {
   const { status, body } = await drainAt(runtimeFolder(), name, id, drained)
   if (status === 200) {
-    print(`${body['id']}: ${body['status']}`)
+    printLine(`${body['id']}: ${body['status']}`)
     return 0
   }
   say(body.message ?? `status ${status}`)
   return 1
+}
+
+/** Fails unless there is an agent, and all have answered. @param ask Returns how many have. */
+function askingAll(ask: (onSilent: (path: string) => void) => Promise<number>): Promise<void> {
+  return ending(async () => {
+    const silent: string[] = []
+    const count = await ask((path) => silent.push(path))
+    for (const path of silent) say(`the agent at ${path} does not answer`)
+    return count > 0 && silent.length === 0 ? 0 : 1
+  })
 }
 
 async function ending(work: () => Promise<number>): Promise<void> {

@@ -17,7 +17,7 @@ import { withArgumentRules } from '../cli/arguments.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { type CommandLog, withLog } from '../cli/log.ts'
-import { print } from '../cli/output.ts'
+import { print, printNames } from '../cli/output.ts'
 import { type AgentFlags, addAgentOptions, announcingOf } from './agent-flags.ts'
 import { type AgentParts, type Feed, runAgent } from './agent-run.ts'
 import { addCheckOptions, type CheckFlags, checkOf } from './check-flags.ts'
@@ -29,6 +29,21 @@ interface RegisterFlags extends AgentFlags, CheckFlags, InstanceFlags {
   readonly file?: string
   readonly linger: number
 }
+
+/** A file of services says these for each service. */
+const OF_ONE_SERVICE = [
+  'port',
+  'host',
+  'ip',
+  'id',
+  'proto',
+  'tag',
+  'tags',
+  'attr',
+  'weight',
+  'priority',
+  'check',
+] as const
 
 const HELP = `
 With a COMMAND, the address is removed from the store before the command is stopped, and the exit status is that of
@@ -67,6 +82,8 @@ export function addRegister(program: Command): void {
       if (flags.file === undefined && (name === undefined || flags.port === undefined)) {
         self.error('error: expected a NAME with --port, or --file')
       }
+      const stray = flags.file === undefined ? undefined : OF_ONE_SERVICE.find((flag) => flags[flag] !== undefined)
+      if (stray !== undefined) self.error(`error: --${stray} does not apply to --file: set it in the file`)
       const exits = (['once', 'permanent'] as const).find((flag) => flags[flag] === true)
       if (exits !== undefined && (rest.length > 0 || (flags.file !== undefined && name !== undefined)))
         self.error(`error: --${exits} cannot run a COMMAND`)
@@ -132,7 +149,7 @@ export function printKeys(services: readonly Service[], settings: AnnounceSettin
   for (const { instance, exposedPort } of services) {
     for (const { path, value, kind } of keysOf(instance, settings.layouts, { ...settings, exposedPort })) {
       const ttl = kind === 'shared' || kind === 'inside' || settings.ttl === 0 ? '' : ` ttl=${settings.ttl}`
-      print(`${path}${ttl}${value === '' ? '' : ` ${value}`}`)
+      printNames([`${path}${ttl}${value === '' ? '' : ` ${value}`}`])
     }
   }
 }

@@ -7,7 +7,7 @@ import { readdir, unlink } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Client } from 'undici'
 import { RegisterError } from '../../catalog/errors.ts'
-import { type AgentReport, DRAIN_WAIT_MS, SOCKET_NAME } from './control.ts'
+import { type AgentReport, checkPrivate, DRAIN_WAIT_MS, SOCKET_NAME } from './control.ts'
 
 /** Longer than an agent lets anybody wait. Milliseconds. */
 const ANSWER_MS_MAX = DRAIN_WAIT_MS + 2_000
@@ -20,17 +20,29 @@ export interface AgentAnswer {
   readonly body: { readonly message?: string; readonly [field: string]: unknown }
 }
 
-/** What all agents of this user say of themselves; those that do not answer are left out. */
+/**
+ * What all agents of this user say of themselves.
+ * @param onSilent Gets the socket of each agent that is alive and does not answer.
+ * @throws RegisterError `MUSTER_REGISTER_NO_AGENT` when another user could pose as an agent there.
+ */
 export async function reportsOf(
   folder: string,
+  onSilent: (path: string) => void = () => {},
 ): Promise<readonly { readonly path: string; readonly report: AgentReport }[]> {
   const names = await readdir(folder).catch(() => [] as string[])
   const paths = names.filter((name) => SOCKET_NAME.test(name)).slice(0, AGENTS_MAX)
+  if (paths.length > 0) await checkPrivate(folder)
   const reports = await Promise.all(
     paths.map(async (name) => {
       const path = join(folder, name)
-      const answer = await ask(path, 'GET', '/status').catch((error: unknown) => forget(path, error))
-      return answer?.status === 200 ? [{ path, report: answer.body as unknown as AgentReport }] : []
+      const answer = await ask(path, 'GET', '/status').catch((error: NodeJS.ErrnoException) => error)
+      if (!(answer instanceof Error) && answer.status === 200)
+        return [{ path, report: answer.body as unknown as AgentReport }]
+      // Nobody listens there any more: the agent was killed, or has just ended.
+      if (answer instanceof Error && (answer.code === 'ECONNREFUSED' || answer.code === 'ENOENT'))
+        await unlink(path).catch(() => {})
+      else onSilent(path)
+      return []
     }),
   )
   return reports.flat()
@@ -68,9 +80,9 @@ export async function drainAt(
   return ask(only.path, 'POST', `/${drained ? 'drain' : 'undrain'}?${query}`)
 }
 
-/** Tells all agents to compare with the store; how many there are. */
-export async function resyncAll(folder: string): Promise<number> {
-  const agents = await reportsOf(folder)
+/** Tells all agents to compare with the store; how many there are. @param onSilent As for `reportsOf`. */
+export async function resyncAll(folder: string, onSilent?: (path: string) => void): Promise<number> {
+  const agents = await reportsOf(folder, onSilent)
   await Promise.all(agents.map(({ path }) => ask(path, 'POST', '/resync')))
   return agents.length
 }
@@ -83,9 +95,4 @@ async function ask(socketPath: string, method: 'GET' | 'POST', path: string): Pr
   } finally {
     await client.close()
   }
-}
-
-/** Nobody listens there any more: an agent was killed. */
-async function forget(path: string, error: unknown): Promise<undefined> {
-  if (error instanceof Error && 'code' in error && error.code === 'ECONNREFUSED') await unlink(path).catch(() => {})
 }

@@ -6,7 +6,7 @@
  * A socket and not a key in the store: it works while the store is away, needs no rights on anybody's keys, and can say when
  * the work is done. Only this user can reach it.
  */
-import { lstat, mkdir, unlink } from 'node:fs/promises'
+import { chmod, lstat, mkdir, unlink } from 'node:fs/promises'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
 import { resolve } from 'node:path'
 import process from 'node:process'
@@ -62,6 +62,8 @@ export class Control {
       const control = new Control(agent, path, waitMs)
       // The listener stays: a later error is a connection that could not be accepted, and must not end the process.
       await new Promise<void>((done, failed) => control.#server.on('error', failed).listen(path, done))
+      // Whatever the umask is: others may be able to enter the folder.
+      await chmod(path, 0o600).catch((error: unknown) => control.close().then(() => Promise.reject(error)))
       return control
     } catch (error) {
       log.warn({ err: error, path }, 'muster agent cannot reach this agent: it has no socket')
@@ -128,7 +130,7 @@ export class Control {
 }
 
 /** @throws RegisterError `MUSTER_REGISTER_NO_AGENT` when others could put something in its place. */
-async function checkPrivate(folder: string): Promise<void> {
+export async function checkPrivate(folder: string): Promise<void> {
   const seen = await lstat(folder)
   if (seen.isDirectory() && seen.uid === process.getuid?.() && (seen.mode & 0o022) === 0) return
   throw new RegisterError('MUSTER_REGISTER_NO_AGENT', `"${folder}" must be a folder that only this user can write to`)

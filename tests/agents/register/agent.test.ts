@@ -1,6 +1,6 @@
 /** All services of one process: their number, their succession, and being told from outside. */
-import { chmod, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
-import { request } from 'node:http'
+import { chmod, mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises'
+import { createServer, request } from 'node:http'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
@@ -104,12 +104,12 @@ test('a draining instance that has recovered is not taken out for having been cr
   const checked = service('a', '1', { check: { cmd: 'sleep 60', interval: 60, timeout: 60, deregisterAfter: 10 } })
   agent.add(checked)
   await agent.drain('a', '1', true)
-  agent.add(checked, { status: 'passing', output: 'well' })
+  agent.add(checked, { status: 'passing', reason: 'well' })
   await agent.settled()
   vi.advanceTimersByTime(11_000)
   await agent.settled()
   expect(store.keys.get('/services/a/_meta/1')).toContain('"draining"')
-  agent.add(checked, { status: 'critical', output: 'unwell' })
+  agent.add(checked, { status: 'critical', reason: 'unwell' })
   vi.advanceTimersByTime(11_000)
   await agent.settled()
   expect(store.keys.size).toBe(0)
@@ -121,7 +121,7 @@ test('what is told of an instance whose predecessor is still closing is not lost
   agent.add(checked)
   await agent.settled()
   agent.remove('a/1')
-  agent.add(checked, { status: 'passing', output: 'HEALTHCHECK: healthy' })
+  agent.add(checked, { status: 'passing', reason: 'HEALTHCHECK: healthy' })
   await eventually('the address', () => store.keys.has('/services/a/1'))
 })
 
@@ -223,6 +223,19 @@ test('sockets of the dead are removed, and a folder that others can write to is 
   await mkdir(open)
   await chmod(open, 0o777)
   expect(await Control.open(open, agent, SILENT)).toBeUndefined()
+  await writeFile(join(open, 'agent-1.sock'), '')
+  await expect(reportsOf(open)).rejects.toThrow('only this user can write')
+})
+
+test('only this user can connect to the socket, and an agent that gives no answer is named', async () => {
+  const { folder, control } = await controlled()
+  expect((await stat(control.path)).mode & 0o777).toBe(0o600)
+  const path = join(folder, 'agent-1.sock')
+  const broken = createServer((_, response) => response.destroy()).listen(path)
+  onTestFinished(() => void broken.close())
+  const silent = []
+  expect(await resyncAll(folder, (one) => silent.push(one))).toBe(1)
+  expect(silent).toEqual([path])
 })
 
 test('the status file shows what is known while the store is away', async () => {

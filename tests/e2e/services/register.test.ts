@@ -164,6 +164,22 @@ test('only while its check passes it has an address; its record says why', async
   await eventually('no address', async () => (await read('/services/checked/a')) === undefined)
 })
 
+test("a failed check's output goes to the log and not to the store, and --once then exits with 1", async () => {
+  const { start, read } = await rig()
+  const agent = start('register', 'loud', '--port', '1', '--id', 'a', '--once', '--check', 'cmd:echo Zq9; exit 3')
+  expect((await agent.exited).code).toBe(1)
+  expect(agent.stderr).toContain('Zq9')
+  const record = await read('/services/loud/_meta/a')
+  expect(JSON.parse(record)).toMatchObject({ status: 'critical', check: 'command', reason: 'exit status 3' })
+  expect(record).not.toContain('Zq9')
+})
+
+test('a check beside --file is refused, and so is a resync without an agent', async () => {
+  const { start, run } = await rig()
+  await expect(run('register', '--file', 'services.yaml', '--check', 'tcp')).rejects.toThrow(/--check does not apply/)
+  expect((await start('agent', 'resync').exited).code).toBe(1)
+})
+
 test('drained and given back through the agent of this machine', async () => {
   const { start, run, read } = await rig()
   start('register', 'drained', '--port', '8080', '--id', 'a')
