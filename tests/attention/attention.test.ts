@@ -39,7 +39,7 @@ test('a failing check, a drain and a killed agent', async () => {
   await client.set('/services/db/db-2', '10.0.0.2:80')
   expect(await listed()).toBe('')
   await run('muster undrain db db-1; rm up')
-  await soon().toMatch(/^warning: Service db is degraded: 1 of 2 instances is critical. db-1: .*cat/)
+  await soon().toMatch(/^warning: Service db is degraded: 1 of 2 instances is critical. db-1: exit status 1$/)
   await run('touch up')
   await soon().toBe('')
   agent.kill('SIGKILL')
