@@ -7,7 +7,7 @@ import { type BlockList, isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { parseAddress } from '../../catalog/names.ts'
 import { settleAnnouncing } from '../../catalog/settings.ts'
-import { subnetOf } from '../register/own-address.ts'
+import { parseSubnet } from '../../platform/subnet.ts'
 import { OWN_NETWORKS } from './client-address.ts'
 import { DnsError } from './errors.ts'
 import { isDnsName } from './record.ts'
@@ -109,11 +109,9 @@ function addressOf(text: string): DnsAddress {
 }
 
 function clientsOf(text: string): BlockList {
-  try {
-    return text === 'private' ? OWN_NETWORKS : subnetOf(text)
-  } catch {
-    throw bad(`cannot forward for "${text}": expected private, or a subnet such as 10.1.0.0/16`)
-  }
+  const subnet = text === 'private' ? OWN_NETWORKS : parseSubnet(text)
+  if (subnet === undefined) throw bad(`cannot forward for "${text}": expected private, or a subnet such as 10.1.0.0/16`)
+  return subnet
 }
 
 function domainOf(text: string): string {

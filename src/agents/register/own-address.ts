@@ -3,9 +3,10 @@
  *
  * Owns: the choice: the first one, or the one of an interface or in a subnet.
  */
-import { BlockList, isIP } from 'node:net'
+import type { BlockList } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { RegisterError } from '../../catalog/errors.ts'
+import { parseSubnet } from '../../platform/subnet.ts'
 
 const LOOK_MS = 1_000
 
@@ -65,15 +66,9 @@ function allAddresses(): readonly OwnAddress[] {
     .filter(({ address }) => !/^(169\.254\.|fe80:)/i.test(address))
 }
 
-/** @throws RegisterError `MUSTER_REGISTER_BAD_SETTINGS` */
-export function subnetOf(text: string): BlockList {
-  const [, address = '', bits = ''] = /^([^/%]+)\/(\d{1,3})$/.exec(text) ?? []
-  const family = isIP(address)
-  if (family === 0 || Number(bits) > (family === 4 ? 32 : 128)) {
-    throw wrong(`"${text}" is not a subnet: expected ADDRESS/BITS, as in 10.1.0.0/16`)
-  }
-  const subnet = new BlockList()
-  subnet.addSubnet(address, Number(bits), family === 4 ? 'ipv4' : 'ipv6')
+function subnetOf(text: string): BlockList {
+  const subnet = parseSubnet(text)
+  if (subnet === undefined) throw wrong(`"${text}" is not a subnet: expected ADDRESS/BITS, as in 10.1.0.0/16`)
   return subnet
 }
 
