@@ -78,6 +78,24 @@ export function changedKey(stories: ReadonlyMap<string, KeyStory>, tree: Tree): 
   return undefined
 }
 
+/**
+ * A key with a TTL whose value the revert would remove, and not restore anywhere.
+ *
+ * The history does not keep the keys with a TTL that a removed directory held. So after such a removal, this key may have been moved from there.
+ */
+export function unrestoredKey(stories: ReadonlyMap<string, KeyStory>, tree: Tree): string | undefined {
+  const restored = new Map<string | undefined, number>()
+  for (const { before } of stories.values())
+    if (before?.ttlSeconds !== undefined) restored.set(before.value, (restored.get(before.value) ?? 0) + 1)
+  for (const [key, { after }] of stories) {
+    if (after?.ttlSeconds === undefined || tree.find(key) === undefined) continue
+    const left = restored.get(after.value) ?? 0
+    if (left === 0) return key
+    restored.set(after.value, left - 1)
+  }
+  return undefined
+}
+
 export interface RevertPlan {
   readonly conditions: readonly KeyCondition[]
   readonly changes: readonly TransactionChange[]

@@ -16,7 +16,7 @@ import { Refused, unauthorized } from '../keys/refused.ts'
 import type { Call } from './call.ts'
 import type { Past } from './past.ts'
 import { changedList, listUnchanged, oldItems, touchedLists } from './revert-lists.ts'
-import { changedKey, planRevert, storiesOf, withPresentShapes } from './revert-plan.ts'
+import { changedKey, planRevert, storiesOf, unrestoredKey, withPresentShapes } from './revert-plan.ts'
 import type { RevertBody } from './schemas.ts'
 import { commit } from './transaction.ts'
 
@@ -43,6 +43,11 @@ export async function serveRevert(call: Call, { index, note: given, dryRun }: Re
   const list = changedList(lists, lastIndex, old, tree)
   if (list !== undefined)
     throw await conflict(list, true, context, `, and the list ${list} is reverted only as a whole`)
+  const lost = events.some(removesDirectory) ? unrestoredKey(stories, tree) : undefined
+  if (lost !== undefined) {
+    const why = `it removed a directory whose keys with a TTL were not kept, so ${lost} may be the only copy of one`
+    throw cannot(index, `${why}; move or delete that key first`)
+  }
   const isByProduct = ({ key, createdIndex }: Node): boolean => {
     // An item that was removed and restored since has a new directory, which must not stay behind as an empty item.
     const created = old.get(key)?.createdIndex ?? createdIndex
@@ -79,10 +84,14 @@ async function eventsOf(index: number, past: Past, rights: Rights): Promise<read
       throw new Refused(ErrorCode.eventIndexCleared, `the history has only a part of the transaction at index ${index}`)
     }
   }
-  if (events.some((event) => isRemoval(event) && event.node.dir && event.annex?.removed === undefined)) {
+  if (events.some((event) => removesDirectory(event) && event.annex?.removed === undefined)) {
     throw cannot(index, 'it removed a directory whose keys were not kept; restore them from a backup')
   }
   return events.reverse()
+}
+
+function removesDirectory(event: Event): boolean {
+  return isRemoval(event) && event.node.dir
 }
 
 /** The refusal does not name the key: its asker has given only an index. */

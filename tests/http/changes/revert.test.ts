@@ -133,6 +133,27 @@ test('a directory that others have filled stays, or refuses if the change made i
   expect(stored()).toEqual({ '/d': null, '/d/b': '2', '/e': null, '/e/c': '3' })
 })
 
+test.each([
+  ['restored if the move named it', [{ action: 'delete', key: '/old/timed' }], '/old/timed'],
+  ['left in place if it went with its directory', [], '/new/timed'],
+] as const)('a moved key with a TTL is %s', async (_, deletes, expected) => {
+  const { client, stored } = await startChanges()
+  await client.set('/old/plain', '1')
+  await client.set('/old/timed', 'timed', { ttl: 3600 })
+  const { index } = await client.txn({
+    changes: [
+      { action: 'set', key: '/new/plain', value: '1' },
+      { action: 'set', key: '/new/timed', value: 'timed', ttl: 3600 },
+      ...deletes,
+      { action: 'delete', key: '/old', recursive: true },
+    ],
+  })
+  if (deletes.length > 0) await client.revert(index)
+  else await expect(client.revert(index)).rejects.toThrow('/new/timed may be the only copy')
+  expect(Object.keys(stored()).filter((key) => key.endsWith('/timed'))).toEqual([expected])
+  expect((await client.get(expected)).node).toMatchObject({ value: 'timed', ttl: 3600 })
+})
+
 test('what the history does not have, or has only in part, is refused', async () => {
   const { client } = await startChanges()
   await expect(client.revert(99)).rejects.toMatchObject({ code: 401 })
