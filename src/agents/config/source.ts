@@ -1,9 +1,10 @@
 /**
  * A file or a directory of files → the keys that it wants, at their places in the store.
  *
- * Owns: which format it is, that a file saved on Windows gives the same keys, and where the keys of a dump go.
+ * Owns: which format it is, that a document saved on Windows gives the same keys, that a file which becomes a value keeps its bytes, and where the keys of a dump go.
  */
-import { readdirSync, statSync } from 'node:fs'
+import { isUtf8 } from 'node:buffer'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, extname, join } from 'node:path'
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
 import type { TypedFormat } from '../../document/scalars.ts'
@@ -181,7 +182,7 @@ function readFolder(top: string): DocumentNode {
     const path = join(top, ...names)
     const found = statSync(path)
     if (!found.isFile() && !found.isDirectory()) throw new LineError(undefined, `${join(...names)} is no regular file`)
-    const value = found.isFile() ? contentOf(path, join(...names)) : undefined
+    const value = found.isFile() ? contentOf(path, join(...names), found.size) : undefined
     budget.spend(undefined, names.length, value)
     if (value !== undefined) return scalar(basename(path), 'text', value)
     const inside = readdirSync(path).filter((name) => !name.startsWith('.'))
@@ -194,12 +195,16 @@ function readFolder(top: string): DocumentNode {
   return read([])
 }
 
-function contentOf(path: string, name: string): string {
-  try {
-    return textOf(path)
-  } catch (error) {
-    throw error instanceof TextError ? new LineError(undefined, `${name} ${error.message}`) : error
-  }
+/** The exact bytes, with their line endings and byte-order mark. */
+function contentOf(path: string, name: string, size: number): string {
+  if (size > FILE_BYTES_MAX) throw new LineError(undefined, `${name} has more than ${FILE_BYTES_MAX} bytes`)
+  const bytes = readFileSync(path)
+  // UTF-16 without a byte-order mark can pass for UTF-8.
+  if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString()
+  throw new LineError(
+    undefined,
+    `${name} is not UTF-8 text, and a value holds only that; convert it, or store it as base64`,
+  )
 }
 
 /** Keys that lie below the prefix already stay where they are. Otherwise the directory that was listed, or the root, becomes the prefix. */

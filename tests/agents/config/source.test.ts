@@ -148,11 +148,13 @@ test('the export of the console is read with its TTLs, and needs a prefix', asyn
 test('the files of a directory are keys, as in a volume of Kubernetes', async () => {
   const folder = await scratchDir()
   await mkdir(join(folder, '..data/tls'), { recursive: true })
-  await writeFile(join(folder, '..data/tls/cert.pem'), 'a\r\nb\r\n')
+  await writeFile(join(folder, '..data/tls/cert.pem'), '\ufeffa\r\nb\r')
   await symlink('..data/tls', join(folder, 'tls'))
-  expect(valuesOf(folder, '/app')).toEqual({ '/app/tls/cert.pem': 'a\nb\n' })
+  expect(valuesOf(folder, '/app')).toEqual({ '/app/tls/cert.pem': '\ufeffa\r\nb\r' })
   await writeFile(join(folder, 'logo.png'), Buffer.from([0x89, 0x50]))
-  expect(() => valuesOf(folder, '/app')).toThrow('logo.png line 1 is not UTF-8')
+  expect(() => valuesOf(folder, '/app')).toThrow('logo.png is not UTF-8')
+  await writeFile(join(folder, 'logo.png'), '\ufeffsaved on Windows', 'utf16le')
+  expect(() => valuesOf(folder, '/app')).toThrow('logo.png is not UTF-8')
 })
 
 test('a value with a TTL expires only if the file is known to be from the console', async () => {
