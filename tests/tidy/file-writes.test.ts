@@ -10,7 +10,7 @@ const ALLOWED = {
   'src/disk/formats/repair.ts': 'the storage engine',
   'src/disk/leveldb/copy.ts': 'the storage engine',
   'src/disk/wal/sync-mark.ts': 'the storage engine',
-  'src/disk/backup/folder.ts': 'gives a finished file another name',
+  'src/disk/backup/former-copy.ts': 'gives a finished file another name',
   'src/disk/backup/restore.ts': 'moves a folder',
   'src/disk/unused-data.ts': 'moves a folder',
   'src/server/recovery/quarantine.ts': 'moves a folder',

@@ -8,58 +8,77 @@ import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import process from 'node:process'
 import type { Command } from 'commander'
-import { MusterClient } from '../../../src/client/client.ts'
+import { type DataDirectoryOwner, ownerOf } from '../../../src/disk/backup/data-directory-owner.ts'
 import { INDEX_AHEAD, restore } from '../../../src/disk/backup/restore.ts'
 import { saveTo } from '../../../src/disk/backup/save.ts'
 import { holdsEtcd } from '../../../src/disk/etcd/etcd-folder.ts'
+import { type ClusterIdentity, describeIdentity, isSameCluster } from '../../../src/platform/cluster-identity.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
-import { connectionOf } from '../cli/connection.ts'
 import { acting, command, examples } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
+import { connect, sentenceOf } from './snapshot-save.ts'
 
 interface BackupFlags {
   readonly dataDir?: string
   readonly backupDir?: string
+  readonly local?: boolean
 }
 
 /** Adds the command. */
 export function addBackup(program: Command): void {
   command(program, 'backup', 'back up to a data directory, as etcdctl does; prefer snapshot')
-    .option('--data-dir <DIR>', 'ignored: the data comes from the running cluster')
+    .option('--data-dir <DIR>', "a member's data directory; fails unless the endpoints lead to its cluster")
     .option('--wal-dir <DIR>', 'ignored')
     .option('--backup-dir <DIR>', 'the data directory to create, for a new cluster of one member')
     .option('--backup-wal-dir <DIR>', 'ignored')
+    .option('--local', 'save what the member has, without asking the leader; for when the majority is lost')
     .option('--with-v3', 'ignored')
     .addHelpText('after', examples('backup --backup-dir /backups/today', 'snapshot save backup.snap'))
     .action(acting(backUp))
 }
 
 async function backUp(made: Command): Promise<void> {
-  const { dataDir = '', backupDir = '' }: BackupFlags = made.opts()
+  const { dataDir = '', backupDir = '', local = false }: BackupFlags = made.opts()
   if (backupDir === '') throw wrong('--backup-dir is missing. To save a cluster to a file: muster snapshot save FILE')
-  if (dataDir !== '' && holdsEtcd(dataDir)) {
-    throw wrong(`${dataDir} is that of an etcd: copy it while etcd is stopped, or use muster export --from-data-dir`)
-  }
+  const owner = dataDir === '' ? undefined : await requireOwner(dataDir)
   const loaded = loadConfig([`--data-dir=${backupDir}`], process.env)
   if ('exit' in loaded) throw wrong(loaded.exit.stderr?.split('\n', 1)[0] ?? '')
   const { name, initialAdvertisePeerUrls, initialClusterToken: token } = loaded.config
-  const client = new MusterClient(await connectionOf(made.optsWithGlobals()))
+  const client = await connect(made.optsWithGlobals())
   // Where there is room for the result there is room for this.
   const file = join(backupDir, '.snapshot')
   try {
     await mkdir(backupDir, { recursive: true, mode: 0o700 })
     const { signal } = new AbortController()
-    const { bytes } = await client.openBackup({ signal })
-    await saveTo({ file, bytes, signal, onBytes: () => {} })
+    const { bytes } = await client.openBackup({ signal, isLocal: local })
+    const { head } = await saveTo({ file, bytes, signal, onBytes: () => {} })
+    if (owner !== undefined && !isSameCluster(owner, head)) throw new RangeError(otherCluster(dataDir, owner, head))
     const members = [{ name, peerUrls: initialAdvertisePeerUrls.map(({ href }) => href) }]
     await restore({ file, dataDir: backupDir, members, name, token, indexAhead: INDEX_AHEAD })
   } catch (error) {
     if (!(error instanceof Error)) throw error
-    throw wrong(error.message)
+    throw wrong(sentenceOf(error))
   } finally {
     await client.close()
     await rm(file, { force: true })
   }
+}
+
+/** The data come over the network, so the directory only says which cluster is meant. */
+async function requireOwner(dataDir: string): Promise<DataDirectoryOwner> {
+  const owner = await ownerOf(dataDir)
+  if (owner !== undefined) return owner
+  if (holdsEtcd(dataDir))
+    throw wrong(`${dataDir} is that of an etcd: copy it while etcd is stopped, or use muster export --from-data-dir`)
+  throw wrong(
+    `cannot tell which cluster ${dataDir} belongs to: it has no readable cluster.json. Leave out --data-dir to save the cluster at --endpoints`,
+  )
+}
+
+function otherCluster(dataDir: string, owner: DataDirectoryOwner, found: ClusterIdentity): string {
+  const option = commandLine(['--endpoints', owner.clientUrls.join(',') || 'URL'])
+  return `${dataDir} belongs to cluster ${describeIdentity(owner)}, but the endpoints lead to ${describeIdentity(found)}. Name its member: ${option}`
 }
 
 function wrong(why: string): CommandFailed {

@@ -13,15 +13,18 @@ import { MusterClient } from '../../../src/client/client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { type Contents, summarize } from '../../../src/disk/backup/contents.ts'
 import { keepEarlierClusters, newestMs, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
+import { type FormerCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { NOTE_KEY, type SnapshotNote } from '../../../src/disk/backup/last-snapshot.ts'
 import { deliver, type Outlet, openOutlet } from '../../../src/disk/backup/pipe.ts'
 import { saveTo } from '../../../src/disk/backup/save.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
 import { pause } from '../../../src/platform/backoff.ts'
+import { printable } from '../../../src/platform/printable.ts'
 import { type ConnectionFlags, connectionOf, wholeNumber } from '../cli/connection.ts'
 import { EXIT, failureText, say } from '../cli/exit.ts'
 import { timeMs } from '../cli/go-values.ts'
+import { printLine } from '../cli/output.ts'
 import { group } from '../cli/progress.ts'
 import { bytesText } from './snapshot-text.ts'
 
@@ -50,8 +53,8 @@ name only when it is complete and verified. In a directory it is named after the
 With - the snapshot goes to standard output, and the result to standard error. Named pipes and devices are written directly. Their reader
 gets the last bytes only after the snapshot was checked.
 
---keep never removes the last snapshot of a former cluster: if the cluster was recreated or its index went back, that file is
-renamed to *.former.snap.
+The last snapshot of a former cluster is never replaced, nor removed by --keep: if the cluster was recreated or its index went
+back, that file is renamed to *.former.snap.
 
 With --every it runs until it is stopped, and retries a minute after a failure. After a restart it keeps to the earlier schedule.
 Every member reports the time of the last snapshot in the metric muster_last_snapshot_timestamp_seconds.
@@ -169,14 +172,13 @@ async function rested(ms: number, signal: AbortSignal): Promise<boolean> {
 
 async function tidy(folder: string, { keep, json }: SaveFlags): Promise<void> {
   if (keep === undefined) return
-  for (const { name, why } of await keepEarlierClusters(folder)) {
-    say(
-      `${why}: kept ${join(folder, name)}, the last snapshot before that. If the cluster has lost its data, restore this file ` +
-        'and not the newest. --keep never removes it: delete it when you no longer need it',
-    )
-  }
+  for (const former of await keepEarlierClusters(folder)) reportFormer(former)
   const gone = await prune(folder, keep, Date.now())
   if (gone.length > 0 && json !== true) say(`removed ${gone.join(', ')}`)
+}
+
+function reportFormer(former: FormerCopy): void {
+  say(formerCopyText(former))
 }
 
 async function saveToStream(client: MusterClient, place: string, flags: SaveFlags, signal: AbortSignal): Promise<void> {
@@ -203,19 +205,19 @@ async function saveOnce(
   try {
     const onBytes = (more: number): void => progress.add(more)
     contents = await (outlet === undefined
-      ? saveTo({ file, bytes, signal, onBytes })
+      ? saveTo({ file, bytes, signal, onBytes, onFormer: reportFormer })
       : deliver({ outlet, bytes, onBytes }))
   } finally {
     progress.end()
   }
   const { head } = contents
   const summary = summarize(contents.store)
-  const out = isStandardOutput(file) ? process.stderr : process.stdout
-  if (flags.json === true) out.write(`${JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })}\n`)
-  else {
-    const text = `${group(summary.keys)} keys at index ${head.index}, ${bytesText(contents.bytes)}, digest ${summary.digest}`
-    out.write(`${file}: ${text}\n`)
-  }
+  const result =
+    flags.json === true
+      ? JSON.stringify({ file, ...head, ...summary, bytes: contents.bytes })
+      : `${file}: ${group(summary.keys)} keys at index ${head.index}, ${bytesText(contents.bytes)}, digest ${summary.digest}`
+  if (isStandardOutput(file)) process.stderr.write(`${printable(result)}\n`)
+  else printLine(result)
   if (flags.local === true) return
   const note: SnapshotNote = { clusterId, takenAt: head.takenAt, index: head.index }
   await client.set(NOTE_KEY, JSON.stringify(note), { signal, timeoutMs: TELL_MS_MAX }).catch((error: unknown) => {
@@ -224,7 +226,7 @@ async function saveOnce(
   })
 }
 
-function sentenceOf(error: Error): string {
+export function sentenceOf(error: Error): string {
   if (error instanceof ApiError && error.status === 404) {
     return 'this server gives no snapshots: it is an etcd, or an older muster. muster export writes its keys'
   }
@@ -264,6 +266,6 @@ class Progress {
 }
 
 /** `--local` means the member that was named, and no other. */
-async function connect(flags: SaveFlags): Promise<MusterClient> {
+export async function connect(flags: ConnectionFlags & { readonly local?: boolean }): Promise<MusterClient> {
   return new MusterClient(await connectionOf(flags.local === true ? { ...flags, sync: false } : flags))
 }

@@ -26,7 +26,7 @@ import { OPTIONS } from '../../../src/server/config/options.ts'
 import { type RestoredAccess, restoredAccess } from '../../../src/server/recovery/restored-access.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
 import { failureText, say } from '../cli/exit.ts'
-import { print, printLine } from '../cli/output.ts'
+import { print, printLine, printNames } from '../cli/output.ts'
 import { group } from '../cli/progress.ts'
 import { addSave } from './snapshot-save.ts'
 import { ago, bytesText } from './snapshot-text.ts'
@@ -144,7 +144,7 @@ async function show(file: string, path: string, { recursive = false, json = fals
     print(json ? jsonOf(node, head) : (node.value ?? ''))
     return
   }
-  for (const each of recursive ? nodesOf(node) : childrenOf(node)) printLine(line(each))
+  for (const each of recursive ? nodesOf(node) : childrenOf(node)) printNames([line(each)])
 }
 
 function jsonOf(

@@ -3,11 +3,11 @@
  *
  * Owns: that judgement, from heads alone. Leaves to others: the files (`folder.ts`).
  */
-import type { SnapshotHead } from './format.ts'
+import { discontinuity, type Origin } from '../../platform/lineage.ts'
 
 export interface NamedHead {
   readonly name: string
-  readonly head: Pick<SnapshotHead, 'clusterId' | 'founding' | 'index'>
+  readonly head: Origin
 }
 
 /** The last snapshot of a cluster that later ones do not continue. */
@@ -24,10 +24,10 @@ export function earlierClusters(snapshots: readonly NamedHead[]): readonly Earli
   /** The last one of this cluster that names its founding. Members of older releases name none. */
   let founded: NamedHead | undefined
   for (const next of snapshots) {
-    const why = last && (breakBetween(last, next) ?? (founded && otherFounding(founded, next)))
+    const why = last && (discontinuity(last.head, next.head) ?? (founded && discontinuity(founded.head, next.head)))
     if (last !== undefined && why !== undefined) {
       // Those without a founding in between may be of either cluster.
-      const isInDoubt = founded !== last && breakBetween(last, next) === undefined
+      const isInDoubt = founded !== last && discontinuity(last.head, next.head) === undefined
       if (founded !== undefined && isInDoubt) formers.push({ name: founded.name, why })
       formers.push({ name: last.name, why })
       founded = undefined
@@ -36,15 +36,4 @@ export function earlierClusters(snapshots: readonly NamedHead[]): readonly Earli
     if (next.head.founding !== undefined) founded = next
   }
   return formers
-}
-
-function breakBetween({ head: before }: NamedHead, { head: after }: NamedHead): string | undefined {
-  if (before.clusterId !== after.clusterId)
-    return `the cluster id changed from ${before.clusterId} to ${after.clusterId}`
-  return after.index < before.index ? `the index went back from ${before.index} to ${after.index}` : undefined
-}
-
-function otherFounding({ head: before }: NamedHead, { head: after }: NamedHead): string | undefined {
-  const isOther = after.founding !== undefined && after.founding !== before.founding
-  return isOther ? 'the cluster was founded again under the same id' : undefined
 }

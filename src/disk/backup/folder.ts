@@ -4,12 +4,12 @@
  * Owns: their names, which is the newest, which have to go, and which never may. What has another name is nobody's business here.
  */
 
-import { readdir, rename, rm, stat } from 'node:fs/promises'
+import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { UNFINISHED } from '../../platform/replace-file.ts'
-import { syncFolder } from '../../platform/sync-folder.ts'
 import { readHead } from './contents.ts'
-import { type EarlierCluster, earlierClusters, type NamedHead } from './earlier-clusters.ts'
+import { earlierClusters, type NamedHead } from './earlier-clusters.ts'
+import { type FormerCopy, keepAsFormer } from './former-copy.ts'
 
 const NAME = /^muster-(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d)Z\.snap$/
 const FORMER = '.former.snap'
@@ -37,11 +37,11 @@ export async function newestMs(folder: string): Promise<number> {
 }
 
 /**
- * Gives the last snapshot of each former cluster a name that `prune` leaves alone; call it before that. Returns them by their new names.
+ * Gives the last snapshot of each former cluster a name that `prune` leaves alone; call it before that.
  *
  * The name has to remember it: once the first snapshots of the new cluster are removed, its index may have passed the old one.
  */
-export async function keepEarlierClusters(folder: string): Promise<readonly EarlierCluster[]> {
+export async function keepEarlierClusters(folder: string): Promise<readonly FormerCopy[]> {
   const names = (await readdir(folder)).sort()
   // What is older than a former one was judged with it, and would now seem to be the last of its cluster.
   const judged = names.findLastIndex((name) => name.endsWith(FORMER) && NAME.test(name.replace(FORMER, '.snap')))
@@ -51,13 +51,8 @@ export async function keepEarlierClusters(folder: string): Promise<readonly Earl
     const head = await readHead(join(folder, name)).catch(() => undefined)
     if (head !== undefined) snapshots.push({ name, head })
   }
-  const kept: EarlierCluster[] = []
-  for (const { name, why } of earlierClusters(snapshots)) {
-    const aside = name.replace(/\.snap$/, FORMER)
-    await rename(join(folder, name), join(folder, aside))
-    kept.push({ name: aside, why })
-  }
-  if (kept.length > 0) await syncFolder(folder)
+  const kept: FormerCopy[] = []
+  for (const { name, why } of earlierClusters(snapshots)) kept.push(await keepAsFormer(join(folder, name), why))
   return kept
 }
 

@@ -5,9 +5,11 @@
  * bytes come from, names in a folder (`folder.ts`).
  */
 
+import { discontinuity } from '../../platform/lineage.ts'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import { Draft } from '../../platform/replace-file.ts'
-import { type Contents, readContents } from './contents.ts'
+import { type Contents, readContents, readHead } from './contents.ts'
+import { commitCopy, type FormerCopy } from './former-copy.ts'
 
 export interface Saving {
   readonly file: string
@@ -15,10 +17,12 @@ export interface Saving {
   readonly signal: AbortSignal
   /** Told how many bytes came; 0 more: all are here, and are being checked. */
   readonly onBytes: (more: number) => void
+  /** Called if the file that was there is kept under another name. */
+  readonly onFormer?: (former: FormerCopy) => void
 }
 
 /** @throws BackupError; what `bytes` throws; what the file system throws; the signal's reason. Nothing is left behind then. */
-export async function saveTo({ file, bytes, signal, onBytes }: Saving): Promise<Contents> {
+export async function saveTo({ file, bytes, signal, onBytes, onFormer }: Saving): Promise<Contents> {
   refusePlugNPlay()
   await using draft = await Draft.open(file)
   for await (const piece of bytes) {
@@ -29,6 +33,10 @@ export async function saveTo({ file, bytes, signal, onBytes }: Saving): Promise<
   onBytes(0)
   const contents = await readContents(draft.path)
   signal.throwIfAborted()
-  await draft.commit()
+  const former = await commitCopy(draft, async (path) => {
+    const head = await readHead(path).catch(() => undefined)
+    return head === undefined ? `${file} was no snapshot that this release reads` : discontinuity(head, contents.head)
+  })
+  if (former !== undefined) onFormer?.(former)
   return contents
 }

@@ -1,7 +1,9 @@
 /** A folder of snapshots keeps the newest, and touches nothing that is not of it. */
-import { readdir, utimes, writeFile } from 'node:fs/promises'
+import { readdir, readFile, utimes, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
+import { readHead } from '../../../src/disk/backup/contents.ts'
 import { newestMs, prune, snapshotName } from '../../../src/disk/backup/folder.ts'
 import { lastSnapshotMs } from '../../../src/disk/backup/last-snapshot.ts'
 import { saveTo } from '../../../src/disk/backup/save.ts'
@@ -41,7 +43,34 @@ test('a file has its name only when it is whole', async () => {
   }
   expect((await saveTo({ ...saving, bytes: whole() })).store.tree.find('/a')?.value).toBe('one')
   await expect(saveTo({ ...saving, signal: AbortSignal.abort(), bytes: whole() })).rejects.toThrow()
-  expect(await readdir(folder)).toEqual(['x.snap'])
+  expect((await readdir(folder)).sort()).toEqual(['x.former.snap', 'x.snap'])
+  expect(await readFile(join(folder, 'x.former.snap'), 'utf8')).toBe('the one before')
+})
+
+test('a file is replaced only by a snapshot that continues it', async () => {
+  const folder = await scratchDir()
+  const saving = { file: join(folder, 'x.snap'), signal: new AbortController().signal, onBytes: () => {} }
+  const reasons: string[] = []
+  for (const head of [
+    { index: 5, founding: 'a' },
+    { index: 6, founding: 'a' },
+    { index: 7, founding: 'b' },
+    { index: 2, founding: 'b' },
+    { index: 8, founding: 'b', clusterId: 'c2' },
+  ]) {
+    const { bytes } = await savedSnapshot(() => {}, head)
+    await saveTo({ ...saving, bytes: Readable.from([bytes]), onFormer: ({ why }) => reasons.push(why) })
+  }
+  expect(reasons.join()).toMatch(/^the cluster was founded again.*,the index went back.*,the cluster id changed/)
+  const kept = await Promise.all(
+    (await readdir(folder)).map(async (name) => [name, (await readHead(join(folder, name))).index]),
+  )
+  expect(Object.fromEntries(kept)).toEqual({
+    'x.former.snap': 6,
+    'x.former-2.snap': 7,
+    'x.former-3.snap': 2,
+    'x.snap': 8,
+  })
 })
 
 test('a note counts in the cluster that it names, whatever else somebody wrote there', () => {

@@ -1,0 +1,52 @@
+/**
+ * A file that may be the only copy of its data is never replaced or pruned. It is renamed to `NAME.former.EXTENSION`.
+ *
+ * Owns: that name, and the rename. Leaves to others: whether a new copy continues an old one (`platform/lineage.ts`).
+ */
+import { lstat, rename } from 'node:fs/promises'
+import { dirname, format, parse } from 'node:path'
+import { type Draft, ifMissing, UNFINISHED } from '../../platform/replace-file.ts'
+import { syncFolder } from '../../platform/sync-folder.ts'
+
+export interface FormerCopy {
+  /** Its new path. */
+  readonly path: string
+  /** Why the newer copy does not continue it. */
+  readonly why: string
+}
+
+/**
+ * Commits the draft of a copy, and keeps the file in its place unless the draft continues it.
+ *
+ * @param whyKeep Judges that file. Undefined: it may be replaced. It is not called for a missing or empty file.
+ */
+export async function commitCopy(
+  draft: Draft,
+  whyKeep: (path: string) => Promise<string | undefined>,
+): Promise<FormerCopy | undefined> {
+  await draft.seal()
+  // The draft has already decided which symlinks to follow.
+  const target = draft.path.slice(0, -UNFINISHED.length)
+  const old = await lstat(target).catch(ifMissing)
+  const why = old?.isFile() === true && old.size > 0 ? await whyKeep(target) : undefined
+  const former = why === undefined ? undefined : await keepAsFormer(target, why)
+  await draft.commit()
+  return former
+}
+
+/** @throws RangeError if the file cannot be renamed, as when it is mounted by itself. */
+export async function keepAsFormer(file: string, why: string): Promise<FormerCopy> {
+  const { dir, name, ext } = parse(file)
+  let path = format({ dir, name: `${name}.former`, ext })
+  for (let number = 2; await lstat(path).catch(ifMissing); number += 1)
+    path = format({ dir, name: `${name}.former-${number}`, ext })
+  await rename(file, path).catch((error: Error) => {
+    throw new RangeError(`${why}, so ${file} must be kept, but it cannot be renamed (${error.message}): move it away`)
+  })
+  await syncFolder(dirname(file))
+  return { path, why }
+}
+
+export function formerCopyText({ path, why }: FormerCopy): string {
+  return `${why}: kept ${path}, the last copy before that. If the cluster has lost its data, restore this file and not the newest. Delete it when you no longer need it`
+}
