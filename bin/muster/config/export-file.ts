@@ -1,28 +1,38 @@
 /** `muster export --format`: a prefix as a file that `muster apply` reads. */
 
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { demandDirectory } from '../../../src/agents/config/apply.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { type ExportFormat, writeDocument } from '../../../src/agents/config/write.ts'
 import { SHELL_NAME } from '../../../src/agents/config/write-env.ts'
-import { documentOf, readStored } from '../../../src/client/keys/document.ts'
+import { documentOf, type KeyReader, readStored } from '../../../src/client/keys/document.ts'
+import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { walk } from '../../../src/document/node.ts'
-import { replaceFile } from '../../../src/platform/replace-file.ts'
+import { Draft } from '../../../src/platform/replace-file.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
 import { counted, withClient } from './run.ts'
 
-export function exportFile(command: Command, prefix: string, format: ExportFormat, output = '-'): Promise<void> {
+interface ExportFileFlags {
+  readonly prefix: string
+  readonly output?: string
+  readonly local?: boolean
+}
+
+export function exportFile(command: Command, format: ExportFormat, flags: ExportFileFlags): Promise<void> {
+  const { prefix, output = '-', local = false } = flags
   return withClient(command, async (client) => {
-    const stored = await readStored(client, prefix)
+    const reader: KeyReader = { get: (path, options) => client.get(path, { ...options, quorum: !local }) }
+    const stored = await readStored(reader, prefix)
     if (stored.top === undefined) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
     demandDirectory(prefix, stored)
     const document = documentOf(prefix, stored)
     const text = writeDocument(prefix, document, format)
     if (isStandardOutput(output)) write(text)
-    else await (isStream(output) ? writeFile(output, text) : replaceFile(output, text))
+    else if (isStream(output)) await writeFile(output, text)
+    else await save(output, text, document.children.length === 0)
     const expiring = [...stored.keys.values()].filter(({ expires, value }) => expires && value !== undefined).length
     if (expiring > 0) say(`left out: ${counted(expiring, 'key')} with a TTL`)
     if (format === 'toml' && [...walk(document, prefix)].some(([, { type }]) => type === 'null'))
@@ -31,4 +41,14 @@ export function exportFile(command: Command, prefix: string, format: ExportForma
     if (odd !== undefined) say(`a shell cannot set a variable named "${odd.name}"; muster env translates such names`)
     return EXIT.done
   })
+}
+
+/** These formats do not say which cluster a file is from. So only an empty document shows that the keys may be lost. */
+async function save(file: string, text: string, isEmpty: boolean): Promise<void> {
+  await using draft = await Draft.open(file)
+  await draft.file.writeFile(text)
+  const former = await commitCopy(draft, async (path) =>
+    isEmpty && (await readFile(path, 'utf8')) !== text ? 'the new export has no keys' : undefined,
+  )
+  if (former !== undefined) say(formerCopyText(former))
 }

@@ -9,6 +9,8 @@ import { ETCD_FOLDER, holdsEtcd } from '../../../src/disk/etcd/etcd-folder.ts'
 import { type EtcdData, readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
 import { keysOf } from '../../../src/disk/etcd/rows.ts'
 import type { ProgressDisplay } from '../cli/progress.ts'
+import { protectionOf } from './protection.ts'
+import type { Source } from './source.ts'
 
 /** Nodes handed on at once. */
 const BATCH_NODES = 500
@@ -24,7 +26,7 @@ export async function openEtcdData(
   prefix: string,
   display: ProgressDisplay,
   walDir?: string,
-): Promise<Tree> {
+): Promise<Source> {
   if (!holdsEtcd(dataDir)) {
     const sentence = `${dataDir} is no data directory of an etcd: it has no folder ${ETCD_FOLDER} with a log or snapshots`
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', sentence)
@@ -33,7 +35,9 @@ export async function openEtcdData(
   if (data.store.keys.find(prefix) === undefined)
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${dataDir} has nothing at ${prefix}`)
   if (data.usesApi3) display.say("there are keys of etcd's v3 API too: they stay where they are")
-  return new EtcdTree(data, new PathMap(prefix, prefix))
+  const { books } = data.store
+  const protection = protectionOf(books.find('/2/enabled')?.value === 'true', books.find('/2/roles/guest')?.value)
+  return { source: new EtcdTree(data, new PathMap(prefix, prefix)), hidden: true, ...protection }
 }
 
 class EtcdTree implements Tree {

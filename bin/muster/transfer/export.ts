@@ -6,23 +6,31 @@
 
 import { createWriteStream } from 'node:fs'
 import process from 'node:process'
+import { Writable } from 'node:stream'
 import { finished } from 'node:stream/promises'
 import { type Command, Option } from 'commander'
 import type { ExportFormat } from '../../../src/agents/config/write.ts'
-import { exportTree } from '../../../src/agents/transfer/export.ts'
+import { exportTree, whyKeep } from '../../../src/agents/transfer/export.ts'
 import { HiddenPlaces, WELL_KNOWN } from '../../../src/agents/transfer/hidden.ts'
 import { searchHidden } from '../../../src/agents/transfer/hidden-search.ts'
 import { LiveTree, listsHidden, requireThere } from '../../../src/agents/transfer/live-tree.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
+import { confirm, QuorumReader } from '../../../src/agents/transfer/quorum-reader.ts'
 import { Retry } from '../../../src/agents/transfer/retry.ts'
-import { PathMap, type Tree } from '../../../src/agents/transfer/tree.ts'
+import { PathMap } from '../../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../../src/client/client.ts'
+import { parseStatus } from '../../../src/client/cluster/status.ts'
+import type { CallOptions } from '../../../src/client/keys/key-options.ts'
+import type { ClientOptions } from '../../../src/client/options.ts'
+import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy.ts'
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { Draft } from '../../../src/platform/replace-file.ts'
 import { type ConnectionFlags, connectionOf, keyPath, wholeSeconds } from '../cli/connection.ts'
 import { EXIT, fail, interruptible } from '../cli/exit.ts'
+import { write } from '../cli/output.ts'
 import { group, ProgressDisplay } from '../cli/progress.ts'
-import { isAuthEnabled } from './auth-enabled.ts'
+import { sourceProtection } from './protection.ts'
+import type { Source } from './source.ts'
 
 interface ExportFlags {
   readonly fromDataDir?: string
@@ -30,6 +38,7 @@ interface ExportFlags {
   readonly fromSnapshot?: string
   readonly prefix: string
   readonly hidden?: readonly string[]
+  readonly local?: boolean
   readonly output?: string
   readonly format?: ExportFormat
   readonly retryTimeout: number
@@ -41,6 +50,9 @@ const HELP = `
 By default it writes one JSON line for each node (path, dir, value, ttl), between a header and a trailer. The trailer has a count
 and a digest, so that a truncated file is noticed. An export from muster shows a single moment. From etcd, each hidden path is
 read separately, a little later; muster import --help says which ones are found.
+
+It reads with a quorum, so it fails while no majority answers. With --output, an export of another cluster or prefix is not
+replaced: it is renamed to NAME.former.EXTENSION.
 
 Users, roles, the authentication setting and indexes are NOT exported. For a complete backup use muster snapshot save.
 
@@ -63,6 +75,12 @@ export function addExport(program: Command): void {
     .option('--from-data-dir <DIR>', 'read the data directory of a stopped etcd; needs no server')
     .option('--wal-dir <DIR>', 'with --from-data-dir: the --wal-dir of that etcd, if it had one')
     .option('--from-snapshot <FILE>', 'read a snapshot file, or standard input with -; needs no server')
+    .addOption(
+      new Option('--local', 'export what the member has, without a quorum; for when the majority is lost').conflicts([
+        'fromDataDir',
+        'fromSnapshot',
+      ]),
+    )
     .option('-o, --output <FILE>', 'file to write (default: standard output)')
     .addOption(
       new Option('--format <FORMAT>', 'write a configuration file for muster apply, without keys that have a TTL')
@@ -81,8 +99,7 @@ export function addExport(program: Command): void {
       }
       if (flags.json === true && isStandardOutput(flags.output ?? '-')) command.error('error: --json needs --output')
       if (flags.format === undefined) process.exitCode = await run(flags, command.optsWithGlobals())
-      else
-        await (await import('../config/export-file.ts')).exportFile(command, flags.prefix, flags.format, flags.output)
+      else await (await import('../config/export-file.ts')).exportFile(command, flags.format, flags)
     })
 }
 
@@ -102,28 +119,41 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
   try {
     // It may ask for a password, and end there: nothing is made before.
     const isLive = flags.fromDataDir === undefined && flags.fromSnapshot === undefined
-    if (isLive) client = new MusterClient(await connectionOf(connection))
+    // `--local` means the member that was named, and no other.
+    const options = isLive
+      ? await connectionOf(flags.local === true ? { ...connection, sync: false } : connection)
+      : undefined
+    client = options && new MusterClient(options)
     // A rename would put a file in the place of a pipe or a device.
     await using draft = output === undefined || isStream(output) ? undefined : await Draft.open(output)
     const out =
       output === undefined
-        ? process.stdout
+        ? standardOutput()
         : createWriteStream(output, draft && { fd: draft.file.fd, autoClose: false })
     if (output !== undefined) out.on('error', (error) => disk.abort(error))
     const both = AbortSignal.any([signal, disk.signal])
-    const { source, hidden, auth } =
-      client === undefined ? await fileOf(flags, display) : await clusterOf(client, flags, display, signal, both)
-    const written = await exportTree({ source, prefix, hidden, auth, out, report: display, counts, signal: both })
+    const source =
+      client === undefined || options === undefined
+        ? await fileOf(flags, display)
+        : await clusterOf(client, options, flags, display, both)
+    const { nodes, digest, header } = await exportTree({
+      ...source,
+      prefix,
+      out,
+      report: display,
+      counts,
+      signal: both,
+    })
     if (output !== undefined) {
       out.end()
       await finished(out)
-      await draft?.commit()
-      display.result(written, [`${output}: ${group(written.nodes)} nodes at index ${written.index}`])
+      const former = draft && (await commitCopy(draft, (path) => whyKeep(path, header)))
+      if (former !== undefined) display.say(formerCopyText(former))
+      display.result({ nodes, digest, index: header.index }, [
+        `${output}: ${group(nodes)} nodes at index ${header.index}`,
+      ])
     }
-    if (auth) {
-      display.say('users and roles are not in an export: a cluster made from it needs no login.')
-      display.say('muster snapshot save takes everything.')
-    }
+    if (source.auth) display.say('users and roles are not in an export; muster snapshot save takes everything')
     return EXIT.done
   } catch (error) {
     return fail(display, disk.signal.aborted ? disk.signal.reason : error, signal, 'No complete export was written.')
@@ -134,38 +164,51 @@ async function run(flags: ExportFlags, connection: ConnectionFlags): Promise<num
   }
 }
 
-/** Where keys come from, and whether it shows all hidden ones. */
-interface Source {
-  readonly source: Tree
-  readonly hidden: boolean
-  /** Whether authentication is enabled there. */
-  readonly auth: boolean
+/** A pipe gets the stream itself, for its backpressure. */
+function standardOutput(): Writable {
+  if (!process.stdout.isTTY) return process.stdout
+  return new Writable({
+    decodeStrings: false,
+    write(text: string, _encoding, done) {
+      write(text)
+      done()
+    },
+  })
 }
 
 async function clusterOf(
   client: MusterClient,
+  options: ClientOptions,
   flags: ExportFlags,
   display: ProgressDisplay,
   signal: AbortSignal,
-  both: AbortSignal,
 ): Promise<Source> {
-  const { prefix } = flags
+  const { prefix, local = false } = flags
   const hidden = await listsHidden(client, { signal })
-  // The role for backups may list everything, but read no single key.
-  if (!hidden) await client.position({ signal })
-  await requireThere(client, prefix, { signal }, hidden)
   const retry = new Retry('source', (flags.patience ?? flags.retryTimeout) * 1000, signal, (error) =>
     display.note('waiting', error.message),
   )
+  const described = await retry.ask(async () => {
+    const call = { signal, endpoint: local ? undefined : (await confirm(client, signal)).endpoint }
+    return { ...(await sourceProtection(client, options, call)), founding: await foundingOf(client, call) }
+  })
+  const reader = local ? client : new QuorumReader(client)
+  // The role for backups may list everything, but read no single key.
+  await retry.ask(() => requireThere(reader, prefix, { signal }, hidden))
   const places = new HiddenPlaces([...WELL_KNOWN, ...(flags.hidden ?? [])], prefix)
-  if (!hidden)
-    await searchHidden({ source: client, path: prefix, retry, hidden: places, report: display, signal: both })
+  if (!hidden) await searchHidden({ source: client, path: prefix, retry, hidden: places, report: display, signal })
   const paths = new PathMap(prefix, prefix)
-  return {
-    source: new LiveTree({ client, paths, side: 'source', listsHidden: hidden, hidden: places, retry }),
-    hidden,
-    auth: await isAuthEnabled(client, signal),
-  }
+  const source = new LiveTree({ client: reader, paths, side: 'source', listsHidden: hidden, hidden: places, retry })
+  return { source, hidden, ...described }
+}
+
+/** Undefined: the server has none, or does not tell this user. */
+async function foundingOf(client: MusterClient, call: CallOptions): Promise<string | undefined> {
+  const { status, text, endpoint } = await client.request('GET', '/muster/v1/status', call)
+  if (status !== 200) return undefined
+  const { founding, clusterId } = parseStatus(JSON.parse(text), endpoint)
+  // As in a snapshot: a cluster that is older than such ids differs from any that is founded after it.
+  return founding || clusterId
 }
 
 /** Few ever read one, so what reads it is loaded then. */
@@ -175,8 +218,8 @@ async function fileOf(
 ): Promise<Source> {
   if (fromSnapshot !== undefined) {
     const { openSnapshotTree } = await import('./snapshot-tree.ts')
-    return { ...(await openSnapshotTree(fromSnapshot, prefix)), hidden: true }
+    return openSnapshotTree(fromSnapshot, prefix)
   }
   const { openEtcdData } = await import('./etcd-data.ts')
-  return { source: await openEtcdData(fromDataDir, prefix, display, walDir), hidden: true, auth: false }
+  return openEtcdData(fromDataDir, prefix, display, walDir)
 }

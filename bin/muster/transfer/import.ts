@@ -14,10 +14,14 @@ import { finished, pipeline } from 'node:stream/promises'
 import { type Command, Option } from 'commander'
 import { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { exportTree } from '../../../src/agents/transfer/export.ts'
+import { type GuestRead, refuseExposure } from '../../../src/agents/transfer/exposure.ts'
+import type { ExportHeader } from '../../../src/agents/transfer/file-format.ts'
 import { type ImportResult, LiveImport } from '../../../src/agents/transfer/import.ts'
 import { importFile } from '../../../src/agents/transfer/import-file.ts'
 import { listsHidden } from '../../../src/agents/transfer/live-tree.ts'
 import { type Counts, newCounts } from '../../../src/agents/transfer/progress.ts'
+import { confirm } from '../../../src/agents/transfer/quorum-reader.ts'
+import { Retry } from '../../../src/agents/transfer/retry.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
 import { MusterClient } from '../../../src/client/client.ts'
 import {
@@ -33,7 +37,7 @@ import {
 import { EXIT, EXIT_HELP, fail, interruptible } from '../cli/exit.ts'
 import { noteConnection } from '../cli/hints.ts'
 import { group, ProgressDisplay } from '../cli/progress.ts'
-import { isAuthEnabled } from './auth-enabled.ts'
+import { liveProtection, sourceProtection } from './protection.ts'
 import { isSnapshotFile, openSnapshotTree } from './snapshot-tree.ts'
 
 /** Names shown of what differs or was refused. */
@@ -52,6 +56,8 @@ interface ImportFlags extends ConnectionFlags, OtherClusterFlags {
   readonly once?: boolean
   readonly cutOver?: boolean
   readonly delete?: boolean
+  readonly local?: boolean
+  readonly allowPublic?: boolean
   readonly concurrency: number
   readonly retryTimeout: number
   readonly patience?: number
@@ -65,7 +71,9 @@ SIGUSR1, or Enter on a terminal, acts like --cut-over. During the first copy, Ct
 again at any time: it writes only what differs.
 
 Keys that only the target has are kept, unless this run wrote them and the source then removed them. With --delete the
-target becomes a mirror of the source. It is an error if nothing exists at --prefix.
+target becomes a mirror of the source. It is an error if nothing exists at --prefix, or if --delete would empty the target.
+
+Both clusters are read with a quorum, so it fails while no majority answers.
 
 A muster target raises its index to that of the source, so that keys created by POST stay in order. If it gets all
 keys of another cluster, it also clears its event history: watches with an older index get error 401.
@@ -73,7 +81,8 @@ keys of another cluster, it also clears its event history: watches with an older
 Hidden keys have names that begin with "_". From muster, all are copied. etcd does not list them, so only these are
 found: keys below /_etcd and /_coreos.com, paths given with --hidden, and keys whose changes are still in etcd's history.
 
-Users, roles and the authentication setting are NOT copied. muster snapshot restore restores them from a backup.
+Users, roles and the authentication setting are NOT copied. muster snapshot restore restores them from a backup. So it
+refuses to copy keys that the source protects to a place where anybody may read them, unless you give --allow-public.
 
 Examples:
   muster import --from http://old:2379 --once
@@ -102,6 +111,8 @@ export function addImport(program: Command): void {
     .option('--once', 'copy, catch up with changes made meanwhile, verify and exit')
     .option('--cut-over', 'follow the source until it is idle, then verify and exit')
     .option('--delete', 'remove keys from the target that the source does not have')
+    .option('--local', 'copy what the member at --from has, without a quorum; for when the majority is lost')
+    .option('--allow-public', 'copy protected keys even if anybody may read them at the target')
     .option('--concurrency <N>', 'parallel writes', wholeNumber(1, 1024), 32)
     .option('--retry-timeout <SECONDS>', 'how long to retry when a server does not answer', wholeSeconds(0, 86_400), 30)
     .addOption(
@@ -117,6 +128,7 @@ export function addImport(program: Command): void {
         command.error('error: give either --from URLS, --from-data-dir DIR or a FILE')
       }
       if (flags.once === true && flags.cutOver === true) command.error('error: give either --once or --cut-over')
+      if (flags.local === true && flags.from === undefined) command.error('error: --local needs --from')
       process.exitCode = await run(file, flags)
     })
 }
@@ -134,7 +146,8 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
   try {
     const { from, to } = flags
     noteConnection({ hasSource: from !== undefined })
-    const target = new MusterClient(await connectionOf(to === undefined ? flags : { ...flags, endpoints: to }))
+    const targetOptions = await connectionOf(to === undefined ? flags : { ...flags, endpoints: to })
+    const target = new MusterClient(targetOptions)
     clients.push(target)
     const targetListsHidden = await listsHidden(target, { signal })
     const common = {
@@ -147,37 +160,50 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
       counts,
       signal,
     }
+    const retry = (side: 'source' | 'target'): Retry =>
+      new Retry(side, common.patienceMs, signal, (error) => display.note('waiting', `the ${side}: ${error.message}`))
+    const checkProtection = async (source: GuestRead, paths: PathMap): Promise<void> => {
+      if (flags.allowPublic === true || source?.includes('*') === true) return
+      const { guestRead } = await retry('target').ask(async () => {
+        const { endpoint } = await confirm(target, signal)
+        return liveProtection(target, targetOptions, { signal, endpoint })
+      })
+      refuseExposure(source, guestRead, paths)
+    }
     if (from === undefined) {
-      let hadAuth = false
-      const onChecked = (nodes: number, { auth }: { readonly auth: boolean }): void => {
+      const onChecked = (nodes: number, { guestRead }: ExportHeader, paths: PathMap): Promise<void> => {
         display.expect(nodes)
-        hadAuth = auth
+        return checkProtection(guestRead, paths)
       }
       const { prefix, toPrefix } = flags
       const importFrom = async (whole: string | undefined): Promise<number> =>
         withFile(await sourceOf(whole, flags, display, signal), async (path) =>
           conclude(display, await importFile({ ...common, file: path, prefix, toPrefix, onChecked })),
         )
-      const status = await (file === undefined ? importFrom(file) : withFile(await spooled(file), importFrom))
-      if (hadAuth) await sayIfOpen(display, target, signal)
-      return status
+      return await (file === undefined ? importFrom(file) : withFile(await spooled(file), importFrom))
     }
-    const source = new MusterClient(await otherConnectionOf(flags, from))
+    const sourceOptions = await otherConnectionOf(flags, from)
+    const source = new MusterClient(sourceOptions)
     clients.push(source)
     const sourceListsHidden = await listsHidden(source, { signal })
-    const prefix = flags.prefix ?? '/'
+    const { prefix = '/', local: isLocal = false } = flags
+    const paths = new PathMap(prefix, flags.toPrefix ?? prefix)
+    const { guestRead } = await retry('source').ask(async () => {
+      const endpoint = isLocal ? undefined : (await confirm(source, signal)).endpoint
+      return sourceProtection(source, sourceOptions, { signal, endpoint })
+    })
+    await checkProtection(guestRead, paths)
     const live = new LiveImport({
       ...common,
       source,
-      paths: new PathMap(prefix, flags.toPrefix ?? prefix),
+      isLocal,
+      paths,
       sourceListsHidden,
       hiddenPaths: flags.hidden ?? [],
       quietMs: flags.quietFor * 1000,
       cutOver,
     })
-    const status = conclude(display, await live.run())
-    if (await isAuthEnabled(source, signal)) await sayIfOpen(display, target, signal)
-    return status
+    return conclude(display, await live.run())
   } catch (error) {
     return fail(display, error, signal, leftBehind(counts))
   } finally {
@@ -185,15 +211,6 @@ async function run(file: string | undefined, flags: ImportFlags): Promise<number
     display.end()
     await Promise.all(clients.map((client) => client.close()))
   }
-}
-
-/** To be called when the source had users on. */
-async function sayIfOpen(display: ProgressDisplay, target: MusterClient, signal: AbortSignal): Promise<void> {
-  if (await isAuthEnabled(target, signal)) return
-  display.say(
-    'the source has authentication enabled, but users and roles are not copied: anybody who reaches the target may read and',
-  )
-  display.say('change everything. Create them there, or restore a backup with muster snapshot restore.')
 }
 
 /** What a run that failed has changed, and what can be done. */
@@ -224,15 +241,12 @@ async function sourceOf(
   if (file !== undefined && !(await isSnapshotFile(file))) return file
   return async (out) => {
     const { fromDataDir = '', prefix = '/', walDir } = flags
-    const { source, auth } =
+    const source =
       file === undefined
-        ? {
-            source: await (await import('./etcd-data.ts')).openEtcdData(fromDataDir, prefix, display, walDir),
-            auth: false,
-          }
+        ? await (await import('./etcd-data.ts')).openEtcdData(fromDataDir, prefix, display, walDir)
         : await openSnapshotTree(file, prefix)
     const report = { phase: () => {}, note: () => {} }
-    await exportTree({ source, prefix, hidden: true, auth, out, report, counts: newCounts(), signal })
+    await exportTree({ ...source, prefix, out, report, counts: newCounts(), signal })
     out.end()
     await finished(out)
   }

@@ -9,6 +9,8 @@ import { PathMap, type Tree, type TreeListing, type TreeNode } from '../../../sr
 import { type Contents, nodesOf, readContents } from '../../../src/disk/backup/contents.ts'
 import { isSnapshot } from '../../../src/disk/backup/format.ts'
 import { NOTE_KEY } from '../../../src/disk/backup/last-snapshot.ts'
+import { protectionOf } from './protection.ts'
+import type { Source } from './source.ts'
 
 /** Nodes handed on at once. */
 const BATCH_NODES = 500
@@ -28,19 +30,18 @@ export async function isSnapshotFile(path: string): Promise<boolean> {
   }
 }
 
-/** A tree of keys, and whether the cluster that it is from had users on. */
-export interface SnapshotTree {
-  readonly source: Tree
-  readonly auth: boolean
-}
-
 /** What a snapshot holds at and below `prefix`. @throws BackupError; TransferError where there is nothing. */
-export async function openSnapshotTree(file: string, prefix: string): Promise<SnapshotTree> {
+export async function openSnapshotTree(file: string, prefix: string): Promise<Source> {
   const contents = await readContents(file)
   const { tree, auth } = contents.store
   if (tree.find(prefix) === undefined)
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${file} has nothing at ${prefix}`)
-  return { source: new SavedTree(contents, new PathMap(prefix, prefix)), auth: auth.enabled }
+  return {
+    source: new SavedTree(contents, new PathMap(prefix, prefix)),
+    hidden: true,
+    founding: contents.head.founding,
+    ...protectionOf(auth.enabled, auth.get('roles', 'guest')),
+  }
 }
 
 class SavedTree implements Tree {

@@ -4,6 +4,7 @@
  * Owns: one pass: read the target, read the source beside it, write differences, remove what is gone. Leaves to others: what
  * changes meanwhile (feed, apply), proving that it worked (verify).
  */
+import { TransferError } from './errors.ts'
 import { printOfNode, printOfPath } from './fingerprint.ts'
 import { Mark, type NodeTable } from './node-table.ts'
 import type { Counts } from './progress.ts'
@@ -47,10 +48,11 @@ export interface CopyResult {
 export async function copyTree(options: CopyOptions): Promise<CopyResult> {
   const { table, source, counts, signal } = options
   table.unmarkAll(Mark.target | Mark.source | Mark.directory)
-  await readTarget(options)
+  const targetHasData = await readTarget(options)
   const workers = new WorkerPool(options.concurrency)
   const listing = await source.list(signal)
   let nodes = 0
+  let sourceHasData = false
   /** Keys where the target has a directory, which can only go once it is empty. */
   const inTheWay: TreeNode[] = []
   try {
@@ -58,6 +60,7 @@ export async function copyTree(options: CopyOptions): Promise<CopyResult> {
       for (const node of batch) {
         signal.throwIfAborted()
         nodes += 1
+        sourceHasData ||= isData(node)
         counts.read += 1
         await copyNode(options, node, workers, inTheWay)
       }
@@ -65,6 +68,11 @@ export async function copyTree(options: CopyOptions): Promise<CopyResult> {
     await workers.drain()
   } finally {
     await workers.settle()
+  }
+  if (options.mirror && targetHasData && !sourceHasData) {
+    const sentence =
+      'the source has no key without a TTL, so --delete would empty the target; if you mean that, use muster rm --recursive'
+    throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', sentence)
   }
   const extras = await removeGone(options)
   for (const node of inTheWay) {
@@ -74,15 +82,24 @@ export async function copyTree(options: CopyOptions): Promise<CopyResult> {
   return { index: listing.index, clusterId: listing.clusterId, nodes, extras }
 }
 
-async function readTarget({ targetTree, table, signal }: CopyOptions): Promise<void> {
+/** A wiped cluster soon has registrations and muster's own notes again, so those do not count. */
+function isData({ path, dir, ttlSeconds }: TreeNode): boolean {
+  return !dir && ttlSeconds === undefined && !path.includes('/_muster_')
+}
+
+/** @returns whether any node `isData`. */
+async function readTarget({ targetTree, table, signal }: CopyOptions): Promise<boolean> {
+  let hasData = false
   const { nodes } = await targetTree.list(signal)
   for await (const batch of nodes) {
     for (const node of batch) {
       const slot = table.put(printOfPath(node.path), printOfNode(node))
       table.mark(slot, Mark.target | (node.dir ? Mark.directory : 0))
       table.setDue(slot, dueOf(node))
+      hasData ||= isData(node)
     }
   }
+  return hasData
 }
 
 async function copyNode(

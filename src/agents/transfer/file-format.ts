@@ -5,15 +5,17 @@
  * last says how many there were and their digest, so that a file that was cut is noticed.
  *
  * ```text
- * {"muster":"export","version":1,"clusterId":"…","index":12,"takenAt":"2026-01-01T00:00:00.000Z","prefix":"/","hidden":true,"auth":false}
+ * {"muster":"export","version":1,"clusterId":"…","index":12,"takenAt":"2026-01-01T00:00:00.000Z","prefix":"/","hidden":true,"auth":false,"guestRead":["*"]}
  * {"path":"/services","dir":true}
  * {"path":"/services/web","value":"10.0.0.7:80","ttl":27,"expiration":"2026-01-01T00:00:27.000Z"}
  * {"end":true,"nodes":2,"digest":"…"}
  * ```
  *
- * History: version 1 is the first.
+ * History: version 1 is the first. Release 2.0.0 added `founding` and `guestRead`, which older readers ignore.
  */
+import type { Origin } from '../../platform/lineage.ts'
 import { TransferError } from './errors.ts'
+import { ALL_KEYS, type GuestRead } from './exposure.ts'
 import type { TreeNode } from './tree.ts'
 
 /** The version that is written, and the newest that is read. */
@@ -21,9 +23,7 @@ const FORMAT_VERSION = 1
 /** Bytes of a line: a value of 10 MiB with every character escaped, and its key. */
 export const LINE_BYTES_MAX = 64 * 1024 * 1024
 
-export interface ExportHeader {
-  readonly clusterId: string
-  readonly index: number
+export interface ExportHeader extends Origin {
   /** Wall time, milliseconds since 1970: when the remaining times of the nodes were read. */
   readonly takenAtMs: number
   /** The subtree that was taken. */
@@ -32,6 +32,7 @@ export interface ExportHeader {
   readonly hidden: boolean
   /** Whether the cluster asked its clients who they are. Users and roles are not in the file. */
   readonly auth: boolean
+  readonly guestRead: GuestRead
 }
 
 export interface ExportFooter {
@@ -72,7 +73,7 @@ export function parseHeader(line: string): ExportHeader {
   }
   const fields = parseLine(line, 1)
   if (fields['muster'] !== 'export') throw damaged('the first line is not that of a muster export')
-  const { version, clusterId, index, takenAt, prefix, hidden, auth } = fields
+  const { version, clusterId, founding, index, takenAt, prefix, hidden, auth, guestRead } = fields
   if (typeof version !== 'number' || version > FORMAT_VERSION) {
     const sentence = `the file has format ${version}, this muster reads up to ${FORMAT_VERSION}`
     throw new TransferError('MUSTER_EXPORT_NEWER', sentence)
@@ -80,8 +81,14 @@ export function parseHeader(line: string): ExportHeader {
   const takenAtMs = Date.parse(String(takenAt))
   if (Number.isNaN(takenAtMs) || typeof prefix !== 'string') throw damaged('line 1 lacks takenAt or prefix')
   return {
-    ...{ clusterId: String(clusterId ?? ''), index: Number(index ?? 0), takenAtMs, prefix },
-    ...{ hidden: hidden === true, auth: auth === true },
+    clusterId: String(clusterId ?? ''),
+    founding: typeof founding === 'string' ? founding : undefined,
+    index: Number(index ?? 0),
+    takenAtMs,
+    prefix,
+    hidden: hidden === true,
+    auth: auth === true,
+    guestRead: Array.isArray(guestRead) ? guestRead.map(String) : auth === true ? undefined : ALL_KEYS,
   }
 }
 

@@ -51,6 +51,12 @@ export async function checkExport(file: string, onNode: (path: string) => void):
   return { header, nodes: digest.nodes }
 }
 
+/** The first line alone. @throws as `checkExport`. */
+export async function readHeader(file: string): Promise<ExportHeader> {
+  for await (const line of linesOf(file)) return parseHeader(line)
+  throw damaged('it is empty')
+}
+
 /** A file that was checked, as a tree. TTLs are what is left of them now; what has fallen due since is left out. */
 export class FileTree implements Tree {
   readonly #file: string

@@ -32,8 +32,8 @@ export interface FileImportOptions {
   readonly patienceMs: number
   readonly report: Report
   readonly counts: Counts
-  /** Called once the file is found whole. */
-  readonly onChecked: (nodes: number, header: ExportHeader) => void
+  /** Called once the file is found whole, before anything is written. It may refuse the import by throwing. */
+  readonly onChecked: (nodes: number, header: ExportHeader, paths: PathMap) => void | Promise<void>
   readonly signal: AbortSignal
 }
 
@@ -41,7 +41,8 @@ export interface FileImportOptions {
 export async function importFile(options: FileImportOptions): Promise<ImportResult> {
   const { file, report, counts, signal, mirror, concurrency, targetListsHidden } = options
   report.phase('looking')
-  const { clusterId, index: indexBefore } = await options.target.position({ signal })
+  // No retries: a wrong address should be told at once.
+  await options.target.position({ signal })
   const places = new HiddenPlaces([], '/')
   const wanted = options.prefix === undefined ? undefined : new PathMap(options.prefix, '/')
   let isThere = false
@@ -51,18 +52,19 @@ export async function importFile(options: FileImportOptions): Promise<ImportResu
   })
   if (wanted !== undefined && !isThere && wanted.toTarget(header.prefix) === undefined)
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `${file} holds nothing at ${wanted.from}`)
-  options.onChecked(nodes, header)
   // A file that could not know all hidden keys says nothing of those that it does not hold.
   const listsHidden = targetListsHidden && header.hidden
   const from = options.prefix ?? header.prefix
   const paths = new PathMap(from, options.toPrefix ?? from)
+  await options.onChecked(nodes, header, paths)
   const retry = new Retry('target', options.patienceMs, signal, (error) =>
     report.note('waiting', `the target: ${error.message}`),
   )
   const target = new Target(options.target, retry)
+  const { clusterId, index: indexBefore } = await retry.ask(() => target.reader.position({ signal }))
   const source = new FileTree(file, header, paths)
   const hidden = new HiddenPlaces(places.all, from)
-  const targetTree = new LiveTree({ client: options.target, paths, side: 'target', listsHidden, hidden, retry })
+  const targetTree = new LiveTree({ client: target.reader, paths, side: 'target', listsHidden, hidden, retry })
   const table = new NodeTable()
   report.phase('copying')
   await copyTree({ source, targetTree, target, table, mirror, concurrency, counts, ttls: undefined, signal })

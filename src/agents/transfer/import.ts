@@ -17,6 +17,7 @@ import { noteHidden, searchHidden } from './hidden-search.ts'
 import { LiveTree, requireThere } from './live-tree.ts'
 import { NodeTable } from './node-table.ts'
 import { type Counts, newCounts, type Report } from './progress.ts'
+import { QuorumReader, type Reader } from './quorum-reader.ts'
 import { Retry } from './retry.ts'
 import { isOneCluster } from './same-cluster.ts'
 import { advanceIndex, type MovedIndex, moveIndex } from './store-index.ts'
@@ -37,6 +38,8 @@ const LATE_NOTE_MS = 5_000
 export interface ImportOptions {
   readonly source: MusterClient
   readonly target: MusterClient
+  /** Copies what one member of the source has, though no majority confirms it. */
+  readonly isLocal?: boolean
   readonly paths: PathMap
   /** Whether one listing of that side shows hidden keys (`listsHidden`). */
   readonly sourceListsHidden: boolean
@@ -71,6 +74,7 @@ export class LiveImport {
   readonly #ttls = new TtlKeeper()
   readonly #hidden: HiddenPlaces
   readonly #target: Target
+  readonly #source: Reader
   readonly #sourceRetry: Retry
   readonly #sourceTree: LiveTree
   readonly #targetTree: LiveTree
@@ -90,6 +94,7 @@ export class LiveImport {
     const signal = AbortSignal.any([options.signal, this.#over.signal])
     const retry = (side: 'source' | 'target'): Retry =>
       new Retry(side, patienceMs, signal, (error) => report.note('waiting', `the ${side}: ${error.message}`))
+    this.#source = options.isLocal === true ? source : new QuorumReader(source)
     this.#sourceRetry = retry('source')
     this.#target = new Target(target, retry('target'))
     this.#hidden = new HiddenPlaces([...WELL_KNOWN, ...options.hiddenPaths], paths.from)
@@ -97,14 +102,14 @@ export class LiveImport {
     const tree = { paths, hidden: this.#hidden }
     this.#sourceTree = new LiveTree({
       ...tree,
-      client: source,
+      client: this.#source,
       side: 'source',
       listsHidden,
       retry: this.#sourceRetry,
     })
     this.#targetTree = new LiveTree({
       ...tree,
-      client: target,
+      client: this.#target.reader,
       side: 'target',
       // What the source would not list must not look like something that is too much.
       listsHidden: listsHidden && options.targetListsHidden,
@@ -120,9 +125,11 @@ export class LiveImport {
     const { source, target, paths, signal, report } = this.#options
     report.phase('looking')
     // No retries: a wrong address should be told at once.
-    const [from, to] = await Promise.all([source.position({ signal }), target.position({ signal })])
+    await Promise.all([source.position({ signal }), target.position({ signal })])
+    const from = await this.#sourceRetry.ask(() => this.#source.position({ signal }))
+    const to = await this.#target.retry.ask(() => this.#target.reader.position({ signal }))
     await this.#refuseCircle(from.clusterId, to.clusterId)
-    await requireThere(source, paths.from, { signal })
+    await this.#sourceRetry.ask(() => requireThere(this.#source, paths.from, { signal }))
     // From the first copied key on, so that clients which look at both sides never see an index go back.
     if (!this.#isCircle && to.index < from.index)
       await advanceIndex(this.#target, from.index, this.#counts, !paths.isWhole)
@@ -149,10 +156,10 @@ export class LiveImport {
 
   /** What is copied into itself would be a change to copy. */
   async #refuseCircle(from: string, to: string): Promise<void> {
-    const { source, target, paths, signal } = this.#options
+    const { source, target, paths, isLocal = false, signal } = this.#options
     if (from !== to) return
     const overlap = paths.toTarget(paths.to) !== undefined || paths.toSource(paths.from) !== undefined
-    this.#isCircle = await isOneCluster(source, target, signal)
+    this.#isCircle = await isOneCluster(source, target, isLocal, signal)
     if (this.#isCircle && overlap)
       throw new RangeError(`source and target are the same cluster, and "${paths.to}" lies in what is copied`)
   }
@@ -293,8 +300,7 @@ export class LiveImport {
   }
 
   async #position(): Promise<number> {
-    const { source } = this.#options
-    return (await this.#sourceRetry.ask((signal) => source.position({ signal }))).index
+    return (await this.#sourceRetry.ask((signal) => this.#source.position({ signal }))).index
   }
 
   #verify(): Promise<Verdict> {
@@ -305,7 +311,7 @@ export class LiveImport {
       table: this.#table,
       mirror,
       peek: {
-        source: (path) => this.#peekSource(path),
+        source: (path) => this.#peekSource(this.#source, path),
         target: (path) => this.#target.peek(path),
       },
       isRefused: (path) => this.#target.isRefused(path),
@@ -314,9 +320,8 @@ export class LiveImport {
     })
   }
 
-  async #peekSource(path: string): Promise<TreeNode | undefined> {
-    const { source, paths } = this.#options
-    const from = paths.toSource(path)
+  async #peekSource(source: Reader, path: string): Promise<TreeNode | undefined> {
+    const from = this.#options.paths.toSource(path)
     if (from === undefined) return undefined
     const node = await this.#sourceRetry.ask((signal) => source.peek(from, { signal }))
     return node === undefined ? undefined : { ...node, path }
@@ -324,7 +329,8 @@ export class LiveImport {
 
   #keeperPort(): TtlKeeperPort {
     return {
-      lookUp: (path: string) => this.#peekSource(path),
+      // Too many for quorum reads, each of which etcd writes to its log. The comparison at the end finds what was stale.
+      lookUp: (path: string) => this.#peekSource(this.#options.source, path),
       refresh: async (node: TreeNode, ttlSeconds: number): Promise<void> => {
         if (!(await this.#target.refresh(node, ttlSeconds))) await this.#target.putAgain(node)
       },

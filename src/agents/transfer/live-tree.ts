@@ -12,6 +12,7 @@ import type { ListedNode } from '../../client/keys/listing-parser.ts'
 import type { Listing } from '../../client/keys/listing-stream.ts'
 import { TransferError } from './errors.ts'
 import type { HiddenPlaces } from './hidden.ts'
+import type { Reader } from './quorum-reader.ts'
 import type { Retry } from './retry.ts'
 import type { PathMap, Tree, TreeListing, TreeNode } from './tree.ts'
 
@@ -35,7 +36,7 @@ export async function listsHidden(client: MusterClient, options: CallOptions = {
  * @throws TransferError MUSTER_TRANSFER_NOTHING_THERE when nothing is; ClientError.
  */
 export async function requireThere(
-  client: MusterClient,
+  client: Reader,
   path: string,
   options: CallOptions,
   byListing = false,
@@ -45,7 +46,7 @@ export async function requireThere(
   if (found === undefined) throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', `the source has nothing at ${path}`)
 }
 
-async function beginListing(client: MusterClient, path: string, options: CallOptions): Promise<Listing> {
+async function beginListing(client: Reader, path: string, options: CallOptions): Promise<Listing> {
   const listing = await client.list(path, { ...options, hidden: true })
   for await (const _ of listing.nodes) break
   return listing
@@ -57,7 +58,7 @@ function ifAbsent(error: unknown): undefined {
 }
 
 export interface LiveTreeOptions {
-  readonly client: MusterClient
+  readonly client: Reader
   readonly paths: PathMap
   /** The side of `paths` on which this cluster is. */
   readonly side: 'source' | 'target'

@@ -55,6 +55,14 @@ export class Retry {
   #gone(error: ClientError): TransferError {
     const code = this.#side === 'source' ? 'MUSTER_TRANSFER_SOURCE_GONE' : 'MUSTER_TRANSFER_TARGET_GONE'
     const seconds = Math.round(this.#msMax / 1000)
-    return new TransferError(code, `the ${this.#side} has not answered for ${seconds} s: ${error.message}`, error)
+    const mayBeRescued = this.#side === 'source' && error.code === 'MUSTER_CLIENT_NO_LEADER'
+    const advice = mayBeRescued
+      ? '. Name its other members. If the majority is lost, --local copies what one member has'
+      : ''
+    return new TransferError(
+      code,
+      `the ${this.#side} has not answered for ${seconds} s: ${error.message}${advice}`,
+      error,
+    )
   }
 }

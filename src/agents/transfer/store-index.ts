@@ -54,7 +54,7 @@ export interface MoveIndexOptions {
 export async function moveIndex(options: MoveIndexOptions): Promise<MovedIndex> {
   const { target, inOrder, source, counts, keepsHistory = false } = options
   const goal = Math.max(inOrder, source)
-  const { index: present } = await target.retry.ask((signal) => target.client.position({ signal }))
+  const { index: present } = await target.retry.ask((signal) => target.reader.position({ signal }))
   if (present >= goal) {
     // An event right behind the goal would be of the copying, where an earlier run was cut off.
     const isBegunAnew = await isForgotten(target, Math.min(goal + 1, present))

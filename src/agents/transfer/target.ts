@@ -7,6 +7,7 @@
 import { ErrorCode } from '../../api.ts'
 import type { MusterClient } from '../../client/client.ts'
 import { ApiError } from '../../client/errors.ts'
+import { QuorumReader } from './quorum-reader.ts'
 import type { Retry } from './retry.ts'
 import type { TreeNode } from './tree.ts'
 
@@ -21,6 +22,7 @@ export interface Refusal {
 /** The receiving side. */
 export class Target {
   readonly client: MusterClient
+  readonly reader: QuorumReader
   readonly retry: Retry
   readonly #refused = new Map<string, Refusal>()
   #refusedMore = 0
@@ -29,6 +31,7 @@ export class Target {
 
   constructor(client: MusterClient, retry: Retry) {
     this.client = client
+    this.reader = new QuorumReader(client)
     this.retry = retry
   }
 
@@ -110,7 +113,7 @@ export class Target {
   /** One node; undefined when it is not there, or cannot be. @throws as `put`. */
   async peek(path: string): Promise<TreeNode | undefined> {
     try {
-      return await this.retry.ask((signal) => this.client.peek(path, { signal }))
+      return await this.retry.ask((signal) => this.reader.peek(path, { signal }))
     } catch (error) {
       if (error instanceof ApiError && error.keyLimit !== undefined) return undefined
       throw error

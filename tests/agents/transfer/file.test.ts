@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { exportTree } from '../../../src/agents/transfer/export.ts'
+import { exportTree, whyKeep } from '../../../src/agents/transfer/export.ts'
 import { checkExport, FileTree } from '../../../src/agents/transfer/file-tree.ts'
 import { type FileImportOptions, importFile } from '../../../src/agents/transfer/import-file.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
@@ -221,4 +221,23 @@ test('lines are whole wherever the pieces of the file end', async () => {
   expect(content.endsWith('\n')).toBe(true)
   expect(await nodesIn(content.trimEnd())).toHaveLength(3)
   expect((await readFile(await fileOf(content), 'utf8')).length).toBe(content.length)
+})
+
+test.each([
+  [{ index: 2 }, undefined],
+  [{ index: 0 }, 'the index went back from 1 to 0'],
+  [{ prefix: '/app' }, 'the prefix changed from / to /app'],
+  [{ hidden: false }, 'the new export may lack hidden keys'],
+])('an export is kept from one that differs in %j: %s', async (changed, why) => {
+  const content = await exported(treeOf('/a=1'))
+  const { header } = await check(content)
+  expect(await whyKeep(await fileOf(content), { ...header, ...changed })).toBe(why)
+})
+
+test.each([
+  [true, undefined],
+  [false, ['*']],
+])('an export of 1.3.0 with auth %s lets guests read %j', async (auth, guestRead) => {
+  const content = (await exported(treeOf())).replace('"auth":false', `"auth":${auth}`)
+  expect((await check(content)).header.guestRead).toEqual(guestRead)
 })

@@ -3,6 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { CutOver } from '../../../src/agents/transfer/cut-over.ts'
 import { type ImportOptions, LiveImport } from '../../../src/agents/transfer/import.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
+import { QuorumReader } from '../../../src/agents/transfer/quorum-reader.ts'
 import { PathMap } from '../../../src/agents/transfer/tree.ts'
 import type { MusterClient } from '../../../src/client/client.ts'
 import { eventually } from '../../support/eventually.ts'
@@ -209,4 +210,42 @@ test.each<[string, (client: MusterClient, round: string) => Promise<unknown>]>([
   const { verdict } = await start({ cutOver: new CutOver('now') })
   expect(verdict).toMatchObject({ equal: true, differenceCount: 0, differences: [] })
   expect(verdicts()).toBe(1)
+})
+
+test('a source without a majority is copied only on request', async () => {
+  const { source, target, start } = await startPair()
+  await source.client.set('/a', 'old')
+  source.http.member.refusal = 'MUSTER_NO_LEADER'
+  const options = { cutOver: new CutOver('now'), patienceMs: 0 }
+  await expect(start(options)).rejects.toThrow(/no majority confirms.*--local/)
+  expect(await target.show()).toEqual([])
+  expect((await start({ ...options, isLocal: true })).verdict.equal).toBe(true)
+  expect(await target.show()).toEqual(['/a=old'])
+})
+
+test.each(['source', 'target'] as const)('a %s that is cut off meanwhile gives no verdict', async (side) => {
+  const pair = await startPair()
+  const running = pair.start({ patienceMs: 0 })
+  await eventually('that it follows', () => pair.said.includes('following'))
+  pair[side].http.member.refusal = 'MUSTER_NO_LEADER'
+  pair.cutOver.ask('quiet')
+  await expect(running).rejects.toThrow(new RegExp(`the ${side} has not answered.*no majority confirms`))
+})
+
+test('a source whose index goes back has lost its data, and is not read any more', async () => {
+  const [before, wiped] = [await startTransferRig(), await startTransferRig()]
+  await before.client.set('/a', '1')
+  const reader = new QuorumReader(before.client)
+  await reader.position()
+  Object.defineProperty(before.http.member, 'store', { value: wiped.http.member.store })
+  await expect(reader.list('/')).rejects.toMatchObject({ code: 'MUSTER_TRANSFER_CLUSTER_REPLACED' })
+})
+
+test('a mirror of a source that has only registrations does not empty the target', async () => {
+  const { source, target, start } = await startPair()
+  await source.client.set('/_muster_snapshot', '{}')
+  await source.client.set('/services/web', '1', { ttl: 500 })
+  await target.client.set('/config/db', 'precious')
+  await expect(start({ cutOver: new CutOver('now'), mirror: true })).rejects.toThrow('would empty the target')
+  expect(await target.show()).toContain('/config/db=precious')
 })

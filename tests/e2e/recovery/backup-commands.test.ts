@@ -1,5 +1,5 @@
 /** The commands around a snapshot: what they say when something is in the way, and etcdctl's `backup`. */
-import { readdir, writeFile } from 'node:fs/promises'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { snapshotName } from '../../../src/disk/backup/folder.ts'
@@ -13,10 +13,11 @@ import { ended, muster, put, startMember } from '../../support/transfer-command.
 
 async function switchUsersOn(url: string): Promise<void> {
   await curl('-X', 'PUT', `${url}/v2/auth/users/root`, '-d', '{"user":"root","password":"pw"}')
+  await curl('-X', 'PUT', `${url}/v2/auth/roles/guest`, '-d', '{"role":"guest"}')
   await curl('-X', 'PUT', `${url}/v2/auth/enable`)
 }
 
-test('what carries keys alone says that a cluster made of them is open to everybody', async () => {
+test('copies do not mix up two clusters, and protected keys go into an open one only on request', async () => {
   const source = await startMember()
   const target = await startMember()
   await put(source.url, '/a', 'value=1')
@@ -28,15 +29,29 @@ test('what carries keys alone says that a cluster made of them is open to everyb
   expect(exported).toMatchObject({ code: 0, stderr: expect.stringContaining('users and roles are not in an export') })
   const saved = await ended(muster('snapshot', 'save', snapshot, ...asRoot))
   expect(saved).toMatchObject({ code: 0, stderr: '' })
-  for (const source of [[keys], [snapshot, '--prefix', '/a', '--to-prefix', '/b']]) {
-    const imported = await ended(muster('import', ...source, '--to', target.url))
-    expect(imported).toMatchObject({ code: 0, stderr: expect.stringContaining('users and roles are not copied') })
+  const live = ['--from', source.url, '--from-username', 'root:pw', '--once']
+  for (const words of [[keys], [snapshot], live]) {
+    const refused = await ended(muster('import', ...words, '--to', target.url))
+    expect(refused).toMatchObject({ code: 1, stderr: expect.stringMatching(/UNPROTECTED\)\nNothing was written/) })
   }
+  expect(await curl(`${target.url}/v2/keys/a`)).toContain('Key not found')
+  const part = [snapshot, '--prefix', '/a', '--to-prefix', '/b', '--to', target.url]
+  expect((await ended(muster('import', ...part, '--allow-public'))).code).toBe(0)
   expect(await curl(`${target.url}/v2/keys/b`)).toContain('"value":"1"')
 
   await switchUsersOn(target.url)
-  const closed = await ended(muster('import', keys, '--to', target.url, '--username', 'root:pw'))
-  expect(closed.stderr).not.toContain('users and roles')
+  expect((await ended(muster('import', keys, '--to', target.url, '--username', 'root:pw'))).code).toBe(0)
+
+  const before = await readFile(keys, 'utf8')
+  const other = await ended(muster('export', '-o', keys, '--username', 'root:pw', '--endpoints', target.url))
+  expect(other).toMatchObject({ code: 0, stderr: expect.stringContaining('kept') })
+  expect(await readFile(join(folder, 'keys.former.jsonl'), 'utf8')).toBe(before)
+  const mistaken = ['--data-dir', target.spec.dataDir, '--backup-dir', join(folder, 'copy'), ...asRoot]
+  expect(await ended(muster('backup', ...mistaken))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(`${target.spec.dataDir} belongs to cluster`),
+  })
+  expect(await readdir(join(folder, 'copy'))).toEqual([])
 })
 
 test('a schedule outlives a cluster that is away, and a folder keeps as many as it should', async () => {

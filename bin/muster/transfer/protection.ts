@@ -1,0 +1,66 @@
+/** How a source or a target protects its keys. A copy of keys leaves users and roles behind, so it has to know. */
+import { ALL_KEYS, type GuestRead } from '../../../src/agents/transfer/exposure.ts'
+import { MusterClient } from '../../../src/client/client.ts'
+import { ClientError } from '../../../src/client/errors.ts'
+import type { CallOptions } from '../../../src/client/keys/key-options.ts'
+import type { ClientOptions } from '../../../src/client/options.ts'
+import { refusalOf } from '../../../src/client/transport/tls-failures.ts'
+
+export interface Protection {
+  /** Whether authentication is enabled. */
+  readonly auth: boolean
+  readonly guestRead: GuestRead
+}
+
+/** @param guestRole Its JSON, as the API and the stores have it. Undefined: there is no such role. */
+export function protectionOf(auth: boolean, guestRole: string | undefined): Protection {
+  if (!auth) return { auth, guestRead: ALL_KEYS }
+  const role: { permissions?: { kv?: { read?: readonly string[] | null } } } = JSON.parse(guestRole ?? '{}')
+  return { auth, guestRead: role.permissions?.kv?.read ?? [] }
+}
+
+/** Whatever a client without a login or a certificate gets from a source is public. @throws ClientError */
+export async function sourceProtection(
+  client: MusterClient,
+  options: ClientOptions,
+  call: CallOptions,
+): Promise<Protection> {
+  const protection = await liveProtection(client, options, call)
+  return options.auth === undefined && options.tls?.cert === undefined
+    ? { ...protection, guestRead: ALL_KEYS }
+    : protection
+}
+
+/** @param options Those of `client`. @throws ClientError */
+export async function liveProtection(
+  client: MusterClient,
+  options: ClientOptions,
+  call: CallOptions,
+): Promise<Protection> {
+  const { status, text, endpoint } = await client.request('GET', '/v2/auth/enable', call)
+  // etcd before 2.1 has no users.
+  const auth = status !== 404 && !/"enabled"\s*:\s*false/.test(text)
+  if (await requiresCertificate(endpoint, options, call)) return { auth, guestRead: [] }
+  if (!auth) return protectionOf(auth, undefined)
+  const role = await client.request('GET', '/v2/auth/roles/guest', call)
+  if (role.status === 404) return protectionOf(auth, undefined)
+  return role.status === 200 ? protectionOf(auth, role.text) : { auth, guestRead: undefined }
+}
+
+/** Connects once more, without the client's certificate. */
+async function requiresCertificate(
+  endpoint: string,
+  { tls }: ClientOptions,
+  { signal }: CallOptions,
+): Promise<boolean> {
+  if (tls?.cert === undefined) return false
+  const { cert: _cert, key: _key, certFile: _certFile, keyFile: _keyFile, ...trust } = tls
+  await using guest = new MusterClient({ endpoints: [endpoint], tls: trust, syncMs: 0 })
+  try {
+    await guest.request('GET', '/version', { signal, attemptsMax: 1 })
+    return false
+  } catch (error) {
+    if (error instanceof ClientError && refusalOf(error.cause) !== undefined) return true
+    throw error
+  }
+}

@@ -1,0 +1,29 @@
+/** An import never gives guests a key that the source hides from them. */
+import { expect, test } from 'vitest'
+import { refuseExposure } from '../../../src/agents/transfer/exposure.ts'
+import { PathMap } from '../../../src/agents/transfer/tree.ts'
+
+test.each([
+  [['/*'], ['*'], '/', '/'],
+  [[], [], '/', '/'],
+  [undefined, [], '/', '/'],
+  [['*'], undefined, '/', '/'],
+  [['/public/*'], ['*'], '/public', '/elsewhere'],
+  [['/public/*', '/motd'], ['/public/news*', '/motd'], '/', '/'],
+  [[], ['/public/*', '/application/*'], '/', '/app'],
+])('guests of %j and of %j allow a copy of %s to %s', (source, target, from, to) => {
+  expect(() => refuseExposure(source, target, new PathMap(from, to))).not.toThrow()
+})
+
+test.each([
+  [[], ['*'], '/', '/', 'anybody may read /*'],
+  [undefined, ['/*'], '/app', '/app', 'anybody may read /app/*'],
+  [['/public/*'], ['*'], '/', '/', 'anybody may read /*'],
+  [['/public/*'], ['/public*'], '/', '/', 'anybody may read /public*'],
+  [['/public/*'], ['/public/*'], '/secrets', '/public/copy', 'anybody may read /public/copy/*'],
+  [[], ['/app/db/password'], '/app', '/app', 'anybody may read /app/db/password'],
+  [[], ['/'], '/app', '/app', 'anybody may read /app/*'],
+  [[], undefined, '/', '/', 'Log in to the target as root'],
+])('guests of %j and of %j forbid a copy of %s to %s', (source, target, from, to, reason) => {
+  expect(() => refuseExposure(source, target, new PathMap(from, to))).toThrow(reason)
+})
