@@ -15,7 +15,8 @@ import { keyPath } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'
 import { addWaitOptions, RolloutWait, type WaitFlags } from './rollout-wait.ts'
-import { agrees, canAsk, counted, print, ROLLOUT_FAILED, withClient } from './run.ts'
+import { agrees, canAsk, counted, historyCommand, print, ROLLOUT_FAILED, withClient } from './run.ts'
+import { addValuesOptions } from './values-option.ts'
 
 interface ApplyFlags extends Pick<SourceOptions, 'prefix' | 'format' | 'documents'>, WaitFlags {
   readonly prune?: boolean
@@ -32,7 +33,8 @@ FILE is YAML, JSON, TOML, .env or properties, or a directory whose files become 
 listing, or what etcd-dump, consul kv export or the console wrote. Values are stored exactly as written.
 A list is replaced completely, not merged. muster export --format turns the keys into a file again.
 
-It shows the difference, asks for confirmation on a terminal, and then writes all changes or none.
+It shows the difference, asks for confirmation on a terminal, and then writes all changes or none. Values may be secrets,
+so a pipe or a log gets only the names of keys, unless you give --values.
 
 Exit status: 0 done, or nothing differs; 1 failed; 2 usage error; 3 --dry-run found differences;
 4 somebody changed the prefix meanwhile, and nothing was written; 5 its rollout failed, or did not end in time.
@@ -41,7 +43,7 @@ Examples:
   muster apply app.yaml --prefix /app
   muster apply app.yaml --prefix /app --prune --dry-run
   muster apply base.yaml prod.yaml --prefix /app --wait --revert-on-failure
-  muster apply .env --prefix /app --no-values --note "release 2.4"`
+  muster apply .env --prefix /app --note "release 2.4"`
 
 /** Adds the command. */
 export function addApply(program: Command): void {
@@ -65,9 +67,9 @@ export function addApply(program: Command): void {
     .option('--dry-run', 'only show the difference')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--note <TEXT>', 'note for the history (default: the name of the file)')
-    .option('--no-values', 'show only the names of keys, to keep secrets out of logs')
     .addHelpText('after', HELP)
     .action((files: readonly string[], flags: ApplyFlags) => withClient(command, (client) => run(client, files, flags)))
+  addValuesOptions(command)
   addWaitOptions(command).option('--revert-on-failure', 'like --wait, and revert the change if a copy refuses it')
 }
 
@@ -129,7 +131,7 @@ async function write(
   if (flags.yes !== true && !files.includes('-') && canAsk() && !(await agrees(`Make ${amount}?`))) return EXIT.failed
   const made = await apply(client, comparison, note, say)
   print([
-    `Made ${amount}. ${made === undefined ? `For its index, see muster history ${prefix}` : `To take that back: muster revert ${made.index}`}`,
+    `Made ${amount}. ${made === undefined ? `For its index, see ${historyCommand(prefix)}` : `To take that back: muster revert ${made.index}`}`,
   ])
   return wait.after(comparison, made)
 }

@@ -19,6 +19,7 @@ import { EXIT, say } from '../cli/exit.ts'
 import { differenceLines } from './difference-text.ts'
 import { addWaitOptions, RolloutWait, type WaitFlags } from './rollout-wait.ts'
 import { agrees, canAsk, counted, print, timeText, withClient } from './run.ts'
+import { addValuesOptions } from './values-option.ts'
 
 const PAGE_EVENTS_MAX = 1000
 
@@ -45,7 +46,8 @@ Examples:
 const REVERT_HELP = `
 The old values are written as a new transaction, which can be reverted too. A transaction is always reverted completely.
 With a PATH it takes the newest change of configuration at or below that path, shows it, and asks on a terminal. Keys
-with a TTL, such as locks and registrations, are not configuration.
+with a TTL, such as locks and registrations, are not configuration. A pipe or a log gets only the names of keys, unless you
+give --values.
 
 Exit status: 0 done; 1 failed; 2 usage error; 4 the keys have changed since, and nothing was written;
 5 with --wait, its rollout failed, or did not end in time.
@@ -74,11 +76,11 @@ export function addHistoryCommands(program: Command): void {
     .option('--dry-run', 'only show what it would change')
     .option('-y, --yes', 'do not ask for confirmation')
     .option('--note <TEXT>', 'note for the history')
-    .option('--no-values', 'show only the names of keys')
     .addHelpText('after', REVERT_HELP)
     .action((what: number | string, flags: RevertFlags) =>
       withClient(revert, (client) => takeBack(client, what, flags)),
     )
+  addValuesOptions(revert)
   addWaitOptions(revert)
 }
 
@@ -95,7 +97,8 @@ async function show(client: Keys, key: string, flags: HistoryFlags): Promise<num
       say(`there are older ones: --before ${indexOf(change.at(-1) as ChangeJson) + 1}`)
       break
     }
-    if (flags.json === true) print(change.toReversed().map((event) => JSON.stringify(event)))
+    if (flags.json === true)
+      print(change.toReversed().map((event) => JSON.stringify(event, flags.values ? undefined : withoutValue)))
     else
       print([
         ...(count > 0 ? [''] : []),
@@ -106,6 +109,10 @@ async function show(client: Keys, key: string, flags: HistoryFlags): Promise<num
   }
   if (count === 0) say(`the history has no change of ${key}`)
   return EXIT.done
+}
+
+function withoutValue(name: string, field: unknown): unknown {
+  return name === 'value' ? undefined : field
 }
 
 /** The events of one change or transaction at a time, in their order. The newest change comes first. */

@@ -1,6 +1,7 @@
 /** `muster purge`: takes a secret that was stored by mistake out of the history. */
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { keyPath } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { ask } from '../users/access-api.ts'
@@ -37,7 +38,7 @@ async function purge(client: ClusterClient, key: string, isSure: boolean): Promi
   if (exists) say(`${key} still exists. If it holds the secret, delete or overwrite it, and purge again`)
   for (const group of rollouts)
     say(
-      `the rollout of ${group} still has an old value. See muster rollout status ${group}, and purge again when it is done`,
+      `the rollout of ${group} still has an old value. See ${commandLine(['muster', 'rollout', 'status', group])}, and purge again when it is done`,
     )
   return EXIT.done
 }

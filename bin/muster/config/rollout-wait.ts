@@ -23,7 +23,7 @@ import { progressText, type RolloutStatus } from '../../../src/rollout/status.ts
 import { EXIT, failureText, say } from '../cli/exit.ts'
 import { spanMs } from '../cli/go-values.ts'
 import { groupName } from './group-name.ts'
-import { isConflict, print, ROLLOUT_FAILED } from './run.ts'
+import { historyCommand, isConflict, print, ROLLOUT_FAILED } from './run.ts'
 
 export interface WaitFlags {
   readonly wait?: boolean
@@ -189,13 +189,13 @@ function problemOf(outcome: Outcome, { prefix }: Applied, { group, values }: Wai
 async function takeBack(client: Keys, { prefix, span }: Applied, group: string): Promise<void> {
   const index = span?.last
   if (index === undefined)
-    return say(`this run knows of no change of its own to take back; see muster history ${prefix}`)
+    return say(`this run knows of no change of its own to take back; see ${historyCommand(prefix)}`)
   try {
     // Sending it again is safe: the second time the keys are no longer what the change left.
     const note = `revert of ${index}: the rollout of ${group} failed`
     await patiently(() => client.revert(index, { note }), AbortSignal.timeout(REVERT_MS_MAX))
     print([`Took back the change at index ${index}.`])
   } catch (error) {
-    say(`could not take the change back; see muster history ${prefix}: ${failureText(error as Error)}`)
+    say(`could not take the change back; see ${historyCommand(prefix)}: ${failureText(error as Error)}`)
   }
 }

@@ -9,8 +9,11 @@ import { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { ShortWire } from '../../../src/client/transport/short-wire.ts'
+import { printable } from '../../../src/platform/printable.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { connectionOf } from '../cli/connection.ts'
 import { EXIT, failureText, say } from '../cli/exit.ts'
+import { print as printText } from '../cli/output.ts'
 
 /** Errors whose cause is a whole sentence: a comparison that failed, history that is gone, members that have to be upgraded. */
 const SENTENCES: ReadonlySet<number> = new Set([101, 401, 600])
@@ -45,7 +48,11 @@ export function isConflict(error: unknown): boolean {
 }
 
 export function print(lines: readonly string[]): void {
-  if (lines.length > 0) process.stdout.write(`${lines.join('\n')}\n`)
+  if (lines.length > 0) printText(lines.join('\n'))
+}
+
+export function historyCommand(path: string): string {
+  return commandLine(['muster', 'history', path])
 }
 
 export function counted(count: number, noun: string): string {
@@ -60,7 +67,7 @@ export function canAsk(): boolean {
 /** After a no it says that nothing was written. */
 export async function agrees(question: string): Promise<boolean> {
   using lines = createInterface({ input: process.stdin, output: process.stdout })
-  if (/^y(es)?$/i.test((await lines.question(`${question} [y/N] `).catch(() => '')).trim())) return true
+  if (/^y(es)?$/i.test((await lines.question(`${printable(question)} [y/N] `).catch(() => '')).trim())) return true
   say('nothing was written')
   return false
 }
