@@ -35,6 +35,7 @@ export const VARIABLES_READ = {
   CONFD_CLIENT_KEY: '`render`: `--key`',
   'DISPLAY WAYLAND_DISPLAY': '`console`: on Linux, it opens a browser only if one of these is set',
   NO_COLOR: 'turns off colours and progress lines that update in place',
+  CI: '`apply`, `revert`: if set, they print no values on a terminal either, unless you give `--values`',
   'NODE_COMPILE_CACHE XDG_CACHE_HOME': 'where [compiled code is cached](install.md#faster-starts)',
   NODE_DISABLE_COMPILE_CACHE: 'turns that cache off',
 }

@@ -39,7 +39,8 @@ export async function startRolloutRig(cluster: Pick<Cluster, 'urls'>, group: str
     set: (value: string) => put(client, wanted(`_value: ${value}`, 'yaml', prefix)),
     async apply(value: string, ...words: string[]): Promise<string> {
       await writeFile(join(folder, 'app.yaml'), `_value: ${value}`)
-      return muster('apply', 'app.yaml', '--prefix', prefix, ...words)
+      // Older releases print values without being asked, and do not know the option.
+      return muster('apply', 'app.yaml', '--prefix', prefix, ...(tool === MUSTER ? ['--values'] : []), ...words)
     },
     env: (name: string, ...words: string[]) =>
       started(start('env', prefix, ...inGroup(name), ...words, '--', 'sh', '-c', PROGRAM)),

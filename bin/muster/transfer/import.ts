@@ -82,7 +82,7 @@ Hidden keys have names that begin with "_". From muster, all are copied. etcd do
 found: keys below /_etcd and /_coreos.com, paths given with --hidden, and keys whose changes are still in etcd's history.
 
 Users, roles and the authentication setting are NOT copied. muster snapshot restore restores them from a backup. So it
-refuses to copy keys that the source protects to a place where anybody may read them, unless you give --allow-public.
+refuses to copy keys that the source protects into a cluster where anybody may read them, unless you give --allow-public.
 
 Examples:
   muster import --from http://old:2379 --once

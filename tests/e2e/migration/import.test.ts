@@ -265,7 +265,7 @@ describe('between members of muster', () => {
     const words = ['--from', source.url, '--to', target.url, '--prefix', '/app', '--to-prefix', '/moved/app', '--json']
     const stranger = await ended(muster('import', ...words))
     expect(stranger).toMatchObject({ code: 1, stdout: expect.stringContaining('110 The request requires user') })
-    const child = muster('import', ...words, '--from-username', 'root:pw')
+    const child = muster('import', ...words, '--from-username', 'root:pw', '--allow-public')
     await child.untilOutput(/"phase":"following"/)
     const asRoot = source.url.replace('//', '//root:pw@')
     await put(asRoot, '/app/_h/_i/y', 'value=5')
