@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto'
 import { readdir } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import { readConnection } from '../../../src/client/transport/connection-file.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { readTextFile } from '../../../src/platform/text-file.ts'
 import { FolderFile, type PeerRules } from '../../../src/server/config/member-folder.ts'
 import { failureText, say } from '../cli/exit.ts'
@@ -56,7 +57,7 @@ export async function planFolders(admin: AdminFolder, given: PlanOptions): Promi
         given.clusterToJoin?.(seat) === undefined ? `${seat.name} is new` : `The cluster expects ${seat.name}`
       steps.push(
         `${expected}. Copy its folder to ${seat.host}, and start it there:`,
-        `  musterd --config-file ${folder}`,
+        `  ${commandLine(['musterd', '--config-file', folder])}`,
       )
     } else if (files.length > 0) {
       const then = restarts ? 'and restart the member when all others are healthy' : 'which needs no restart'

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import process from 'node:process'
 import { type Command, Option } from 'commander'
 import { newToken } from '../../../src/auth/token-text.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeNumber } from '../cli/connection.ts'
 import { EXIT, failureText, say } from '../cli/exit.ts'
 import { print, withClient } from '../config/run.ts'
@@ -89,10 +90,10 @@ async function begin(admin: AdminFolder, { days }: InitFlags): Promise<number> {
     `Copy the folder of each member to its machine, and ${isPlain ? 'restart one member at a time, on its present data' : 'start it there'}:`,
     ...seats.map(
       (seat) =>
-        `  musterd --config-file ${admin.folderOf(seat)}${isPlain ? ' --data-dir DIR' : ''}    # on ${seat.host}`,
+        `  ${commandLine(['musterd', '--config-file', admin.folderOf(seat)])}${isPlain ? ' --data-dir DIR' : ''}    # on ${seat.host}`,
     ),
     `${admin.path} has the keys of the CAs and root's token. Keep it secret, and keep a copy. To use it:`,
-    `  export MUSTER_CONNECTION=${admin.file(CONNECTION_FILE)}`,
+    `  export MUSTER_CONNECTION=${commandLine([admin.file(CONNECTION_FILE)])}`,
     isPlain
       ? `The cluster is not secure yet. When all clients use TLS and a login, remove "plain" from ${description} and run: muster init`
       : `To change the cluster, edit ${description} and run: muster init`,

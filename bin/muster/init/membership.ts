@@ -4,6 +4,7 @@ import type { Member } from '../../../src/client/cluster/members.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError, ClientError } from '../../../src/client/errors.ts'
 import { errorOf } from '../../../src/client/transport/failures.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { say } from '../cli/exit.ts'
 import { NotYet, retrying } from '../cluster/retry.ts'
 import { splitAmong } from '../cluster/status-split.ts'
@@ -37,7 +38,7 @@ export async function planUpdate(run: Run): Promise<Plan> {
   if (stranger !== undefined) {
     const name = stranger.name || stranger.id
     throw new RangeError(
-      `the member ${name} at ${stranger.peerURLs} is not in ${DESCRIPTION_FILE}: enter it there, or run muster init --remove ${name}`,
+      `the member ${name} at ${stranger.peerURLs} is not in ${DESCRIPTION_FILE}: enter it there, or run ${commandLine(['muster', 'init', '--remove', name])}`,
     )
   }
   const gone = goneSeats(admin, members)[0]?.name
