@@ -40,7 +40,7 @@ export function isRoot(user: User): boolean {
   return user.roles?.includes(ROOT) === true
 }
 
-/** What only root and one built-in role may do: take backups, or see who the clients are. */
+/** What only root and one built-in role may do: take backups, or see the clients and the command line. */
 export type Duty = 'backup' | 'monitor'
 
 export function hasDuty(records: AuthRecords, user: User, duty: Duty): boolean {

@@ -9,7 +9,6 @@ import type { FastifyInstance } from 'fastify'
 import { jsonString } from '../keys/json.ts'
 import type { MemberPort, RaftView } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
-import { FOR_OBSERVERS } from '../routing/declarations.ts'
 
 const PROGRESS_STATES = {
   probe: 'StateProbe',
@@ -22,7 +21,8 @@ const NOBODY = '0'
 
 export async function debugRoutes(app: FastifyInstance, { member }: RouteContext): Promise<void> {
   const limit = fileDescriptorLimit()
-  app.get('/debug/vars', FOR_OBSERVERS, (_, reply) => {
+  // The command line may hold a cluster token or a discovery URL.
+  app.get('/debug/vars', { config: { access: 'monitor', bodyBytesMax: 0 } }, (_, reply) => {
     const fields = [
       `"cmdline": [${process.argv.map(jsonString).join(',')}]`,
       ...(limit === undefined ? [] : [`"file_descriptor_limit": ${limit}`]),

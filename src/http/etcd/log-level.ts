@@ -45,7 +45,7 @@ export async function logLevelRoutes(
   rewordRejections(app, ({ reason }) =>
     reason === 'unauthorized' ? undefined : new HttpError(400, 'Invalid json body'),
   )
-  const config = { access: 'anyone', lockedTo: 'root', isUnlogged: true, bodyBytesMax: BODY_BYTES_MAX } as const
+  const config = { access: 'root', isUnlogged: true, bodyBytesMax: BODY_BYTES_MAX } as const
   app.put('/config/local/log', { config }, (request, reply) => {
     const name = readLevelName(decodeUtf8(bodyOf(request)))
     if (name === undefined) throw new Rejection('malformed')

@@ -16,15 +16,15 @@ const ALLOWED = [
   [/^(GET|HEAD) \/(v2\/machines|v2\/leader|v2\/peers|muster\/console.*)$|^\S+ \/$/, ALL],
   [/^GET \/v1\/(agent\/self|catalog\/datacenters|status\/.*)$/, ALL],
   [/ \/metrics$/, USERS, ['guest', ...USERS]],
-  [/^GET \/(v2\/stats\/.*|debug\/vars|muster\/v1\/(status|cluster))$/, USERS, ALL],
-  [/^PUT \/config\/local\/log$/, ROOT, ALL],
+  [/^GET \/(v2\/stats\/.*|muster\/v1\/(status|cluster))$/, USERS, ALL],
+  [/^PUT \/config\/local\/log$/, ROOT],
   // Whoever may read no service gets an empty list.
   [/^GET \/v1\/kv\//, ROOT],
   [/^GET \/v1\//, ['guest', ...USERS]],
   [/^GET \/muster\/v1\/user$/, USERS],
   // Every caller here has a token, which is refused with 403 after the login.
   [/^PUT \/muster\/v1\/user\/password$/, USERS],
-  [/^GET \/muster\/v1\/clients$/, ['monitor', 'root']],
+  [/^GET \/(muster\/v1\/clients|debug\/vars)$/, ['monitor', 'root']],
   [/^GET \/muster\/v1\/(snapshot|export)$/, ['backup', 'root']],
   // These may write some key, and are then told that the body is wrong.
   [/^POST \/muster\/v1\/(txn|revert|renew)$/, ['service', 'backup', 'root']],

@@ -25,9 +25,8 @@ test('a stranger is refused before the body is sent, wherever etcd does not read
   const routes = (await registeredRoutes()).filter(
     ({ config }) => config.bodyBytesMax > 0 && config.access !== 'perKey',
   )
-  const guarded = routes.filter((route) => route.url !== '/config/local/log')
-  expect(guarded.map((route) => route.url)).toContain('/muster/v1/txn')
-  for (const route of guarded) {
+  expect(routes.map((route) => route.url)).toContain('/muster/v1/txn')
+  for (const route of routes) {
     for (const login of ['', `Authorization: Basic ${btoa('al:wrong')}\r\n`]) {
       const head = `${route.method} ${route.url} HTTP/1.1\r\nHost: a\r\n${login}Content-Length: 1000\r\n\r\n`
       expect(parseAnswer(await exchange(Number(new URL(url).port), head)).status, head).toBe(401)
