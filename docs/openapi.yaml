@@ -425,6 +425,7 @@ paths:
         "200":
           description: The variables.
           content: { application/json: { schema: { $ref: "#/components/schemas/DebugVars" } } }
+        "401": { $ref: "#/components/responses/Refusal" }
   /config/local/log:
     put:
       tags: [monitoring]
@@ -436,6 +437,7 @@ paths:
       responses:
         "204": { description: Set. }
         "400": { $ref: "#/components/responses/Refusal" }
+        "401": { $ref: "#/components/responses/Refusal" }
 
   # Begin of generated paths. Change the schema of the route, and run `npm run fix`.
   /muster/v1/txn:
@@ -2129,6 +2131,9 @@ components:
         diskFreeBytes: { type: [integer, "null"] }
         alarms: { type: array, items: { $ref: "#/components/schemas/Alarm" } }
         starting: { type: [string, "null"], description: Why it does not serve clients yet. }
+        isPeerPortOpen:
+          type: boolean
+          description: Its peer port listens beyond loopback, requires no certificate, and is not in `--allow-insecure-urls`.
         now:
           {
             type: object,

@@ -49,10 +49,11 @@ export interface HttpServerOptions extends OptionalResources {
   readonly version?: string
   /** Makes the server behind an https URL, told what `node:http` is told. Missing: https URLs cannot be listened at. */
   readonly makeSecureServer?: MakeSecureServer
-  /** Names under which clients may ask without TLS. With `*`: any. Missing or empty: any, except for browsers on loopback. */
+  /** Names under which clients may ask without TLS. With `*`: any. Missing or empty: any, except for browsers without a login. */
   readonly hostWhitelist?: readonly string[]
   /** Names under which those browsers may ask, beside the machine's. */
   readonly ownNames?: readonly string[]
+  readonly hasCertificateFor?: (name: string) => boolean
   /** Whether clients at https URLs show certificates that were checked, so that the common name in one may name a user. */
   readonly clientCertAuth?: boolean
 }
@@ -120,7 +121,12 @@ export class HttpServer {
     }
     this.answer = (request, response) => void this.app.ready().then(() => front(request, response))
     const hosts = options.hostWhitelist ?? []
-    const listener = onlyHosts(hosts, front, { ownNames: options.ownNames, cors })
+    const listener = onlyHosts(hosts, front, {
+      ownNames: options.ownNames,
+      hasCertificateFor: options.hasCertificateFor,
+      checkLogin: (request, done) => context.guard.identify(request, ({ user }) => done(user !== undefined)),
+      cors,
+    })
     const parts = { limits, log, clients, makeSecureServer: options.makeSecureServer, answersHalfClosed: true }
     // Others are told apart by headers that a plain request has no use for.
     const isPlain = !bindsEveryClient(hosts) && (options.cors === undefined || options.cors.length === 0)

@@ -76,6 +76,8 @@ export interface MemberReport {
   readonly alarms: readonly { readonly code: string; readonly text: string; readonly isWarning?: boolean }[]
   /** Why it does not serve clients yet. Null: it does. Missing: its release does not say. */
   readonly starting?: string | null
+  /** A network reaches its peer port without a certificate, and its options do not accept that. Missing: its release does not say. */
+  readonly isPeerPortOpen?: boolean
   /** On a leader: how much of the log each other member has. */
   readonly followers: readonly { readonly id: MemberId; readonly matchIndex: number }[]
   /** The latest sample of each metric. */
@@ -146,6 +148,7 @@ export function parseReport(text: string): MemberReport {
       return { code: textOf(code), text: textOf(text), ...(isWarning === true && { isWarning }) }
     }),
     ...(report.starting !== undefined && { starting: report.starting === null ? null : textOf(report.starting) }),
+    ...(typeof report.isPeerPortOpen === 'boolean' && { isPeerPortOpen: report.isPeerPortOpen }),
     followers: itemsOf(report.followers, ITEMS_MAX).map((follower) => {
       const { id, matchIndex } = objectOf(follower)
       return { id: memberId(textOf(id)), matchIndex: numberOf(matchIndex) }

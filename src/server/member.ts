@@ -35,6 +35,7 @@ import { listenAll } from './start/listen.ts'
 import type { Loading } from './start/loading.ts'
 import type { MemberData } from './start/open-data.ts'
 import { Serving } from './start/serving.ts'
+import { openPeerUrls } from './tls/protection.ts'
 
 /** What a stopping member allows for the hand-over, and then for answers that are still awaited. Milliseconds. */
 const HAND_OVER_MS_MAX = 1500
@@ -59,7 +60,15 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const health = new Health(context, disk, replication)
   const scrub: Scrub = new Scrub({ disk, driver, replica, log })
   const port = buildMemberPort(context, replication, health, telemetry.metrics)
-  const own = new MemberReporter({ member: port, replica, figures: telemetry.stats, version, data: usage, loading })
+  const own = new MemberReporter({
+    member: port,
+    replica,
+    figures: telemetry.stats,
+    version,
+    data: usage,
+    loading,
+    isPeerPortOpen: openPeerUrls(config).length > 0,
+  })
   const cluster = new ClusterView({ replica, own, transport, identity: handshakes.identity, tls: tls.peer })
   const peerServer = buildPeerServer(context, replication, health, own)
   const catalog = new MemberCatalog(replica.store)

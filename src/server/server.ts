@@ -35,6 +35,12 @@ export async function start(config: Config, log: Logger, tell?: (sentence: strin
   }
   if (config.proxy !== 'off') {
     if (!(await isMemberDirectory(config.dataDir))) return startProxy(config, log)
+    if (config.proxy === 'readonly') {
+      throw new StoreError(
+        'MUSTER_DATA_DIR_UNUSABLE',
+        `cannot use "${config.dataDir}" for a read-only proxy: it holds the data of a member, which would accept writes. Use another --data-dir, or leave out --proxy`,
+      )
+    }
     log.warn('--proxy is ignored: the data directory is that of a member')
   }
   try {

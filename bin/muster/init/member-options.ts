@@ -84,18 +84,22 @@ function writtenFor({ record }: AdminFolder, { name }: Seat): Options {
 }
 
 function addressesOf(seat: Seat, anyAddress: string, isPlain: boolean): Options {
-  const listening = (host: string, port: number): string => {
+  const listening = (host: string, port: number): readonly string[] => {
     // A name may stand for another address inside a container than outside, so its member listens on all.
     const hosts = seat.listen ?? [isIP(host) !== 0 || host === 'localhost' ? host : anyAddress]
     const urls = hosts.map((one) => urlOf(one, port))
-    return [...urls, ...(isPlain ? urls.map(withoutTls) : [])].join()
+    return [...urls, ...(isPlain ? urls.map(withoutTls) : [])]
   }
+  const clientUrls = listening(seat.host, seat.clientPort)
+  const peerUrls = listening(seat.peerHost ?? seat.host, seat.peerPort)
+  const plainUrls = [...clientUrls, ...peerUrls].filter((url) => url.startsWith('http:'))
   return {
     name: seat.name,
-    'listen-client-urls': listening(seat.host, seat.clientPort),
+    'listen-client-urls': clientUrls.join(),
     'advertise-client-urls': isPlain ? withoutTls(clientUrlOf(seat)) : clientUrlOf(seat),
-    'listen-peer-urls': listening(seat.peerHost ?? seat.host, seat.peerPort),
+    'listen-peer-urls': peerUrls.join(),
     'initial-advertise-peer-urls': advertisedPeerUrl(seat, isPlain),
+    ...(isPlain && { 'allow-insecure-urls': plainUrls.join() }),
   }
 }
 

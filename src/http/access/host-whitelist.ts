@@ -15,32 +15,38 @@ import type { Listener } from '../routing/request-listener.ts'
 import { isOfBrowser } from './browsers.ts'
 import type { Cors } from './cors.ts'
 
-const LOOPBACK = /^(?:(?:::ffff:)?127\.|::1$)/
-
 /** What lets a browser in where there is no list. */
 export interface BrowserAccess {
   /** What this server is called, beside addresses, `localhost` and the machine's name. */
   readonly ownNames?: readonly string[] | undefined
+  /** Whether its certificate is valid for a name, which is then its own too. */
+  readonly hasCertificateFor?: ((name: string) => boolean) | undefined
+  /** Whether the request has a valid login. A foreign page has none, but it can send any header, so the login has to be verified. */
+  readonly checkLogin?: (request: IncomingMessage, done: (isValid: boolean) => void) => void
   /** A page that `--cors` allows needs no trick to get here, so it may use any name. */
   readonly cors?: Cors
 }
 
 /**
- * Lets requests through that name a host of the list. Without a list only browsers are checked, and only on loopback: whoever listens
- * there counts on being out of a stranger's reach, while on a network nobody here can know all names that lead to it.
+ * Lets requests through that name a host of the list. Without a list only browsers without a login are checked, at every address: a port
+ * that a container publishes on loopback does not look like loopback from inside.
  *
  * @param hosts names as they stand, without ports; with `*`: any. Then `listener` itself comes back.
  */
 export function onlyHosts(hosts: readonly string[], listener: Listener, forBrowsers: BrowserAccess = {}): Listener {
   if (hosts.includes('*')) return listener
   const refusalOf = hosts.length === 0 ? browsersByOwnNames(forBrowsers) : allByList(hosts)
+  const checkLogin = hosts.length === 0 ? forBrowsers.checkLogin : undefined
   return (request, response) => {
     const refusal = (request.socket as TLSSocket).encrypted === true ? undefined : refusalOf(request)
-    if (refusal === undefined) listener(request, response)
-    else {
+    if (refusal === undefined) return listener(request, response)
+    const decide = (hasLogin: boolean): void => {
+      if (hasLogin) return listener(request, response)
       request.resume()
       send(response, 421, TEXT_PAIRS, refusal)
     }
+    if (checkLogin === undefined || request.headers.authorization === undefined) decide(false)
+    else checkLogin(request, decide)
   }
 }
 
@@ -64,24 +70,25 @@ function allByList(hosts: readonly string[]): Rule {
   }
 }
 
-function browsersByOwnNames({ ownNames = [], cors }: BrowserAccess): Rule {
+function browsersByOwnNames({ ownNames = [], hasCertificateFor, cors }: BrowserAccess): Rule {
   const own = new Set(['localhost', hostname(), ...ownNames].map(comparable))
   /** The last one that passed: nearly all requests name the same. */
   let ownHost: string | undefined = 'localhost'
   return (request) => {
     if (request.headers.host === ownHost) return undefined
-    if (!isOfBrowser(request.headers) || !LOOPBACK.test(request.socket.localAddress ?? '')) return undefined
+    if (!isOfBrowser(request.headers)) return undefined
     if (cors !== undefined && cors.pairs(request).length > 0) return undefined
     const host = hostName(request)
     const name = comparable(host)
     // No DNS server has a say in where an address leads, or a name below `localhost` (RFC 6761).
-    if (own.has(name) || isIP(name) !== 0 || name.endsWith('.localhost')) {
+    if (own.has(name) || isIP(name) !== 0 || name.endsWith('.localhost') || hasCertificateFor?.(name)) {
       ownHost = request.headers.host
       return undefined
     }
     return (
       `\nA browser asked for ${JSON.stringify(host)}, which is not a name of this server. A web page could do that to reach your data.\n` +
-      'Open it as localhost or by its IP address. If the name is yours, list it in --host-whitelist, with all other names that clients use.\n'
+      'Open it by its IP address, by an advertised name, or over TLS. If the name is yours, start the server with --host-whitelist,\n' +
+      'and list that name and all other names and addresses that clients use.\n'
     )
   }
 }

@@ -60,6 +60,7 @@ export function buildHttpServer(
       ? {}
       : {
           makeSecureServer: (...args) => secure.createServer(...args, overload),
+          hasCertificateFor: (name) => secure.hasCertificateFor(name),
           clientCertAuth: config.clientTls.clientCertAuth,
         }),
     ...(config.cors.length === 0 ? {} : { cors: config.cors.includes('*') ? ('*' as const) : config.cors }),

@@ -30,6 +30,7 @@ export interface MemberReporterParts {
   readonly version: string
   readonly data: Pick<DiskUsage, 'room'>
   readonly loading: Pick<Loading, 'reason'>
+  readonly isPeerPortOpen: boolean
 }
 
 export class MemberReporter implements ReportPort {
@@ -40,7 +41,7 @@ export class MemberReporter implements ReportPort {
   }
 
   async report(sinceMs: number): Promise<MemberReport> {
-    const { member, figures, version, data, loading } = this.#parts
+    const { member, figures, version, data, loading, isPeerPortOpen } = this.#parts
     const { state, leader, leaderSinceWallMs, startWallMs } = member.selfStats()
     const { lastIndex, progress } = member.raftView()
     return {
@@ -58,6 +59,7 @@ export class MemberReporter implements ReportPort {
       diskFreeBytes: data.room?.freeBytes ?? null,
       alarms: member.alarms(),
       starting: loading.reason ?? null,
+      isPeerPortOpen,
       followers: progress.map(({ id, matchIndex }) => ({ id: memberId(id), matchIndex })),
       now: figures.now(),
       figures: figures.since(sinceMs),

@@ -44,6 +44,7 @@ export function buildConfig(settings: Settings): Config {
     initialRootTokenHash: readSetting(settings, OPTIONS.initialRootTokenHash).toLowerCase(),
     requireLogin: readSetting(settings, OPTIONS.requireLogin),
     enforceLogin: readSetting(settings, OPTIONS.enforceLogin),
+    allowInsecureUrls: settings.has('allow-insecure-urls') ? listeners(settings, OPTIONS.allowInsecureUrls) : [],
     clientTls: { ...clientTls(settings), ...inFolder },
     peerTls: { ...peerTls(settings), ...inFolder },
     listenPeerUrls: listeners(settings, OPTIONS.listenPeerUrls, OPTIONAL_PEER_URL),

@@ -7,6 +7,7 @@
 import type { Config, Endpoint } from './config.ts'
 import { OPTION_ROWS, OPTIONS } from './options.ts'
 import type { Settings } from './settings.ts'
+import { parseSwitch } from './switch.ts'
 
 const MEMORY_BYTES_MIN = 128 * 1024 * 1024
 
@@ -30,6 +31,11 @@ export function brokenSettings(settings: Settings): string | undefined {
   }
   const mode = settings.get('proxy')?.text ?? 'off'
   if (isGiven(settings, 'proxy-connection') && mode === 'off') return '--proxy-connection needs --proxy on, or readonly'
+  const ofMembers = ['require-login', 'enforce-login'].find(
+    (flag) => parseSwitch(settings.get(flag)?.text ?? '') === true,
+  )
+  if (ofMembers !== undefined && mode !== 'off')
+    return `--${ofMembers} has no effect on a proxy, which checks no logins: give it to the members instead`
   const fallback = settings.get('discovery-fallback')?.text ?? OPTIONS.discoveryFallback.fallback
   const mayBeProxy = mode !== 'off' || (isGiven(settings, 'discovery') && fallback === 'proxy')
   if (settings.has('listen-client-urls') && !settings.has('advertise-client-urls') && !mayBeProxy) {

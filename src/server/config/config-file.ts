@@ -54,7 +54,11 @@ export function parseConfigFile(path: string, text: string): FileSettings {
         table(path, value === '' || value === null ? {} : value),
       )) {
         const inner = innerAnyCase.toLowerCase()
-        pairs.push([section.names[inner] ?? section.prefix + inner, innerValue])
+        const flag = section.names[inner] ?? section.prefix + inner
+        // All keys of these sections are about protection, so a misspelt one must not pass with a warning.
+        if (!isKnown(flag) && !['', 'false'].includes(textOf(innerValue) ?? 'a table'))
+          throw new LoadError(1, `unrecognized key ${inner} under ${key} in ${path}: correct it, or remove it`)
+        pairs.push([flag, innerValue])
       }
     }
   }
@@ -103,7 +107,7 @@ function settingsOf(path: string, pairs: readonly (readonly [string, unknown])[]
   const settings = new Map<string, Setting>()
   const warnings: string[] = []
   for (const [flag, value] of pairs) {
-    if (obsoleteFlag(flag) === undefined && !OPTION_ROWS.some(([, option]) => option.flag === flag)) {
+    if (!isKnown(flag)) {
       warnings.push(`unrecognized key ${flag} in ${path}`)
       continue
     }
@@ -112,6 +116,10 @@ function settingsOf(path: string, pairs: readonly (readonly [string, unknown])[]
     if (text !== '') settings.set(flag, { text, source: `${flag} in ${path}`, fromFlag: false })
   }
   return { settings, warnings }
+}
+
+function isKnown(flag: string): boolean {
+  return obsoleteFlag(flag) !== undefined || OPTION_ROWS.some(([, option]) => option.flag === flag)
 }
 
 /** Undefined: neither a value nor a list of values. */

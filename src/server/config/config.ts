@@ -78,6 +78,8 @@ export interface Config {
   /** Empty: not given. */
   readonly initialRootTokenHash: string
   readonly requireLogin: boolean
+  /** Listen URLs that `tls/protection.ts` does not refuse. */
+  readonly allowInsecureUrls: readonly Endpoint[]
   readonly enforceLogin: boolean
   readonly clientTls: TlsConfig
   readonly peerTls: TlsConfig

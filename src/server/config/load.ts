@@ -15,9 +15,10 @@ import { parseCommandLine } from './command-line.ts'
 import type { Config } from './config.ts'
 import { FOLDER_FILE, FOLDER_KEY, parseConfigFile, parseOldConfigFile } from './config-file.ts'
 import { type Environment, readEnvironment } from './environment.ts'
-import { OPTION_ROWS } from './options.ts'
+import { asksForProtection, OPTION_ROWS } from './options.ts'
 import { LoadError, type Setting } from './settings.ts'
 import { settle } from './settle.ts'
+import { parseSwitch } from './switch.ts'
 
 /** What to print, and the status to end with. */
 export interface Exit {
@@ -82,6 +83,7 @@ function addFile(settings: Map<string, Setting>, readFile: ReadFile): readonly s
       addFolder(settings, read.settings, dirname(path))
       return read.warnings
     }
+    for (const [flag, setting] of settings) refuseLostProtection(flag, setting, read.settings.get(flag), path)
     const others = [...settings.values()].filter((setting) => setting !== file).map(({ source }) => source)
     settings.clear()
     for (const [flag, setting] of read.settings) settings.set(flag, setting)
@@ -103,11 +105,21 @@ function addFolder(settings: Map<string, Setting>, ofFile: ReadonlyMap<string, S
   settings.delete('config-file')
   settings.set(FOLDER_KEY, { text: resolve(folder), source: folder, fromFlag: false })
   for (const [flag, setting] of ofFile) {
-    if (settings.get(flag)?.source.startsWith('ETCD_') === false) continue
+    const given = settings.get(flag)
+    if (given?.source.startsWith('ETCD_') === false) continue
     const isPath = paths.some(([, option]) => option.flag === flag)
-    settings.set(flag, isPath ? { ...setting, text: resolve(folder, setting.text) } : setting)
+    const winner = isPath ? { ...setting, text: resolve(folder, setting.text) } : setting
+    if (given !== undefined) refuseLostProtection(flag, given, winner, join(folder, FOLDER_FILE))
+    settings.set(flag, winner)
   }
   if (!settings.has('data-dir')) settings.set('data-dir', { text: dataDirOf(folder), source: folder, fromFlag: false })
+}
+
+/** @param winner What the file says instead of `given`, if anything. */
+function refuseLostProtection(flag: string, given: Setting, winner: Setting | undefined, path: string): void {
+  if (!asksForProtection(flag, given.text) || given.text === winner?.text) return
+  if (parseSwitch(given.text) === true && parseSwitch(winner?.text ?? '') === true) return
+  throw new LoadError(1, `${given.source} would be ignored beside ${path}: move it into that file, or remove it`)
 }
 
 /** The unit names the package's data directory in a variable. A restore from a shell lacks that, and must find the same place. */

@@ -115,7 +115,7 @@ const translated: readonly (readonly [flag: string, boolean: boolean, note: stri
 const files: readonly (readonly [string, string])[] = [
   [
     'config-file',
-    "a member's folder from muster init; or a YAML file as etcd 3 reads it: keys are flags, and all other flags and variables are ignored",
+    "a member's folder from muster init; or a YAML file as etcd 3 reads it: keys are flags, and all other flags and variables are ignored; one that asks for protection is an error",
   ],
   ['config', 'a TOML file as etcd 0.4 reads it; flags and variables override it'],
 ]

@@ -5,7 +5,7 @@
  * they cannot drift. Leaves to others: reading values (`values.ts`), rules that span options (`checks.ts`).
  */
 
-import type { Option } from './option.ts'
+import type { Option, OptionGroup } from './option.ts'
 import { ACCESS_ROWS } from './rows/access.ts'
 import { CLUSTER_ROWS } from './rows/cluster.ts'
 import { DISCOVERY_ROWS } from './rows/discovery.ts'
@@ -17,6 +17,7 @@ import { PROXY_ROWS } from './rows/proxy.ts'
 import { SECURITY_ROWS } from './rows/security.ts'
 import { SERVICE_ROWS } from './rows/services.ts'
 import { TIMING_ROWS } from './rows/timing.ts'
+import { parseSwitch } from './switch.ts'
 
 export const OPTIONS = {
   ...MEMBER_ROWS,
@@ -40,3 +41,17 @@ export const OPTION_ROWS: readonly (readonly [OptionKey, Option])[] = Object.ent
 /** Where the default listeners also listen when nobody else does: the ports of etcd before 2.0. */
 export const OPTIONAL_CLIENT_URL = 'http://localhost:4001'
 export const OPTIONAL_PEER_URL = 'http://localhost:7001'
+
+const PROTECTING_GROUPS: readonly OptionGroup[] = ['Access', 'Client TLS', 'Peer TLS']
+
+/** Whether this value keeps somebody out, so that it must never be ignored. */
+export function asksForProtection(flag: string, text: string): boolean {
+  if (text === '' || flag === 'allow-insecure-urls') return false
+  if (flag === 'proxy') return text === 'readonly'
+  if (flag === 'console') return text !== 'on'
+  if (flag === 'host-whitelist') return text !== '*'
+  if (flag === 'tls-min-version') return text !== 'TLS1.2'
+  if (flag === 'ca-file' || flag === 'peer-ca-file') return true
+  const isProtecting = OPTION_ROWS.some(([, row]) => row.flag === flag && PROTECTING_GROUPS.includes(row.group))
+  return isProtecting && parseSwitch(text) !== false
+}

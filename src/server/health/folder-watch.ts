@@ -12,7 +12,7 @@ const OUTDATED =
   "the cluster has grown, but this member's read-only folder lists it alone, so it would found a second cluster if it lost its data. " +
   'Run muster init, copy the folder, and restart the member'
 const OPEN =
-  'the folder of this member demands logins, but guests have all keys. Enable authentication with muster auth enable, and run ' +
+  'the folder of this member demands logins, but guests have all keys. Run muster auth enable, or if it is enabled: ' +
   "muster role revoke guest --path '/*' --readwrite"
 
 /** @param isNoted the folder remembers that its cluster exists. @returns one look. */

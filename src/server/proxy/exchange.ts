@@ -11,9 +11,10 @@ import { Readable } from 'node:stream'
 import type { Dispatcher } from 'undici'
 import type { OwnCluster } from '../../client/failover/own-cluster.ts'
 import { Stranger } from '../../client/transport/failures.ts'
+import { isOfBrowser } from '../../http/access/browsers.ts'
 import { send, sendMessage } from '../../http/response/send.ts'
 import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
-import { requestHeaders, responseHeaders } from './headers.ts'
+import { requestHeaders, responseHeaders, withHostForwarded } from './headers.ts'
 
 /** A request body goes out in pieces of so many bytes, so that a member that takes none is noticed. */
 const PIECE_BYTES = 64 * 1024
@@ -80,7 +81,8 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#body = body
     this.#urls = urls
     this.#isWatch = isWatch
-    this.#headers = requestHeaders(request.rawHeaders, request.socket.remoteAddress, body?.length ?? 0, port.proxyId)
+    const raw = isOfBrowser(request.headers) ? withHostForwarded(request.rawHeaders) : request.rawHeaders
+    this.#headers = requestHeaders(raw, request.socket.remoteAddress, body?.length ?? 0, port.proxyId)
     const login = request.headers.authorization === undefined ? port.login?.() : undefined
     if (login !== undefined) this.#headers.push('Authorization', login)
     this.#isSafe = request.method === 'GET' || request.method === 'HEAD' || request.method === 'OPTIONS'

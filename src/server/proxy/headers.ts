@@ -1,7 +1,7 @@
 /**
  * Headers on their way through a proxy.
  *
- * Owns: which of them concern one connection only (RFC 9110, 7.6.1) and stay behind, and `X-Forwarded-For`. All others go
+ * Owns: which of them concern one connection only (RFC 9110, 7.6.1) and stay behind, `X-Forwarded-For`, and a browser's `Host`. All others go
  * through in their order and spelling.
  */
 
@@ -47,6 +47,17 @@ export function requestHeaders(
   pairs.push(PASSED_HEADER, passed + proxyId)
   if (bodyBytes > 0) pairs.push('Content-Length', `${bodyBytes}`)
   return pairs
+}
+
+/**
+ * The proxy has checked the name that a browser used, and the member would refuse it as foreign. So the member is asked under its own
+ * name, and gets the browser's in `X-Forwarded-Host` for its check against CSRF.
+ */
+export function withHostForwarded(raw: readonly string[]): readonly string[] {
+  const names = raw.map((text, at) => (at % 2 === 0 ? text.toLowerCase() : ''))
+  const at = names.indexOf('host')
+  if (at < 0) return raw
+  return names.includes('x-forwarded-host') ? raw.toSpliced(at, 2) : raw.with(at, 'X-Forwarded-Host')
 }
 
 /** Flat pairs for the client. @param raw flat pairs as the member sent them. */

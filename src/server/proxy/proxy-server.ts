@@ -53,8 +53,9 @@ export interface ProxyServerOptions {
   readonly cors?: CorsOption
   /** Names under which clients may ask without TLS. Missing, empty or with `*`: any. */
   readonly hostWhitelist?: readonly string[]
-  /** Without such a list: names under which browsers on loopback may ask, beside the machine's. */
+  /** Without such a list: names under which browsers may ask, beside the machine's. */
   readonly ownNames?: readonly string[]
+  readonly hasCertificateFor?: (name: string) => boolean
   readonly makeSecureServer?: MakeSecureServer | undefined
   /** TLS towards the members. */
   readonly tls?: UpstreamTls | undefined
@@ -146,7 +147,7 @@ export class ProxyServer {
       },
       log,
     })
-    const forBrowsers = { ownNames: options.ownNames, cors: this.#cors }
+    const forBrowsers = { ownNames: options.ownNames, hasCertificateFor: options.hasCertificateFor, cors: this.#cors }
     const listener = onlyHosts(options.hostWhitelist ?? [], this.#serve.bind(this), forBrowsers)
     this.#listeners = new Listeners({ listener, limits: this.#limits, log, makeSecureServer: options.makeSecureServer })
     this.#register()

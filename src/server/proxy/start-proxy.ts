@@ -15,6 +15,7 @@ import type { Config, InitialMember } from '../config/config.ts'
 import type { Running } from '../running.ts'
 import { advertisedHosts, listenAll } from '../start/listen.ts'
 import { openFilesMax } from '../start/open-files.ts'
+import { checkProxyProtection } from '../tls/protection.ts'
 import type { TlsRole } from '../tls/settings.ts'
 import { TlsSide } from '../tls/tls-side.ts'
 import { byConnection } from './by-connection.ts'
@@ -38,6 +39,7 @@ const LIST_MS_MAX = 5000
  */
 export async function startProxy(config: Config, log: Logger, members?: readonly InitialMember[]): Promise<Running> {
   refusePlugNPlay()
+  checkProxyProtection(config)
   if (config.listenDns !== '') log.warn('--listen-dns is ignored: this is a proxy. "muster dns" answers beside it')
   const dataDir = resolve(config.dataDir)
   const given = members && peerUrlsOf(members)
@@ -87,6 +89,7 @@ export async function startProxy(config: Config, log: Logger, members?: readonly
     ...(config.cors.length === 0 ? {} : { cors: config.cors }),
     hostWhitelist: config.hostWhitelist,
     ownNames: advertisedHosts(config),
+    hasCertificateFor: (name) => client?.hasCertificateFor(name) === true,
     makeSecureServer: client?.createServer,
     // As in etcd: with no certificates of its own towards clients, it shows members what members show each other.
     tls: client ?? peer,

@@ -10,6 +10,7 @@ import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import type { Config } from '../config/config.ts'
 import type { Member, MemberHome } from '../running.ts'
 import { type MemberTls, openTls } from '../tls/member-tls.ts'
+import { checkMemberProtection } from '../tls/protection.ts'
 import { Loading } from './loading.ts'
 import { type MemberData, openData } from './open-data.ts'
 import { shareOf } from './open-files.ts'
@@ -22,6 +23,7 @@ import { shareOf } from './open-files.ts'
  */
 export async function startMember(config: Config, log: Logger, home: MemberHome = {}): Promise<Member> {
   refusePlugNPlay()
+  checkMemberProtection(config)
   const share = shareOf(config)
   let opening: Promise<MemberTls> | undefined
   const tls = (): Promise<MemberTls> => {

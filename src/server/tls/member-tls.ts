@@ -1,19 +1,12 @@
 /**
  * TLS of a member: one side towards clients, one between members.
  *
- * Owns: from settings to the two sides, and what is said of settings without effect. Leaves to others: TLS itself (`tls-side.ts`).
+ * Owns: from settings to the two sides, and the warning about an open peer port. Leaves to others: TLS itself (`tls-side.ts`).
  */
 import { join, resolve } from 'node:path'
 import type { Config, ListenEndpoint, TlsConfig } from '../config/config.ts'
-import {
-  canServe,
-  doubtfulSettings,
-  isConfigured,
-  openPeerPort,
-  TlsError,
-  type TlsLog,
-  type TlsRole,
-} from './settings.ts'
+import { openPeerUrls, PROTECT_PEER_PORT } from './protection.ts'
+import { canServe, isConfigured, TlsError, type TlsLog, type TlsRole } from './settings.ts'
 import type { TlsSide } from './tls-side.ts'
 
 /** Undefined where a side is not configured. */
@@ -30,8 +23,15 @@ export interface MemberTls {
  * @throws TlsError with one sentence for the user.
  */
 export async function openTls(config: Config, log: TlsLog): Promise<MemberTls> {
-  const exposure = openPeerPort(config.peerTls, config.listenPeerUrls)
-  if (exposure !== undefined) log.warn({}, exposure)
+  // Authentication may be enabled while the member runs, so this is logged in either case.
+  const open = openPeerUrls(config)
+  if (open.length > 0) {
+    log.warn(
+      {},
+      `the peer port is open to the network without certificates (${open.join(', ')}): whoever reaches it can act as a member and remove ` +
+        `a stopped one, even if authentication is enabled. ${PROTECT_PEER_PORT}, or let a firewall admit only members and list the URLs in --allow-insecure-urls`,
+    )
+  }
   // Metrics are served to clients of another kind, with the same certificates.
   const clientUrls = [...config.listenClientUrls, ...config.listenMetricsUrls]
   const client = await openSide('client', config.clientTls, clientUrls, config, log)
@@ -59,7 +59,6 @@ async function openSide(
   { dataDir, advertiseClientUrls, initialAdvertisePeerUrls }: Config,
   log: TlsLog,
 ): Promise<TlsSide | undefined> {
-  const hrefs = urls.map(({ href }) => href)
   const secure = urls.find(({ protocol }) => protocol === 'https')
   if (secure !== undefined && !canServe(settings)) {
     throw new TlsError(
@@ -67,7 +66,6 @@ async function openSide(
       `cannot listen on TLS for ${secure.href}: KeyFile and CertFile are not presented`,
     )
   }
-  for (const warning of doubtfulSettings(role, settings, hrefs)) log.warn({}, warning)
   if (!isConfigured(settings) || (role === 'client' && secure === undefined)) return undefined
   // Read from disk only where it is needed: without TLS a start is faster by that.
   const { TlsSide } = await import('./tls-side.ts')

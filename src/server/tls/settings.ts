@@ -5,10 +5,7 @@
  * (`config/`), reading the files (`certificates.ts`).
  */
 import { CodedError } from '../../platform/coded-error.ts'
-import type { Endpoint, TlsConfig } from '../config/config.ts'
-
-/** Addresses that only this machine reaches, as URLs write them. */
-const LOOPBACK = /^(?:127\.|::ffff:7f[0-9a-f]{2}:|::1$)/
+import type { TlsConfig } from '../config/config.ts'
 
 /** Which connections: those of clients, or those between members. */
 export type TlsRole = 'client' | 'peer'
@@ -105,43 +102,4 @@ export function checkSettings(role: TlsRole, settings: TlsConfig): void {
       '--peer-auto-tls and the checking of peer certificates exclude each other: no CA signs self-signed certificates',
     )
   }
-}
-
-/** Sentences for the log about settings that do less than one may think. @param urls where this side listens. */
-export function doubtfulSettings(role: TlsRole, settings: TlsConfig, urls: readonly string[]): readonly string[] {
-  const hasFiles = settings.certFile !== '' || settings.keyFile !== ''
-  const auth = role === 'client' ? '--client-cert-auth' : '--peer-client-cert-auth'
-  const isOpen =
-    urls.some((url) => url.startsWith('https:')) && settings.clientCertAuth && settings.trustedCaFile === ''
-  const openness = `${auth} without ${flagOf(role, 'trusted-ca-file')} accepts a certificate from any CA that this machine trusts`
-  const unused = urls
-    .filter((url) => url.startsWith('http:'))
-    .flatMap((url) => [
-      ...(hasFiles
-        ? [
-            `The scheme of ${role} url ${url} is HTTP while ${role} key/cert files are presented. Ignored key/cert files.`,
-          ]
-        : []),
-      ...(settings.clientCertAuth
-        ? [
-            `The scheme of ${role} url ${url} is HTTP while client cert auth (${auth}) is enabled. Ignored client cert auth for this url.`,
-          ]
-        : []),
-    ])
-  return isOpen ? [...unused, openness] : unused
-}
-
-/**
- * A sentence for the log where a network can reach the peer port without a certificate. Users do not protect that port, and whether
- * they are enabled may change while a member runs, so it is said in either case.
- */
-export function openPeerPort(settings: TlsConfig, urls: readonly Endpoint[]): string | undefined {
-  const isChecked = ({ protocol }: Endpoint): boolean => protocol === 'https' && demandsCertificate(settings)
-  const open = urls.filter((url) => !isChecked(url) && !LOOPBACK.test(url.host)).map(({ href }) => href)
-  if (open.length === 0) return undefined
-  return (
-    `the peer port is open to the network without certificates (${open.join(', ')}): whoever reaches it can act as a member and remove ` +
-    'a stopped one, even if authentication is enabled. Use https peer URLs with --peer-trusted-ca-file and --peer-client-cert-auth, ' +
-    'or let a firewall admit only members'
-  )
 }

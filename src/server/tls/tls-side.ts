@@ -99,6 +99,11 @@ export class TlsSide {
     return usesOwnCertificate(this.#options.settings) ? undefined : expiryOf(this.#files.material.chain)
   }
 
+  hasCertificateFor(name: string): boolean {
+    // The name comes from a request, and `checkHost` throws on some characters.
+    return /^\w[\w.-]*$/.test(name) && this.#files.material.leaf?.checkHost(name) !== undefined
+  }
+
   get trouble(): string | undefined {
     return this.#files.trouble
   }

@@ -147,7 +147,13 @@ describe('a proxy', () => {
 
     const own = await authority.writeSide(join(folder, 'proxy'), { cn: 'proxy' })
     const [plain, secure] = [`http://127.0.0.1:${await freePort()}`, `https://127.0.0.1:${await freePort()}`]
-    const words = ['--proxy=on', '--data-dir=p', '--listen-client-urls', `${plain},${secure}`]
+    const words = [
+      '--proxy=on',
+      '--data-dir=p',
+      '--listen-client-urls',
+      `${plain},${secure}`,
+      `--allow-insecure-urls=${plain}`,
+    ]
     const cluster = ['--initial-cluster', `default=${peer}`]
     const proxy = startChild(NODE, [MUSTERD, ...words, ...cluster, ...side('', own), ...side('peer-', own)], {
       cwd: folder,

@@ -248,19 +248,6 @@ describe('a start that cannot be ends with one sentence and status 1', () => {
   })
 })
 
-test('files without an https URL are warned of and ignored, also when they do not exist', async () => {
-  const folder = await scratchDir()
-  const urls = { client: `http://127.0.0.1:${await freePort()}`, peer: `http://127.0.0.1:${await freePort()}` }
-  const child = startMusterd([
-    ...memberWords('m1', folder, urls),
-    ...['--cert-file', '/no/such/cert.pem', '--key-file', '/no/such/key.pem'],
-  ])
-  await child.untilOutput(/^musterd is ready: .*$/m)
-  expect(child.stderr).toContain(
-    `The scheme of client url ${urls.client} is HTTP while client key/cert files are presented. Ignored key/cert files.`,
-  )
-})
-
 test('an expired certificate is named in the log when the member starts', async () => {
   const folder = await scratchDir()
   const authority = new TestAuthority()

@@ -1,5 +1,5 @@
 /** `--host-whitelist`: under which names clients may ask. */
-import type { IncomingMessage, ServerResponse } from 'node:http'
+import { type IncomingMessage, ServerResponse } from 'node:http'
 import { hostname } from 'node:os'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { onlyHosts } from '../../../src/http/access/host-whitelist.ts'
@@ -107,13 +107,26 @@ describe('without a list', () => {
       expect((await ask(await start(list), 'other.test', '/v2/keys/k', [CHROMIUM])).status).toBe(200)
   })
 
-  test.each([{ localAddress: '10.0.0.1' }, { localAddress: '127.0.0.1', encrypted: true }])(
-    'a browser may use any name on a network, and over TLS: %j',
-    (socket) => {
-      let isServed = false
-      const request = { socket, headers: { host: 'other.test', origin: 'http://other.test' } }
-      onlyHosts([], () => (isServed = true))(request as unknown as IncomingMessage, {} as ServerResponse)
-      expect(isServed).toBe(true)
-    },
-  )
+  test.each([
+    [{ localAddress: '172.17.0.2' }, 'other.test', false],
+    [{ localAddress: '172.17.0.2' }, 'certified.test', true],
+    [{ localAddress: '127.0.0.1', encrypted: true }, 'other.test', true],
+  ])('a browser at %j under the name %s is served: %s', (socket, host, expected) => {
+    let isServed = false
+    const request = { socket, headers: { host, origin: `http://${host}` }, resume() {} }
+    const listener = onlyHosts([], () => (isServed = true), { hasCertificateFor: (name) => name === 'certified.test' })
+    listener(request as unknown as IncomingMessage, new ServerResponse(request as unknown as IncomingMessage))
+    expect(isServed).toBe(expected)
+  })
+
+  test('a browser with a valid login may use any name, but no header helps while logins are not checked', async () => {
+    const http = await startHttp()
+    onTestFinished(() => http.close())
+    const statusOf = async (login: string): Promise<number> =>
+      (await ask(http.port, 'other.test', '/v2/keys/', [CHROMIUM, `Authorization: Basic ${btoa(login)}`])).status
+    await http.ask('PUT', '/v2/auth/users/root', '{"user":"root","password":"r"}')
+    expect(await statusOf('root:r')).toBe(421)
+    await http.ask('PUT', '/v2/auth/enable')
+    expect([await statusOf('root:r'), await statusOf('root:wrong')]).toEqual([200, 421])
+  })
 })

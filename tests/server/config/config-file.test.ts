@@ -188,3 +188,35 @@ describe('a file as people save it', () => {
     ])
   })
 })
+
+describe('protection that a file would override', () => {
+  test.for([
+    ['--client-cert-auth', 'name: a'],
+    ['--peer-client-cert-auth', 'peer-transport-security: {client-cert-auth: false}'],
+    ['--trusted-ca-file=/ca.pem', 'trusted-ca-file: /other.pem'],
+    ['--ca-file=/ca.pem', 'name: a'],
+    ['--require-login', 'name: a'],
+    ['--host-whitelist=a', 'name: a'],
+    ['--proxy=readonly', 'proxy: on'],
+  ])('is refused: %s', ([flag, text]) => {
+    expect(failure('/c', text, ['--config-file=/c', flag])).toEqual([
+      1,
+      `musterd: flag ${flag.split('=')[0]} would be ignored beside /c: move it into that file, or remove it`,
+    ])
+  })
+
+  test("is refused beside a member's folder too, unless the folder says the same", () => {
+    const given = (text) => ['/c', `member-folder: true\n${text}`, ['--config-file=/c'], { ETCD_REQUIRE_LOGIN: '1' }]
+    expect(failure(...given('require-login: false'))[1]).toContain('ETCD_REQUIRE_LOGIN would be ignored')
+    expect(loaded(...given('require-login: true')).config.requireLogin).toBe(true)
+  })
+
+  test('is not asked for by a switch that is off', () => {
+    expect(loaded('/c', 'name: a', ['--config-file=/c', '--client-cert-auth=false']).warnings).toHaveLength(1)
+  })
+
+  test('is not lost to a misspelt key', () => {
+    const text = 'peer-transport-security: {peer-client-cert-auth: true}'
+    expect(failure('/c', text, ['--config-file=/c'])[1]).toContain('unrecognized key peer-client-cert-auth under')
+  })
+})

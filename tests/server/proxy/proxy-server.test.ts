@@ -72,6 +72,20 @@ async function ask(url: string, init?: RequestInit) {
 }
 
 describe('what passes through', () => {
+  test("a browser may use the proxy's name, which the member does not know, but no page of another site may write", async () => {
+    const member = await startHttp()
+    onTestFinished(() => member.close())
+    const options = { ownNames: ['proxy.test'], login: undefined }
+    const { port } = new URL((await proxyFor([`http://127.0.0.1:${member.port}`], options)).url)
+    const statusOf = async (host: string, origin: string): Promise<string> => {
+      const head = `Host: ${host}\r\nOrigin: http://${origin}\r\nContent-Length: 0\r\nConnection: close`
+      return (await exchange(Number(port), `PUT /v2/keys/k?value=1 HTTP/1.1\r\n${head}\r\n\r\n`)).slice(9, 12)
+    }
+    expect(await statusOf('proxy.test', 'proxy.test')).toBe('201')
+    expect(await statusOf('proxy.test', 'other.test')).toBe('403')
+    expect(await statusOf('other.test', 'other.test')).toBe('421')
+  })
+
   test('every method, path and body, with the answer as the member gave it', async () => {
     const member = await upstream(async (request, response) => {
       const chunks: Buffer[] = []

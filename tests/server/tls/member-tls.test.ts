@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import type { Config } from '../../../src/server/config/config.ts'
 import { loadConfig } from '../../../src/server/config/load.ts'
 import { openTls } from '../../../src/server/tls/member-tls.ts'
-import { openPeerPort } from '../../../src/server/tls/settings.ts'
+import { openPeerUrls } from '../../../src/server/tls/protection.ts'
 
 function configOf(urls: string, ...words: readonly string[]): Config {
   const loaded = loadConfig(['--listen-peer-urls', urls, ...words], {})
@@ -16,6 +16,7 @@ const CHECKED = [...FILES, '--peer-trusted-ca-file', 'ca.pem', '--peer-client-ce
 
 test.each([
   ['http://0.0.0.0:2380', [], true],
+  ['http://0.0.0.0:2380', ['--allow-insecure-urls=http://0.0.0.0:2380'], false],
   ['http://[::]:2380', [], true],
   ['http://10.0.0.1:2380', CHECKED, true],
   ['https://10.0.0.1:2380', FILES, true],
@@ -23,8 +24,7 @@ test.each([
   ['https://10.0.0.1:2380', CHECKED, false],
   ['http://localhost:2380,http://127.0.0.2:2380', [], false],
 ])('the peer port at %s with %j is open: %s', (urls, words, isOpen) => {
-  const { peerTls, listenPeerUrls } = configOf(urls, ...words)
-  expect(openPeerPort(peerTls, listenPeerUrls) !== undefined).toBe(isOpen)
+  expect(openPeerUrls(configOf(urls, ...words)).length > 0).toBe(isOpen)
 })
 
 test('the warning names the open URLs and what closes them', async () => {

@@ -18,7 +18,7 @@ export const ACCESS_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: 'While authentication is enabled, require a login for metrics, statistics and the status too, and root for changing the log level. /health, /version and the addresses of the members stay open.',
+    help: 'While authentication is enabled, require a login for metrics, statistics and the status too. /health, /version and the addresses of the members stay open.',
   },
   enforceLogin: {
     flag: 'enforce-login',
@@ -28,5 +28,14 @@ export const ACCESS_ROWS = {
     fallback: 'false',
     scope: 'member',
     help: 'Keep authentication enabled. At startup, enable it if it is off, and revoke the permissions of guests if they have access to all keys. Requests to disable it are refused. Needs --initial-root-token-hash; muster init writes both.',
+  },
+  allowInsecureUrls: {
+    flag: 'allow-insecure-urls',
+    kind: 'urls',
+    group: 'Access',
+    placeholder: 'URLS',
+    fallback: '',
+    scope: 'member',
+    help: 'Listen URLs that may serve without the TLS or the certificates that other options ask for, such as an http URL on loopback beside --client-cert-auth. Without this, such a member or proxy does not start. List a peer URL here if a firewall protects it instead of certificates.',
   },
 } as const satisfies Readonly<Record<string, Option>>

@@ -86,9 +86,9 @@ export const MEMBER_ROWS = {
     group: 'Member',
     placeholder: 'HOSTS',
     fallback: '',
-    fallbackNote: 'any, except for browsers on loopback',
+    fallbackNote: 'any, except for browsers without a login',
     scope: 'member',
-    help: 'The host names that clients may use in requests without TLS: a comma-separated list, or * for all. This keeps out web pages that point a DNS name of their own at this member. Without it, a browser that connects on loopback must use an IP address, localhost, the name of the machine or an advertised name.',
+    help: 'The host names that clients may use in requests without TLS: a comma-separated list, or * for all. This keeps out web pages that point a DNS name of their own at this member. Without it, a browser without a login must use an IP address, localhost, the name of the machine, an advertised name or a name in the certificate.',
   },
   listenMetricsUrls: {
     flag: 'listen-metrics-urls',

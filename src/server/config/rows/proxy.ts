@@ -12,7 +12,7 @@ export const PROXY_ROWS = {
     fallback: 'off',
     choices: ['off', 'on', 'readonly'],
     scope: 'member',
-    help: 'Run as a member (off), as a proxy for the members (on), or as a proxy that passes on reads only (readonly). A data directory that was used by a member or a proxy stays in that role, whatever this option says.',
+    help: 'Run as a member (off), as a proxy for the members (on), or as a proxy that passes on reads only (readonly). A data directory that was used by a member or a proxy stays in that role, whatever this option says; with readonly, that of a member is refused.',
   },
   proxyConnection: {
     flag: 'proxy-connection',
