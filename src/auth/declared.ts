@@ -8,6 +8,7 @@ import type { AuthPut } from '../store/commands/command.ts'
 import { change, type Decision, RECORDS_MAX, type Refused, refuse, refuseAnother } from './decision.ts'
 import { type AuthRecords, GUEST, putRole, putUser, ROOT, sortedNames } from './records.ts'
 import { refuseBuiltIn } from './roles.ts'
+import { refuseNestedServices } from './services.ts'
 import { revokingAll } from './tokens.ts'
 
 export interface Declared extends AccessJson {
@@ -42,6 +43,22 @@ export function decideDeclared(records: AuthRecords, declared: Declared, asker: 
   }
   const builtIn = [...roles.keys()].find((name) => records.isBuiltIn(name))
   if (builtIn !== undefined) return refuseBuiltIn(builtIn)
+
+  const added = new Set([...roles.keys()].filter((name) => records.role(name) === undefined))
+  const nested = refuseNestedServices(
+    [...new Set([...records.roleNames(), ...roles.keys()])].filter(exists).map((role) => ({
+      role,
+      write: (roles.get(role) ?? records.role(role)?.permissions.kv)?.write ?? null,
+      isNew: added.has(role),
+    })),
+  )
+  if (nested !== undefined) return nested
+  // A deleted role may still stand in the records of its holders. They must not get a new one of that name.
+  for (const user of added.size === 0 ? [] : records.userNames()) {
+    const held = records.user(user)?.roles ?? []
+    const kept = held.filter((role) => !added.has(role))
+    if (kept.length < held.length && !users.has(user) && !gone.users.has(user)) users.set(user, kept)
+  }
 
   const puts: AuthPut[] = []
   for (const { role, read, write } of roles.values()) {

@@ -22,13 +22,22 @@ export interface UserInput {
  *
  * @param name Of the URL.
  * @param hash Of the password that the body holds. Any other text serves as well to learn whether there is a change.
+ * @param prevExist muster's addition: whether the user has to exist, or must not.
  */
-export function decideUserPut(records: AuthRecords, name: string, input: UserInput, hash: string): Decision {
+export function decideUserPut(
+  records: AuthRecords,
+  name: string,
+  input: UserInput,
+  hash: string,
+  prevExist?: boolean,
+): Decision {
   if (input.user !== name) return refuse(400, 'User JSON name does not match the name in the URL')
   if (TOKEN_PATTERN.test(input.password)) return refuse(400, 'auth: A token cannot be set as a password')
   const grants = isGiven(input.grant) || isGiven(input.revoke)
   if (grants && isGiven(input.roles)) return refuse(400, 'User JSON contains both roles and grant/revoke')
   const old = records.user(name)
+  if (prevExist === false && old !== undefined) return refuse(409, `auth: User ${name} already exists.`)
+  if (prevExist === true && old === undefined) return refuse(404, `auth: User ${name} does not exist.`)
   if (!grants && (isGiven(input.roles) || old === undefined)) return create(records, input, hash, old)
   return old === undefined ? refuse(404, `auth: User ${name} does not exist.`) : update(old, input, hash)
 }

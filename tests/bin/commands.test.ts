@@ -153,11 +153,11 @@ test('a value from standard input keeps its bytes', async () => {
   expect([code, node.value]).toEqual([0, bytes.toString()])
 })
 
-test('a change of password that makes a user says so, and fails', async () => {
+test('a change of password creates no user', async () => {
   expect(await withInput(['user', 'passwd', 'nobody'], 'secret\n')).toEqual({
     code: 1,
     stdout: 'New password: \n',
-    stderr: 'User nobody was not there, and the server has made it\n',
+    stderr: 'auth: User nobody does not exist.\n',
   })
 })
 

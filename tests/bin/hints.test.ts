@@ -61,7 +61,7 @@ test('auth enable says what guests may still do, its advice works, and a missing
   const url = (await startCluster({ members: 1 })).urls.join()
   await muster(url, 'user add root:secret')
   const cure = "-u root role revoke guest --path '/*' --readwrite"
-  expect(await muster(url, 'auth enable')).toEqual({
+  expect(await muster(url, 'auth enable --keep-guest-access')).toEqual({
     code: 0,
     stdout: 'Authentication Enabled\n',
     stderr: `muster: hint: guests (clients that do not log in) may still read and write /*. To stop that: muster ${cure}\n`,

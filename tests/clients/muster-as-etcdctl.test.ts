@@ -75,7 +75,10 @@ async function compare(theirs: Server, ours: Server, commands: readonly Command[
   for (const command of commands) {
     // Only with muster can users change their own password (COMPATIBILITY.md).
     if (command.args.includes('--version') || command.args.join(' ') === '-u ann:annpw user passwd ann') continue
-    const [expected, found] = await Promise.all([run(theirs, command), run(ours, command, MUSTER)])
+    // muster replaces no password by `user add`, and leaves guests their keys only on request (COMPATIBILITY.md).
+    if (command.args.join(' ') === 'user add ann:other') continue
+    const own = command.args.join(' ') === 'auth enable' ? { args: [...command.args, '--keep-guest-access'] } : command
+    const [expected, found] = await Promise.all([run(theirs, command), run(ours, own, MUSTER)])
     const wanted = command.args[0] === 'member' ? comparable(expected).replace(NO_REASON, REASON) : comparable(expected)
     expect.soft(comparable(found), command.args.join(' ')).toBe(wanted)
   }

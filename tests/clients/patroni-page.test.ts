@@ -27,7 +27,6 @@ test.skipIf(patroniVersion() === undefined)(
     if (a === undefined || b === undefined || c === undefined) throw new Error('three were planned')
     expect(hosts).toHaveLength(machines.length)
     await a.run('muster user add root:ROOT-PASSWORD; muster auth enable')
-    await a.run("muster --username root:ROOT-PASSWORD role revoke guest --path '/*' --readwrite")
     await a.run(login)
 
     const folder = await makeScratchDir()

@@ -99,6 +99,29 @@ test('an administrator turns users on, makes a role and a user, changes both, an
   expect((await ask(url, 'PUT', '/v2/keys/a', '', { value: '1' })).status).toBe(201)
 })
 
+test('enabling closes the keys to guests, and an open peer port has to be confirmed', async () => {
+  const { urls } = await startCluster({ members: 1 })
+  const [url = ''] = urls
+  const everything = { kv: { read: ['/*'], write: ['/*'] } }
+  await ask(url, 'PUT', '/v2/auth/roles/guest', '', { role: 'guest', permissions: everything })
+  await ask(url, 'PUT', '/v2/auth/users/root', '', { user: 'root', password: 'r' })
+  const page = await openConsole(url, '#/users')
+  await page.route('**/muster/v1/cluster', async (route) => {
+    const cluster = await (await route.fetch()).json()
+    await route.fulfill({ json: { ...cluster, members: [{ ...cluster.members[0], isPeerPortOpen: true }] } })
+  })
+  const dialog = page.getByRole('dialog')
+  await page.getByRole('button', { name: 'Enable' }).click()
+  for (const name of ['password', 'again']) await dialog.locator(`input[name=${name}]`).fill('r')
+  await dialog.getByRole('button', { name: 'Enable' }).click()
+  await dialog.getByText('could bypass every login').waitFor()
+  expect((await ask(url, 'GET', '/v2/keys/')).status).toBe(200)
+  await dialog.getByLabel('admits only the members').check()
+  await dialog.getByRole('button', { name: 'Enable' }).click()
+  await page.getByText('Authentication is enabled').waitFor()
+  expect((await ask(url, 'GET', '/v2/keys/')).status).toBe(401)
+})
+
 test('a console that is read-only offers no change', async () => {
   const { urls } = await startCluster({ members: 1, args: ['--console', 'read-only'] })
   const page = await openConsole(urls[0] ?? '', '#/users')

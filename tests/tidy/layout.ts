@@ -229,6 +229,11 @@ export interface ImportException {
 export const IMPORT_EXCEPTIONS: readonly ImportException[] = [
   {
     from: 'bin/',
+    to: 'src/auth/procedures.ts',
+    reason: 'the tool and the console have to change users and roles by the same safe steps',
+  },
+  {
+    from: 'bin/',
     to: 'src/auth/token-text.ts',
     reason: "muster init makes root's first token before any member runs: both have to hash it alike",
   },

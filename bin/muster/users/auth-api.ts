@@ -4,14 +4,24 @@
  * Owns: which answers are an error, and their sentences. Leaves to others: the way to a server (cluster).
  */
 import type { Command } from 'commander'
+import { type AuthClient, type AuthPath, type PeerPort, UPDATE_ONLY } from '../../../src/auth/procedures.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { messageIn } from '../cluster/members.ts'
 import { Cluster, parseJson, type Question } from '../etcdctl/cluster.ts'
 import { CommandFailed, plain, STATUS } from '../etcdctl/failures.ts'
 import { pathUrl } from '../etcdctl/go-url.ts'
 
+class RequestRefused extends CommandFailed {
+  readonly httpStatus: number
+
+  constructor(httpStatus: number, message: string) {
+    super(STATUS.wrong, message)
+    this.httpStatus = httpStatus
+  }
+}
+
 /** The users, roles and switch of one cluster. Bind it with `await using`. */
-export class AuthApi {
+export class AuthApi implements AuthClient {
   readonly #cluster: Cluster
 
   private constructor(cluster: Cluster) {
@@ -25,24 +35,35 @@ export class AuthApi {
     return new AuthApi(cluster)
   }
 
-  /** A user, a role, or all of them where `name` is empty. @throws CommandFailed. */
-  read(what: 'users' | 'roles', name: string): Promise<unknown> {
-    return this.#ask({ method: 'GET', target: pathUrl('auth', what, name) })
-  }
-
-  /** Changes a user, a role, or the switch. @throws CommandFailed. */
-  change(method: 'PUT' | 'DELETE', what: 'users' | 'roles' | 'enable', name: string, body?: object): Promise<unknown> {
+  /** @throws CommandFailed. */
+  request(
+    method: 'GET' | 'PUT' | 'DELETE',
+    [section, name = '']: AuthPath,
+    body?: object,
+    query = '',
+  ): Promise<unknown> {
     const json = body === undefined ? {} : { body: JSON.stringify(body), json: true }
-    return this.#ask({ method, target: pathUrl('auth', what, name), ...json })
+    return this.#ask({ method, target: pathUrl('auth', section, name) + query, ...json })
   }
 
-  /** Changes a user that there is. @throws CommandFailed, also when the server has made it by that. */
+  statusOf(error: unknown): number | undefined {
+    return error instanceof RequestRefused ? error.httpStatus : undefined
+  }
+
+  /** Changes a user that exists. @throws CommandFailed, also when an older server has created it instead. */
   async changeUser(name: string, body: object): Promise<void> {
+    const target = pathUrl('auth', 'users', name) + UPDATE_ONLY
     const made = `User ${name} was not there, and the server has made it`
-    await this.#ask(
-      { method: 'PUT', target: pathUrl('auth', 'users', name), body: JSON.stringify(body), json: true },
-      made,
-    )
+    await this.#ask({ method: 'PUT', target, body: JSON.stringify(body), json: true }, made)
+  }
+
+  /** @throws CommandFailed. */
+  async peerPorts(): Promise<readonly PeerPort[]> {
+    const cluster = await this.#ask({ method: 'GET', target: '/muster/v1/cluster' }).catch((error: unknown) => {
+      if (this.statusOf(error) !== 404) throw error
+      return this.#ask({ method: 'GET', target: '/v2/members' })
+    })
+    return (cluster as { readonly members: readonly PeerPort[] }).members
   }
 
   /** False, and nothing is done: whoever is logged in is somebody else, or the server does not say. @throws CommandFailed. */
@@ -69,7 +90,7 @@ export class AuthApi {
     try {
       const { status, text } = await this.#cluster.ask(question)
       if (status === 201 && whenMade !== undefined) throw new CommandFailed(STATUS.wrong, whenMade)
-      if (status !== 200 && status !== 201) throw new CommandFailed(STATUS.wrong, messageIn(text))
+      if (status !== 200 && status !== 201) throw new RequestRefused(status, messageIn(text))
       return text.trim() === '' ? {} : parseJson(text)
     } catch (error) {
       throw plain(error)

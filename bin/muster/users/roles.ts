@@ -1,11 +1,12 @@
 /**
- * `muster role` and `muster auth`: what roles may touch, and whether it counts, as etcdctl does it.
+ * `muster role`: what roles may touch, as etcdctl does it.
  *
- * Owns: the eight commands, their flags and sentences.
+ * Owns: the six commands, their flags and sentences.
  */
 
 import { isDeepStrictEqual } from 'node:util'
 import type { Command } from 'commander'
+import { createRole, deleteRole } from '../../../src/auth/procedures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { collect } from '../cli/go-values.ts'
@@ -15,6 +16,7 @@ import { acting, command, examples, group } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 import { cleanPath } from '../etcdctl/go-url.ts'
 import { AuthApi } from './auth-api.ts'
+import { addAuthCommands } from './authentication.ts'
 
 interface RoleFlags extends ConnectionFlags {
   readonly path?: readonly string[]
@@ -42,7 +44,7 @@ export function addRoleCommands(program: Command): void {
     .addHelpText('after', examples('role get reader'))
     .action(acting(get))
   command(role, 'list', 'list all roles').addHelpText('after', examples('role list')).action(acting(list))
-  command(role, 'remove', 'remove a role', '<role>')
+  command(role, 'remove', 'remove a role, and revoke it from its users', '<role>')
     .addHelpText('after', examples('role remove reader'))
     .action(acting(remove))
   for (const verb of ['grant', 'revoke'] as const) {
@@ -60,34 +62,25 @@ export function addRoleCommands(program: Command): void {
       .addHelpText('after', examples(`role ${verb} reader --dir /services --read`))
       .action(acting((made) => changePermissions(made, verb)))
   }
-  const auth = group(program, 'auth', 'enable or disable authentication')
-  command(auth, 'enable', 'enable authentication; the user root must exist')
-    .addHelpText(
-      'after',
-      `\nClients that do not log in have the role guest, which at first may read and write all keys.\n${examples('user add root', 'auth enable', "-u root role revoke guest --path '/*' --readwrite")}`,
-    )
-    .action(acting((made) => turn(made, true)))
-  command(auth, 'disable', 'disable authentication: every client may do everything')
-    .addHelpText('after', examples('-u root auth disable'))
-    .action(acting((made) => turn(made, false)))
+  addAuthCommands(program)
 }
 
 async function add(made: Command): Promise<void> {
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
-  const isThere = await api.read('roles', name).then(
-    () => true,
-    () => false,
-  )
-  if (isThere) throw new CommandFailed(STATUS.wrong, `Role ${name} already exists`)
-  await api.change('PUT', 'roles', name, { role: name, permissions: NO_PERMISSIONS })
+  const formerHolders = await createRole(api, name).catch((error: unknown) => {
+    throw api.statusOf(error) === 409 || name === 'root'
+      ? new CommandFailed(STATUS.wrong, `Role ${name} already exists`)
+      : error
+  })
   printLine(`Role ${name} created`)
+  if (formerHolders.length > 0) hint(`an earlier role of this name was revoked from ${formerHolders.join(', ')}`)
 }
 
 async function get(made: Command): Promise<void> {
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
-  const { role = '', permissions } = (await api.read('roles', name)) as RoleJson
+  const { role = '', permissions } = (await api.request('GET', ['roles', name])) as RoleJson
   const lines = (patterns?: Patterns): readonly string[] => (patterns ?? []).map((one) => `\t${printable(one)}`)
   const { read, write } = permissions?.kv ?? {}
   print([`Role: ${printable(role)}`, 'KV Read:', ...lines(read), 'KV Write:', ...lines(write)].join('\n'))
@@ -96,14 +89,14 @@ async function get(made: Command): Promise<void> {
 async function list(made: Command): Promise<void> {
   if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
   await using api = await AuthApi.open(made)
-  const { roles } = (await api.read('roles', '')) as { readonly roles?: readonly RoleJson[] | null }
+  const { roles } = (await api.request('GET', ['roles'])) as { readonly roles?: readonly RoleJson[] | null }
   for (const { role = '' } of roles ?? []) printLine(role)
 }
 
 async function remove(made: Command): Promise<void> {
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
-  await api.change('DELETE', 'roles', name)
+  await deleteRole(api, name)
   printLine(`Role ${name} removed`)
 }
 
@@ -115,8 +108,8 @@ async function changePermissions(made: Command, verb: 'grant' | 'revoke'): Promi
   const kv = rights(flags, [...new Set([...(flags.path ?? (flags.dir ? [] : [''])), ...below])].map(checkedPath))
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
-  const before = await api.read('roles', name)
-  const after = await api.change('PUT', 'roles', name, { role: name, permissions: NO_PERMISSIONS, [verb]: { kv } })
+  const before = await api.request('GET', ['roles', name])
+  const after = await api.request('PUT', ['roles', name], { role: name, permissions: NO_PERMISSIONS, [verb]: { kv } })
   const unchanged = isDeepStrictEqual(before, after)
   printLine(
     `${unchanged ? `Role unchanged; already ${verb === 'grant' ? 'granted' : 'revoked'}` : ''}Role ${name} updated`,
@@ -136,32 +129,6 @@ function rights({ read, write, readwrite }: RoleFlags, paths: readonly string[])
     throw new CommandFailed(STATUS.wrong, 'Please specify exactly one of --read, --write or --readwrite')
   }
   return { read: write === true ? null : paths, write: read === true ? null : paths }
-}
-
-async function turn(made: Command, on: boolean): Promise<void> {
-  if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
-  await using api = await AuthApi.open(made)
-  // Asked first: afterwards only root may read a role.
-  const { read = [], write = [] } = on ? await rightsOfGuests(api) : {}
-  await api.change(on ? 'PUT' : 'DELETE', 'enable', '')
-  printLine(`Authentication ${on ? 'Enabled' : 'Disabled'}`)
-  for (const path of new Set([...(write ?? []), ...(read ?? [])])) {
-    const verbs = [...(read?.includes(path) ? ['read'] : []), ...(write?.includes(path) ? ['write'] : [])]
-    const quoted = `'${path.replaceAll("'", `'\\''`)}'`
-    hint(
-      `guests (clients that do not log in) may still ${verbs.join(' and ')} ${path}. To stop that: muster -u root role revoke guest --path ${quoted} --${verbs.join('')}`,
-    )
-  }
-}
-
-/** If there is no role `guest` yet, enabling authentication creates it with access to all keys. */
-async function rightsOfGuests(api: AuthApi): Promise<{ readonly read?: Patterns; readonly write?: Patterns }> {
-  try {
-    return ((await api.read('roles', 'guest')) as RoleJson).permissions?.kv ?? {}
-  } catch (error) {
-    if (error instanceof CommandFailed) return { read: ['/*'], write: ['/*'] }
-    throw error
-  }
 }
 
 function nameIn(made: Command): string {

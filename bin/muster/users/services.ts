@@ -10,7 +10,7 @@ import { counted, print, withClient } from '../config/run.ts'
 import { examples } from '../etcdctl/command.ts'
 import { ask, type RoleAnswer } from './access-api.ts'
 import { serviceAccess } from './access-file.ts'
-import { addToken, type TokenFlags, withTokenOptions } from './tokens.ts'
+import { addIfMissing, addToken, type TokenFlags, withTokenOptions } from './tokens.ts'
 
 interface Service {
   readonly name: string
@@ -22,6 +22,7 @@ interface Service {
 const ADD_HELP = `
 The user NAME may register below /services/NAME, find all services, read /config/NAME and join the rollout group NAME.
 The user and the group of production/api are called production.api. Run it again to get another token.
+No service may be below another: shop and shop/admin exclude each other.
 
 Examples:
   muster service add shop --out shop.json
@@ -34,7 +35,10 @@ export function addServiceCommands(program: Command): void {
     .argument('<NAME>', 'the name under which it registers')
     .addHelpText('after', ADD_HELP)
     .action((name: string, flags: TokenFlags) =>
-      withClient(add, (client, options) => addToken(client, options, serviceUser(name), flags, serviceAccess(name))),
+      withClient(add, (client, options) => {
+        const access = serviceAccess(name)
+        return addToken(client, options, serviceUser(name), flags, () => addIfMissing(client, access, 'at least'))
+      }),
     )
   const list = service
     .command('list')

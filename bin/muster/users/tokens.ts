@@ -7,14 +7,16 @@
 
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
-import type { AccessJson, TokenJson } from '../../../src/api.ts'
+import type { AccessChangeJson, AccessJson, TokenJson } from '../../../src/api.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
+import { ApiError } from '../../../src/client/errors.ts'
 import type { ClientOptions } from '../../../src/client/options.ts'
 import { connectionText, readConnection } from '../../../src/client/transport/connection-file.ts'
 import { withFiles } from '../../../src/client/transport/credentials.ts'
 import { isTokenExpiring } from '../../../src/platform/expiry.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { Draft, replaceFile } from '../../../src/platform/replace-file.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { collect } from '../cli/go-values.ts'
@@ -28,7 +30,12 @@ export interface TokenFlags {
   readonly role?: readonly string[]
 }
 
+/** `at least`: an existing user may have been given further roles. */
+type RoleMatch = 'exactly' | 'at least'
+
 const TTL_SECONDS_MAX = 100 * 365 * 86_400
+/** Each further attempt means that somebody else has changed access meanwhile. */
+const ATTEMPTS_MAX = 200
 
 const ADD_HELP = `
 The token is shown once. It works as a Bearer token, as Consul's token, and as the password of its user.
@@ -45,12 +52,17 @@ export function addTokenCommands(program: Command): void {
   const add = withTokenOptions(token.command('add'))
     .description('make a token for a user')
     .argument('<USER>', 'the user that the token logs in as')
-    .option('--role <ROLE>', 'if USER does not exist, create it with this role; may be repeated', collect)
+    .option(
+      '--role <ROLE>',
+      'create USER with this role; if USER exists, it must have exactly these roles; may be repeated',
+      collect,
+    )
     .addHelpText('after', ADD_HELP)
     .action((user: string, flags: TokenFlags) =>
-      withClient(add, (client, options) =>
-        addToken(client, options, user, flags, flags.role && { users: [{ user, roles: flags.role }], roles: [] }),
-      ),
+      withClient(add, (client, options) => {
+        const access = flags.role && { users: [{ user, roles: flags.role }], roles: [] }
+        return addToken(client, options, user, flags, access && (() => addIfMissing(client, access, 'exactly')))
+      }),
     )
   const list = token
     .command('list')
@@ -94,12 +106,12 @@ export async function addToken(
   { endpoints, tls = {} }: ClientOptions,
   user: string,
   { ttl, note, out }: TokenFlags,
-  access: AccessJson | undefined,
+  addUser: (() => Promise<void>) | undefined,
 ): Promise<number> {
   // First: a token that cannot be saved is lost.
   if (out !== undefined && existsSync(out)) readConnection(out)
   if (out !== undefined) await (await Draft.open(out))[Symbol.asyncDispose]()
-  if (access !== undefined) await addIfMissing(client, user, access)
+  await addUser?.()
   const { token, id, expiration } = await ask<TokenJson & { token: string }>(client, 'POST', 'tokens', {
     user,
     ttl,
@@ -115,19 +127,52 @@ export async function addToken(
   return EXIT.done
 }
 
-async function addIfMissing(client: ClusterClient, user: string, access: AccessJson): Promise<void> {
-  const { changes } = await askForAccess(client, { ...access, dryRun: true })
-  const lacking = changes.find(({ action, gains }) => action === 'changed' && gains.length > 0)
-  if (lacking !== undefined) {
-    throw new RangeError(
-      `the ${lacking.kind} ${lacking.name} exists without ${lacking.gains[0]}: grant that, or run muster token add ${user} to use it as it is`,
-    )
+/**
+ * Adds the user and the roles of `access`, and changes none that exist. A token has all rights of its user, so an existing user has to match.
+ */
+export async function addIfMissing(client: ClusterClient, access: AccessJson, match: RoleMatch): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    const { index, changes } = await askForAccess(client, { ...access, dryRun: true })
+    const changeOf = (kind: string, name: string): AccessChangeJson | undefined =>
+      changes.find((change) => change.kind === kind && change.name === name)
+    const users = access.users.filter(({ user }) => changeOf('user', user)?.action === 'added')
+    const roles = access.roles.filter(({ role }) => changeOf('role', role)?.action === 'added')
+    const mismatch = mismatchOf(access, changeOf, match)
+    if (mismatch !== undefined) {
+      const command = commandLine(['muster', 'token', 'add', ...access.users.map(({ user }) => user)])
+      throw new RangeError(`${mismatch}, or run ${command} to use it as it is`)
+    }
+    if (users.length + roles.length === 0) return
+    try {
+      // With the index, so that a user whom somebody has added meanwhile is not overwritten.
+      await askForAccess(client, { users, roles, prevIndex: index })
+      return
+    } catch (error) {
+      if (!(error instanceof ApiError) || error.status !== 412 || attempt === ATTEMPTS_MAX) throw error
+    }
   }
-  const isNew = (kind: string, name: string): boolean =>
-    changes.some((change) => change.kind === kind && change.name === name && change.action === 'added')
-  const users = access.users.filter((one) => isNew('user', one.user))
-  const roles = access.roles.filter(({ role }) => isNew('role', role))
-  if (users.length + roles.length > 0) await askForAccess(client, { users, roles })
+}
+
+function mismatchOf(
+  { users, roles }: AccessJson,
+  changeOf: (kind: string, name: string) => AccessChangeJson | undefined,
+  match: RoleMatch,
+): string | undefined {
+  for (const { user } of users) {
+    const { action, gains = [], losses = [] } = changeOf('user', user) ?? {}
+    if (action === 'added') continue
+    // The user may still name a deleted role, which must not return to its old tokens.
+    const added = roles.filter(({ role }) => changeOf('role', role)?.action === 'added')
+    const [lacking] = [...gains, ...added.map(({ role }) => `role ${role}`)]
+    if (lacking !== undefined) return `the user ${user} exists without ${lacking}: grant that`
+    if (match === 'exactly' && losses.length > 0)
+      return `the user ${user} also has ${losses.join(', ')}, and so would its token: choose another name`
+  }
+  for (const { role } of roles) {
+    const { action, gains = [] } = changeOf('role', role) ?? {}
+    if (action === 'changed' && gains.length > 0) return `the role ${role} exists without ${gains[0]}: grant that`
+  }
+  return undefined
 }
 
 async function show(client: ClusterClient, user: string | undefined, isJson = false): Promise<number> {

@@ -6,6 +6,8 @@
 
 import process from 'node:process'
 import type { Command } from 'commander'
+import { CREATE_ONLY, rightsOf, userExists } from '../../../src/auth/procedures.ts'
+import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { collect } from '../cli/go-values.ts'
 import { printLine } from '../cli/output.ts'
@@ -60,15 +62,19 @@ async function add(made: Command): Promise<void> {
   await using api = await AuthApi.open(made)
   const colon = given.indexOf(':')
   const user = colon < 0 ? given : given.slice(0, colon)
+  if (await userExists(api, user)) {
+    const cure = commandLine(['muster', 'user', 'passwd', user])
+    throw new CommandFailed(STATUS.wrong, `User ${user} already exists. To change its password, run: ${cure}`)
+  }
   const password = colon < 0 ? await askPassword('New password: ', process.stdout) : given.slice(colon + 1)
-  await api.change('PUT', 'users', user, named(user, password))
+  await api.request('PUT', ['users', user], named(user, password), CREATE_ONLY)
   printLine(`User ${user} created`)
 }
 
 async function get(made: Command): Promise<void> {
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
-  const { user = '', roles } = (await api.read('users', name)) as UserJson
+  const { user = '', roles } = (await api.request('GET', ['users', name])) as UserJson
   // etcdctl tries them as names first, and an empty name stays for each that is a whole role. Scripts that cut lines by blanks know.
   const empty = (roles ?? []).filter((role) => typeof role !== 'string').map(() => '')
   const names = (roles ?? []).map((role) => (typeof role === 'string' ? role : role.role))
@@ -78,14 +84,14 @@ async function get(made: Command): Promise<void> {
 async function list(made: Command): Promise<void> {
   if (made.args.length > 0) throw new CommandFailed(STATUS.wrong, 'No arguments accepted')
   await using api = await AuthApi.open(made)
-  const { users } = (await api.read('users', '')) as { readonly users?: readonly UserJson[] | null }
+  const { users } = (await api.request('GET', ['users'])) as { readonly users?: readonly UserJson[] | null }
   for (const { user = '' } of users ?? []) printLine(user)
 }
 
 async function remove(made: Command): Promise<void> {
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
-  await api.change('DELETE', 'users', name)
+  await api.request('DELETE', ['users', name])
   printLine(`User ${name} removed`)
 }
 
@@ -94,6 +100,11 @@ async function changeRoles(made: Command, verb: 'grant' | 'revoke'): Promise<voi
   if (roles.length === 0) throw new CommandFailed(STATUS.wrong, 'No roles specified; please use `--roles`')
   const name = nameIn(made)
   await using api = await AuthApi.open(made)
+  // The server would grant a role that does not exist, and the user would get whichever role is given that name later.
+  for (const role of verb === 'grant' && (await userExists(api, name)) ? roles : []) {
+    if ((await rightsOf(api, role)) === undefined)
+      throw new CommandFailed(STATUS.wrong, `Role ${role} does not exist: create it first with muster role add`)
+  }
   await api.changeUser(name, { user: name, roles: null, [verb]: roles })
   printLine(`User ${name} updated`)
 }
@@ -110,7 +121,7 @@ async function changePassword(made: Command): Promise<void> {
   const password = await askPassword('New password: ', process.stdout)
   await api.changeUser(name, named(name, password)).catch(async (error: unknown) => {
     // The v2 API lets only root change a password.
-    const isDenied = error instanceof Error && error.message.includes('Insufficient credentials')
+    const isDenied = api.statusOf(error) === 401
     if (!isDenied || !(await api.changeOwnPassword(name, password))) throw error
   })
   printLine('Password updated')

@@ -4,6 +4,16 @@
  * Owns: its requests, and their answers as sentences. Leaves to others: errors and logins (`api/http.ts`).
  */
 import { BUILT_IN_ROLES, type TokenJson } from '../../../src/api.ts'
+import {
+  type AuthClient,
+  CREATE_ONLY,
+  createRole,
+  deleteRole,
+  membersWithOpenPeerPort,
+  type PeerPort,
+  UPDATE_ONLY,
+  userExists,
+} from '../../../src/auth/procedures.ts'
 import { ApiError, type Ask, askJson, type Cluster, open } from '../../api/http.ts'
 import type { Patterns, Role } from './rights.ts'
 
@@ -57,13 +67,14 @@ export interface UserChange {
 }
 
 export async function makeUser(of: Cluster, user: string, password: string, roles: readonly string[]): Promise<void> {
+  if (await userExists(authClient(of), user)) throw new Error(`The user ${user} already exists.`)
   const hasRoles = roles.length > 0
-  const response = await put(of, `users/${encodeURIComponent(user)}`, {
+  const response = await put(of, `users/${encodeURIComponent(user)}${CREATE_ONLY}`, {
     user,
     password,
     ...(hasRoles ? { roles } : {}),
   })
-  // With roles the API takes none but a new user. Without, it cannot tell a new one from a new password.
+  // Without roles, etcd and older members cannot tell a new user from a new password.
   if (!hasRoles && response.status !== MADE)
     throw new Error(`Somebody else has just created ${user}. That user now has this password.`)
 }
@@ -72,7 +83,7 @@ export async function makeUser(of: Cluster, user: string, password: string, role
 export async function changeUser(of: Cluster, user: string, change: UserChange): Promise<void> {
   const { password, grant, revoke } = change
   if (password === '' && grant.length === 0 && revoke.length === 0) return
-  const response = await put(of, `users/${encodeURIComponent(user)}`, { user, password, grant, revoke })
+  const response = await put(of, `users/${encodeURIComponent(user)}${UPDATE_ONLY}`, { user, password, grant, revoke })
   if (response.status === MADE)
     throw new Error(`${user} was deleted in the meantime, and has now been recreated without roles.`)
 }
@@ -86,7 +97,7 @@ export interface Rights {
 }
 
 export async function makeRole(of: Cluster, role: string, rights: Rights): Promise<void> {
-  await put(of, `roles/${encodeURIComponent(role)}`, { role, permissions: { kv: rights } })
+  await createRole(authClient(of), role, rights)
 }
 
 /** Gives a role what it lacks, and takes what it should not have: what somebody else added meanwhile stays. */
@@ -103,12 +114,34 @@ function without(list: Patterns, others: Patterns): readonly string[] {
 }
 
 export async function remove(of: Cluster, what: 'users' | 'roles', name: string): Promise<void> {
-  await ask(of, `${what}/${encodeURIComponent(name)}`, { method: 'DELETE' })
+  if (what === 'roles') await deleteRole(authClient(of), name)
+  else await ask(of, `users/${encodeURIComponent(name)}`, { method: 'DELETE' })
 }
 
 /** Enables or disables authentication. */
 export async function setOn(of: Cluster, isOn: boolean): Promise<void> {
   await ask(of, 'enable', { method: isOn ? 'PUT' : 'DELETE' })
+}
+
+/** The names of the members whose peer port lets a stranger bypass every login. */
+export async function readOpenPeerPorts(of: Cluster): Promise<readonly string[]> {
+  type Members = { readonly members: readonly PeerPort[] }
+  const { members } = await askJson<Members>(of, 'muster/v1/cluster').catch((error: unknown) => {
+    if (!(error instanceof ApiError) || error.status !== 404) throw error
+    return askJson<Members>(of, 'v2/members')
+  })
+  return membersWithOpenPeerPort(members)
+}
+
+export function authClient(of: Cluster): AuthClient {
+  return {
+    request: async (method, [section, name], json, query = '') => {
+      const path = name === undefined ? section : `${section}/${encodeURIComponent(name)}`
+      const response = await ask(of, path + query, { method, json })
+      return method === 'GET' ? response.json() : undefined
+    },
+    statusOf: (error) => (error instanceof ApiError ? error.status : undefined),
+  }
 }
 
 function put(of: Cluster, path: string, json: unknown): Promise<Response> {

@@ -5,10 +5,11 @@
  */
 
 import { useSignal } from '@preact/signals'
+import { closeToGuests, userExists } from '../../../src/auth/procedures.ts'
 import { failureOf } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster, isReadOnly, logIn } from '../../state.ts'
-import { type Book, changeUser, makeRole, makeUser, setOn } from './book.ts'
+import { authClient, type Book, changeUser, makeUser, readOpenPeerPorts, setOn } from './book.ts'
 import { FormDialog, NewPassword, passwordIn } from './form-dialog.tsx'
 import { GUEST, ROOT } from './rights.ts'
 import type { SectionProps } from './users.tsx'
@@ -49,27 +50,37 @@ interface QuestionProps {
   readonly onClose: () => void
 }
 
-/** What requests without a login may do from then on. Enabling authentication makes a role that may do everything where there is none. */
+/** What requests without a login may do from then on. The first is the default. */
 const GUESTS = [
-  { value: 'everything', says: 'read and change everything, as now' },
-  { value: 'read', says: 'read everything, and change nothing' },
-  { value: 'nothing', says: 'do nothing' },
+  { value: 'nothing', says: 'do nothing', rights: undefined },
+  { value: 'read', says: 'read everything, and change nothing', rights: { read: ['/*'] } },
+  { value: 'everything', says: 'read and change everything, as now', rights: { read: ['/*'], write: ['/*'] } },
 ] as const
 
 function TurnOn({ book, onClose }: QuestionProps) {
   const hasRoot = book.users.some(({ user }) => user === ROOT)
-  const guest = book.roles.find(({ role }) => role === GUEST)
+  const hasGuestRole = book.roles.some(({ role }) => role === GUEST)
+  const openPeerPorts = useSignal<readonly string[]>([])
   const submit = async (fields: FormData): Promise<void> => {
     const of = cluster.value
+    const client = authClient(of)
     const password = passwordIn(fields)
-    if (hasRoot) await changeUser(of, ROOT, { password, grant: [], revoke: [] })
+    if (!fields.has('allow-open-peer-port')) {
+      openPeerPorts.value = await readOpenPeerPorts(of)
+      if (openPeerPorts.value.length > 0) {
+        throw new Error(
+          `The peer port of ${openPeerPorts.value.join(', ')} requires no certificate, so whoever reaches it could bypass every login. Require peer certificates first, or confirm that the port is protected.`,
+        )
+      }
+    }
+    if (hasRoot && (await userExists(client, ROOT))) await changeUser(of, ROOT, { password, grant: [], revoke: [] })
     else await makeUser(of, ROOT, password, [])
-    const guests = fields.get('guests')
-    const limitsGuests = guest === undefined && guests !== 'everything'
+    const rights = GUESTS.find(({ value }) => value === fields.get('guests'))?.rights
     let isPartial = password !== ''
     try {
-      if (limitsGuests) await makeRole(of, GUEST, { read: guests === 'read' ? ['/*'] : [], write: [] })
-      isPartial ||= limitsGuests
+      await closeToGuests(client)
+      isPartial = true
+      if (rights !== undefined) await client.request('PUT', ['roles', GUEST], { role: GUEST, grant: { kv: rights } })
       await setOn(of, true)
     } catch (cause) {
       throw new Error(failureOf(cause, isPartial), { cause })
@@ -86,18 +97,23 @@ function TurnOn({ book, onClose }: QuestionProps) {
         isRequired={!hasRoot}
         of={ROOT}
       />
-      {guest === undefined ? (
+      <fieldset class="boxes">
+        <legend>Guests (requests without a login) may</legend>
+        {GUESTS.map(({ value, says }, at) => (
+          <label key={value}>
+            <input type="radio" name="guests" value={value} defaultChecked={at === 0} />
+            {says}
+          </label>
+        ))}
+      </fieldset>
+      {hasGuestRole && <p>What the role guest allows on particular paths stays allowed.</p>}
+      {openPeerPorts.value.length > 0 && (
         <fieldset class="boxes">
-          <legend>Guests (requests without a login) may</legend>
-          {GUESTS.map(({ value, says }) => (
-            <label key={value}>
-              <input type="radio" name="guests" value={value} defaultChecked={value === 'everything'} />
-              {says}
-            </label>
-          ))}
+          <legend>Peer port</legend>
+          <label>
+            <input type="checkbox" name="allow-open-peer-port" />A firewall or a private network admits only the members
+          </label>
         </fieldset>
-      ) : (
-        <p>Requests without a login can still do what the role guest allows.</p>
       )}
     </FormDialog>
   )

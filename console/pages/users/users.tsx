@@ -59,7 +59,6 @@ function NewUser({ book, onClose }: { readonly book: Book; readonly onClose: () 
   const submit = async (fields: FormData): Promise<void> => {
     const name = String(fields.get('name')).trim()
     if (/[/:]/.test(name)) throw new Error('A name cannot contain "/" or ":".')
-    if (book.users.some(({ user }) => user === name)) throw new Error(`The user ${name} already exists.`)
     await makeUser(cluster.value, name, passwordIn(fields), fields.getAll('role').map(String))
   }
   return (

@@ -72,7 +72,8 @@ export async function authRoutes(app: FastifyInstance, context: RouteContext): P
       const address = request.socket.remoteAddress ?? ''
       const hash: ChangeRequest['hash'] =
         input.password === '' ? undefined : (done) => guard.logins.hash(input.password, address, done)
-      return change(reply, (made) => decideUserPut(records, request.params.name, input, made), hash)
+      const prevExist = prevExistOf(request)
+      return change(reply, (made) => decideUserPut(records, request.params.name, input, made, prevExist), hash)
     })
     app.delete<Named>(`/users/:name${slash}`, FOR_ROOT, ({ params }, reply) =>
       change(reply, () => decideUserDelete(records, params.name)),
@@ -123,6 +124,12 @@ function decoded<T>(request: FastifyRequest, decode: (text: string) => T | undef
   const input = decode(decodeUtf8(bodyOf(request)))
   if (input === undefined) throw new HttpError(400, 'Invalid JSON in request body.')
   return input
+}
+
+function prevExistOf(request: FastifyRequest): boolean | undefined {
+  const text = new URLSearchParams(queryOf(request)).get('prevExist')
+  if (text !== null && text !== 'true' && text !== 'false') throw new HttpError(400, 'prevExist must be true or false')
+  return text === null ? undefined : text === 'true'
 }
 
 /** etcd reads the query when it lists, needs nothing of it, and gives up where it cannot. */

@@ -176,7 +176,6 @@ test('the rights in the manual are enough, and a copy that lacks them names them
       await asRoot(line)
   for (const line of [
     'auth enable',
-    'role revoke guest --path /* --rw',
     'role grant copy --path /web* --read',
     'role grant ci --path /web/* --rw',
     'role grant ci --path /_rollouts/web/* --read',

@@ -173,7 +173,7 @@ test('each trouble with members looks as the page says', async () => {
   await hear(said(d, `${RUN}musterd`))
 
   // Users are on.
-  await a.run('muster user add root:p; muster auth enable; muster -u root:p role revoke guest --path "/*" --readwrite')
+  await a.run('muster user add root:p; muster auth enable')
   await hear(said(a, 'muster get /shown'))
   await a.run('muster -u root:p auth disable')
 

@@ -33,7 +33,7 @@ test('three members are restored from one file, and start as one cluster with th
   const patient = ['--timeout', '30s', '--total-timeout', '60s', '--endpoints', urls.join()]
   await muster('user', 'add', 'root:secret', ...patient)
   // Its standard error has a hint about guests.
-  expect((await startChild(NODE, [MUSTER, 'auth', 'enable', ...patient]).exited).code).toBe(0)
+  expect((await startChild(NODE, [MUSTER, 'auth', 'enable', '--keep-guest-access', ...patient]).exited).code).toBe(0)
 
   const folder = await scratchDir()
   const file = join(folder, 'backup.snap')

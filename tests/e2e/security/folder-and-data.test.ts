@@ -88,7 +88,11 @@ test('a cluster that grew from one is founded once, and restored as one with the
 
 test.for([
   ['with users, by a restore', 'muster service add shop', true],
-  ['whose guests kept their rights, by a restore', 'muster user add root:pw; muster auth enable', true],
+  [
+    'whose guests kept their rights, by a restore',
+    'muster user add root:pw; muster auth enable --keep-guest-access',
+    true,
+  ],
   ['with users, on its own data', 'muster service add shop', false],
 ])('a plain cluster %s, is closed to guests', async ([, commands, isRestored]) => {
   const site = await initCluster(['a'])
