@@ -120,7 +120,7 @@ export const WORD_COMMANDS: readonly Command[] = [
   ...['--debug --no-sync rm --with-value x --with-index 7 /j', '--debug --no-sync rm -r --dir /dd', '--debug ls'].map(
     line,
   ),
-  ...['--debug user list', '--debug --no-sync user add carl:x', '--debug --no-sync role add r', 'user get'].map(line),
+  ...['--debug user list', 'user add carl:x', 'role add r', 'role add a,b', 'role add c', 'user get'].map(line),
   ...[
     '--debug --no-sync role grant r --path /a --rw',
     'role grant r --path a/ --rw',
@@ -136,7 +136,7 @@ export const WORD_COMMANDS: readonly Command[] = [
   ...['user list x', 'member list x', 'auth enable x', 'role list x', 'user grant carl --roles a,b --roles c'].map(
     line,
   ),
-  ...['--debug --no-sync user revoke carl --roles c', 'user get carl:x', 'user remove carl', 'role remove r'].map(line),
+  ...['user revoke carl --roles c', 'user get carl:x', 'user remove carl', 'role remove r'].map(line),
   { args: ['user', 'add', 'dora'], stdin: 'secret\n' },
   { args: ['user', 'passwd', 'dora'], stdin: 'other\n' },
   { args: ['user', 'add', 'emil'], stdin: '' },

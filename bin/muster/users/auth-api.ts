@@ -57,13 +57,12 @@ export class AuthApi implements AuthClient {
     await this.#ask({ method: 'PUT', target, body: JSON.stringify(body), json: true }, made)
   }
 
-  /** @throws CommandFailed. */
   async peerPorts(): Promise<readonly PeerPort[]> {
-    const cluster = await this.#ask({ method: 'GET', target: '/muster/v1/cluster' }).catch((error: unknown) => {
-      if (this.statusOf(error) !== 404) throw error
-      return this.#ask({ method: 'GET', target: '/v2/members' })
-    })
-    return (cluster as { readonly members: readonly PeerPort[] }).members
+    const { status, text } = await this.#cluster.ask({ method: 'GET', target: '/muster/v1/cluster' })
+    // etcd has no such route.
+    if (status === 404) return this.#cluster.members()
+    if (status !== 200) throw new RequestRefused(status, messageIn(text))
+    return (parseJson(text) as { readonly members: readonly PeerPort[] }).members
   }
 
   /** False, and nothing is done: whoever is logged in is somebody else, or the server does not say. @throws CommandFailed. */
