@@ -30,7 +30,7 @@ export function cacheOf(
   kind: string,
   identity: unknown,
   log: AgentLog,
-  connection: ClientOptions = { endpoints: [''] },
+  connection: ClientOptions,
 ): StateCache | undefined {
   if (allowCached === true && !cacheDir) throw new Error('--allow-cached needs --cache-dir')
   if (!cacheDir) return undefined

@@ -14,6 +14,7 @@ export function supervisorOf(flags: GroupFlags & KillFlags, argv: readonly strin
   return new Supervisor({
     program,
     check,
+    log,
     listing: program && outer ? new OuterListing(outer, log) : undefined,
     settings: {
       ...stopSettingsOf(flags),

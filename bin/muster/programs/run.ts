@@ -86,7 +86,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   const instance = stack.use(
     new OwnInstance({ client, streams, service, settings, shutdownMs: flags.shutdownTimeout, log }),
   )
-  const supervisor = supervisorOf(flags, argv, instance)
+  const supervisor = supervisorOf(flags, argv, instance, log)
   stack.defer(async () => void (await supervisor.stop()))
   // Wrappers and process groups can deliver TERM twice. Only a person repeats Ctrl-C.
   signals.stop(supervisor, (signal) => signal === 'SIGINT' && supervisor.force('SIGKILL'))
@@ -145,12 +145,13 @@ function portCheckOf(flags: RunFlags): ReturnType<typeof checkOf> {
   return options && { ...CHECK_DEFAULTS, ...options }
 }
 
-function supervisorOf(flags: RunFlags, argv: readonly string[], instance: OwnInstance): Supervisor {
+function supervisorOf(flags: RunFlags, argv: readonly string[], instance: OwnInstance, log: CommandLog): Supervisor {
   const isWorker = flags.port === undefined
   const check = isWorker ? healthCheckOf(flags) : instance.check
   return new Supervisor({
     program: { argv, hasOwnGroup: true, isService: true, leftoverMs: flags.killTimeout },
     check,
+    log,
     listing: agentListing(instance.agent, true, check),
     settings: {
       ...stopSettingsOf(flags),

@@ -113,9 +113,10 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
     connectionsMax: flags.maxConnections,
   })
   const statusAt = statusAddr === undefined ? undefined : parseListen(statusAddr)
-  await using cache = cacheOf(flags, 'ambassador', [listeners.map(({ service }) => service), look], log)
+  const connection = await connectionOf(flags)
+  await using cache = cacheOf(flags, 'ambassador', [listeners.map(({ service }) => service), look], log, connection)
   const { hooks } = new StoreHealth(log, 'the last known instances stay in use, and this keeps trying')
-  await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks })
+  await using client = new MusterClient({ ...connection, logger: log, hooks })
   const ambassador = new Ambassador(listeners, { client, look, serving, log, cache })
   const told = Promise.withResolvers<void>()
   let isTold = false

@@ -71,9 +71,10 @@ function run(flags: DnsFlags): Promise<number> {
 
 async function serve(flags: DnsFlags, log: AgentLog): Promise<void> {
   const settings = settleDns({ ...flags, ttlMs: flags.ttl })
-  await using cache = cacheOf(flags, 'dns', settings.prefix, log)
+  const connection = await connectionOf(flags)
+  await using cache = cacheOf(flags, 'dns', settings.prefix, log, connection)
   const { hooks } = new StoreHealth(log, 'names keep their last addresses, and this keeps trying')
-  await using client = new MusterClient({ ...(await connectionOf(flags)), logger: log, hooks })
+  await using client = new MusterClient({ ...connection, logger: log, hooks })
   const told = Promise.withResolvers<void>()
   const stop = (): void => told.resolve()
   process.on('SIGINT', stop).on('SIGTERM', stop)

@@ -81,6 +81,11 @@ export class Agent implements KeysUser {
     return this.#broken.find(({ name }) => !this.#jobs.some(({ resource }) => resource.name === name))?.error.message
   }
 
+  get failedTemplate(): KeysUser['failedTemplate'] {
+    const failed = this.#jobs.find(({ state }) => state.error !== undefined)
+    return failed && { name: failed.resource.name, code: failed.state.error?.code }
+  }
+
   async refresh(): Promise<void> {
     // Once more if the directory was read again meanwhile, since that has stopped the work.
     for (let rereading: Promise<void> | undefined; rereading !== this.#rereading; ) {

@@ -29,6 +29,8 @@ export interface KeysUser {
   /** Acts on the keys now. Resolves when the program has them, or `problem` says why not. @param isOnTrial After a problem, the old keys will follow. */
   refresh(isOnTrial?: boolean): Promise<void>
   readonly problem: string | undefined
+  /** The template resource that has the problem, with the code of its error. */
+  readonly failedTemplate?: { readonly name: string; readonly code: string | undefined } | undefined
   readonly lastGood: { trust(isGood: boolean): void }
 }
 

@@ -1,11 +1,6 @@
 /** What the group is told when settings do not reach the program. The error itself may quote them, and stays in the log. */
 import { type Diagnosis, ownWords, type PublicReason, publicReason } from '../../platform/public-reason.ts'
-
-export interface ProblemSource {
-  readonly problem: string | undefined
-  /** The template resource that has the problem, with the code of its error. */
-  readonly failedTemplate?: { readonly name: string; readonly code: string | undefined } | undefined
-}
+import type { KeysUser } from '../render/keys.ts'
 
 const OTHER = publicReason`the settings cannot be applied`
 const BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
@@ -17,7 +12,7 @@ const BY_CODE: ReadonlyMap<string | undefined, PublicReason> = new Map([
   ['MUSTER_TEMPLATE_FAILED', publicReason`the template failed`],
 ])
 
-export function problemOf({ problem, failedTemplate: template }: ProblemSource): Diagnosis | undefined {
+export function problemOf({ problem, failedTemplate: template }: KeysUser): Diagnosis | undefined {
   if (problem === undefined) return undefined
   const what = template ? publicReason`${ownWords(template.name)}: ${BY_CODE.get(template.code) ?? OTHER}` : OTHER
   return { reason: publicReason`${what}; see the log of that copy`, output: problem }

@@ -65,6 +65,10 @@ export class Configuration implements Stager, KeysUser {
     return this.#files?.problem ?? this.#env.problem ?? this.#refusal
   }
 
+  get failedTemplate(): KeysUser['failedTemplate'] {
+    return this.#files?.failedTemplate
+  }
+
   /** Call it once. @param paths Those of the files, and the prefixes. */
   stage(follower: Follower, paths: readonly string[], files?: KeysUser): Keys {
     const { group, supervisor } = this.#options

@@ -13,7 +13,8 @@ import {
 import { TIMER_MS_MAX } from '../../platform/alarm.ts'
 import { printable } from '../../platform/printable.ts'
 import { writeError } from '../../platform/standard-error.ts'
-import type { Check } from '../register/checks/check.ts'
+import type { AgentLog } from '../log.ts'
+import type { Check, CheckResult } from '../register/checks/check.ts'
 import { Checker } from '../register/checks/checker.ts'
 import { Semaphore } from '../register/semaphore.ts'
 import { Program, type ProgramOptions, passSignal } from './program.ts'
@@ -39,6 +40,8 @@ export interface SupervisorOptions {
   readonly program?: ProgramOptions | undefined
   readonly settings?: Partial<LifecycleSettings>
   readonly check?: Check | undefined
+  /** Gets the output of a check that fails. */
+  readonly log?: AgentLog
   readonly listing?: Listing | undefined
   /** What to print if we may not stop the program. Scripts may know a command's own wording. */
   readonly refusalText?: (error: Error) => string
@@ -246,9 +249,12 @@ export class Supervisor {
   }
 
   #startChecks(id: number): void {
-    const { check } = this.#options
+    const { check, log } = this.#options
+    const logOutput = ({ reason, output }: CheckResult): void => {
+      if (output) log?.info({ reason, output }, 'the check does not pass')
+    }
     this.#checker =
-      check && new Checker(check, new Semaphore(1), undefined, (health) => this.#step({ kind: 'checked', id, health }))
+      check && new Checker(check, new Semaphore(1), logOutput, (health) => this.#step({ kind: 'checked', id, health }))
   }
 
   #until(holds: () => boolean): Promise<void> {

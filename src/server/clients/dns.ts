@@ -76,7 +76,13 @@ export class MemberDns {
 }
 
 /** Undefined: nobody wants names. @throws DnsError `MUSTER_DNS_BAD_SETTINGS` */
-export function dnsSettings({ listenDns, dnsDomain, dnsDatacenter, dnsForward }: Config): DnsSettings | undefined {
-  if (listenDns === '') return undefined
-  return settleDns({ listen: listenDns, domain: dnsDomain, datacenter: dnsDatacenter, forward: dnsForward })
+export function dnsSettings(config: Config): DnsSettings | undefined {
+  if (config.listenDns === '') return undefined
+  return settleDns({
+    listen: config.listenDns,
+    domain: config.dnsDomain,
+    datacenter: config.dnsDatacenter,
+    forward: config.dnsForward,
+    forwardFor: config.dnsForwardFor,
+  })
 }

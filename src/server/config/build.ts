@@ -35,6 +35,7 @@ export function buildConfig(settings: Settings): Config {
     dnsDomain: readSetting(settings, OPTIONS.dnsDomain),
     dnsDatacenter: readSetting(settings, OPTIONS.dnsDatacenter),
     dnsForward: readSetting(settings, OPTIONS.dnsForward),
+    dnsForwardFor: readSetting(settings, OPTIONS.dnsForwardFor),
     dnsMaxStaleMs: readSetting(settings, OPTIONS.dnsMaxStaleMs),
     holdMassExpiry: readSetting(settings, OPTIONS.holdMassExpiry),
     holdMassExpiryMs: readSetting(settings, OPTIONS.holdMassExpiryMs),

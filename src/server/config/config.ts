@@ -68,6 +68,7 @@ export interface Config {
   readonly dnsDomain: string
   readonly dnsDatacenter: string
   readonly dnsForward: string
+  readonly dnsForwardFor: string
   /** 0: no limit. */
   readonly dnsMaxStaleMs: number
   readonly holdMassExpiry: boolean

@@ -31,7 +31,9 @@ test('render: a change that the check refuses stays stopped after a HUP, while i
   const said = await rig.apply('wrong', '--wait', '--no-values')
   expect(said).toMatch(/stopped at a.*exit 5/s)
   expect(said).not.toContain('wrong')
-  expect(await rig.apply('wrong', '--wait')).toMatch(/Nothing to change.*see the log of that copy.*exit 5/s)
+  expect(await rig.apply('wrong', '--wait')).toMatch(
+    /Nothing to change.*t.toml: check_cmd failed; see the log of that copy.*exit 5/s,
+  )
   expect(copies[0].stderr).toMatch(/refusing the new version.*check_cmd.*wrong/)
   // With one more path it is in another lane.
   const resource = join(rig.folder, 'b/conf.d/t.toml')

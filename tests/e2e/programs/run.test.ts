@@ -93,10 +93,20 @@ test('files and variables change with one restart, and a file that its check ref
   const copy = await rig.copy(`--confdir ${folder}`, `env FILE=${folder}/out ${WITNESS}`)
   await rig.passing(1)
   await rig.set('wrong')
-  await rig.rollout(/refused: .*see the log/)
+  await rig.rollout(/refused: .*check_cmd failed/)
   await rig.client.set('/config/files/value', 'two', { ttl: 600 })
   await copy.untilOutput(/the new version works/)
   await rig.saw(copy, 'start one one unlisted, TERM unlisted, start two two unlisted')
+})
+
+test("the output of a failed check is in the agent's log, and neither in the catalog nor in the rollout", async () => {
+  const rig = await startRunRig(cluster(), 'loud')
+  const copy = await rig.copy("--check 'cmd:echo Zq9; exit 3' --start-timeout 100ms")
+  await rig.rollout(/unhealthy: the health check failed: exit status 3/)
+  await expect.poll(rig.instances).toMatchObject([{ check: 'command', reason: 'exit status 3' }])
+  expect(copy.stderr).toContain('Zq9')
+  for (const top of ['/services/loud/_meta', '/_rollouts/loud'])
+    expect(JSON.stringify(await rig.client.get(top, { recursive: true }))).not.toContain('Zq9')
 })
 
 test('--reload-signal is sent for a file, and a key that no file has still restarts the program', async () => {

@@ -42,7 +42,17 @@ export const DNS_ROWS = {
     fallback: '',
     fallbackNote: 'none: other names are refused',
     scope: 'member',
-    help: 'The upstream DNS servers for all other names: a comma-separated list. Only clients with private addresses may use them.',
+    help: 'The upstream DNS servers for all other names: a comma-separated list. Only this machine and the clients of --dns-forward-for may use them.',
+  },
+  dnsForwardFor: {
+    flag: 'dns-forward-for',
+    kind: 'text',
+    group: 'DNS',
+    placeholder: 'SUBNETS',
+    fallback: '',
+    fallbackNote: 'this machine only',
+    scope: 'member',
+    help: 'Other clients whose queries are forwarded: a comma-separated list of subnets, or private for all private addresses.',
   },
   dnsMaxStaleMs: {
     flag: 'dns-max-stale',
