@@ -1,7 +1,7 @@
 /** Hides what looks like a secret until it is asked for. Until then it is not in the page at all. */
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
-import { looksSecret, MASK } from '../../src/platform/secrets.ts'
+import { looksSecret, MASK } from '../secrets.ts'
 
 export interface MaskedProps {
   readonly path: string

@@ -33,6 +33,8 @@ export interface RawAnswer {
   readonly endpoint: string
   /** With status 401: why, if the server says so. */
   readonly denial?: string | undefined
+  /** The server says that its data may be old, and no fresh one was found. */
+  readonly stale?: true
 }
 
 /** A client of one cluster, by whichever connections. Close it at the end, or bind it with `await using`. */
@@ -116,8 +118,8 @@ export class ClusterClient extends Keys {
     const { body, ...call } = options
     const anyStatus = call.endpoint !== undefined
     const ask = { ...call, ...encodeJson(body), method, target, anyStatus }
-    const { status, text, endpoint, denial } = await this.#http.ask(ask)
-    return { status, text, endpoint, ...(denial !== undefined && { denial }) }
+    const { status, text, endpoint, denial, isStale } = await this.#http.ask(ask)
+    return { status, text, endpoint, ...(denial !== undefined && { denial }), ...(isStale && { stale: true }) }
   }
 
   /**

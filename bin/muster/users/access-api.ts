@@ -1,6 +1,6 @@
 /** `/muster/v1/tokens`, `/access` and `/purge` for the commands, and how a change of access is shown. */
 import type { AccessChangeJson, AccessJson } from '../../../src/api.ts'
-import type { ClusterClient } from '../../../src/client/cluster-client.ts'
+import type { ClusterClient, RawAnswer } from '../../../src/client/cluster-client.ts'
 import { errorOf } from '../../../src/client/transport/failures.ts'
 import { printable } from '../../../src/platform/printable.ts'
 
@@ -29,11 +29,14 @@ export async function ask<T>(
   path: string,
   body?: object,
 ): Promise<T> {
-  const { status, text, endpoint, denial } = await client.request(
+  return bodyOf(
+    await client.request(method, path.startsWith('/') ? path : `/muster/v1/${path}`, body && { body }),
     method,
-    path.startsWith('/') ? path : `/muster/v1/${path}`,
-    body && { body },
   )
+}
+
+/** @throws as `ask`. */
+export function bodyOf<T>({ status, text, endpoint, denial }: RawAnswer, method: string): T {
   if (status < 300) return JSON.parse(text || '{}') as T
   if (status === 404 && !text.startsWith('{'))
     throw new RangeError(`${endpoint} cannot do this: it needs a muster after release 1.1.0`)

@@ -3,9 +3,10 @@ import type { Command } from 'commander'
 import type { TokenJson } from '../../../src/api.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { EXIT } from '../cli/exit.ts'
+import { reportStale } from '../cli/stale.ts'
 import { print, timeText, withClient } from '../config/run.ts'
 import { examples } from '../etcdctl/command.ts'
-import { ask, type RoleAnswer } from './access-api.ts'
+import { bodyOf, type RoleAnswer } from './access-api.ts'
 
 interface CurrentUser {
   /** Missing: authentication is disabled. */
@@ -22,9 +23,10 @@ export function addWhoami(program: Command): void {
     .addHelpText('after', examples('whoami', 'whoami --connection shop.json'))
     .action(({ json }: { json?: boolean }) =>
       withClient(command, async (client) => {
-        const me = await ask<CurrentUser>(client, 'GET', 'user')
+        const answer = await client.request('GET', '/muster/v1/user')
+        const me = bodyOf<CurrentUser>(answer, 'GET')
         print(json === true ? [JSON.stringify(me)] : linesOf(me).map(printable))
-        return EXIT.done
+        return answer.stale ? reportStale(command.optsWithGlobals()) : EXIT.done
       }),
     )
 }

@@ -4,8 +4,8 @@
  * Owns: what is listed where. Leaves to others: asking for it (session.ts), showing it (tree.tsx).
  */
 
-import { looksSecret, MASK } from '../../../src/platform/secrets.ts'
 import type { KeyEvent, Node } from '../../api/keys.ts'
+import { looksSecret, MASK } from '../../secrets.ts'
 import { childOf, isBelow, nameOf, namesOf, parentOf, pathOf } from './paths.ts'
 
 /** A row of the tree. */

@@ -6,11 +6,11 @@
 
 import { useSignal } from '@preact/signals'
 import { useEffect, useMemo } from 'preact/hooks'
-import { looksSecret, MASK } from '../../../src/platform/secrets.ts'
 import type { Node } from '../../api/keys.ts'
 import { messageOf } from '../../api/messages.ts'
 import { Notice } from '../../parts/notice.tsx'
 import { Rows } from '../../parts/rows.tsx'
+import { looksSecret, MASK } from '../../secrets.ts'
 import { hrefOf } from '../../state.ts'
 import { namesOf } from './paths.ts'
 import type { KeysSession } from './session.ts'

@@ -1,7 +1,7 @@
 /** One line of the list: an event, or a place where some are missing. */
 
-import { looksSecret, MASK } from '../../../src/platform/secrets.ts'
 import { moment } from '../../format.ts'
+import { looksSecret, MASK } from '../../secrets.ts'
 import type { Entry, EventEntry } from './log.ts'
 import { isDirectory, KINDS, kindOf } from './words.ts'
 

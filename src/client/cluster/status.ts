@@ -8,8 +8,9 @@ import { ErrorCode } from '../../api.ts'
 import type { ApiError } from '../errors.ts'
 import type { CallOptions } from '../keys/key-options.ts'
 import { parseJson } from '../transport/answer-json.ts'
+import type { Answer } from '../transport/carrier.ts'
 import { errorOf } from '../transport/failures.ts'
-import type { Answer, Http } from '../transport/http.ts'
+import type { Http } from '../transport/http.ts'
 
 /** A member by its own account. */
 export interface Status {

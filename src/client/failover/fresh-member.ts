@@ -1,5 +1,7 @@
 /** Where a read goes after a member has answered that its data may be stale. */
-import type { Http } from '../transport/http.ts'
+import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
+import type { Endpoints } from './endpoints.ts'
+import type { OwnCluster } from './own-cluster.ts'
 
 /** A member answers this with 200 only if it has a leader and is not stale. It answers at once, and needs no login. */
 const LEADER = '/v2/members/leader'
@@ -7,8 +9,17 @@ const LEADER = '/v2/members/leader'
 const REST_FACTOR = 10
 const REST_MS_MIN = 1_000
 
+/** What is asked of the client. */
+export interface FreshSearchPort {
+  readonly endpoints: Endpoints
+  readonly cluster: OwnCluster
+  /** Undefined: the answer was not 200. */
+  probe(url: string, target: string, isAnonymous: boolean): Promise<{ readonly identity: ClusterIdentity } | undefined>
+  learnMembers(): Promise<void>
+}
+
 /** The first of these members to say that it is fresh. Undefined: none does. */
-export function firstFresh(http: Http, urls: readonly string[]): Promise<string | undefined> {
+export function firstFresh(http: FreshSearchPort, urls: readonly string[]): Promise<string | undefined> {
   const looks = urls.map(async (url) => {
     const answer = await http.probe(url, LEADER, true)
     if (answer === undefined || !http.cluster.matches(url, answer.identity)) throw new Error('not fresh')
@@ -19,11 +30,11 @@ export function firstFresh(http: Http, urls: readonly string[]): Promise<string 
 
 /** One search at a time, which all reads of a client share. */
 export class FreshSearch {
-  readonly #http: Http
+  readonly #http: FreshSearchPort
   #search: Promise<boolean> | undefined
   #restUntilMs = 0
 
-  constructor(http: Http) {
+  constructor(http: FreshSearchPort) {
     this.#http = http
   }
 

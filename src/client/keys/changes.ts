@@ -6,9 +6,9 @@
 
 import { ApiError } from '../errors.ts'
 import { encodeJson } from '../transport/answer-json.ts'
-import type { Ask } from '../transport/carrier.ts'
+import type { Answer, Ask } from '../transport/carrier.ts'
 import { errorOf } from '../transport/failures.ts'
-import type { Answer, Http } from '../transport/http.ts'
+import type { Http } from '../transport/http.ts'
 import { badAnswer, type ChangeJson, type EventJson } from './node.ts'
 import type { Prefix } from './prefix.ts'
 import { encode } from './target.ts'

@@ -1,7 +1,7 @@
 /** JSON bodies other than those of keys. */
 
 import { badAnswer } from '../keys/node.ts'
-import type { Answer } from './http.ts'
+import type { Answer } from './carrier.ts'
 
 /** An object whose fields nobody has checked. */
 export type JsonAnswer = Readonly<Record<string, unknown>>

@@ -88,6 +88,15 @@ export interface OpenAnswer {
   readonly denial?: string | undefined
 }
 
+/** A whole answer. */
+export interface Answer extends Omit<OpenAnswer, 'body'> {
+  readonly text: string
+  /** The request changes nothing. */
+  readonly reads: boolean
+  /** An earlier request of this call failed without saying whether it was applied. */
+  readonly earlier: ClientError | undefined
+}
+
 /** An answer as it is on a connection. */
 export interface RawHead {
   readonly status: number

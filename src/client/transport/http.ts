@@ -11,7 +11,6 @@
 import { addAbortListener } from 'node:events'
 import { backoffMs, pause } from '../../platform/backoff.ts'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
-import type { LoginVerdict } from '../errors.ts'
 import { ApiError, type ClientError, isRefusal, isStoreFull } from '../errors.ts'
 import { Endpoints } from '../failover/endpoints.ts'
 import { MEMBERS } from '../failover/fetch-identity.ts'
@@ -21,7 +20,7 @@ import { OwnCluster } from '../failover/own-cluster.ts'
 import { RetryBudget } from '../failover/retry-budget.ts'
 import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf } from '../options.ts'
 import { StreamSupport } from '../watch/stream-support.ts'
-import { type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
+import { type Answer, type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { asClientError, busyError, closedError, errorOf, isServersFault, Stranger, staleError } from './failures.ts'
 
 /** A server that takes so long for a new connection has many waiting. Milliseconds. */
@@ -29,29 +28,6 @@ export const CROWDED_MS = 500
 const GIVEN_WAY_MS_MAX = 30_000
 /** For the question about the leader, where it is the only sign of life that polls have. */
 const LOOK_MS_MAX = 4_000
-
-export interface Answer {
-  readonly status: number
-  /** `X-Etcd-Index`; 0 when the server sent none. */
-  readonly index: number
-  /** `X-Raft-Index` and `X-Raft-Term`, likewise. */
-  readonly raftIndex: number
-  readonly raftTerm: number
-  /** `X-Etcd-Cluster-Id`; empty when the server sent none, as etcd 0.4. */
-  readonly clusterId: string
-  /** Which server answered. */
-  readonly endpoint: string
-  readonly text: string
-  /** The request changes nothing. */
-  readonly reads: boolean
-  /** An earlier request of this call failed without saying whether it was applied. */
-  readonly earlier: ClientError | undefined
-  readonly login: LoginVerdict
-  /** With status 401: why, if the server says so. */
-  readonly denial?: string | undefined
-  /** The server says that its data may be old. */
-  readonly isStale: boolean
-}
 
 /** All requests of one client. */
 export class Http {
@@ -103,23 +79,8 @@ export class Http {
     return this.#run(ask, async (endpoint, attempt, earlier) => {
       const open = await this.#sendToFresh(endpoint, ask, attempt)
       const text = await readAll(open, ask)
-      const { status, index, raftIndex, raftTerm, clusterId, login, denial, isStale } = open
-      const reads = isRead(ask)
-      const answer = {
-        status,
-        index,
-        raftIndex,
-        raftTerm,
-        clusterId,
-        endpoint,
-        text,
-        reads,
-        earlier,
-        login,
-        denial,
-        isStale,
-      }
-      if (status >= 500 && ask.anyStatus !== true) throw errorOf(answer)
+      const answer = { ...open, text, reads: isRead(ask), earlier }
+      if (answer.status >= 500 && ask.anyStatus !== true) throw errorOf(answer)
       return answer
     })
   }

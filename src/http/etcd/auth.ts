@@ -19,7 +19,7 @@ import { JSON_TYPE } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { bodyOf, FOR_ANYONE, FOR_ROOT, queryOf } from '../routing/declarations.ts'
 import { HttpError, rewordRejections } from '../routing/errors.ts'
-import { replyNotAllowed, replyNotFound, stream } from '../routing/reply.ts'
+import { markStaleReads, replyNotAllowed, replyNotFound, stream } from '../routing/reply.ts'
 import { decodeRole, decodeUser, renderRole, renderUser, rolesPieces, userPieces, usersPieces } from './auth-json.ts'
 
 /** Bytes of a body. A longer one is refused with 413; etcd reads any. */
@@ -56,6 +56,7 @@ export async function authRoutes(app: FastifyInstance, context: RouteContext): P
   const roleNamed = (name: string): Role => records.role(name) ?? missing('Role', name)
 
   answerAsEtcd(app, member.clusterId)
+  markStaleReads(app, member)
   app.get('/enable', FOR_ANYONE, () => ({ enabled: guard.enabled }))
   app.put('/enable', FOR_ROOT, (_, reply) => change(reply, () => decideEnable(records)))
   app.delete('/enable', FOR_ROOT, (_, reply) => change(reply, () => decideDisable(records, context.enforceLogin)))

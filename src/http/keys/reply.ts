@@ -126,10 +126,13 @@ export function sendAnswer(response: ServerResponse, { status, pairs, body, isCh
   response.end(body)
 }
 
+/** Has the age of the data, at a member that is stale. */
+export const STALE_HEADER = 'X-Muster-Stale-Ms'
+
 export function errorPairs({ clusterId, founding, freshness }: MemberPort, index: number): string[] {
   const pairs = ['Content-Type', 'application/json', 'X-Etcd-Cluster-Id', clusterId, 'X-Etcd-Index', `${index}`]
   if (founding !== undefined) pairs.push(FOUNDING_HEADER, founding)
-  if (freshness.isStale) pairs.push('X-Muster-Stale-Ms', `${freshness.ageMs}`)
+  if (freshness.isStale) pairs.push(STALE_HEADER, `${freshness.ageMs}`)
   return pairs
 }
 

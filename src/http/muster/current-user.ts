@@ -9,6 +9,7 @@ import { decideUserPut } from '../../auth/users.ts'
 import { changeRecords, demandChange } from '../access/change-records.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError } from '../routing/errors.ts'
+import { markStaleReads } from '../routing/reply.ts'
 import { closedObject, errorResponses, responseOf, TEXT } from '../routing/schema.ts'
 import { tokenJson } from './access-routes.ts'
 
@@ -35,6 +36,7 @@ const PASSWORD = {
 
 export async function currentUserRoutes(app: FastifyInstance, context: RouteContext): Promise<void> {
   const { guard } = context
+  markStaleReads(app, context.member)
   app.get('/muster/v1/user', { schema, config: { access: 'user', bodyBytesMax: 0 } }, ({ caller: { user, token } }) => {
     if (user === undefined) return { enabled: false }
     return {

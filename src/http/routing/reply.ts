@@ -2,14 +2,23 @@
 
 import { AssertionError } from 'node:assert'
 import type { ServerResponse } from 'node:http'
-import type { FastifyReply } from 'fastify'
-import type { Answer } from '../keys/reply.ts'
+import type { FastifyInstance, FastifyReply } from 'fastify'
+import { type Answer, STALE_HEADER } from '../keys/reply.ts'
+import type { MemberPort } from '../ports.ts'
 import { hasBody } from '../request/has-body.ts'
 import { failRequest } from '../response/internal-errors.ts'
 import { NOT_FOUND, sendEarly, TEXT_PAIRS } from '../response/send.ts'
 
 export function addHeaders(reply: FastifyReply, pairs: Answer['pairs']): void {
   for (let at = 0; at < pairs.length; at += 2) reply.header(pairs[at] as string, pairs[at + 1])
+}
+
+/** For a plugin whose reads are answered from this member's own copy. */
+export function markStaleReads(app: FastifyInstance, member: MemberPort): void {
+  app.addHook('preHandler', ({ method }, { raw }, done) => {
+    if (method === 'GET' && member.freshness.isStale) raw.setHeader(STALE_HEADER, member.freshness.ageMs)
+    done()
+  })
 }
 
 export function replyWith(reply: FastifyReply, { status, pairs, body }: Answer): void {

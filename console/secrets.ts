@@ -1,4 +1,4 @@
-/** Which values look like secrets. It is a guess, so it guards against a glance or a slip, and is no access control. Pure. */
+/** Which values look like secrets. It is a guard against a glance or a shared screen, and no access control. Pure. */
 
 export const MASK = '••••••••'
 

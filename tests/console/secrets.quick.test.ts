@@ -1,6 +1,6 @@
-/** Which values look like secrets. */
+/** Which values the console masks. */
 import { expect, test } from 'vitest'
-import { looksSecret } from '../../src/platform/secrets.ts'
+import { looksSecret } from '../../console/secrets.ts'
 
 test.for([
   ['/app/DB_PASSWORD', 'x', true],
