@@ -16,7 +16,7 @@ MUSTER_NAME=a MUSTER_DATA_DIR=/var/lib/musterd musterd
 \`\`\`
 
 - A flag wins over a \`MUSTER_\` variable, and that over an \`ETCD_\` variable. If \`--config-file\` names a YAML file, all other flags and
-  variables are ignored. If it names a folder from \`muster init\`, flags and \`MUSTER_\` variables override the folder.
+  variables are ignored, and one that asks for protection is an error. If it names a folder from \`muster init\`, flags and \`MUSTER_\` variables override the folder.
 - Write \`--name a\` or \`--name=a\`, with two dashes or one. If you repeat a flag, its last value is used, with a warning.
 - Durations are in milliseconds, or have a unit: \`1500\` or \`1.5s\`.
 - An empty variable counts as not set. An unknown one with these prefixes is reported and ignored.

@@ -49,7 +49,7 @@ test('auth enable closes all keys to guests, keeps narrower rights, and changes 
   expect(await ofGuests()).toEqual([401, 401, 404])
 })
 
-test.skipIf(!hasNamespaces)('auth enable refuses while a peer port is open, unless that is accepted', async () => {
+test.skipIf(!hasNamespaces)('logins and an open peer port go together only if that is accepted', async () => {
   // As in the image, the member listens for peers on all addresses and advertises loopback. So it gets a network of its own.
   const url = 'http://127.0.0.1:2379'
   const muster = `${quoted(NODE, MUSTER)} --endpoints ${url} --timeout=30s --total-timeout=60s`
@@ -63,12 +63,18 @@ test.skipIf(!hasNamespaces)('auth enable refuses while a peer port is open, unle
     `${muster} auth enable --allow-open-peer-port; ${read}`,
     // Scripts that close the keys by themselves keep working.
     `${muster} -u root:r role revoke guest --path '/*' --readwrite`,
+    `${muster} -u root:r member add b http://192.0.2.1:2380 2>&1`,
+    `${muster} -u root:r member add b http://192.0.2.1:2380 --allow-open-peer-port`,
+    `${muster} -u root:r member add c http://192.0.2.2:2380`,
     'kill $pid; wait $pid',
   ]
   const child = startChild('unshare', ['-rn', 'sh', '-c', script.join('\n')], { cwd: await scratchDir(), group: true })
   await child.exited
   expect(child.stdout).toMatch(
-    /was not enabled.*--allow-open-peer-port\.\n200\nAuthentication Enabled\n401\nRole guest updated\n$/s,
+    /was not enabled.*--allow-open-peer-port\.\n200\nAuthentication Enabled\n401\nRole guest updated\n/s,
+  )
+  expect(child.stdout).toMatch(
+    /updated\nNothing was changed.*peer-port\.\nAdded member named b .*Added member named c /s,
   )
 })
 

@@ -4,6 +4,7 @@
  * Owns: the commands, their flags and sentences. `promote` and `--wait` are muster's own.
  */
 import type { Command } from 'commander'
+import { membersWithOpenPeerPort } from '../../../src/auth/procedures.ts'
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
 import { printLine } from '../cli/output.ts'
@@ -13,11 +14,17 @@ import { AskFailed, CommandFailed, plain, STATUS } from '../etcdctl/failures.ts'
 import { pathUrl } from '../etcdctl/go-url.ts'
 import { NotYet, retrying, type WaitFlags, withWait } from './retry.ts'
 
+export const OPEN_PEER_PORT_OPTION = [
+  '--allow-open-peer-port',
+  'go on although a peer port requires no certificate, as behind a firewall',
+] as const
+
 /** Adds the commands. */
 export function addMemberCommands(program: Command): void {
   const member = group(program, 'member', 'list, add, update and remove members')
   command(member, 'list', 'list the members').addHelpText('after', examples('member list')).action(acting(list))
   withWait(command(member, 'add', 'add a member; start it afterwards', '<name> <peerURL>'))
+    .option(...OPEN_PEER_PORT_OPTION)
     .addHelpText(
       'after',
       examples('member add m4 http://10.0.0.4:2380', 'member add --wait 2m m5 http://10.0.0.5:2380'),
@@ -30,6 +37,7 @@ export function addMemberCommands(program: Command): void {
     .addHelpText('after', examples('member remove a8266ecf031671f3'))
     .action(acting(remove))
   command(member, 'update', 'change the peer URLs of a member', '<memberID> <peerURLs>')
+    .option(...OPEN_PEER_PORT_OPTION)
     .addHelpText('after', examples('member update a8266ecf031671f3 http://10.0.0.9:2380'))
     .action(acting(update))
 }
@@ -53,6 +61,7 @@ async function add(made: Command): Promise<void> {
   if (made.args.length !== 2) throw new CommandFailed(STATUS.wrong, 'Provide a name and a single member peerURL')
   await using cluster = await openFor(made)
   const peerURLs = [checkedPeerUrl(url)]
+  await refuseFirstOpenPort(made, cluster, peerURLs)
   const added = await change(cluster, 'POST', '', [201, 409], { body: { peerURLs }, ...made.opts<WaitFlags>() })
   if (added.status !== 201) throw new CommandFailed(STATUS.wrong, messageIn(added.text))
   const { id } = parseJson(added.text) as Member
@@ -118,9 +127,26 @@ async function update(made: Command): Promise<void> {
   }
   await using cluster = await openFor(made)
   const peerURLs = urls.split(',').map(checkedPeerUrl).sort()
+  await refuseFirstOpenPort(made, cluster, peerURLs)
   const { status, text } = await change(cluster, 'PUT', id, [204, 404, 409], { body: { peerURLs } })
   if (status !== 204) throw new CommandFailed(STATUS.wrong, messageIn(text))
   printLine(`Updated member with ID ${id} in cluster`)
+}
+
+/** A peer port without certificates bypasses every login. Where the cluster has one already, its operator has accepted that. */
+async function refuseFirstOpenPort(made: Command, cluster: Cluster, peerURLs: readonly string[]): Promise<void> {
+  if (made.opts()['allowOpenPeerPort'] === true) return
+  if (membersWithOpenPeerPort([{ id: 'new', name: '', peerURLs }]).length === 0) return
+  if (membersWithOpenPeerPort(await membersOf(cluster)).length > 0) return
+  const { status, text } = await cluster.ask({ method: 'GET', target: '/v2/auth/enable' }).catch((error: unknown) => {
+    throw plain(error)
+  })
+  if (status !== 200 || (parseJson(text) as { readonly enabled?: boolean }).enabled !== true) return
+  throw new CommandFailed(
+    STATUS.wrong,
+    'Nothing was changed: this cluster has logins, and whoever reaches a peer URL without TLS could bypass them.',
+    'Use an https URL with peer certificates. If a firewall admits only the members to that port, add --allow-open-peer-port.',
+  )
 }
 
 function openFor(made: Command): Promise<Cluster> {

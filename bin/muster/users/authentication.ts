@@ -4,6 +4,7 @@ import { closeToGuests, membersWithOpenPeerPort, rightsOf, userExists } from '..
 import { commandLine } from '../../../src/platform/shell-words.ts'
 import { hint } from '../cli/hints.ts'
 import { printLine } from '../cli/output.ts'
+import { OPEN_PEER_PORT_OPTION } from '../cluster/members.ts'
 import { acting, command, examples, group } from '../etcdctl/command.ts'
 import { CommandFailed, STATUS } from '../etcdctl/failures.ts'
 import { AuthApi } from './auth-api.ts'
@@ -24,7 +25,7 @@ export function addAuthCommands(program: Command): void {
       '--keep-guest-access',
       'leave the role guest as it is; if there is none, guests may read and write all keys',
     )
-    .option('--allow-open-peer-port', 'go on although a peer port requires no certificate, as behind a firewall')
+    .option(...OPEN_PEER_PORT_OPTION)
     .addHelpText('after', ENABLE_HELP)
     .action(acting(enable))
   command(auth, 'disable', 'disable authentication: every client may do everything')
