@@ -65,7 +65,8 @@ test.skipIf(!hasNamespaces)('logins and an open peer port go together only if th
     `${muster} -u root:r role revoke guest --path '/*' --readwrite`,
     `${muster} -u root:r member add b http://192.0.2.1:2380 2>&1`,
     `${muster} -u root:r member add b http://192.0.2.1:2380 --allow-open-peer-port`,
-    `${muster} -u root:r member add c http://192.0.2.2:2380`,
+    // Now that it is accepted, only the cluster's own rule is in the way.
+    `${muster} -u root:r member add c http://192.0.2.2:2380 2>&1`,
     'kill $pid; wait $pid',
   ]
   const child = startChild('unshare', ['-rn', 'sh', '-c', script.join('\n')], { cwd: await scratchDir(), group: true })
@@ -74,7 +75,7 @@ test.skipIf(!hasNamespaces)('logins and an open peer port go together only if th
     /was not enabled.*--allow-open-peer-port\.\n200\nAuthentication Enabled\n401\nRole guest updated\n/s,
   )
   expect(child.stdout).toMatch(
-    /updated\nNothing was changed.*peer-port\.\nAdded member named b .*Added member named c /s,
+    /updated\nNothing was changed.*peer-port\.\nAdded member named b .*was added and has not started/s,
   )
 })
 
