@@ -29,7 +29,7 @@ const HUGE_MS = 600_000
  * - `shows`: it is asked for the stored value.
  * - `local`: it needs no current data, and may succeed at a stale member.
  * - `fails`: for a reason of its own.
- * - `until`: it keeps running, and has done its work when it has printed that.
+ * - `until`: it keeps running to the end of the table, and has done its work when it has printed that.
  */
 const TABLE: readonly [string, { shows?: true; local?: true; fails?: true; until?: RegExp }?][] = [
   ['set /config/web/motd HOSTILE'],
@@ -50,7 +50,7 @@ const TABLE: readonly [string, { shows?: true; local?: true; fails?: true; until
   ['rmdir /HOSTILE'],
   ['setdir /HOSTILE'],
   ['apply settings.json --prefix /config/HOSTILE --yes'],
-  ['apply settings.json --prefix /config/web --prune --dry-run'],
+  ['apply settings.json --prefix /config/web --prune --dry-run', { fails: true }],
   ['apply settings.json --prefix /config/web --prune --yes'],
   ['revert /config/web --yes'],
   ['rollout status HOSTILE', { fails: true }],
@@ -73,14 +73,15 @@ const TABLE: readonly [string, { shows?: true; local?: true; fails?: true; until
   ['undrain HOSTILE', { fails: true }],
   ['expire HOSTILE', { fails: true }],
   ['deregister db db-1'],
-  ['dns --listen 127.0.0.1:$PORT', { until: /127\.0\.0\.1:\d+/ }],
-  ['ambassador odd --listen 127.0.0.1:$PORT', { until: /127\.0\.0\.1:\d+/ }],
-  ['agent status', { fails: true }],
+  ['dns --listen 127.0.0.1:$DNS', { until: /127\.0\.0\.1:\d+/ }],
+  ['ambassador odd --listen 127.0.0.1:$AMBASSADOR', { until: /127\.0\.0\.1:\d+/ }],
+  ['agent status', { local: true }],
   ['agent resync', { local: true }],
   ['agent drain HOSTILE', { fails: true }],
   ['agent undrain HOSTILE', { fails: true }],
   ['lock --wait 5s HOSTILE -- true'],
   ['elect leader HOSTILE -- true'],
+  ['elect /elected HOSTILE', { until: /leader/ }],
   ['elect --listen /elected', { until: /touch/ }],
   ['role add HOSTILE'],
   ['role grant HOSTILE --path /HOSTILE --read'],
@@ -92,7 +93,7 @@ const TABLE: readonly [string, { shows?: true; local?: true; fails?: true; until
   ['user get ann'],
   ['user list'],
   ['user passwd ann', { fails: true }],
-  ['token add ann --note HOSTILE', { fails: true }],
+  ['token add ann --note HOSTILE'],
   ['token list'],
   ['token revoke HOSTILE', { fails: true }],
   ['user revoke ann --roles HOSTILE'],
@@ -147,7 +148,6 @@ async function plant(url: string): Promise<void> {
     const { ok } = await fetch(`${url}/v2/keys${path}`, { method: 'PUT', body: new URLSearchParams({ value }) })
     expect(ok).toBe(true)
   }
-  await fetch(`${url}/v2/keys/elected`, { method: 'POST', body: new URLSearchParams({ value: HOSTILE, ttl: '600' }) })
 }
 
 /** Starts the lines of the table in one folder. */
@@ -165,6 +165,8 @@ async function toolFor(options: readonly string[], { onTerminal = false } = {}) 
     $CONFDIR: await confd('/config/web', '{{getv "/password"}} {{getv "/motd"}}'),
     $ENGINE: `unix://${engine.path}`,
     $PORT: await freePort(),
+    $DNS: await freePort(),
+    $AMBASSADOR: await freePort(),
   }
   const env = { MUSTER_RUNTIME_DIR: await scratchDir(), NO_COLOR: '1', SHELL: '/bin/sh', DB_PASSWORD: PRIVATE }
   const start = (line: string) => {
@@ -172,8 +174,9 @@ async function toolFor(options: readonly string[], { onTerminal = false } = {}) 
       .split(' ')
       .map((word) => word.replace(/HOSTILE|STORED|PRIVATE|\$[A-Z]+/g, (name) => variablesOf[name]))
     const argv = [MUSTER, ...options, ...words]
+    // `script` gives the command a session of its own, and agents outlive a hangup.
     const [program, args] = onTerminal
-      ? ['script', ['-qefc', `exec ${quoted(NODE, ...argv)} </dev/null`, '/dev/null']]
+      ? ['script', ['-qefc', `exec setpriv --pdeathsig KILL ${quoted(NODE, ...argv)} </dev/null`, '/dev/null']]
       : [NODE, argv]
     return startChild(program, args, { cwd, env, group: true }).mayFail()
   }
@@ -188,6 +191,7 @@ async function runTable(onTerminal: boolean, look: (line: string, output: string
   const { cwd, start } = await toolFor(login, { onTerminal })
   for (const line of ['user add root:PRIVATE', 'auth enable']) expect((await start(line).exited).code).toBe(0)
   let stored = ''
+  const ran = []
   for (const [line, { shows = false, fails = false, until } = {}] of TABLE) {
     // It is the last: the new member never starts.
     if (line.startsWith('member add')) stored += await everythingIn(url)
@@ -199,8 +203,11 @@ async function runTable(onTerminal: boolean, look: (line: string, output: string
       await child.untilOutput(until)
       if (!onTerminal && child.running)
         expect.soft(await readFile(`/proc/${child.pid}/cmdline`, 'utf8').catch(() => ''), line).not.toContain(PRIVATE)
-      await child.end()
     }
+    ran.push({ line, child, shows })
+  }
+  for (const { line, child, shows } of ran) {
+    await child.end()
     look(line, child.stdout + child.stderr, shows)
   }
   expect(stored).toContain(STORED)
