@@ -104,9 +104,12 @@ test('the client loads nothing of the server, and of packages only undici', asyn
     'coded-error',
     'text-file',
     'host-names',
+    'subnet',
   ].map((name) => `platform/${name}.js`)
   // A registration may have a command as its health check.
-  const commands = ['shell-command', 'stuck-commands', 'process-tree'].map((name) => `platform/${name}.js`)
+  const commands = ['shell-command', 'stuck-commands', 'process-tree', 'public-reason'].map(
+    (name) => `platform/${name}.js`,
+  )
   const allowed = [
     'api.js',
     'client',
