@@ -22,6 +22,8 @@ const REST_MS = 1_000
 /** A large state is written more seldom: the rest is so many times as long as encoding it took. */
 const REST_FACTOR = 50
 const CHECKSUM_BYTES = 4
+/** Endpoints by which the cluster is known again. The oldest is forgotten. */
+const ENDPOINTS_MAX = 64
 /** The entry that says whose the others are. No agent has a key with a zero byte. */
 const ORIGIN_KEY = '\0origin'
 
@@ -95,6 +97,13 @@ export class StateCache implements AsyncDisposable {
     else if (!this.#entries.delete(key)) return
     this.#isChanged = true
     this.#saving ??= this.#saveWhileChanged()
+  }
+
+  /** All members may be replaced while an agent runs. Its next start is then given none of the first endpoints. */
+  answeredBy(endpoint: string): void {
+    const origin = this.#entries.get(ORIGIN_KEY) as CacheOrigin
+    if (origin.endpoints.includes(endpoint)) return
+    this.set(ORIGIN_KEY, { ...origin, endpoints: [...origin.endpoints, endpoint].slice(-ENDPOINTS_MAX) })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

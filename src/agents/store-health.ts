@@ -9,10 +9,12 @@ import type { ClientHooks } from '../client/options.ts'
 import { staleError } from '../client/transport/failures.ts'
 import type { AgentLog } from './log.ts'
 import { Outage } from './outage.ts'
+import type { StateCache } from './state-cache.ts'
 
 export class StoreHealth {
   readonly #outage: Outage
   readonly #denied: string
+  readonly #cache: StateCache | undefined
   #reachable: boolean | undefined
   #sinceMs = Date.now()
   #error: string | undefined
@@ -21,13 +23,15 @@ export class StoreHealth {
     request: ({ status, target, endpoint, stale }) => {
       // The list of members needs no login, and says nothing of keys.
       if (status === 0 || status >= 500 || status === 401 || target.startsWith('/v2/members')) return
+      this.#cache?.answeredBy(endpoint)
       if (stale === true) this.#turn(staleError(endpoint))
       else this.#turn(undefined)
     },
     retry: ({ error }) => this.#turn(error),
   }
 
-  constructor(log: AgentLog, next = 'everything stays as it is') {
+  constructor(log: AgentLog, cache?: StateCache, next = 'everything stays as it is') {
+    this.#cache = cache
     this.#outage = new Outage(log, `the store does not answer: ${next}`, 'error')
     this.#denied = `the store denies access (check the token or password): ${next}`
   }

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { loginName } from '../../src/agents/login.ts'
 import { LastGood } from '../../src/agents/render/last-good.ts'
 import { StateCache } from '../../src/agents/state-cache.ts'
+import { StoreHealth } from '../../src/agents/store-health.ts'
 import { ApiError } from '../../src/client/errors.ts'
 import { LogBook } from '../support/render-rig.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -35,14 +36,16 @@ test('it is used only with the same login, and an endpoint in common', async () 
     new StateCache(folder, { kind: 'env', identity: '', origin: { ...ORIGIN, ...more } }, new LogBook())
   const first = open()
   first.set('k', 1)
+  new StoreHealth(new LogBook(), first).hooks.request({ status: 200, target: '/v2/keys/k', endpoint: 'http://new' })
   await first[Symbol.asyncDispose]()
   const others = [
     { endpoints: ['http://b', 'http://c'] },
+    { endpoints: ['http://new'] },
     { endpoints: ['http://c'] },
     { login: 'user db' },
     { login: undefined },
   ]
-  expect(others.map((more) => open(more).get('k'))).toEqual([1, undefined, undefined, undefined])
+  expect(others.map((more) => open(more).get('k'))).toEqual([1, 1, undefined, undefined, undefined])
 })
 
 test('keys that the store refuses leave it', async () => {

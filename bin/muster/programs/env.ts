@@ -115,7 +115,7 @@ async function run(
   await using cache = cacheOf(flags, 'env', prefixes, log, connection)
   const splayMs = isInGroup ? 0 : (flags.splay ?? 0)
   const env = new EnvFollower({ cache, prefixes, optional, isInGroup, upcase, splayMs, wait, onChange, log })
-  const store = new StoreHealth(log)
+  const store = new StoreHealth(log, cache)
   await using client = new MusterClient({ ...connection, logger: log, hooks: store.hooks })
   const source = new DocumentSource(client, log)
   const group = groupOf(flags, { client, supervisor, wait, log })

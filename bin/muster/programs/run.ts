@@ -80,7 +80,7 @@ async function run(name: string, argv: readonly string[], flags: RunFlags, log: 
   await using stack = new AsyncDisposableStack()
   const connection = await connectionOf(flags)
   const cache = stack.use(cacheOf(flags, 'run', [groupName, prefixes, confdir && resolve(confdir)], log, connection))
-  const { hooks } = new StoreHealth(log)
+  const { hooks } = new StoreHealth(log, cache)
   const client = stack.use(new MusterClient({ ...connection, logger: log, hooks, connectionsMax: 1, lean: true }))
   const streams = new SharedStream(client)
   const instance = stack.use(

@@ -75,7 +75,6 @@ async function run(
   log: RenderLog,
 ): Promise<number> {
   for (const warning of settings.warnings) log.warn({}, warning)
-  const store = new StoreHealth(log)
   const supervisor = supervisorOf(flags, argv, log)
   const child = argv.length === 0 ? undefined : supervisor
   if (child === undefined && (flags.reloadSignal !== undefined || flags.restart === true))
@@ -90,6 +89,8 @@ async function run(
     : undefined
   const { confdir: directory, prefix } = settings
   const connection = await connectionOf(settings.connection)
+  await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log, connection)
+  const store = new StoreHealth(log, cache)
   await using client = new MusterClient({
     ...connection,
     ...(settings.isInsecure ? { tls: { ...connection.tls, rejectUnauthorized: false } } : {}),
@@ -99,7 +100,6 @@ async function run(
   })
   // Where nobody is told of anything, nobody need be named.
   const hasCommand = child !== undefined || settings.syncOnly || settings.noop
-  await using cache = cacheOf(flags, 'render', [resolve(directory), prefix], log, connection)
   const reloadsBlindly = (): boolean =>
     !restarts && agent.jobs.every(({ resource }) => resource.checkCommand === undefined)
   const group = groupOf(flags, { client, supervisor, goodFiles, reloadsBlindly, wait: flags.wait ?? WAIT_DEFAULT, log })

@@ -115,7 +115,7 @@ async function serve(names: readonly string[], flags: AmbassadorFlags, log: Agen
   const statusAt = statusAddr === undefined ? undefined : parseListen(statusAddr)
   const connection = await connectionOf(flags)
   await using cache = cacheOf(flags, 'ambassador', [listeners.map(({ service }) => service), look], log, connection)
-  const { hooks } = new StoreHealth(log, 'the last known instances stay in use, and this keeps trying')
+  const { hooks } = new StoreHealth(log, cache, 'the last known instances stay in use, and this keeps trying')
   await using client = new MusterClient({ ...connection, logger: log, hooks })
   const ambassador = new Ambassador(listeners, { client, look, serving, log, cache })
   const told = Promise.withResolvers<void>()

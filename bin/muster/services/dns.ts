@@ -73,7 +73,7 @@ async function serve(flags: DnsFlags, log: AgentLog): Promise<void> {
   const settings = settleDns({ ...flags, ttlMs: flags.ttl })
   const connection = await connectionOf(flags)
   await using cache = cacheOf(flags, 'dns', settings.prefix, log, connection)
-  const { hooks } = new StoreHealth(log, 'names keep their last addresses, and this keeps trying')
+  const { hooks } = new StoreHealth(log, cache, 'names keep their last addresses, and this keeps trying')
   await using client = new MusterClient({ ...connection, logger: log, hooks })
   const told = Promise.withResolvers<void>()
   const stop = (): void => told.resolve()
