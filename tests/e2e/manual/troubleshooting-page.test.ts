@@ -80,6 +80,9 @@ test('each trouble with services, changes, DNS and logins looks as the page says
   await (await copy('shop', 'false')).exited
   const broken = [await copy('shop', 'sleep 600'), await copy('shop --check /missing'), await copy('billing')]
   await says('muster discover shop --all', 'ECONNREFUSED', 'status 404', 'crash: the program exited with status 1')
+  broken.push(await copy("shop --check 'cmd:echo out of order; false'"))
+  await says('muster discover shop --all', 'exit status 1')
+  await says(broken[3], 'out of order')
   await says('muster discover shop', 'no instance of "shop" is healthy')
   await says(broken[0], 'does not exist: the command gets no variables from it')
   await says(broken[2], 'the store refuses this key', 'needs write permission on', 'cannot take part in the group')
