@@ -43,6 +43,12 @@ const OF_ONE_SERVICE = [
   'weight',
   'priority',
   'check',
+  'checkInterval',
+  'checkTimeout',
+  'rise',
+  'fall',
+  'initialStatus',
+  'deregisterAfter',
 ] as const
 
 const HELP = `
@@ -82,8 +88,11 @@ export function addRegister(program: Command): void {
       if (flags.file === undefined && (name === undefined || flags.port === undefined)) {
         self.error('error: expected a NAME with --port, or --file')
       }
-      const stray = flags.file === undefined ? undefined : OF_ONE_SERVICE.find((flag) => flags[flag] !== undefined)
-      if (stray !== undefined) self.error(`error: --${stray} does not apply to --file: set it in the file`)
+      const stray = OF_ONE_SERVICE.find((flag) => flags[flag] !== undefined)
+      if (flags.file !== undefined && stray !== undefined) {
+        const option = self.options.find((one) => one.attributeName() === stray)
+        self.error(`error: ${option?.long} does not apply to --file: set it in the file`)
+      }
       const exits = (['once', 'permanent'] as const).find((flag) => flags[flag] === true)
       if (exits !== undefined && (rest.length > 0 || (flags.file !== undefined && name !== undefined)))
         self.error(`error: --${exits} cannot run a COMMAND`)

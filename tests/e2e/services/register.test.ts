@@ -174,9 +174,13 @@ test("a failed check's output goes to the log and not to the store, and --once t
   expect(record).not.toContain('Zq9')
 })
 
-test('a check beside --file is refused, and so is a resync without an agent', async () => {
+test('a check or its timing beside --file is refused, and so is a resync without an agent', async () => {
   const { start, run } = await rig()
-  await expect(run('register', '--file', 'services.yaml', '--check', 'tcp')).rejects.toThrow(/--check does not apply/)
+  for (const [option, value] of [
+    ['--check', 'tcp'],
+    ['--deregister-after', '1m'],
+  ])
+    await expect(run('register', '--file', 'services.yaml', option, value)).rejects.toThrow(`${option} does not apply`)
   expect((await start('agent', 'resync').exited).code).toBe(1)
 })
 
