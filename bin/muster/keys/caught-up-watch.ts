@@ -2,6 +2,7 @@
 import type { MusterClient } from '../../../src/client/client.ts'
 import { ClientError } from '../../../src/client/errors.ts'
 import { isNothingThere } from '../../../src/client/keys/keys.ts'
+import { isRemoval } from '../../../src/client/keys/newest-change.ts'
 import type { EventJson, NodeJson } from '../../../src/client/keys/node.ts'
 import type { Position } from '../../../src/client/watch/history.ts'
 import type { WatchOptions } from '../../../src/client/watch/watch.ts'
@@ -10,7 +11,6 @@ import { say } from '../cli/exit.ts'
 
 const RETRY_MS_MIN = 100
 const RETRY_MS_MAX = 5_000
-const REMOVALS: readonly string[] = ['delete', 'compareAndDelete', 'expire']
 
 /** The `modifiedIndex` of each key that the consumer knows. The watched directory bounds them. */
 type Known = Map<string, number>
@@ -64,11 +64,10 @@ async function read(
 function* apply(known: Known, event: EventJson): Generator<EventJson> {
   const { action, node } = event
   const { key = '', modifiedIndex = 0 } = node
-  const isRemoval = REMOVALS.includes(action)
-  if (isRemoval || node.dir === true) known.delete(key)
+  if (isRemoval(event) || node.dir === true) known.delete(key)
   else known.set(key, modifiedIndex)
   yield event
-  if (!isRemoval || node.dir !== true) return
+  if (!isRemoval(event) || node.dir !== true) return
   for (const below of known.keys()) {
     if (!below.startsWith(`${key}/`)) continue
     known.delete(below)
