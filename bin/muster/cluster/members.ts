@@ -144,7 +144,7 @@ async function refuseFirstOpenPort(made: Command, cluster: Cluster, peerURLs: re
   if (status !== 200 || (parseJson(text) as { readonly enabled?: boolean }).enabled !== true) return
   throw new CommandFailed(
     STATUS.wrong,
-    'Nothing was changed: this cluster has logins, and whoever reaches a peer URL without TLS could bypass them.',
+    'Nothing was changed: this cluster has logins, and any client that reaches a peer URL without TLS could bypass them.',
     'Use an https URL with peer certificates. If a firewall admits only the members to that port, add --allow-open-peer-port.',
   )
 }

@@ -61,7 +61,7 @@ async function refuseOpenPeerPorts(api: AuthApi): Promise<void> {
   if (open.length === 0) return
   throw new CommandFailed(
     STATUS.wrong,
-    `Authentication was not enabled: the peer port of ${open.join(', ')} requires no certificate, so whoever reaches it could bypass every login.`,
+    `Authentication was not enabled: the peer port of ${open.join(', ')} requires no certificate, so any client that reaches it could bypass every login.`,
     'Require peer certificates (muster init --adopt sets them up), or let a single member listen for peers on loopback only.',
     'If a firewall or a private network admits only the members to that port, add --allow-open-peer-port.',
   )

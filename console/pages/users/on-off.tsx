@@ -69,7 +69,7 @@ function TurnOn({ book, onClose }: QuestionProps) {
       openPeerPorts.value = await readOpenPeerPorts(of)
       if (openPeerPorts.value.length > 0) {
         throw new Error(
-          `The peer port of ${openPeerPorts.value.join(', ')} requires no certificate, so whoever reaches it could bypass every login. Require peer certificates first, or confirm that the port is protected.`,
+          `The peer port of ${openPeerPorts.value.join(', ')} requires no certificate, so any client that reaches it could bypass every login. Require peer certificates first, or confirm that the port is protected.`,
         )
       }
     }

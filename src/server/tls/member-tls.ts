@@ -28,7 +28,7 @@ export async function openTls(config: Config, log: TlsLog): Promise<MemberTls> {
   if (open.length > 0) {
     log.warn(
       {},
-      `the peer port is open to the network without certificates (${open.join(', ')}): whoever reaches it can act as a member and remove ` +
+      `the peer port is open to the network without certificates (${open.join(', ')}): any client that reaches it can act as a member and remove ` +
         `a stopped one, even if authentication is enabled. ${PROTECT_PEER_PORT}, or let a firewall admit only members and list the URLs in --allow-insecure-urls`,
     )
   }

@@ -81,7 +81,7 @@ function incompleteCheck(role: TlsRole, tls: TlsConfig): string | undefined {
 function bypassedLogin(config: Config): string | undefined {
   const open = openPeerUrls(config)
   if (config.initialRootTokenHash === '' || open.length === 0) return undefined
-  return `--initial-root-token-hash asks for logins, but whoever reaches ${open.join(', ')} can bypass them as a member. ${PROTECT_PEER_PORT}${orAllow(open)}`
+  return `--initial-root-token-hash asks for logins, but any client that reaches ${open.join(', ')} can bypass them as a member. ${PROTECT_PEER_PORT}${orAllow(open)}`
 }
 
 function demandingFlag(role: TlsRole, { clientCertAuth, trustedCaFile, allowedCn }: TlsConfig): string {
