@@ -82,9 +82,9 @@ const KEYS: readonly Bug[] = [
   },
   {
     name: 'a change deep below a directory does not count as a change of it',
-    file: 'src/store/writes/conditions.ts',
-    find: 'if (node.dir) pending.push(node)',
-    put: 'if (node.dir && node.deadlineMs !== 0) pending.push(node)',
+    file: 'src/store/tree/children.ts',
+    find: '    node.children.#above = this\n',
+    put: '',
     risks: 'data',
   },
   {

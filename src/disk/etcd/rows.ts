@@ -63,7 +63,7 @@ function* reserved(books: Keyspace, self: string): Generator<Node, void, void> {
       if (made.has(path)) continue
       made.add(path)
       // Older than all that comes below it, or a restart would take that for what a removed directory left.
-      yield { ...node, key: path, value: undefined, dir: true, createdIndex: 0, modifiedIndex: 0 }
+      yield { ...node, key: path, value: undefined, valueBytes: 0, dir: true, createdIndex: 0, modifiedIndex: 0 }
     }
     yield node
   }

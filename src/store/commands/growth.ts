@@ -112,5 +112,6 @@ function addedBy(command: KeyCommand, tree: Pick<Keyspace, 'walk'>): number {
   }
   if (kind === 'create' || node.value === undefined) return 0
   if (isDirectory) return Math.max(0, directoryBytes(path) - nodeBytes(node))
-  return Math.max(0, textBytes(command.value) - textBytes(node.value), command.value.length - node.value.length)
+  const added = textBytes(command.value) - textBytes(node.value, node.valueBytes)
+  return Math.max(0, added, command.value.length - node.value.length)
 }

@@ -10,7 +10,7 @@ import type { Siblings } from '../tree/keyspace.ts'
 import type { Node } from '../tree/node.ts'
 import { PackedFiles, Packing } from '../tree/packed-files.ts'
 import type { RowBlock } from './row-block.ts'
-import { createdIndexOfPermanentFile, Section } from './rows.ts'
+import { createdIndexOfPermanentFile, modifiedIndexOfRow, Section } from './rows.ts'
 
 export interface PackingBounds {
   readonly filesMax: number
@@ -83,9 +83,16 @@ export class Packer {
       this.directories.push(children)
     }
     const left = packed.add(rows, from, plainTo, this.#prefix.length)
+    children.noteIndex(newestIndexOf(rows, from, left))
     this.#filesLeft = left < plainTo ? 0 : this.#filesLeft - (left - from)
     return left
   }
+}
+
+function newestIndexOf({ values, valueFrom }: RowBlock, from: number, to: number): number {
+  let newest = 0
+  for (let at = from; at < to; at += 1) newest = Math.max(newest, modifiedIndexOfRow(values, valueFrom[at] as number))
+  return newest
 }
 
 /** The first row that has to become a node at once. */

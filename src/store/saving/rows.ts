@@ -91,10 +91,19 @@ export function writeNode(writer: ByteWriter, node: Node): void {
 
 /** Counts the node whose row begins at `from`, without making it. The row has passed its checksum. */
 export function proveRow(proof: Proof, bytes: Buffer, from: number): void {
-  const flags = bytes[from] as number
-  const modifiedAt = from + ((flags & NODE_CHANGED) === 0 ? 1 : 9)
-  const deadlineMs = (flags & NODE_TTL) === 0 ? 0 : f64At(bytes, modifiedAt + 8)
+  const modifiedAt = modifiedIndexAt(bytes, from)
+  const deadlineMs = isTimedRow(bytes, from) ? f64At(bytes, modifiedAt + 8) : 0
   proof.addVersion(f64At(bytes, from + 1), f64At(bytes, modifiedAt), deadlineMs)
+}
+
+/** Of the node whose row begins at `from`. */
+export function modifiedIndexOfRow(bytes: Buffer, from: number): number {
+  return f64At(bytes, modifiedIndexAt(bytes, from))
+}
+
+/** A node that was never changed has one index for both. */
+function modifiedIndexAt(bytes: Buffer, from: number): number {
+  return from + (((bytes[from] as number) & NODE_CHANGED) === 0 ? 1 : 9)
 }
 
 /** Whether the node whose row begins at `from` has a TTL. */

@@ -20,8 +20,10 @@ export class Changed {
   readonly #changes = new Map<number | string, Change>()
   readonly #removed: Node[] = []
 
-  set(path: string, node: Node | undefined): void {
-    this.#changes.set(this.#placeOf(path), [path, node])
+  /** @returns whether the path had changed before. */
+  set(path: string, node: Node | undefined): boolean {
+    const { size } = this.#changes
+    return this.#changes.set(this.#placeOf(path), [path, node]).size === size
   }
 
   /** A directory was taken away with all that is in it. Nobody changes it after that. */

@@ -1,7 +1,7 @@
 /**
  * What a directory holds, by name.
  *
- * Owns: finding a child, and the census by which a listing of a million keys is taken without looking at each.
+ * Owns: finding a child, and what is known of a million keys without looking at each: the census for a listing, and the newest index.
  *
  * A child is filed under a hash of its name, and the name is read from its key. V8 puts each string that is a key of a Map into one table,
  * and walks that table while the program stands still for a full garbage collection: some 60 ms for a million names. Only a child whose
@@ -27,8 +27,14 @@ export interface Packed<Child> {
   takeNext(): Child | undefined
 }
 
+interface Filed<Child extends Filed<Child>> {
+  readonly key: string
+  readonly modifiedIndex: number
+  readonly children: Children<Child> | undefined
+}
+
 /** `Child` is always `Node`. It is a parameter because a node holds its children, so `node.ts` imports this file. */
-export class Children<Child extends { readonly key: string; readonly dir: boolean }> {
+export class Children<Child extends Filed<Child>> {
   /** Children that listings leave out. */
   hiddenCount = 0
   /** Names of the child directories. Undefined: there are none. */
@@ -41,6 +47,14 @@ export class Children<Child extends { readonly key: string; readonly dir: boolea
   #nameAt = 0
   /** The hash of each child that is filed under its name, with how many they are. */
   #shared: Map<number, number> | undefined
+  /** Those among which the directory itself hangs. */
+  #above: Children<Child> | undefined
+  #newestIndex = 0
+
+  /** The highest `modifiedIndex` that was hung here or further below. It does not fall when that node is taken away. */
+  get newestIndex(): number {
+    return this.#newestIndex
+  }
 
   get size(): number {
     return this.#nodes.size + (this.packed?.size ?? 0)
@@ -87,6 +101,13 @@ export class Children<Child extends { readonly key: string; readonly dir: boolea
   replace(name: string, old: Child, node: Child): void {
     const hash = hashName(name, this.#seed)
     this.#nodes.set(this.#nodes.get(hash) === old ? hash : name, node)
+    this.noteIndex(node.modifiedIndex)
+  }
+
+  /** Notes the `modifiedIndex` of a child, here and in all directories above. */
+  noteIndex(index: number): void {
+    let level: Children<Child> | undefined = this
+    for (; level !== undefined && level.#newestIndex < index; level = level.#above) level.#newestIndex = index
   }
 
   /** Makes nodes of up to `countMax` packed files. @returns how many that were. */
@@ -128,7 +149,9 @@ export class Children<Child extends { readonly key: string; readonly dir: boolea
     const place = this.#placeOf(name, hash)
     this.#nodes.set(place, node)
     if (this.#nodes.size > before) this.#count(name, hash, place, 1)
-    if (!node.dir) return
+    this.noteIndex(node.modifiedIndex)
+    if (node.children === undefined) return
+    node.children.#above = this
     this.directories ??= new Set()
     this.directories.add(ownString(name))
   }

@@ -23,8 +23,9 @@ export interface Tally {
   bytes: number
 }
 
-export function nodeBytes({ key, value }: Node): number {
-  return value === undefined ? directoryBytes(key) : FILE_BYTES + textBytes(key) + textBytes(value)
+/** It does not read the value. */
+export function nodeBytes({ key, value, valueBytes }: Node): number {
+  return value === undefined ? directoryBytes(key) : FILE_BYTES + textBytes(key) + textBytes(value, valueBytes)
 }
 
 /** Its name is kept a second time, by its parent. */
@@ -32,9 +33,12 @@ export function directoryBytes(key: string): number {
   return DIRECTORY_BYTES + textBytes(key) + 2 * (key.length - key.lastIndexOf('/'))
 }
 
-/** One character beyond ASCII can make V8 keep the whole string with two bytes for each. On the disk one may take three. */
-export function textBytes(text: string): number {
-  const savedBytes = Buffer.byteLength(text)
+/**
+ * One character beyond ASCII can make V8 keep the whole string with two bytes for each. On the disk one may take three.
+ *
+ * @param savedBytes Its length in UTF-8. Give it for a stored value, so that a short request does not read a long one.
+ */
+export function textBytes(text: string, savedBytes = Buffer.byteLength(text)): number {
   const bytes = savedBytes === text.length ? savedBytes : 2 * text.length
   if (bytes < PAGED_BYTES_MIN || bytes > PAGE_BYTES / 2) return Math.max(bytes, savedBytes)
   return Math.max(Math.ceil(PAGE_BYTES / Math.floor(PAGE_BYTES / bytes)), savedBytes)

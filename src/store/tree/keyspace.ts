@@ -159,8 +159,10 @@ export class Keyspace {
   /**
    * Hangs a node where the last walk ended, over the node that is there, if any; makes the directories that are missing
    * on the way, permanent and with `index`.
+   *
+   * @param isRefresh The node has the value of the one that it replaces.
    */
-  put(cursor: Cursor, path: string, node: Node, index: number): void {
+  put(cursor: Cursor, path: string, node: Node, index: number, isRefresh = false): void {
     assert(cursor.blocked === undefined, 'nothing hangs below a file')
     const old = cursor.node
     if (old === undefined) {
@@ -171,7 +173,7 @@ export class Keyspace {
     } else {
       cursor.directory.children?.hang(cursor.name, node)
       this.due.replace(old, node)
-      this.#came(node, old)
+      this.#came(node, old, isRefresh)
     }
     cursor.node = node
   }
@@ -322,13 +324,15 @@ export class Keyspace {
     }
   }
 
-  #came(node: Node, old: Node | undefined): void {
+  #came(node: Node, old: Node | undefined, isRefresh = false): void {
     const bytes = nodeBytes(node)
     const oldBytes = old === undefined ? 0 : nodeBytes(old)
     this.#tally.bytes += bytes - oldBytes
     if (old !== undefined) this.proof.remove(old)
     this.proof.add(node)
-    this.#changed.set(node.key, node)
+    const hadChanged = this.#changed.set(node.key, node)
+    // Its value is counted already. Counted again, a long one would make every other refresh write a checkpoint.
+    if (isRefresh && hadChanged) return
     this.#changed.bytes += Math.max(bytes, oldBytes)
     // A directory is replaced whenever a child comes or goes, and its row is little more than its path.
     this.#changed.rowBytes += node.dir ? node.key.length : bytes

@@ -4,6 +4,7 @@
  * Owns: the record, its view in events and answers, the arithmetic of remaining ttl. Leaves to others: where nodes
  * hang (keyspace), when they fall due (expiry), their bytes (rows).
  */
+import { Buffer } from 'node:buffer'
 import type { Children } from './children.ts'
 
 /**
@@ -16,6 +17,8 @@ export interface Node {
   readonly key: string
   /** Undefined for a directory, and for nothing else. */
   readonly value: string | undefined
+  /** The length of `value` in UTF-8; 0 for a directory. Measuring reads the whole value, so it is done once, when the value arrives. */
+  readonly valueBytes: number
   readonly dir: boolean
   /** Store index at which the present node came to be; 0 for the two roots. */
   readonly createdIndex: number
@@ -45,7 +48,7 @@ export interface NodeView {
   readonly createdIndex: number
 }
 
-/** Builds a record. `deadlineMs` 0 makes it permanent. */
+/** Builds a record. `deadlineMs` 0 makes it permanent. For a value that is stored already there is `renewed`. */
 export function makeFile(
   key: string,
   value: string,
@@ -53,10 +56,12 @@ export function makeFile(
   modifiedIndex: number,
   deadlineMs: number,
   expirationMs: number,
+  valueBytes = Buffer.byteLength(value),
 ): Node {
   return {
     key,
     value,
+    valueBytes,
     dir: false,
     createdIndex,
     modifiedIndex,
@@ -79,6 +84,7 @@ export function makeDirectory(
   return {
     key,
     value: undefined,
+    valueBytes: 0,
     dir: true,
     createdIndex: index,
     modifiedIndex,
@@ -90,10 +96,16 @@ export function makeDirectory(
 }
 
 /** The record that replaces `old` when only its TTL begins anew. */
-export function renewed(old: Node, index: number, deadlineMs: number, expirationMs: number): Node {
-  const { key, value = '', createdIndex, children } = old
+export function renewed(
+  old: Node,
+  index: number,
+  deadlineMs: number,
+  expirationMs: number,
+  createdIndex = old.createdIndex,
+): Node {
+  const { key, value = '', valueBytes, children } = old
   return children === undefined
-    ? makeFile(key, value, createdIndex, index, deadlineMs, expirationMs)
+    ? makeFile(key, value, createdIndex, index, deadlineMs, expirationMs, valueBytes)
     : makeDirectory(key, createdIndex, deadlineMs, expirationMs, children, index)
 }
 

@@ -184,9 +184,12 @@ export class WatchHub {
     for (let level = pending.pop(); level !== undefined; level = pending.pop()) {
       const { children } = level.node
       if (level.point.children === undefined || children === undefined) continue
-      for (const [name, below] of level.point.children) {
+      const watched = level.point.children
+      // The shorter list. One transaction can make and remove a small directory thousands of times, with all watchers below it.
+      for (const name of watched.size <= children.size ? watched.keys() : children.keys()) {
+        const below = watched.get(name)
         const node = children.get(name)
-        if (node === undefined) continue
+        if (below === undefined || node === undefined) continue
         this.#deliverHere(below, event)
         if (node.children !== undefined) pending.push({ point: below, node })
       }

@@ -33,8 +33,8 @@ export function compareAndSwap(tree: Keyspace, command: CompareAndSwapCommand, c
 
   const index = tree.advance()
   const prevNode = viewNode(old, clockMs)
-  const node = rewritten(old, refresh ? (old.value ?? '') : command.value, index, command.ttl, clockMs)
-  tree.put(cursor, path, node, index)
+  const node = rewritten(old, command, index, clockMs)
+  tree.put(cursor, path, node, index, refresh)
   return changed(makeEvent(index, 'compareAndSwap', viewNode(node, clockMs), prevNode, false, refresh))
 }
 

@@ -42,25 +42,12 @@ export function violationOf(tree: Keyspace, condition: KeyCondition): Failure | 
 /** Names no key: that could be a hidden one. */
 function changeAfter(tree: Keyspace, node: Node, index: number): string | undefined {
   // The root has no row in which it could note removals.
-  const newest = node.key === ROOT ? tree.storeIndex : newestIndex(node)
-  if (newest > index) return `${node.key} has changed at index ${newest}`
-  const knownFrom = raisedAt(tree)
-  if (node.dir && index < knownFrom)
-    return `${node.key} may have changed: removals are known from index ${knownFrom} on`
+  const newest = node.key === ROOT ? tree.storeIndex : Math.max(node.modifiedIndex, node.children?.newestIndex ?? 0)
+  // Until then a removal left no index behind. So an older `newestIndex` may be that of a removed key, which only some members remember.
+  const knownFrom = node.dir ? raisedAt(tree) : 0
+  if (newest > Math.max(index, knownFrom)) return `${node.key} has changed at index ${newest}`
+  if (index < knownFrom) return `${node.key} may have changed: removals are known from index ${knownFrom} on`
   return undefined
-}
-
-/** Not by recursion: a client chooses how deep the tree is. */
-function newestIndex(top: Node): number {
-  let newest = top.modifiedIndex
-  const pending = [top]
-  for (let directory = pending.pop(); directory !== undefined; directory = pending.pop()) {
-    for (const node of directory.children?.values() ?? []) {
-      if (node.modifiedIndex > newest) newest = node.modifiedIndex
-      if (node.dir) pending.push(node)
-    }
-  }
-  return newest
 }
 
 function shortened(value: string): string {

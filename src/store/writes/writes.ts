@@ -5,12 +5,12 @@
  * the tree (keyspace), who hears of it (state-machine).
  */
 import { ErrorCode } from '../../api.ts'
-import type { CreateCommand, SetCommand, Ttl, UpdateCommand } from '../commands/command.ts'
+import type { CompareAndSwapCommand, CreateCommand, SetCommand, Ttl, UpdateCommand } from '../commands/command.ts'
 import type { Outcome } from '../commands/outcome.ts'
 import { type Event, makeEvent } from '../events/event.ts'
 import { Children } from '../tree/children.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
-import { makeDirectory, makeFile, type Node, viewNode } from '../tree/node.ts'
+import { makeDirectory, makeFile, type Node, renewed, viewNode } from '../tree/node.ts'
 import { childPath, ROOT } from '../tree/path.ts'
 
 /** Before this wall time (2000-01-01Z) an expiration is nonsense and SET, CREATE and POST take it for "none". */
@@ -40,9 +40,12 @@ export function set(tree: Keyspace, command: SetCommand, clockMs: number): Outco
   const index = tree.advance()
   const ttl = sensible(command.ttl)
   const prevNode = old === undefined ? undefined : viewNode(old, clockMs)
-  const value = refresh ? (old?.value ?? '') : command.value
-  const node = makeNode(old?.key ?? path, command.dir, value, index, ttl, clockMs)
-  tree.put(cursor, path, node, index)
+  // As in etcd, a refresh creates the key anew, and with `dir` turns it into a directory.
+  const keepsValue = refresh && old !== undefined && !command.dir
+  const node = keepsValue
+    ? renewed(old, index, deadlineOf(ttl, clockMs), ttl?.expirationMs ?? 0, index)
+    : makeNode(old?.key ?? path, command.dir, command.value, index, ttl, clockMs)
+  tree.put(cursor, path, node, index, keepsValue)
   return changed(makeEvent(index, 'set', viewNode(node, clockMs), prevNode, old === undefined, refresh))
 }
 
@@ -86,19 +89,24 @@ export function update(tree: Keyspace, command: UpdateCommand, clockMs: number):
 
   const index = tree.advance()
   const prevNode = viewNode(old, clockMs)
-  const node = rewritten(old, command.refresh ? (old.value ?? '') : command.value, index, command.ttl, clockMs)
-  tree.put(cursor, path, node, index)
+  const node = rewritten(old, command, index, clockMs)
+  tree.put(cursor, path, node, index, command.refresh)
   const view = { ...viewNode(node, clockMs), modifiedIndex: index }
   return changed(makeEvent(index, 'update', view, prevNode, false, command.refresh))
 }
 
 /** The record that replaces `old` when its value and TTL are written over. */
-export function rewritten(old: Node, value: string, index: number, ttl: Ttl | undefined, clockMs: number): Node {
+export function rewritten(
+  old: Node,
+  { value, ttl, refresh }: UpdateCommand | CompareAndSwapCommand,
+  index: number,
+  clockMs: number,
+): Node {
   const deadlineMs = deadlineOf(ttl, clockMs)
   const expirationMs = ttl?.expirationMs ?? 0
-  return old.children === undefined
-    ? makeFile(old.key, value, old.createdIndex, index, deadlineMs, expirationMs)
-    : makeDirectory(old.key, old.createdIndex, deadlineMs, expirationMs, old.children, old.modifiedIndex)
+  if (old.dir) return renewed(old, old.modifiedIndex, deadlineMs, expirationMs)
+  if (refresh) return renewed(old, index, deadlineMs, expirationMs)
+  return makeFile(old.key, value, old.createdIndex, index, deadlineMs, expirationMs)
 }
 
 /** Wraps an event as an outcome. */

@@ -106,6 +106,14 @@ test('each file is found by its name, and only that one is unpacked', () => {
   }
 })
 
+test('the directories above know the newest index of files that are still packed', () => {
+  const rig = new StoreRig()
+  for (const name of [...NUMBERS, '25']) rig.do(command.set(`/top/d/${name}`, name))
+  rig.do(command.update('/top/d/30', 'changed'))
+  const store = rebuild(cutRows(rig.store), ROOMY)
+  expect([store.tree.find('/top')?.children?.newestIndex, packedIn(store, '/top/d')]).toEqual([52, 49])
+})
+
 test('a packed file that is replaced or taken away without a look does not come back', () => {
   const children = rebuild(rowsOf(['0', '1', '2']), ROOMY).tree.find('/d')?.children
   children?.hang('1', makeFile('/d/1', 'new', 9, 9, 0, 0))

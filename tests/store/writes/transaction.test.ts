@@ -6,6 +6,7 @@ import type { Command, KeyCondition, TransactionChange } from '../../../src/stor
 import { decodeCommand, encodeCommand } from '../../../src/store/commands/command-codec.ts'
 import { takeNodes } from '../../../src/store/saving/cut.ts'
 import { viewNode } from '../../../src/store/tree/node.ts'
+import { violationOf } from '../../../src/store/writes/conditions.ts'
 import { chunksOf, received, SavedStore } from '../../support/saved-store.ts'
 import { cases } from '../../support/search.ts'
 import { anyCommand } from '../../support/store-arbitraries.ts'
@@ -130,6 +131,36 @@ describe('unchangedSince', () => {
         [false, true],
       )
     }
+  })
+
+  test('notices a renewal', () => {
+    const rig = begin()
+    const unchangedSince = rig.store.storeIndex
+    rig.do(command.renew(['/d/sub/t'], 5000))
+    expect(holds(rig, { path: '/d', unchangedSince })).toBe(false)
+  })
+
+  test('decides as a look at every key would, and says the same after a restart', async () => {
+    const past = fc.array(anyCommand, { maxLength: 15 })
+    const property = fc.asyncProperty(past, past, async (early, late) => {
+      const rig = new StoreRig()
+      for (const one of early) rig.apply(one)
+      const knownFrom = rig.store.storeIndex
+      for (const one of [{ kind: 'raiseLevel', to: 3 } as const, ...late]) rig.apply(one)
+      const saved = new SavedStore()
+      await saved.save(rig.store)
+      const stores = [rig.store, await saved.restore()]
+      const nodes = [...takeNodes(rig.store.tree)].filter(([key]) => key[0] === '/')
+      for (const [path, top] of nodes) {
+        const below = nodes.filter(([key]) => key === path || key.startsWith(`${path}/`))
+        const firstHeld = Math.max(top?.dir ? knownFrom : 0, ...below.map(([, node]) => node?.modifiedIndex ?? 0))
+        for (const unchangedSince of [0, firstHeld - 1, firstHeld]) {
+          const [live, restarted] = stores.map(({ tree }) => violationOf(tree, { ...EXISTS, path, unchangedSince }))
+          expect([live === undefined, restarted]).toEqual([unchangedSince === firstHeld, live])
+        }
+      }
+    })
+    await fc.assert(property, { numRuns: cases(300) })
   })
 
   test('notices an expiry', () => {
