@@ -40,10 +40,12 @@ export const ADVANCED_INDEX_MAX = 2 ** 52
 export const TRANSACTION_LIMITS = {
   changesMax: 10_000,
   conditionsMax: 10_000,
-  /** Conditions with `unchangedSince`. Each looks at all keys below its directory. */
+  /** Conditions with `unchangedSince`. Members of 1.3.0 look at all keys below the directory of each. */
   unchangedMax: 16,
   /** Different directories on the ways to the keys of its changes. Each may have to be made. */
   directoriesMax: 30_000,
+  /** Of the values that it refreshes, each as often as it does. The answer repeats them, and the next checkpoint writes them in one batch. */
+  refreshedBytesMax: 32 * 1024 * 1024,
   noteCharsMax: 1024,
 } as const
 

@@ -91,9 +91,11 @@ type Names = Map<string, Names>
 function hasMoreDirectories(changes: readonly TransactionChange[], countMax: number): boolean {
   const root: Names = new Map()
   let count = 0
-  for (const { path } of changes) {
+  for (const { kind, path } of changes) {
+    const way = path.split('/').slice(1)
+    const last = way.pop() as string
     let names = root
-    for (const name of path.split('/').slice(1, -1)) {
+    for (const name of way) {
       if (!names.has(name)) {
         names.set(name, new Map())
         count += 1
@@ -101,6 +103,8 @@ function hasMoreDirectories(changes: readonly TransactionChange[], countMax: num
       names = names.get(name) as Names
     }
     if (count > countMax) return true
+    // A later change would make these directories again, so they count again.
+    if (kind === 'delete') names.delete(last)
   }
   return false
 }

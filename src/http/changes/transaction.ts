@@ -15,6 +15,7 @@ import { Refused } from '../keys/refused.ts'
 import type { HoldingBack } from '../ports.ts'
 import type { Call } from './call.ts'
 import { eventsAnswer } from './event-json.ts'
+import { demandFewRefreshedBytes, withFewRefreshedBytes } from './refreshed-values.ts'
 import type { TransactionBody } from './schemas.ts'
 import { readTransaction } from './transaction-body.ts'
 
@@ -22,11 +23,15 @@ import { readTransaction } from './transaction-body.ts'
 const LEVEL_LOOKS_MAX = 20
 const LEVEL_LOOK_MS = 50
 
+/** The cause of a failed comparison holds the stored value, and an error is sent in one go. */
+const CAUSE_CHARS_MAX = 64 * 1024
+
 export async function serveTransaction(call: Call, body: TransactionBody): Promise<void> {
   const command = readTransaction(body, call.limits, call.member.wallNowMs())
   const { rights } = call
   for (const { path, unchangedSince } of command.conditions) rights.demand('read', path, unchangedSince !== undefined)
   for (const change of command.changes) rights.demandChange(change)
+  demandFewRefreshedBytes(command.changes, call.member.store.tree)
   await commit(call, command)
 }
 
@@ -36,7 +41,7 @@ export async function commit(call: Call, command: TransactionCommand): Promise<v
   const outcome = await call.write(command)
   if (!outcome.ok) throw refusalOf(command, outcome)
   const { index } = outcome.event
-  call.answer(index, eventsAnswer({ index }, outcome.events as readonly Event[]))
+  call.answer(index, eventsAnswer({ index }, withFewRefreshedBytes(outcome.events as readonly Event[])))
 }
 
 async function demandLevel(call: Call): Promise<void> {
@@ -68,7 +73,8 @@ function refusalOf({ conditions, changes }: TransactionCommand, { code, cause, s
   const condition = part?.list === 'conditions' ? conditions[position] : undefined
   if (condition === undefined) {
     const fields = { position, change: { key: changes[position]?.path } }
-    return new Refused(code, cause, { index: storeIndex, fields })
+    const shown = cause.length <= CAUSE_CHARS_MAX ? cause : `${cause.slice(0, CAUSE_CHARS_MAX).toWellFormed()}…`
+    return new Refused(code, shown, { index: storeIndex, fields })
   }
   const { path: key, prevExist, ...compared } = condition
   const isImplied = Object.values(compared).some((value) => value !== undefined)

@@ -4,7 +4,9 @@
  * Errors come in etcd's order: the parameters, the login, the store. This is the hot path, so only a denial makes a promise.
  */
 
+import { ERRORS } from '../../api.ts'
 import type { KeyQuestion } from '../../auth/access.ts'
+import type { Failure } from '../../store/commands/outcome.ts'
 import type { Node } from '../../store/tree/node.ts'
 import { cleanPath } from '../../store/tree/path.ts'
 import type { Denial, Permit } from '../access/permit.ts'
@@ -12,7 +14,7 @@ import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { Refusal, WriteAnswer } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
 import type { PlainClient, RoutedClient } from './client.ts'
-import { isShort, renderEvent, renderEventInPieces, renderFileInPieces } from './json.ts'
+import { isShort, renderErrorInPieces, renderEvent, renderEventInPieces, renderFileInPieces } from './json.ts'
 import { exceededKeyLimit, withinValueLimit } from './key-limits.ts'
 import { isSmallListing, sendListing } from './listing.ts'
 import type { KeysMethod, ReadRequest, WatchKeyRequest, WriteRequest } from './parse.ts'
@@ -23,6 +25,7 @@ import type { Answer, OpenAnswer } from './reply.ts'
 import {
   deniedAnswer,
   errorAnswer,
+  errorPairs,
   eventAnswer,
   fileAnswer,
   overloadAnswer,
@@ -135,7 +138,10 @@ export class KeysHandler {
     if (whole !== undefined) this.#finish(exchange, whole)
     else if ('decline' in client) return client.decline()
     else if (found.dir) return this.#list({ ...exchange, client }, request, found, hasTurn)
-    else this.#sendLong({ ...exchange, client }, 200, store.storeIndex, renderFileInPieces(found, member.clockNowMs()))
+    else {
+      const pieces = renderFileInPieces(found, member.clockNowMs())
+      this.#sendLong({ ...exchange, client }, 200, successPairs(member, store.storeIndex), pieces)
+    }
     store.countGet(true)
   }
 
@@ -195,17 +201,19 @@ export class KeysHandler {
 
   #answerWrite(exchange: Exchange, outcome: WriteAnswer | Denial, hasNoValue: boolean): void {
     const { member, meter } = this.#context
+    const { client } = exchange
     if (!outcome.ok) {
       if ('condition' in outcome) meter.proposalFailed()
+      const isLong = 'cause' in outcome && !isShort(outcome.cause)
+      if (isLong && 'stream' in client) return this.#sendLongFailure({ ...exchange, client }, outcome)
       return this.#finish(exchange, refusedAnswer(member, outcome))
     }
-    const { client } = exchange
     const { event } = outcome
     const status = event.created ? 201 : 200
     const whole = eventAnswer(member, event, hasNoValue)
     if (whole !== undefined) this.#finish(exchange, whole)
     else if ('stream' in client)
-      this.#sendLong({ ...exchange, client }, status, event.index, renderEventInPieces(event))
+      this.#sendLong({ ...exchange, client }, status, successPairs(member, event.index), renderEventInPieces(event))
     // Somebody has made the old value a long one since this write was taken. It is too late to decline.
     else this.#finish(exchange, { status, pairs: successPairs(member, event.index), body: renderEvent(event) })
   }
@@ -231,9 +239,15 @@ export class KeysHandler {
     }
   }
 
-  #sendLong(exchange: Exchange<RoutedClient>, status: number, index: number, pieces: Pieces): void {
-    const { member, large, slices, limits } = this.#context
-    const options = { status, pairs: successPairs(member, index), slices, stallMsMax: limits.stallMsMax, isSmall: true }
+  #sendLongFailure(exchange: Exchange<RoutedClient>, { code, cause, storeIndex }: Failure): void {
+    const { status, message } = ERRORS[code]
+    const pairs = errorPairs(this.#context.member, storeIndex)
+    this.#sendLong(exchange, status, pairs, renderErrorInPieces(code, message, cause, storeIndex))
+  }
+
+  #sendLong(exchange: Exchange<RoutedClient>, status: number, pairs: Answer['pairs'], pieces: Pieces): void {
+    const { large, slices, limits } = this.#context
+    const options = { status, pairs, slices, stallMsMax: limits.stallMsMax, isSmall: true }
     exchange.client.stream((response) => {
       large.decided(response)
       sendPieces(response, pieces, options, () => {})

@@ -140,15 +140,20 @@ function* fillIn(text: string, values: readonly (string | undefined)[]): Pieces 
     const to = text.indexOf(EMPTY_VALUE, from) + EMPTY_VALUE.length - 1
     yield text.slice(from, to)
     from = to
-    for (let at = 0; at < value.length; ) {
-      let end = at + VALUE_PIECE_CHARS
-      // Both halves of a character beyond 16 bits go together.
-      if ((value.charCodeAt(end - 1) & 0xfc00) === 0xd800) end += 1
-      yield jsonString(value.slice(at, end)).slice(1, -1)
-      at = end
-    }
+    yield* escapeInPieces(value)
   }
   return text.slice(from)
+}
+
+/** What stands between the quotes of a JSON string. */
+function* escapeInPieces(text: string): Generator<string, void, void> {
+  for (let at = 0; at < text.length; ) {
+    let end = at + VALUE_PIECE_CHARS
+    // Both halves of a character beyond 16 bits go together.
+    if ((text.charCodeAt(end - 1) & 0xfc00) === 0xd800) end += 1
+    yield jsonString(text.slice(at, end)).slice(1, -1)
+    at = end
+  }
 }
 
 function renderView(view: NodeView): string {
@@ -160,4 +165,11 @@ function renderView(view: NodeView): string {
 export function renderError(code: number, message: string, cause: string, index: number): string {
   const shown = cause === '' ? '' : `,"cause":${jsonString(cause)}`
   return `{"errorCode":${code},"message":${jsonString(message)}${shown},"index":${index}}\n`
+}
+
+/** The same with a long cause. That of a failed comparison holds the stored value. */
+export function* renderErrorInPieces(code: number, message: string, cause: string, index: number): Pieces {
+  yield `{"errorCode":${code},"message":${jsonString(message)},"cause":"`
+  yield* escapeInPieces(cause)
+  return `","index":${index}}\n`
 }

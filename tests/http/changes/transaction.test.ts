@@ -5,6 +5,16 @@ import { sets, startChanges } from '../../support/changes-rig.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 
 const SET = { action: 'set', key: '/a', value: '1' }
+const MADE_AND_REMOVED = [
+  { ...SET, key: '/d'.repeat(200) },
+  { action: 'delete', key: '/d', recursive: true },
+]
+/** Of 1 MiB, so that 32 refreshes of it are just allowed. */
+const LONG = 'é'.repeat(512 * 1024)
+
+function refreshes(count: number): object[] {
+  return Array(count).fill({ action: 'set', key: '/a', refresh: true, ttl: 60 })
+}
 
 test('each change has its own index and event, and a v2 watcher sees nothing new', async () => {
   const { client, post, url, stored } = await startChanges()
@@ -98,6 +108,8 @@ test.for([
     { changes: Array.from({ length: 200 }, (_, at) => ({ ...SET, key: `/${at}${'/d'.repeat(200)}` })) },
     '30000 directories',
   ],
+  [{ changes: Array(200).fill(MADE_AND_REMOVED).flat() }, '30000 directories'],
+  [{ changes: [{ ...SET, value: LONG }, ...refreshes(33)] }, 'refreshedBytesMax'],
 ] as const)('refuses body %#, with a reason', async ([body, reason]) => {
   const { post, stored } = await startChanges()
   expect(await post('txn', body)).toMatchObject({ status: 400, body: { cause: expect.stringContaining(reason) } })
@@ -110,6 +122,42 @@ test('the limits of a body and of a value hold', async () => {
   expect((await post('txn', { changes: [{ ...SET, value: 'v'.repeat(11) }] })).body['cause']).toContain(
     '--max-value-bytes',
   )
+})
+
+test('refreshes may repeat only so many bytes of stored values', async () => {
+  const { client, post, member } = await startChanges()
+  const { index } = await client.set('/a', LONG)
+  expect(await post('txn', { changes: refreshes(33) })).toMatchObject({
+    status: 400,
+    body: { errorCode: 209, cause: expect.stringContaining('refreshedBytesMax') },
+  })
+  expect(member.store.storeIndex).toBe(index)
+  const { node, prevNode } = (await post('txn', { changes: refreshes(32) })).body['events'].at(-1)
+  expect([node.value === LONG, prevNode.value === LONG]).toEqual([true, true])
+})
+
+test('if a value has grown too long before the commit, its refreshes are answered without it', async () => {
+  const { client, post, member } = await startChanges()
+  await client.set('/a', 'short')
+  member.holds = true
+  const growing = client.set('/a', LONG)
+  await expect.poll(() => member.held.length).toBe(1)
+  const answer = post('txn', { changes: [...refreshes(100), { ...SET, key: '/b' }] })
+  await expect.poll(() => member.held.length).toBe(2)
+  member.release()
+  await growing
+  const shown = (await answer).body['events'].map(({ node, prevNode }) => [
+    node.ttl,
+    'value' in { ...node, ...prevNode },
+  ])
+  expect(shown).toEqual([...Array(100).fill([60, false]), [undefined, true]])
+})
+
+test('a change whose comparison fails shows only the start of a long value', async () => {
+  const { client, post } = await startChanges()
+  await client.set('/a', LONG)
+  const { status, body } = await post('txn', { changes: [{ ...SET, prevValue: 'x' }] })
+  expect([status, body['cause']]).toEqual([412, `${`[x != ${LONG}`.slice(0, 64 * 1024)}…`])
 })
 
 test('no key reaches what the cluster notes itself', async () => {

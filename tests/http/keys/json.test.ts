@@ -5,6 +5,7 @@ import {
   jsonString,
   jsonTime,
   renderError,
+  renderErrorInPieces,
   renderEvent,
   renderEventInPieces,
   renderFileInPieces,
@@ -126,6 +127,11 @@ describe('in pieces', () => {
     }
     const file = makeFile(key, value, 3, 4, 10_000, Date.UTC(2026, 10, 21))
     expect(bytesOf(renderFileInPieces(file, 500)) === `{"action":"get","node":${renderNode(file, 500)}}\n`).toBe(true)
+  })
+
+  test.each(values)('so does an error', (value) => {
+    const error = [101, 'Compare failed', `[a != ${value}]`, 7] as const
+    expect(bytesOf(renderErrorInPieces(...error)) === renderError(...error)).toBe(true)
   })
 })
 
