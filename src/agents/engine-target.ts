@@ -3,11 +3,11 @@
  *
  * Owns: reading the address and the certificates. Leaves to others: connecting (`engine-client.ts`).
  */
-import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import type { Client } from 'undici'
 import { RegisterError } from '../catalog/errors.ts'
+import { readBytes } from '../platform/text-file.ts'
 import { verifyingOptions } from '../platform/tls-trust.ts'
 
 export const DOCKER_SOCKET = '/var/run/docker.sock'
@@ -61,10 +61,10 @@ export function engineTlsFor(target: string, env: NodeJS.ProcessEnv): EngineTls 
 export function engineTlsIn(folder: string): EngineTls {
   const read = (name: string): string | undefined => {
     try {
-      return readFileSync(join(folder, name), 'utf8')
+      return readBytes(join(folder, name)).toString()
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-      throw wrong(`cannot read the engine's certificates: ${(error as Error).message}`)
+      throw wrong(`cannot read the engine's certificates: ${join(folder, name)}: ${(error as Error).message}`)
     }
   }
   const [ca, cert, key] = ['ca.pem', 'cert.pem', 'key.pem'].map(read)

@@ -6,13 +6,14 @@
  */
 
 import { createHash } from 'node:crypto'
-import { closeSync, constants, fstatSync, mkdirSync, openSync, readFileSync, type Stats, statSync } from 'node:fs'
+import { closeSync, constants, fstatSync, mkdirSync, openSync, type Stats, statSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
 import { deserialize, serialize } from 'node:v8'
 import { crc32 } from 'node:zlib'
 import { pause } from '../platform/backoff.ts'
 import { replaceFile } from '../platform/replace-file.ts'
+import { readBytes } from '../platform/text-file.ts'
 import type { AgentLog } from './log.ts'
 
 /** For so long a start waits for the store before it uses the cache. */
@@ -21,6 +22,8 @@ export const CACHE_PATIENCE_MS = 2_000
 const REST_MS = 1_000
 /** A large state is written more seldom: the rest is so many times as long as encoding it took. */
 const REST_FACTOR = 50
+/** Only what passes the checksum enters the heap, and an agent has had that in its heap before. */
+const FILE_BYTES_MAX = 512 * 1024 * 1024
 const CHECKSUM_BYTES = 4
 /** Endpoints by which the cluster is known again. The oldest is forgotten. */
 const ENDPOINTS_MAX = 64
@@ -116,7 +119,7 @@ export class StateCache implements AsyncDisposable {
     try {
       const stats = fstatSync(descriptor)
       if (!isOurs(stats) || (stats.mode & 0o002) !== 0) throw new Error('another user could have written it')
-      const bytes = readFileSync(descriptor)
+      const bytes = readBytes(descriptor, FILE_BYTES_MAX)
       const body = bytes.subarray(CHECKSUM_BYTES)
       if (body.length === 0 || bytes.readUInt32BE() !== crc32(body)) throw new Error('it is damaged')
       const entries: Map<string, unknown> = deserialize(body)

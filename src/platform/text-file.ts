@@ -1,10 +1,10 @@
 /**
  * Text as people and their programs save it.
  *
- * Owns: from bytes to text, whichever encoding the file names itself, and the sentence where it names none that fits. Text that is not
+ * Owns: that no file is read whole without a limit, not a pipe or a device either. From bytes to text, whichever encoding the file names itself, and the sentence where it names none that fits. Text that is not
  * what its author wrote is never handed on.
  */
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'
 
 /** A file that is read into memory at once: settings, templates, certificates. Far more than any of them needs. */
 export const TEXT_BYTES_MAX = 4 * 1024 * 1024
@@ -37,16 +37,29 @@ export function decodeText(bytes: Uint8Array): string {
   )
 }
 
-/** The same of a file, which may be of any kind that can be read. @param path Or a descriptor. @throws TextError; an Error of the system. */
+/** The same of a file. @throws as `readBytes`. */
 export function readTextFile(path: string | number, bytesMax = TEXT_BYTES_MAX): string {
+  return decodeText(readBytes(path, bytesMax))
+}
+
+/** A file of any kind that can be read. @param path Or a descriptor. @throws TextError; an Error of the system. */
+export function readBytes(path: string | number, bytesMax = TEXT_BYTES_MAX): Buffer {
   const file = typeof path === 'number' ? path : openSync(path, 'r')
   try {
     const { size } = fstatSync(file)
     if (size > bytesMax) throw tooLong(`${size}`, bytesMax)
-    return decodeText(readSome(file, size, bytesMax))
+    return readSome(file, size, bytesMax)
   } finally {
     if (file !== path) closeSync(file)
   }
+}
+
+/** For a process that has other work meanwhile. @throws an Error that names the file, as those of the system do. */
+export async function readBytesAsync(path: string, bytesMax = TEXT_BYTES_MAX): Promise<Buffer> {
+  // `end` is the last byte that is read: one more than may be there.
+  const bytes = Buffer.concat(await createReadStream(path, { end: bytesMax }).toArray())
+  if (bytes.length > bytesMax) throw new RangeError(`${path} ${tooLong(`more than ${bytesMax}`, bytesMax).message}`)
+  return bytes
 }
 
 /** To the end, which a pipe or a device may not have. @param expected its length, if it says so */

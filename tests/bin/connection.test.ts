@@ -74,6 +74,10 @@ test('a certificate without its key is refused, and a file that is missing is na
   await expect(connectionOf({ caFile: '/no/such/ca.pem' })).rejects.toThrow('/no/such/ca.pem')
 })
 
+test('a CA file without an end is refused by its name and its limit', async () => {
+  await expect(connectionOf({ caFile: '/dev/zero' })).rejects.toThrow('/dev/zero has more than 4194304 bytes')
+})
+
 test('a limit of time is whole milliseconds, and no more than a timer can run for', async () => {
   const timeoutMs = async (text: string) => (await connectionOf({ timeout: durationMs(text) })).timeoutMs
   expect(await Promise.all(['0', '2s', '1.001s', '1us', '1000h'].map(timeoutMs))).toEqual([

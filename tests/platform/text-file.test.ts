@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { decodeText, readTextFile, TEXT_BYTES_MAX } from '../../src/platform/text-file.ts'
+import { decodeText, readBytesAsync, readTextFile, TEXT_BYTES_MAX } from '../../src/platform/text-file.ts'
 import { scratchDir } from '../support/scratch.ts'
 
 const TEXT = 'name: größe\ndir: /世界\n'
@@ -46,4 +46,12 @@ test('a file without a length is read to its end, or as far as one is read', asy
   expect(readTextFile(pipe)).toBe(text.slice(0, 50_000))
   await once(writer, 'exit')
   expect(() => readTextFile('/dev/zero')).toThrow('has more than 4194304 bytes')
+})
+
+test('without blocking, a file is read up to its limit, and the refusal names it', async () => {
+  const file = join(await scratchDir(), 'five')
+  await writeFile(file, '12345')
+  expect(String(await readBytesAsync(file, 5))).toBe('12345')
+  await expect(readBytesAsync(file, 4)).rejects.toThrow(`${file} has more than 4 bytes`)
+  await expect(readBytesAsync('/dev/zero')).rejects.toThrow('/dev/zero has more than 4194304 bytes')
 })

@@ -17,6 +17,11 @@ test.each([
   ['a: 1\rb: 2\ra: 3\r', 'line 3: "a" is there twice'],
   ['a: 1\nb: [\n', /^line \d: /],
   [`a: ${'['.repeat(20_000)}`, 'line 1: lists or maps are nested too deeply'],
+  [`[${'a,'.repeat(10_001)}]`, 'line 1: a list has more than 10000 items; is it the right file?'],
+  ['a: &a [*a]', 'line 1: lists or maps are nested too deeply'],
+  ['a: 1\nb: *c', 'line 2: this alias has no anchor'],
+  [`- &a [${'x,'.repeat(2_000)}]\n${'- *a\n'.repeat(500)}`, 'stands for more than 1000000 values'],
+  [`- &a ${'x'.repeat(100_000)}\n${'- *a\n'.repeat(200)}`, 'stands for more than 16777216 characters'],
   [`a:\n${many(1_001, (at) => `  k${at}: v\n`)}`, 'line 1002: a map has more than 1000 keys; is it the right file?'],
   [`{${many(1_001, (at) => `k${at}: v, `)}}`, 'line 1: a map has more than 1000 keys; is it the right file?'],
   [many(10_001, (at) => `- ${at}\n`), 'line 10001: a list has more than 10000 items; is it the right file?'],
@@ -27,6 +32,11 @@ test.each([
 test('many maps of some keys each are no map of many', () => {
   const text = `services:\n${many(2_000, (at) => `  - name: a${at}\n    port: 1\n    attrs:\n      zone: b\n`)}last: 1\n`
   expect(readYaml(text).toJS()).toMatchObject({ last: 1, services: expect.objectContaining({ length: 2_000 }) })
+})
+
+test('an alias means the last anchor of its name before it', () => {
+  const text = '- &list [&a 1, *a]\n- &a 2\n- *list\n- *a\n'
+  expect(readYaml(text).toJS()).toEqual([[1, 1], 2, [1, 1], 2])
 })
 
 describe('in less than a second', () => {

@@ -33,7 +33,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: [],
     types: [],
     node: 'any',
-    packages: ['pino', 'prom-client', 'yaml'],
+    packages: ['pino', 'prom-client', 'smol-toml', 'yaml'],
     says: 'platform/ imports nothing of ours',
   },
   {
@@ -174,7 +174,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     ],
     types: [],
     node: 'any',
-    packages: ['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'commander', 'fastify', 'pino', 'smol-toml', 'undici'],
+    packages: ['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'commander', 'fastify', 'pino', 'undici'],
     says: 'server/ imports what it puts together; of the agents that is DNS alone',
   },
   {

@@ -8,12 +8,13 @@
  * `MUSTER_CA_FILE`, `MUSTER_CERT_FILE` and `MUSTER_KEY_FILE` are the server's and mean something else: they are not read here.
  */
 
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { ClientLogger, ClientOptions } from '../../../src/client/options.ts'
 import { type ClientTls, readPassword, readToken } from '../../../src/client/transport/credentials.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
+import { readBytes, TextError } from '../../../src/platform/text-file.ts'
 import {
   connectionFor,
   type EndpointFlags,
@@ -284,8 +285,9 @@ function readPem(name: 'ca' | 'cert' | 'key', file: string | undefined): TlsText
   if (file === undefined) return {}
   let text: string
   try {
-    text = readFileSync(file, 'utf8')
+    text = readBytes(file).toString()
   } catch (error) {
+    if (error instanceof TextError) throw new RangeError(`${file} ${error.message}`)
     const code = error instanceof Error && 'code' in error ? error.code : undefined
     const known: Readonly<Record<string, string>> = { ENOENT: 'no such file or directory', EACCES: 'permission denied' }
     throw new RangeError(`open ${file}: ${known[String(code)] ?? code}`)

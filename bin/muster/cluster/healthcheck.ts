@@ -3,12 +3,12 @@
  * flags name them: a line for each, and all have to be healthy. etcdctl v3 calls it `endpoint health`, as do health checks that were
  * written for it.
  */
-import { readFileSync } from 'node:fs'
 import type { RequestOptions } from 'node:https'
 import process from 'node:process'
 import { text } from 'node:stream/consumers'
 import type { Command } from 'commander'
 import { Endpoints, withoutLogin } from '../../../src/client/failover/endpoints.ts'
+import { readPem } from '../../../src/client/transport/credentials.ts'
 import { tlsSentence } from '../../../src/client/transport/tls-failures.ts'
 import { TIMER_MS_MAX } from '../../../src/platform/alarm.ts'
 import { verifyingOptions } from '../../../src/platform/tls-trust.ts'
@@ -114,13 +114,13 @@ function cannotAsk(error: unknown): false {
  */
 function tlsOptions(flags: HealthcheckFlags, { isOwn, servername }: Asked): RequestOptions {
   const { caFile, certFile, keyFile } = tlsFilesOf(flags)
-  const ca = (isOwn ? undefined : connectionCa(flags)?.ca) ?? (caFile === undefined ? undefined : readFileSync(caFile))
+  const ca = (isOwn ? undefined : connectionCa(flags)?.ca) ?? (caFile === undefined ? undefined : readPem(caFile))
   // The member's own: one certificate commonly serves both ends.
   const cert = certFile ?? ourVariable('CERT_FILE') ?? variable('ETCD_CERT_FILE')
   const key = keyFile ?? ourVariable('KEY_FILE') ?? variable('ETCD_KEY_FILE')
   const own = {
     ...(servername === undefined ? {} : { servername }),
-    ...(cert === undefined || key === undefined ? {} : { cert: readFileSync(cert), key: readFileSync(key) }),
+    ...(cert === undefined || key === undefined ? {} : { cert: readPem(cert), key: readPem(key) }),
   }
   return isOwn && ca === undefined ? { ...own, rejectUnauthorized: false } : verifyingOptions({ ...own, ca })
 }

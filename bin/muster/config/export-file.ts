@@ -1,6 +1,6 @@
 /** `muster export --format`: a prefix as a file that `muster apply` reads. */
 
-import { readFile, writeFile } from 'node:fs/promises'
+import { stat, writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { demandDirectory } from '../../../src/agents/config/apply.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
@@ -11,6 +11,7 @@ import { commitCopy, formerCopyText } from '../../../src/disk/backup/former-copy
 import { isStandardOutput, isStream } from '../../../src/disk/backup/streams.ts'
 import { walk } from '../../../src/document/node.ts'
 import { Draft } from '../../../src/platform/replace-file.ts'
+import { readBytesAsync } from '../../../src/platform/text-file.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { write } from '../cli/output.ts'
 import { counted, withClient } from './run.ts'
@@ -48,7 +49,12 @@ async function save(file: string, text: string, isEmpty: boolean): Promise<void>
   await using draft = await Draft.open(file)
   await draft.file.writeFile(text)
   const former = await commitCopy(draft, async (path) =>
-    isEmpty && (await readFile(path, 'utf8')) !== text ? 'the new export has no keys' : undefined,
+    isEmpty && !(await holds(path, text)) ? 'the new export has no keys' : undefined,
   )
   if (former !== undefined) say(formerCopyText(former))
+}
+
+async function holds(path: string, text: string): Promise<boolean> {
+  const bytes = Buffer.from(text)
+  return (await stat(path)).size === bytes.length && bytes.equals(await readBytesAsync(path, bytes.length))
 }

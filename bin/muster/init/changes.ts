@@ -1,7 +1,8 @@
 /** Files that `muster init` is about to write. They are gathered first, so that a mistake in the description changes none. */
-import { mkdir, readFile } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { ifMissing, replaceFile } from '../../../src/platform/replace-file.ts'
+import { readBytesAsync } from '../../../src/platform/text-file.ts'
 
 export const Mode = { folder: 0o700, secret: 0o600, public: 0o644 } as const
 
@@ -32,7 +33,7 @@ export class Changes {
 }
 
 export function textAt(path: string): Promise<string | undefined> {
-  return readFile(path, 'utf8').catch(ifMissing)
+  return readBytesAsync(path).then(String, ifMissing)
 }
 
 /** False: it was there already. */

@@ -1,11 +1,13 @@
 /** `admin/cluster.yaml`: the cluster as its administrator wants it. Commands that edit it keep its comments. */
-import { readYaml } from '../../../src/platform/yaml-text.ts'
+import { readYaml, readYamlToEdit, type YamlOptions } from '../../../src/platform/yaml-text.ts'
 import { parseEndpoint } from '../../../src/server/config/urls.ts'
 import { CLIENT_PORT, hostOf, type Options, type Seat, withSeat } from './seats.ts'
 
 export const DESCRIPTION_FILE = 'cluster.yaml'
 export const DAYS_MAX = 3650
 const DAYS_DEFAULT = 365
+/** Scalars stay text: a member may be called 1 or no. */
+const AS_TEXT: YamlOptions = { schema: 'failsafe', customTags: ['null'], merge: true }
 /** Clients trust the first, which signs only servers. Members trust the second, so nothing that a client has opens a peer port. */
 export const CA_NAMES = ['ca', 'peer-ca'] as const
 export type CaName = (typeof CA_NAMES)[number]
@@ -70,15 +72,14 @@ export function entryOf({ host, peerHost = host, clientPort, peerPort }: Seat): 
 
 /** The YAML with one value set. Undefined removes it. */
 export function edited(text: string, path: readonly string[], value: string | object | undefined): string {
-  const document = documentOf(text)
+  const document = readYamlToEdit(text, AS_TEXT)
   if (value === undefined) document.deleteIn(path)
   else document.setIn(path, value)
   return document.toString({ lineWidth: 0 })
 }
 
-/** Scalars stay text: a member may be called 1 or no. */
 export function documentOf(text: string): ReturnType<typeof readYaml> {
-  return readYaml(text, { schema: 'failsafe', customTags: ['null'], merge: true })
+  return readYaml(text, AS_TEXT)
 }
 
 /** @throws RangeError that names the field. */

@@ -3,7 +3,7 @@
  *
  * Owns: what a path may be, and that none is named twice or as both a value and a directory.
  */
-import { Budget } from './bounds.ts'
+import { Budget, PATH_CHARS_MAX, refuseLongName, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
 
 export interface Entry {
@@ -17,9 +17,11 @@ export class Entries {
   /** By path, with a slash in front. Each directory comes before what is in it. */
   readonly all = new Map<string, Entry>()
   readonly #budget = new Budget()
+  #pathChars = 0
 
   /** @throws LineError */
   add(key: string, entry: Entry): void {
+    refuseLongName(key, undefined)
     const parts = key.replace(/^\/|\/$/g, '').split('/')
     if (parts.some((part) => part === '' || part === '.' || part === '..' || !part.isWellFormed()))
       throw new LineError(undefined, `"${key}" cannot be a key: a name in it is empty, "." or "..", or is no text`)
@@ -34,6 +36,9 @@ export class Entries {
     const before = this.all.get(path)
     if (before === undefined) {
       this.#budget.spend(undefined, depth, entry.value)
+      this.#pathChars += path.length
+      if (this.#pathChars > PATH_CHARS_MAX)
+        throw tooMany(undefined, PATH_CHARS_MAX, 'characters in the paths of all keys')
       this.all.set(path, entry)
     } else if (before.value !== undefined || entry.value !== undefined) {
       const problem =

@@ -6,30 +6,36 @@
  */
 import { parse } from 'dotenv'
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
-import { Budget, countLineFeeds, refuseTwice } from './bounds.ts'
+import { Budget, countOf, ESCAPES_MAX, noteName, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
+import { unescaped } from './long-text.ts'
 import { shellWord } from './shell-word.ts'
 
 /** `env` refuses a value on which the other two disagree: `a#b` would silently become a shorter password. */
 export type EnvDialect = 'env' | 'dotenv' | 'shell'
 
-const ASSIGNMENT = /^\s*(?:export\s+)?(?:([^\s=#'"]+)\s*=|([\w.-]+):\s)(.*)$/s
+/** `A: =b` gives `A` the value `=b`, so the form with a colon is tried first. */
+const ASSIGNMENT = /^\s*(?:export\s+)?(?:([\w.-]+):\s|([^\s=#'"]+)\s*=)(.*)$/s
 const NOTHING = /^\s*(#|$)/
 const SHELL_ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' }
+/** A stray quote makes a shell read on into later lines. Where each line has one, each could lead to the end of the file. */
+const PASSES_MAX = 8
 const AMBIGUOUS =
   'dotenv and a shell read this value differently; put it in single quotes, or give --format dotenv or --format shell'
 
 /** `${NAME}` stays as it is written. `warn` hears of such values, which a real shell reads differently. @throws LineError */
 export function readEnv(text: string, dialect: EnvDialect, warn?: (sentence: string) => void): DocumentNode {
-  const whole = new Map(Object.entries(dialect === 'shell' ? {} : byDotenv(text)))
+  if (countOf('\\', text) > ESCAPES_MAX) throw tooMany(undefined, ESCAPES_MAX, 'escapes')
   const budget = new Budget()
   const seen = new Map<string, number>()
   const assignments: Assignment[] = []
   for (const assignment of assignmentsOf(text, dialect)) {
-    refuseTwice(seen, assignment.name, assignment.line)
+    noteName(seen, assignment.name, assignment.line)
     budget.spend(assignment.line, 1, assignment.inShell)
     assignments.push(assignment)
   }
+  // Only now, when the file is known to be within its bounds.
+  const whole = new Map(Object.entries(dialect === 'shell' ? {} : byDotenv(text)))
   const children = assignments.map(({ line, name, written, inShell }) => {
     if (dialect === 'shell') return scalar(name, 'text', inShell)
     // By itself, because dotenv knows no name such as `db/host`.
@@ -67,18 +73,22 @@ function* assignmentsOf(text: string, dialect: EnvDialect): Generator<Assignment
   const lines = text.split('\n')
   const ends: number[] = []
   for (const { length } of lines) ends.push((ends.at(-1) ?? -1) + 1 + length)
+  let readChars = 0
   for (let at = 0; at < lines.length; at += 1) {
     const line = at + 1
     if (NOTHING.test(lines[at] as string)) continue
-    const [, beforeEquals, name = beforeEquals, given] = ASSIGNMENT.exec(lines[at] as string) ?? []
+    const [, beforeColon, name = beforeColon, given] = ASSIGNMENT.exec(lines[at] as string) ?? []
     if (name === undefined || given === undefined) throw new LineError(line, 'expected NAME=VALUE')
     const word = dialect === 'dotenv' ? undefined : shellWord(text, (ends[at] as number) - given.length)
+    readChars += word?.written.length ?? 0
+    if (readChars > PASSES_MAX * text.length)
+      throw new LineError(line, 'too many values up to here open a quote and do not close it; put them in quotes')
     const value =
-      dialect === 'shell' && word !== undefined && !hasControlEscape(word.written)
+      dialect === 'shell' && word?.value !== undefined && !hasControlEscape(word.written)
         ? { written: word.written, inShell: word.value }
         : looseValue(lines, at, given, dialect)
     yield { line, name, ...value, exact: word?.value }
-    at += countLineFeeds(value.written)
+    at += countOf('\n', value.written)
   }
 }
 
@@ -113,7 +123,7 @@ function looseValue(
     throw new LineError(at + 1, `something follows the closing quote; ${advice}`)
   }
   const inner = [...parts, part.slice(0, end)].join('\n')
-  const inShell = quote === '"' ? inner.replace(/\\(.)/gs, (all, char) => SHELL_ESCAPES[char] ?? all) : inner
+  const inShell = quote === '"' ? unescaped(inner, /./sy, (char) => SHELL_ESCAPES[char] ?? `\\${char}`) : inner
   return { written: quote + inner + quote, inShell }
 }
 

@@ -13,6 +13,9 @@ export class ConfigError extends CodedError<ConfigErrorCode> {
   override readonly name = 'ConfigError'
 }
 
+/** A parser may quote a token of any length. */
+const QUOTED_CHARS_MAX = 300
+
 /** Something at a line of a file, whose name the caller adds. */
 export class LineError extends Error {
   /** The message without anything that may be a part of a value. */
@@ -21,7 +24,7 @@ export class LineError extends Error {
   /** @param quoted Words of the file, or of a parser that may quote it. */
   constructor(line: number | undefined, problem: string, quoted?: string) {
     const discreet = line === undefined ? problem : `line ${line}: ${problem}`
-    super(quoted === undefined ? discreet : `${discreet}: ${quoted}`)
+    super(quoted === undefined ? discreet : `${discreet}: ${quoted.slice(0, QUOTED_CHARS_MAX)}`)
     this.discreet = discreet
   }
 }

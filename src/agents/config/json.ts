@@ -5,15 +5,17 @@
  */
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
 import { typeInYaml } from '../../document/scalars.ts'
-import { Budget, refuseTwice, TOKENS_MAX, tooMany } from './bounds.ts'
+import { JsonTokens } from '../../platform/json-tokens.ts'
+import { Budget, noteName, TOKENS_MAX, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
+
+/** A dump takes a dozen tokens for a key. */
+const JSON_TOKENS_MAX = 2 * TOKENS_MAX
 
 /** @throws LineError */
 export function parseJson(text: string): unknown {
-  const tokens = new Tokens(text)
-  // A dump takes a dozen tokens for a key.
-  for (let count = 0; tokens.next() !== ''; count += 1)
-    if (count > 2 * TOKENS_MAX) throw tooMany(tokens.line, 2 * TOKENS_MAX, 'tokens')
+  const tokens = new JsonTokens(text)
+  if (tokens.exceed(JSON_TOKENS_MAX)) throw tooMany(tokens.line, JSON_TOKENS_MAX, 'tokens')
   try {
     return JSON.parse(text)
   } catch (error) {
@@ -47,7 +49,7 @@ function lineOfFault(text: string): number {
 /** @param text has passed `parseJson`. @throws LineError */
 export function readJson(text: string): DocumentNode {
   const budget = new Budget()
-  const tokens = new Tokens(text)
+  const tokens = new JsonTokens(text)
   const read = (name: string, token: string, depth: number): DocumentNode => {
     const value: string = token.startsWith('"') ? JSON.parse(token) : token
     budget.spend(tokens.line, depth, value)
@@ -58,39 +60,11 @@ export function readJson(text: string): DocumentNode {
       if (token === '[') children.push(read(String(children.length), next, depth + 1))
       else {
         const field: string = JSON.parse(next)
-        refuseTwice(seen, field, tokens.line)
+        noteName(seen, field, tokens.line)
         children.push(read(field, tokens.next(), depth + 1))
       }
     }
     return collection(name, token === '[' ? 'list' : 'map', children)
   }
   return read('', tokens.next(), 0)
-}
-
-/** Without commas and colons. Behind the last one they are empty. */
-class Tokens {
-  line = 1
-  readonly #text: string
-  #at = 0
-
-  constructor(text: string) {
-    this.#text = text
-  }
-
-  next(): string {
-    const text = this.#text
-    for (; ' \t\r\n,:'.includes(text.charAt(this.#at)) && this.#at < text.length; this.#at += 1) {
-      if (text[this.#at] === '\n') this.line += 1
-    }
-    const from = this.#at
-    let to = from + 1
-    if (text[from] === '"') {
-      while (to < text.length && text[to] !== '"') to += text[to] === '\\' ? 2 : 1
-      to += 1
-    } else if (!'{}[]'.includes(text.charAt(from))) {
-      while (!' \t\r\n,]}'.includes(text.charAt(to))) to += 1
-    }
-    this.#at = to
-    return text.slice(from, to)
-  }
 }

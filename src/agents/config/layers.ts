@@ -6,9 +6,13 @@
  */
 import { collection, type DocumentNode, isCollection, overlay } from '../../document/node.ts'
 import { typeThatFits } from '../../document/scalars.ts'
+import { KEYS_MAX } from './bounds.ts'
+import { LineError } from './errors.ts'
 
 /** Longer paths are not compared: a long name is a part of every path below it. */
 const PATH_CHARS_MAX = 1024
+/** Each layer is compared with all keys of those before it. */
+const COMPARISONS_MAX = 20 * KEYS_MAX
 
 type Warn = ((sentence: string) => void) | undefined
 
@@ -18,12 +22,25 @@ interface Setting {
   readonly depth: number
 }
 
-/** An empty file leaves the others as they are, a list too. */
+/** An empty file leaves the others as they are, a list too. @throws LineError */
 export function merged(documents: readonly DocumentNode[], warn: Warn): DocumentNode {
   const [first = collection('', 'map', []), ...later] = documents.filter(
     ({ type, children }) => type === 'list' || children.length > 0,
   )
-  return later.reduce((base, over) => withOtherSpellings(overlay(base, over), over, warn), first)
+  let comparisons = 0
+  return later.reduce((base, over) => {
+    comparisons += sizeOf(base)
+    if (comparisons > COMPARISONS_MAX)
+      throw new LineError(
+        undefined,
+        `merging takes more than ${COMPARISONS_MAX} comparisons of keys; merge fewer documents`,
+      )
+    return withOtherSpellings(overlay(base, over), over, warn)
+  }, first)
+}
+
+function sizeOf({ children }: DocumentNode): number {
+  return children.reduce((count, child) => count + sizeOf(child), 1)
 }
 
 function withOtherSpellings(both: DocumentNode, over: DocumentNode, warn: Warn): DocumentNode {

@@ -6,11 +6,8 @@
  */
 import { below, DEPTH_MAX, type DocumentNode, isCollection } from '../../document/node.ts'
 import { isKey } from '../../document/shape.ts'
-import { CHARS_MAX, KEYS_MAX, tooDeep, tooMany } from './bounds.ts'
+import { KEYS_MAX, PATH_CHARS_MAX, refuseLongName, tooDeep, tooMany } from './bounds.ts'
 import type { Entry } from './entries.ts'
-
-/** Of all paths together. A long name is a part of every path below it. */
-const PATH_CHARS_MAX = Math.floor(CHARS_MAX / 4)
 
 /** @throws LineError */
 export function place(top: DocumentNode, prefix: string): { document: DocumentNode; keys: ReadonlyMap<string, Entry> } {
@@ -27,6 +24,7 @@ export function place(top: DocumentNode, prefix: string): { document: DocumentNo
     for (const { length } of way) chars += length
     if (chars > PATH_CHARS_MAX) throw tooMany(undefined, PATH_CHARS_MAX, 'characters in the paths of all keys')
     const path = way.at(-1) as string
+    refuseLongName(path, undefined)
     if (!isKey(key) || way.some((one) => closed.has(one)) || (node.type !== 'map' && keys.has(path))) return false
     for (const one of way) keys.set(one, { value: one === path && !isCollection(node) ? node.text : undefined })
     if (keys.size > KEYS_MAX) throw tooMany(undefined, KEYS_MAX, 'keys')

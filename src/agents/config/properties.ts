@@ -4,8 +4,9 @@
  * The libraries for them keep the last of two equal names, which would be silent loss here.
  */
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
-import { Budget, refuseTwice } from './bounds.ts'
+import { Budget, noteName } from './bounds.ts'
 import { LineError } from './errors.ts'
+import { unescaped } from './long-text.ts'
 
 const PROPERTY_ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', f: '\f' }
 
@@ -25,15 +26,16 @@ export function readProperties(text: string): readonly DocumentNode[] {
       documents.push([])
       seen.clear()
     }
-    if (/^([#!]|$)/.test(lines[at] as string)) continue
+    // A backslash alone continues nothing, so the next line may still be a comment.
+    if (/^([#!]|\\?$)/.test(lines[at] as string)) continue
     let whole = ''
     for (; goesOn(lines[at] ?? ''); at += 1) whole += (lines[at] as string).slice(0, -1)
     whole += lines[at] ?? ''
     let end = 0
     while (end < whole.length && !'=: \t\f'.includes(whole.charAt(end))) end += whole[end] === '\\' ? 2 : 1
     const value = whole.slice(end).replace(/^[ \t\f]*[=:]?[ \t\f]*/, '')
-    const child = scalar(unescaped(whole.slice(0, end), line), 'text', unescaped(value, line))
-    refuseTwice(seen, child.name, line)
+    const child = scalar(textOf(whole.slice(0, end), line), 'text', textOf(value, line))
+    noteName(seen, child.name, line)
     budget.spend(line, 1, child.text)
     documents.at(-1)?.push(child)
   }
@@ -58,8 +60,8 @@ function goesOn(line: string): boolean {
   return count % 2 === 1
 }
 
-function unescaped(text: string, line: number): string {
-  return text.replace(/\\(u[0-9a-fA-F]{4}|.)/gs, (_, code: string) => {
+function textOf(written: string, line: number): string {
+  return unescaped(written, /u[0-9a-fA-F]{4}|./sy, (code) => {
     if (code === 'u')
       throw new LineError(line, '\\u must be followed by four hexadecimal digits; write \\\\ for a backslash')
     return code.length > 1 ? String.fromCharCode(Number.parseInt(code.slice(1), 16)) : (PROPERTY_ESCAPES[code] ?? code)

@@ -4,12 +4,12 @@
  * Owns: which format it is, that a document saved on Windows gives the same keys, that a file which becomes a value keeps its bytes, and where the keys of a dump go.
  */
 import { isUtf8 } from 'node:buffer'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, statSync } from 'node:fs'
 import { basename, extname, join } from 'node:path'
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
 import type { TypedFormat } from '../../document/scalars.ts'
-import { readTextFile, TextError } from '../../platform/text-file.ts'
-import { Budget, countLineFeeds, TOKENS_MAX, tooMany } from './bounds.ts'
+import { readBytes, readTextFile, TextError } from '../../platform/text-file.ts'
+import { Budget, countOf, TOKENS_MAX, tooMany } from './bounds.ts'
 import { type Dump, isFromConsole, isRecord, mayBeFromConsole, readConsoleExport, readDump } from './dumps.ts'
 import { Entries, type Entry } from './entries.ts'
 import { readEnv } from './env.ts'
@@ -21,7 +21,7 @@ import { areAlternatives, readProperties } from './properties.ts'
 import { readToml } from './toml.ts'
 import { readYamlDocuments } from './yaml.ts'
 
-/** More than one transaction holds: only what differs is written. */
+/** Also of all files of one command. More than one transaction holds: only what differs is written. */
 const FILE_BYTES_MAX = 32 * 1024 * 1024
 
 /** Those that an extension can name, and that `muster export` writes. */
@@ -54,14 +54,27 @@ export interface SourceOptions {
 /** @param paths Later ones are laid over earlier ones. `-` is standard input. @throws ConfigError */
 export function readSource(paths: readonly string[], options: SourceOptions): Wanted {
   const formats = new Set<string | undefined>()
+  // All files are in memory at once, so they share the bounds of one.
+  const together = new Budget()
+  let chars = 0
   const all = paths.map((path) =>
     naming(path, options, () => {
-      if (path !== '-' && statSync(path).isDirectory()) return readFolder(path)
+      if (path !== '-' && statSync(path).isDirectory()) return readFolder(path, together)
       const format = options.format ?? formatOf(path)
       formats.add(format)
-      const read = readText(textOf(path === '-' ? 0 : path), { ...options, format }, paths.length === 1)
-      if ('type' in read || paths.length === 1) return read
-      throw new LineError(undefined, 'a dump of a store cannot be merged with other files; apply it by itself')
+      const text = textOf(path === '-' ? 0 : path)
+      chars += text.length
+      if (chars > FILE_BYTES_MAX)
+        throw new LineError(
+          undefined,
+          `the files have more than ${FILE_BYTES_MAX} characters together; apply fewer at once`,
+        )
+      const read = readText(text, { ...options, format }, paths.length === 1)
+      if (paths.length === 1) return read
+      if (!('type' in read))
+        throw new LineError(undefined, 'a dump of a store cannot be merged with other files; apply it by itself')
+      together.spendOn(read)
+      return read
     }),
   )
   return naming(paths.join(', '), options, () => {
@@ -157,8 +170,7 @@ function readAnyJson(text: string, { format, warn }: SourceOptions): DocumentNod
 
 function textOf(path: string | number): string {
   const text = readTextFile(path, FILE_BYTES_MAX)
-  if (Math.max(countLineFeeds(text), countLineFeeds(text, '\r')) > TOKENS_MAX)
-    throw tooMany(undefined, TOKENS_MAX, 'lines')
+  if (Math.max(countOf('\n', text), countOf('\r', text)) > TOKENS_MAX) throw tooMany(undefined, TOKENS_MAX, 'lines')
   return text.replaceAll('\r\n', '\n')
 }
 
@@ -176,8 +188,7 @@ function formatOf(path: string): Format {
 }
 
 /** Each file is a key. Names that begin with a dot are left out: `.git`, and the `..data` of a volume of Kubernetes. */
-function readFolder(top: string): DocumentNode {
-  const budget = new Budget()
+function readFolder(top: string, budget: Budget): DocumentNode {
   const read = (names: readonly string[]): DocumentNode => {
     const path = join(top, ...names)
     const found = statSync(path)
@@ -198,7 +209,7 @@ function readFolder(top: string): DocumentNode {
 /** The exact bytes, with their line endings and byte-order mark. */
 function contentOf(path: string, name: string, size: number): string {
   if (size > FILE_BYTES_MAX) throw new LineError(undefined, `${name} has more than ${FILE_BYTES_MAX} bytes`)
-  const bytes = readFileSync(path)
+  const bytes = readBytes(path, FILE_BYTES_MAX)
   // UTF-16 without a byte-order mark can pass for UTF-8.
   if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString()
   throw new LineError(

@@ -2,7 +2,7 @@
 import { parse as parseValues } from 'smol-toml'
 import { type AST, ParseError, parseTOML } from 'toml-eslint-parser'
 import { collection, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
-import { Budget, countLineFeeds, KEYS_MAX, tooMany } from './bounds.ts'
+import { Budget, countOf, ESCAPES_MAX, KEYS_MAX, NAME_CHARS_MAX, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
 
 /** The parser passes all characters of a string as arguments of one call, which overflows the stack. Longer strings go around it. */
@@ -79,22 +79,32 @@ function parse(text: string): AST.TOMLProgram {
 /** Each long string gives way to an empty one with as many lines. `strings` has their values, by position in the new text. */
 function withoutLongStrings(written: string): { text: string; strings: ReadonlyMap<number, string> } {
   const strings = new Map<number, string>()
-  const marks = /#[^\n]*|"""|'''|["'=,.[{]/g
-  let [text, from, count, pairs] = ['', 0, 0, 0]
+  const marks = /#[^\n]*|"""|'''|["'=,.[{]|[\w+:-]+/g
+  let [text, from, count, pairs, escapes] = ['', 0, 0, 0, 0]
   for (let mark = marks.exec(written); mark !== null; mark = marks.exec(written)) {
+    if (/^[\w+:-]/.test(mark[0])) {
+      if (mark[0].length <= NAME_CHARS_MAX) continue
+      const line = countOf('\n', written.slice(0, mark.index)) + 1
+      throw new LineError(
+        line,
+        `a name or number has more than ${NAME_CHARS_MAX} characters; if it is text, put it in quotes`,
+      )
+    }
     if (mark[0] === '=' && ++pairs > KEYS_MAX) throw tooMany(undefined, KEYS_MAX, 'keys')
     if (++count > MARKS_MAX) throw tooMany(undefined, MARKS_MAX, 'tokens')
     if (!/^["']/.test(mark[0])) continue
     marks.lastIndex = endOfString(written, marks.lastIndex, mark[0])
     const literal = written.slice(mark.index, marks.lastIndex)
     if (literal.length <= STRING_CHARS_MAX) continue
+    if (mark[0].startsWith('"')) escapes += countOf('\\', literal)
+    if (escapes > ESCAPES_MAX) throw tooMany(undefined, ESCAPES_MAX, 'escapes')
     text += written.slice(from, mark.index)
     try {
       strings.set(text.length, parseValues(`value = ${literal}`)['value'] as string)
     } catch {
-      throw new LineError(countLineFeeds(text) + 1, 'this string is not closed, or has a character that TOML forbids')
+      throw new LineError(countOf('\n', text) + 1, 'this string is not closed, or has a character that TOML forbids')
     }
-    text += `"""${'\\\n'.repeat(countLineFeeds(literal))}"""`
+    text += `"""${'\\\n'.repeat(countOf('\n', literal))}"""`
     from = marks.lastIndex
   }
   return { text: text + written.slice(from), strings }

@@ -40,7 +40,7 @@ function problemOf(name: string, text: string, dialect: EnvDialect): string | un
   if (dialect !== 'dotenv') {
     if (!(dialect === 'shell' ? SHELL_NAME : INERT_NAME).test(name)) return 'a shell would take this name for a command'
     if (text.includes('\r')) return 'the carriage return in its value would be read as a line ending'
-    if (shellWord(written)?.value !== text)
+    if (shellWord(written).value !== text)
       return 'its value has an apostrophe and one of $ ` " \\, which dotenv and a shell cannot quote alike'
   }
   try {

@@ -1,12 +1,10 @@
 /** The documents of a YAML file. The failsafe schema hands on each scalar as it was written. */
 import {
-  CST,
   type Document,
   isAlias,
   isMap,
   isScalar,
   isSeq,
-  Lexer,
   LineCounter,
   parseAllDocuments,
   type Scalar,
@@ -15,13 +13,12 @@ import {
 } from 'yaml'
 import { collection, DEPTH_MAX, type DocumentNode, type NodeType, scalar } from '../../document/node.ts'
 import { typeInYaml } from '../../document/scalars.ts'
-import { Budget, CHARS_MAX, countLineFeeds, KEYS_MAX, refuseTwice, TOKENS_MAX, tooDeep, tooMany } from './bounds.ts'
+import { withoutStackTraces, yamlTokens } from '../../platform/yaml-tokens.ts'
+import { Budget, countOf, KEYS_MAX, noteName, QUOTED_CHARS_MAX, TOKENS_MAX, tooDeep, tooMany } from './bounds.ts'
 import { LineError } from './errors.ts'
 
 /** These say nothing that a document cannot hold. */
 const PLAIN_TAGS = /^tag:yaml\.org,2002:(str|int|float|bool|null|timestamp|map|seq)$/
-/** The library builds such text character by character, at 32 bytes each. */
-const QUOTED_CHARS_MAX = Math.floor(CHARS_MAX / 8)
 const DOCUMENTS_MAX = 1000
 
 /** Without those that are empty. @throws LineError */
@@ -30,23 +27,22 @@ export function readYamlDocuments(text: string): readonly DocumentNode[] {
   const lines = new LineCounter()
   const options = { schema: 'failsafe', lineCounter: lines, prettyErrors: false, uniqueKeys: false }
   const reader = new YamlReader(lines)
-  return [...parseAllDocuments(text, options)].flatMap((document) => reader.read(document) ?? [])
+  return withoutStackTraces(() => [...parseAllDocuments(text, options)]).flatMap(
+    (document) => reader.read(document) ?? [],
+  )
 }
 
 function refuseHuge(text: string): void {
-  let [line, tokens, keys, depth, documents, quoted] = [1, 0, 0, 0, 0, 0]
-  let isText = false
-  for (const token of new Lexer().lex(text)) {
-    const type: string = isText ? 'text' : (CST.tokenType(token) ?? '')
-    isText = type === 'scalar'
+  let [tokens, keys, depth, documents, quoted] = [0, 0, 0, 0, 0]
+  for (const { type, source, line } of yamlTokens(text)) {
     if (/^flow-.*-start/.test(type) && ++depth > DEPTH_MAX + 1) throw tooDeep(line)
     if (/^flow-.*-end/.test(type)) depth -= 1
     if (type === 'doc-mode' && ++documents > DOCUMENTS_MAX) throw tooMany(line, DOCUMENTS_MAX, 'documents')
     if (/-ind$|^comma$/.test(type) && ++keys > 2 * KEYS_MAX) throw tooMany(line, KEYS_MAX, 'keys')
-    if (!isText && ++tokens > TOKENS_MAX) throw tooMany(line, TOKENS_MAX, 'tokens')
-    if (type === 'double-quoted-scalar') quoted += token.length
-    if (quoted > QUOTED_CHARS_MAX) throw tooMany(line, QUOTED_CHARS_MAX, 'characters in double quotes')
-    line += countLineFeeds(token)
+    if (type !== 'text' && ++tokens > TOKENS_MAX) throw tooMany(line, TOKENS_MAX, 'tokens')
+    if (type === 'double-quoted-scalar') quoted += source.length
+    if (type === 'single-quoted-scalar') quoted += countOf("''", source) * 2
+    if (quoted > QUOTED_CHARS_MAX) throw tooMany(line, QUOTED_CHARS_MAX, 'characters in quotes')
   }
 }
 
@@ -109,7 +105,7 @@ class YamlReader {
     for (const { key, value } of map.items) {
       if (!isScalar(key)) throw new LineError(this.#lineOf(key), 'a name must be plain text')
       const name = key.source ?? ''
-      refuseTwice(seen, name, this.#lineOf(key))
+      noteName(seen, name, this.#lineOf(key))
       if (name !== '<<' || key.type !== 'PLAIN') fields.set(name, [key, value])
       else {
         for (const source of isSeq(value) ? value.items : [value])

@@ -12,12 +12,14 @@
  * ```
  */
 
-import { parse as parseToml, TomlError } from 'smol-toml'
-import { type Document, isScalar, type Node, type Pair, Scalar, visit } from 'yaml'
+import { TomlError } from 'smol-toml'
+import { type Document, isPair, isScalar, Scalar, visit } from 'yaml'
 import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, parseAddress } from '../../catalog/names.ts'
 import { parseSeconds } from '../../platform/duration.ts'
+import { JsonTokens } from '../../platform/json-tokens.ts'
 import { readTextFile } from '../../platform/text-file.ts'
+import { parseToml } from '../../platform/toml-text.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
 import { HTTP_OPTIONS, type HttpCheckOptions } from './checks/http-target.ts'
@@ -25,7 +27,7 @@ import { type AddressChoice, isChosen } from './own-address.ts'
 import { keyOfInstance, type Service, type ServiceOptions, settleService } from './service.ts'
 
 const SERVICES_MAX = 10_000
-const ALIASES_MAX = 10 * SERVICES_MAX
+const JSON_TOKENS_MAX = 100 * SERVICES_MAX
 
 /** Fields whose values are text for others to read. */
 const WRITTEN: ReadonlySet<unknown> = new Set(['attrs', 'tags', 'headers'])
@@ -71,12 +73,8 @@ function parse(path: string, text: string): unknown {
   if (name.endsWith('.json')) return readJson(text)
   // `<<: *common` is of YAML 1.1, and still what people write.
   const document = readYaml(text, { merge: true })
-  const seen = new Set<Node>()
-  visit(document, {
-    Pair: (_, pair) => (isWritten(pair) ? keepAsWritten(document, pair.value as Node | null, seen) : undefined),
-  })
-  // Many services may share a check. What they all come to is bounded with the services.
-  return document.toJS({ maxAliasCount: ALIASES_MAX })
+  keepAsWritten(document)
+  return document.toJS()
 }
 
 /** The parser draws the place, over several lines. Those may hold the secret of a check, so its error is not kept as the cause. */
@@ -91,34 +89,28 @@ function readToml(text: string): unknown {
 
 /** The same for JSON, whose parser quotes the text around the mistake. */
 function readJson(text: string): unknown {
+  if (new JsonTokens(text).exceed(JSON_TOKENS_MAX))
+    throw new Error(`there are more than ${JSON_TOKENS_MAX} tokens; is it the right file? If so, split it`)
   try {
     return parseJson(text)
   } catch (error) {
+    if (error instanceof RangeError) throw new Error('lists or maps are nested too deeply; is it the right file?')
     if (!(error instanceof SyntaxError)) throw error
     throw new Error(error.message.replace(/, (\.\.\.)?".*"(\.\.\.)? is not valid JSON$/s, ' in JSON'))
   }
 }
 
-function isWritten({ key }: Pair): boolean {
-  return isScalar(key) && WRITTEN.has(key.value)
+function isWritten(node: unknown): boolean {
+  return isPair(node) && isScalar(node.key) && WRITTEN.has(node.key.value)
 }
 
-/** YAML makes 1.1 of 1.10, 7 of 007, and true of True. @param seen nodes that were looked at, for some stand in several places */
-function keepAsWritten(document: Document, node: Node | null, seen: Set<Node>): void {
-  if (node === null || seen.has(node)) return
-  seen.add(node)
-  visit(node, {
-    Scalar: (_, scalar) => {
-      const { value, source, anchor } = scalar
+/** YAML makes 1.1 of 1.10, 7 of 007, and true of True. */
+function keepAsWritten(document: Document): void {
+  visit(document, {
+    Scalar: (_, { value, source }, path) => {
       const isOther = value === null || typeof value === 'number' || typeof value === 'boolean'
-      // One with a name may have to be a number elsewhere.
-      if (isOther && source !== undefined && anchor === undefined) scalar.value = source
-    },
-    Alias: (_, alias) => {
-      const meant = alias.resolve(document)
-      if (isScalar(meant)) return new Scalar(meant.source ?? meant.value)
-      keepAsWritten(document, meant ?? null, seen)
-      return undefined
+      // A new one: through an alias, the same one may have to be a number elsewhere.
+      return isOther && source !== undefined && path.some(isWritten) ? new Scalar(source) : undefined
     },
   })
 }

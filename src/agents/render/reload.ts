@@ -4,7 +4,7 @@
  * Owns: whom a rule means, and the sentence when somebody could not be told. Leaves to others: when.
  */
 
-import { readFile } from 'node:fs/promises'
+import { readBytesAsync } from '../../platform/text-file.ts'
 import { askEngine } from '../engine-client.ts'
 import { DOCKER_SOCKET, engineTarget, engineTlsFor } from '../engine-target.ts'
 import { RenderError, reasonOf } from './errors.ts'
@@ -67,7 +67,7 @@ export function meansChild({ command, signal, pidFile, container }: ReloadRule):
 
 async function signalPid(file: string, signal: NodeJS.Signals): Promise<void> {
   try {
-    const text = (await readFile(file, 'utf8')).trim()
+    const text = String(await readBytesAsync(file)).trim()
     // 0 and negative numbers mean whole groups.
     if (!/^[1-9]\d*$/.test(text)) throw new Error('it contains no process id')
     process.kill(Number(text), signal)

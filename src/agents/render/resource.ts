@@ -5,8 +5,8 @@
  * directory, what they ask for.
  */
 import { join } from 'node:path'
-import { parse } from 'smol-toml'
 import { dependsOnGroup } from '../../platform/replace-file.ts'
+import { parseToml } from '../../platform/toml-text.ts'
 import type { Wait } from './duration.ts'
 import { Fields, fieldOf, wrong } from './fields.ts'
 import { cleanPath } from './functions/glob.ts'
@@ -68,7 +68,7 @@ export interface ResourceDefaults {
 
 /** Takes the text of one resource. @throws RenderError; an error of the TOML parser. */
 export function parseResource(name: string, text: string, defaults: ResourceDefaults): TemplateResource {
-  const template = fieldOf(parse(text), 'template')
+  const template = fieldOf(parseToml(text), 'template')
   if (typeof template !== 'object' || template === null || Array.isArray(template) || template instanceof Date) {
     throw wrong(name, 'the table [template] is missing')
   }

@@ -4,9 +4,9 @@
  * Owns: their names and types. Leaves to others: which of words, file and variables counts (the command).
  */
 
-import { parse } from 'smol-toml'
 import { parseSeconds } from '../../platform/duration.ts'
 import { readTextFile } from '../../platform/text-file.ts'
+import { parseToml } from '../../platform/toml-text.ts'
 import { problemOf } from './directory.ts'
 import { DURATION_MS_MAX } from './duration.ts'
 import { RenderError } from './errors.ts'
@@ -47,7 +47,7 @@ export function readConfdSettings(file: string, env: Readonly<Record<string, str
   let table: Table = {}
   const isMissing = (error: unknown): boolean => error instanceof Error && 'code' in error && error.code === 'ENOENT'
   try {
-    table = parse(readTextFile(file))
+    table = parseToml(readTextFile(file))
   } catch (error) {
     if (!isMissing(error)) throw new RenderError('MUSTER_RENDER_CONFIG', problemOf(file, error), error)
   }

@@ -5,7 +5,7 @@
  */
 
 import { randomBytes } from 'node:crypto'
-import { lstat, mkdir, readFile, rm, stat } from 'node:fs/promises'
+import { lstat, mkdir, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import process from 'node:process'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
@@ -20,6 +20,7 @@ import {
   replaceFile,
   targetOf,
 } from '../../platform/replace-file.ts'
+import { readBytesAsync } from '../../platform/text-file.ts'
 import { RenderError, reasonOf } from './errors.ts'
 
 /** Before the umask. */
@@ -140,10 +141,13 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
   return { path: draft.path, same, disowned: asksOwner ? draft.disowned : undefined, replace, discard }
 }
 
+/** Of a file that is replaced. It is more than a template can write. */
+const PRESENT_BYTES_MAX = 256 * 1024 * 1024
+
 async function look(dest: string): Promise<Present | undefined> {
   try {
     const { mode, uid, gid } = await stat(dest)
-    return { bytes: await readFile(dest), mode: mode & MODE_BITS, uid, gid }
+    return { bytes: await readBytesAsync(dest, PRESENT_BYTES_MAX), mode: mode & MODE_BITS, uid, gid }
   } catch (error) {
     return ifMissing(error)
   }

@@ -13,6 +13,8 @@
  *
  * History: version 1 is the first. Release 2.0.0 added `founding` and `guestRead`, which older readers ignore.
  */
+
+import { JsonTokens } from '../../platform/json-tokens.ts'
 import type { Origin } from '../../platform/lineage.ts'
 import { TransferError } from './errors.ts'
 import { ALL_KEYS, type GuestRead } from './exposure.ts'
@@ -22,6 +24,8 @@ import type { TreeNode } from './tree.ts'
 const FORMAT_VERSION = 1
 /** Bytes of a line: a value of 10 MiB with every character escaped, and its key. */
 export const LINE_BYTES_MAX = 64 * 1024 * 1024
+/** A node has a dozen, and the header one more for each pattern that guests may read. */
+const LINE_TOKENS_MAX = 1_000_000
 
 export interface ExportHeader extends Origin {
   /** Wall time, milliseconds since 1970: when the remaining times of the nodes were read. */
@@ -113,6 +117,8 @@ export function parseBody(line: string, lineNumber: number): TreeNode | ExportFo
 }
 
 function parseLine(line: string, lineNumber: number): Readonly<Record<string, unknown>> {
+  if (new JsonTokens(line).exceed(LINE_TOKENS_MAX))
+    throw damaged(`line ${lineNumber} has more than ${LINE_TOKENS_MAX} tokens`)
   try {
     const fields: unknown = JSON.parse(line)
     if (typeof fields === 'object' && fields !== null) return fields as Readonly<Record<string, unknown>>

@@ -132,7 +132,7 @@ async function* linesOf(file: string): AsyncGenerator<string, void, void> {
     if (from === chunk.length) continue
     pieces.push(chunk.subarray(from))
     bytes += chunk.length - from
-    if (bytes > LINE_BYTES_MAX) throw damaged('a line is too long')
+    if (bytes > LINE_BYTES_MAX) throw damaged(`a line is too long, with more than ${LINE_BYTES_MAX} bytes`)
   }
   if (pieces.length > 0) yield Buffer.concat(pieces).toString('utf8')
 }

@@ -6,10 +6,9 @@
  * are made. A file that is missing or half written changes nothing.
  */
 
-import { readFileSync } from 'node:fs'
 import process from 'node:process'
 import { TOKEN_PATTERN } from '../../api.ts'
-import { readTextFile } from '../../platform/text-file.ts'
+import { readBytes, readTextFile } from '../../platform/text-file.ts'
 import { readConnection } from './connection-file.ts'
 
 /** A token's file is read again at most so often, unless the token is refused. */
@@ -156,8 +155,9 @@ export function withFiles({ caFile, certFile, keyFile, connectionFile, ...texts 
   }
 }
 
-function readPem(file: string): string {
-  const text = read(file, (path) => readFileSync(path, 'utf8'))
+/** As bytes, because the comments between its blocks may be in any encoding. @throws RangeError */
+export function readPem(file: string): string {
+  const text = read(file, (path) => readBytes(path).toString())
   if (text.lastIndexOf('-----END ') > text.lastIndexOf('-----BEGIN ')) return text
   throw new RangeError(`${file} is not a complete PEM file`)
 }

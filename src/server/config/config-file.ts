@@ -4,7 +4,7 @@
  * Owns: from their text to the text of flags. Values go through the same parsers as those of the command line. Leaves to
  * others: reading the file, and which of the two comes before flags and variables (`load.ts`).
  */
-import { parse as parseToml } from 'smol-toml'
+import { parseToml } from '../../platform/toml-text.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import { obsoleteFlag } from './obsolete.ts'
 import { OPTION_ROWS } from './options.ts'

@@ -1,8 +1,8 @@
 /** The files of a member's folder beside its options, as `muster init`, a restore and the member share them. */
-import { readFile, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ifMissing, replaceFile } from '../../platform/replace-file.ts'
-import { decodeText } from '../../platform/text-file.ts'
+import { decodeText, readBytesAsync } from '../../platform/text-file.ts'
 import type { Config } from './config.ts'
 
 export const FolderFile = {
@@ -32,7 +32,7 @@ export interface RootToken {
 /** @throws RangeError */
 export async function rootTokenOf({ folder, initialRootTokenHash }: Config): Promise<RootToken> {
   const path = join(folder ?? '', FolderFile.rootToken)
-  const bytes = folder === undefined ? undefined : await readFile(path).catch(ifMissing)
+  const bytes = folder === undefined ? undefined : await readBytesAsync(path).catch(ifMissing)
   if (bytes === undefined) return { hash: initialRootTokenHash, sinceMs: 0 }
   try {
     const { hash, sinceMs } = JSON.parse(decodeText(bytes)) as RootToken
@@ -46,7 +46,8 @@ export async function rootTokenOf({ folder, initialRootTokenHash }: Config): Pro
 /** Whether this folder has belonged to data before. */
 export async function isFounded({ folder, initialClusterToken }: Config): Promise<boolean> {
   if (folder === undefined) return false
-  return (await readFile(join(folder, FolderFile.founded), 'utf8').catch(ifMissing))?.trim() === initialClusterToken
+  const bytes = await readBytesAsync(join(folder, FolderFile.founded)).catch(ifMissing)
+  return bytes?.toString().trim() === initialClusterToken
 }
 
 /** False: it cannot be noted, as in a read-only mount. */

@@ -7,10 +7,11 @@
  */
 
 import { existsSync } from 'node:fs'
-import { mkdir, readFile } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import type { ClusterIdentity } from '../../platform/cluster-identity.ts'
 import { replaceFile } from '../../platform/replace-file.ts'
+import { readBytesAsync } from '../../platform/text-file.ts'
 
 /** Longest file that is read. Bytes. */
 const FILE_BYTES_MAX = 1024 * 1024
@@ -34,8 +35,7 @@ export interface SavedCluster {
 /** What was known last; undefined when there is no file, or none that can be read. */
 export async function readClusterFile(dataDir: string): Promise<SavedCluster | undefined> {
   try {
-    const text = await readFile(clusterFile(dataDir), 'utf8')
-    if (text.length > FILE_BYTES_MAX) return undefined
+    const text = String(await readBytesAsync(clusterFile(dataDir), FILE_BYTES_MAX))
     const { PeerURLs: urls, Identity: identity } = JSON.parse(text) as {
       PeerURLs?: unknown
       Identity?: ClusterIdentity

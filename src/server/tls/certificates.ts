@@ -6,10 +6,10 @@
 
 import { constants, createHash, createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { open, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
-import { decodeText } from '../../platform/text-file.ts'
+import { decodeText, readBytesAsync } from '../../platform/text-file.ts'
 import { systemCas } from '../../platform/tls-trust.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { FolderFile } from '../config/member-folder.ts'
@@ -175,21 +175,16 @@ function systemRoots(role: TlsRole, settings: TlsConfig): SecureContextOptions {
 async function readBytes(file: TlsFile): Promise<Buffer | undefined> {
   if (file.path === '') return undefined
   try {
-    const handle = await open(file.path, 'r')
-    try {
-      const found = await handle.stat()
-      if (!found.isFile()) throw fileError(file, 'is not a regular file')
-      if (found.size > TLS_LIMITS.fileBytesMax) throw fileError(file, `is larger than ${TLS_LIMITS.fileBytesMax} bytes`)
-      return await handle.readFile()
-    } finally {
-      await handle.close()
-    }
+    const found = await stat(file.path)
+    if (!found.isFile()) throw fileError(file, 'is not a regular file')
+    if (found.size > TLS_LIMITS.fileBytesMax)
+      throw fileError(file, `is larger than ${TLS_LIMITS.fileBytesMax} bytes; is it the right file?`)
+    return await readBytesAsync(file.path, TLS_LIMITS.fileBytesMax)
   } catch (error) {
     if (error instanceof TlsError) throw error
     const reasons: Readonly<Record<string, string>> = {
       ENOENT: 'does not exist',
       EACCES: 'may not be read by this user',
-      EISDIR: 'is a folder',
       ENOTDIR: 'does not exist',
     }
     throw fileError(file, reasons[codeOf(error)] ?? `cannot be read (${codeOf(error)})`, error)

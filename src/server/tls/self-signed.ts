@@ -6,9 +6,10 @@
  */
 
 import { X509Certificate } from 'node:crypto'
-import { access, mkdir, readFile } from 'node:fs/promises'
+import { access, mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile } from '../../platform/replace-file.ts'
+import { readBytesAsync } from '../../platform/text-file.ts'
 import { issue } from './issue.ts'
 
 const DAY_MS = 86_400_000
@@ -48,7 +49,7 @@ export async function ownPair(folder: string, hosts: readonly string[], nowMs: n
 async function isUsable({ certFile, keyFile }: PairFiles, nowMs: number): Promise<boolean> {
   try {
     await access(keyFile)
-    return new X509Certificate(await readFile(certFile)).validToDate.getTime() > nowMs
+    return new X509Certificate(await readBytesAsync(certFile)).validToDate.getTime() > nowMs
   } catch (error) {
     return !(error instanceof Error && 'code' in error && error.code === 'ENOENT')
   }

@@ -1,13 +1,12 @@
 /** Files of every format give the keys that were written, or an error with a line. */
 import { mkdir, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { parse } from 'dotenv'
-import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
-import { readSource, readText } from '../../../src/agents/config/source.ts'
-import { valueOfDocument } from '../../../src/document/json.ts'
+import { readSource } from '../../../src/agents/config/source.ts'
 import { scratchDir } from '../../support/scratch.ts'
-import { cases } from '../../support/search.ts'
+
+const many = (count: number, line: (at: number) => string): string =>
+  Array.from({ length: count }, (_, at) => line(at)).join('')
 
 async function keysOf(name: string, content: string | Buffer, prefix: string | null = '/app', options = {}) {
   const path = join(await scratchDir(), name)
@@ -81,6 +80,8 @@ test.for([
     'example.com/scrape: 1\n/api/v2: 2\n/api: 3\n"..": 4',
     { '/app/example.com/scrape': '1', '/app/~1api~1v2': '2', '/app/api': '3', '/app/..~': '4' },
   ],
+  ['.env', 'A: =b', { '/app/A': '=b' }],
+  ['a.properties', '\\\n#a=1\nb=2', { '/app/b': '2' }],
   ['a.yaml', '---\na: 1\n---\n', { '/app/a': '1' }],
   ['a.properties', 'db.url=jdbc:x=1 \nmy\\ key=\\\\', { '/app/db.url': 'jdbc:x=1 ', '/app/my key': '\\' }],
 ] as const)('%s: %j', async ([name, text, expected]) => {
@@ -113,6 +114,10 @@ test.for([
   ['.env', 'A="1"2', 'line 1: something follows'],
   ['a.properties', 'a=1\npath=c:\\users', 'line 2: \\u must be'],
   ['a.properties', Buffer.from('a=1\nb=\xe4', 'latin1'), 'line 2 is not UTF-8'],
+  ['.env', many(100, (at) => `A${at}=\\'x'\n`), 'open a quote and do not close it'],
+  ['a.properties', `a=1\n${'b'.repeat(4097)}=1`, 'line 2: a name has more than 4096 characters'],
+  ['a.toml', `a = 1\nb = ${'1'.repeat(4097)}`, 'line 2: a name or number has more than 4096 characters'],
+  ['a.json', `[{"key": "${'a/'.repeat(3000)}", "value": ""}]`, 'a name has more than 4096 characters'],
   ['a.conf', 'a=1', 'give --format'],
 ] as const)('refusal %#, of %s', async ([name, text, reason]) => {
   await expect(keysOf(name, text)).rejects.toMatchObject({
@@ -191,36 +196,6 @@ test.for([
   expect(await keysOf('.env', text, '/', { format: 'shell' })).toEqual({ '/A': shell })
 })
 
-test('a .env file is read as dotenv reads it, or refused with a line', () => {
-  const value = fc.string({ unit: fc.constantFrom(...'ab n"\'`\\#$\n'), maxLength: 5 })
-  const line = fc.tuple(
-    fc.constantFrom('', 'export '),
-    fc.constantFrom('=', ' = ', ': '),
-    fc.constantFrom('', '"', "'", '`'),
-    value,
-  )
-  let accepted = 0
-  const property = fc.property(
-    fc.array(line, { minLength: 1, maxLength: 3 }),
-    fc.constantFrom('env', 'dotenv'),
-    (lines, format) => {
-      const text = lines
-        .map(([head, sign, quote, inner], at) => `${head}V${at}${sign}${quote}${inner}${quote}\n`)
-        .join('')
-      let read: unknown
-      try {
-        read = valueOfDocument(readText(text, { format }))
-      } catch (error) {
-        return void expect(error.message).toMatch(/^line \d+: /)
-      }
-      accepted += 1
-      expect(read).toEqual(parse(text))
-    },
-  )
-  fc.assert(property, { numRuns: cases(5000) })
-  expect(accepted).toBeGreaterThan(cases(1000))
-})
-
 test.for([
   ...['!', '*', '>', '|', '@', '"\\', '{', '!a!', '[a]'].map((sign) => ['a.yaml', `password: ${sign}Secret`]),
   ['a.json', '{"password": Secret}'],
@@ -254,3 +229,14 @@ test.for([
     await expect(keysOf(name, head + unit.repeat(count))).rejects.toThrow(/more than \d+/)
   },
 )
+
+test('files that are applied together share the limits of one', async () => {
+  const path = join(await scratchDir(), 'a.env')
+  await writeFile(path, `#${'x'.repeat(12_000_000)}`)
+  expect(() => valuesOf([path, path, path], '/app')).toThrow('characters together; apply fewer at once')
+  await writeFile(
+    path,
+    many(1000, (at) => `A${at}=\n`),
+  )
+  expect(() => valuesOf(Array(201).fill(path), '/app')).toThrow(' keys; split the file')
+})

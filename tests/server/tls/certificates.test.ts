@@ -208,7 +208,7 @@ describe('one sentence names the file, the flag and the reason when', () => {
     const folder = await scratchDir()
     const settings = await settingsIn(folder)
     await writeFile(settings.trustedCaFile, Buffer.alloc(16 * 1024 * 1024 + 1, 0x20))
-    expect(await refusal(settings)).toMatch(/is larger than 16777216 bytes$/)
+    expect(await refusal(settings)).toMatch(/is larger than 16777216 bytes; is it the right file\?$/)
   })
 
   test('this user may not read it', async () => {

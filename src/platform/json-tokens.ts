@@ -1,0 +1,36 @@
+/** The tokens of a JSON text. `JSON.parse` takes twenty times the memory of a text of tiny values, so they are counted before it runs. */
+
+/** Without commas and colons. Behind the last one they are empty. */
+export class JsonTokens {
+  line = 1
+  readonly #text: string
+  #at = 0
+
+  constructor(text: string) {
+    this.#text = text
+  }
+
+  /** Whether more than so many are left. It reads no further than it takes to know. */
+  exceed(countMax: number): boolean {
+    if (this.#text.length <= countMax) return false
+    for (let count = 1; this.next() !== ''; count += 1) if (count > countMax) return true
+    return false
+  }
+
+  next(): string {
+    const text = this.#text
+    for (; ' \t\r\n,:'.includes(text.charAt(this.#at)) && this.#at < text.length; this.#at += 1) {
+      if (text[this.#at] === '\n') this.line += 1
+    }
+    const from = this.#at
+    let to = from + 1
+    if (text[from] === '"') {
+      while (to < text.length && text[to] !== '"') to += text[to] === '\\' ? 2 : 1
+      to += 1
+    } else if (!'{}[]'.includes(text.charAt(from))) {
+      while (!' \t\r\n,]}'.includes(text.charAt(to))) to += 1
+    }
+    this.#at = to
+    return text.slice(from, to)
+  }
+}

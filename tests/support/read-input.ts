@@ -1,0 +1,21 @@
+/** `node tests/support/read-input.ts KIND FILE`: reads the file as its command does, and prints "accepted" or the refusal. */
+import { parseAccessFile } from '../../bin/muster/users/access-file.ts'
+import { readSource } from '../../src/agents/config/source.ts'
+import { readServices } from '../../src/agents/register/services-file.ts'
+import { checkExport } from '../../src/agents/transfer/file-tree.ts'
+import { readTextFile } from '../../src/platform/text-file.ts'
+
+const READERS = {
+  apply: (path) => readSource([path], { prefix: '/app', documents: 'all' }),
+  access: (path) => JSON.stringify(parseAccessFile(readTextFile(path))),
+  services: (path) => readServices(path, 30, 'host'),
+  import: (path) => checkExport(path, () => {}),
+}
+
+const [kind, path] = process.argv.slice(2)
+try {
+  await READERS[kind](path)
+  console.log('accepted')
+} catch (error) {
+  console.log(error.message)
+}
