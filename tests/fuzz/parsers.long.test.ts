@@ -1,0 +1,14 @@
+/** Our own parsers under random input, each in a process with a heap of 512 MiB. `FUZZ_SECONDS` says for how long. */
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { test } from 'vitest'
+import { NODE } from '../support/child.ts'
+import { sized } from '../support/search.ts'
+
+const SECONDS = process.env['FUZZ_SECONDS'] ?? sized('10', '600')
+
+test.for(['env', 'java-properties', 'filter', 'fast-path'])('%s', async (parser, { signal }) => {
+  const words = ['--max-old-space-size=512', join(import.meta.dirname, 'run.ts'), parser, SECONDS]
+  console.log((await promisify(execFile)(NODE, words, { signal })).stdout)
+})
