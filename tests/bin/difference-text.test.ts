@@ -1,4 +1,4 @@
-/** A diff shows every change, however long the value. */
+/** A diff shows every change, also in a long value. */
 import { expect, test } from 'vitest'
 import { differenceLines } from '../../bin/muster/config/difference-text.ts'
 
@@ -14,4 +14,10 @@ test('of a long line it shows the places that differ, and little else', () => {
 test('of many long lines it shows the end of the last', () => {
   const lines = (word) => Array.from({ length: 100 }, (_, at) => `${'x'.repeat(300)}${word}${at}`).join('\n')
   expect(shown(lines('old'), lines('new'))).toMatch(/old99.*new99/s)
+})
+
+test('of a value of megabytes it shows a small change, and says that it does not show a wide one', () => {
+  const half = 'line\n'.repeat(500_000)
+  expect(shown(`${half}pool=10\n${half}`, `${half}pool=99\n${half}`)).toMatch(/line\n +-pool=10\n +\+pool=99\n +line$/)
+  expect(shown(`a${half}a`, `b${half}b`)).toContain('the changes span more than 1048576 characters')
 })

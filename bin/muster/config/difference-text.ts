@@ -14,6 +14,9 @@ const CONTEXT_CHARS = 30
 /** Texts that differ in more places, or take longer to compare, are shown whole. */
 const EFFORT = { maxEditLength: 1000, timeout: 1000 } as const
 
+/** The library takes a hundred bytes for a character. Of longer values only the part that differs is compared, and only if that fits. */
+const COMPARED_CHARS_MAX = 1024 * 1024
+
 /** Of one change. Its shape is mentioned only if nothing else changes. @param showsValues False for a log that must not hold secrets. */
 export function differenceLines(differences: readonly Difference[], showsValues: boolean): readonly string[] {
   const ofKeys = differences.filter(({ key }) => !isShapeKey(key))
@@ -36,7 +39,7 @@ function linesOfKey({ key, kind, before, after, remark }: Difference, showsValue
   const lines =
     before === undefined || after === undefined
       ? beginningOf(after === undefined ? '-' : '+', values.join(''))
-      : narrowed(linesOf(before, after))
+      : comparison(before, after)
   return [head, ...lines.map((line) => `    ${printable(line.toWellFormed())}`)]
 }
 
@@ -44,6 +47,24 @@ function beginningOf(sign: string, value: string): readonly string[] {
   const lines = value.replace(/\n$/, '').split('\n')
   const rest = lines.length > LINES_MAX ? [`… and ${lines.length - LINES_MAX} more lines`] : []
   return [...lines.slice(0, LINES_MAX).map((line) => shortened(sign + line)), ...rest]
+}
+
+function comparison(before: string, after: string): readonly string[] {
+  const fits = (text: string): boolean => text.length <= COMPARED_CHARS_MAX
+  const parts = fits(before) && fits(after) ? ([before, after] as const) : differingParts(before, after)
+  if (parts.every(fits)) return narrowed(linesOf(...parts))
+  return [`the changes span more than ${COMPARED_CHARS_MAX} characters; compare the file with the output of muster get`]
+}
+
+/** From the first difference to the last, and a little around that. */
+function differingParts(before: string, after: string): readonly [string, string] {
+  const shorter = Math.min(before.length, after.length)
+  let [head, tail] = [0, 0]
+  while (head < shorter && before[head] === after[head]) head += 1
+  while (head + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail += 1
+  const part = (text: string): string =>
+    text.slice(Math.max(0, head - LINE_CHARS_MAX), text.length - tail + LINE_CHARS_MAX)
+  return [part(before), part(after)]
 }
 
 function linesOf(before: string, after: string): readonly string[] {

@@ -56,13 +56,15 @@ function formText(value: string | Buffer | number | boolean): string {
   return escaped(Buffer.isBuffer(value) ? value : String(value), FORM_PLAIN, '+')
 }
 
+/** Into a buffer: a text that grows by `+=` takes 32 bytes of the heap for each byte of the value. */
 function escaped(text: string | Buffer, plain: RegExp, blank: string): string {
-  let out = ''
-  for (const byte of Buffer.isBuffer(text) ? text : Buffer.from(text)) {
+  const bytes = Buffer.isBuffer(text) ? text : Buffer.from(text)
+  const out = Buffer.allocUnsafe('%00'.length * bytes.length)
+  let length = 0
+  for (const byte of bytes) {
     const char = String.fromCharCode(byte)
-    if (byte < 128 && plain.test(char)) out += char
-    else if (char === ' ') out += blank
-    else out += `%${byte.toString(16).toUpperCase().padStart(2, '0')}`
+    if (byte < 128 && plain.test(char)) out[length++] = byte
+    else length += out.write(char === ' ' ? blank : `%${byte.toString(16).toUpperCase().padStart(2, '0')}`, length)
   }
-  return out
+  return out.toString('latin1', 0, length)
 }

@@ -21,8 +21,8 @@ import { encodePairs, keyUrl, type Pairs } from '../etcdctl/go-url.ts'
 import { printEvent } from '../etcdctl/print.ts'
 import { adviceOnKeyError } from './key-hints.ts'
 
-/** Bytes of a value that standard input may hold: more than any member takes. */
-const STDIN_BYTES_MAX = 64 * 1024 * 1024
+/** Bytes of a value that standard input may hold: no member takes a longer request. */
+const STDIN_BYTES_MAX = 16 * 1024 * 1024
 
 interface KeyFlags extends ConnectionFlags {
   readonly ttl?: number
@@ -272,7 +272,12 @@ async function readValue(args: readonly string[]): Promise<string | Buffer> {
   let bytes = 0
   for await (const piece of process.stdin as AsyncIterable<Buffer>) {
     bytes += piece.length
-    if (bytes > STDIN_BYTES_MAX) throw new CommandFailed(STATUS.wrong, 'Error:  value is longer than 64 MiB')
+    if (bytes > STDIN_BYTES_MAX)
+      throw new CommandFailed(
+        STATUS.wrong,
+        `Error:  value is longer than ${STDIN_BYTES_MAX} bytes`,
+        hintLine('no member takes so much; split what is on standard input over several keys'),
+      )
     pieces.push(piece)
   }
   if (bytes === 0)

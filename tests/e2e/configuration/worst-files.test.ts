@@ -26,6 +26,7 @@ const USUAL = [
   ['access', 'list.yaml', () => `a: [${'a,'.repeat(2e6)}]`, 'tokens'],
   ['services', 'dots.toml', () => `${'a.'.repeat(2e6)}a = 1`, 'of the signs'],
   ['services', 'lists.json', () => `[${'[1],'.repeat(1e6)}1]`, 'tokens'],
+  ['set', 'value.txt', () => 'x'.repeat(2 ** 24), 'accepted'],
   ['import', 'maps.jsonl', () => `["muster",${'{},'.repeat(22e6)}1]\n`, 'tokens'],
 ] as const
 
