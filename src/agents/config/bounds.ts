@@ -11,7 +11,7 @@ export const KEYS_MAX = Math.floor(200_000 * HEAP_SHARE)
 /** Lines, and tokens. Each key of the largest file may take seven. */
 export const TOKENS_MAX = 7 * KEYS_MAX
 /** Of all values together, and of one. No request can carry a longer one. */
-export const CHARS_MAX = Math.floor(256 * 1024 * 1024 * HEAP_SHARE)
+const CHARS_MAX = Math.floor(256 * 1024 * 1024 * HEAP_SHARE)
 const VALUE_CHARS_MAX = 10 * 1024 * 1024
 /** The libraries build these one by one, at 32 bytes each: YAML's text in double quotes, and both characters of an escape. */
 export const QUOTED_CHARS_MAX = Math.floor(CHARS_MAX / 8)
