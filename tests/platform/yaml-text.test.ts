@@ -4,7 +4,7 @@ import { truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { readServices } from '../../src/agents/register/services-file.ts'
-import { readYaml } from '../../src/platform/yaml-text.ts'
+import { readYaml, readYamlToEdit } from '../../src/platform/yaml-text.ts'
 import { loadConfig } from '../../src/server/config/load.ts'
 import { cpuMs } from '../support/cpu-time.ts'
 import { scratchDir } from '../support/scratch.ts'
@@ -37,6 +37,11 @@ test('many maps of some keys each are no map of many', () => {
 test('an alias means the last anchor of its name before it', () => {
   const text = '- &list [&a 1, *a]\n- &a 2\n- *list\n- *a\n'
   expect(readYaml(text).toJS()).toEqual([[1, 1], 2, [1, 1], 2])
+})
+
+test('a document that is edited keeps its aliases', () => {
+  const text = 'a: &a 1\nb: *a\n'
+  expect(String(readYamlToEdit(text, {}))).toBe(text)
 })
 
 describe('in less than a second', () => {
