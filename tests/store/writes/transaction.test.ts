@@ -170,6 +170,15 @@ describe('unchangedSince', () => {
     expect(holds(rig, { path: '/d', unchangedSince })).toBe(false)
   })
 
+  test('names no index of a key that was removed before the cluster noted removals', () => {
+    const rig = new StoreRig()
+    for (const one of [command.set('/d/a', '1'), command.set('/d/b', '1'), command.remove('/d/b')]) rig.do(one)
+    rig.apply({ kind: 'raiseLevel', to: 2 })
+    // A member that has restarted since knows nothing of it.
+    const { cause } = violationOf(rig.store.tree, { ...EXISTS, path: '/d', unchangedSince: 1 }) ?? {}
+    expect(cause).toBe('/d may have changed: removals are known from index 3 on')
+  })
+
   test('does not vouch for the time before the cluster noted removals', () => {
     const rig = new StoreRig()
     for (const one of [command.set('/d/a', '1'), command.set('/d/b', '1'), command.remove('/d/b')]) rig.do(one)
