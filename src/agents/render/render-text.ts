@@ -8,10 +8,12 @@ import { isShapeKey } from '../../document/shape.ts'
 import { RenderError } from './errors.ts'
 import { type DocumentScope, documentFunction } from './functions/document.ts'
 import { ENCODE_FUNCTIONS } from './functions/encode.ts'
-import { KeyView, keyFunctions } from './functions/keys.ts'
+import { KeyView } from './functions/key-view.ts'
+import { keyFunctions } from './functions/keys.ts'
 import { LIST_FUNCTIONS } from './functions/lists.ts'
 import { Names, type Surroundings, surroundingFunctions } from './functions/surroundings.ts'
 import { TEXT_FUNCTIONS } from './functions/text.ts'
+import { Budget } from './template/budget.ts'
 import { BUILTINS } from './template/builtins.ts'
 import { TemplateFailedError } from './template/errors.ts'
 import { renderTemplate } from './template/evaluate.ts'
@@ -38,12 +40,15 @@ export async function renderText(
   template: ParsedTemplate,
   values: ReadonlyMap<string, string>,
   settings: RenderSettings,
+  budget = new Budget(),
 ): Promise<string> {
   const names = new Names(settings.resolver)
-  const functions = functionsOn(values, settings, names)
+  const view = new KeyView(
+    [...values.keys()].some(isShapeKey) ? new Map([...values].filter(([key]) => !isShapeKey(key))) : values,
+  )
   for (let round = 1; ; round += 1) {
     try {
-      const text = renderTemplate(template, functions, null)
+      const text = renderTemplate(template, functionsOn(values, view, settings, names), null, budget)
       if (!names.missing) return text
     } catch (error) {
       // An empty list in place of an answer that is still to come may be what failed.
@@ -55,13 +60,16 @@ export async function renderText(
         `the template's look-ups depend on each other more than ${ROUNDS_MAX} deep`,
       )
     await names.ask()
+    budget.freeAll()
   }
 }
 
-function functionsOn(values: ReadonlyMap<string, string>, settings: RenderSettings, names: Names): FunctionTable {
-  const view = new KeyView(
-    [...values.keys()].some(isShapeKey) ? new Map([...values].filter(([key]) => !isShapeKey(key))) : values,
-  )
+function functionsOn(
+  values: ReadonlyMap<string, string>,
+  view: KeyView,
+  settings: RenderSettings,
+  names: Names,
+): FunctionTable {
   return new Map([
     ...BUILTINS,
     ...TEXT_FUNCTIONS,
@@ -78,6 +86,7 @@ const NOBODY = { addresses: () => Promise.resolve([]), services: () => Promise.r
 const NAMES: ReadonlySet<string> = new Set(
   functionsOn(
     new Map(),
+    new KeyView(new Map()),
     { env: {}, nowMs: () => 0, resolver: NOBODY, missingIsEmpty: false, utc: true },
     new Names(NOBODY),
   ).keys(),

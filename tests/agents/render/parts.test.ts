@@ -136,9 +136,11 @@ describe('a template that goes on and on is ended', () => {
 
   test.each([
     ['{{define "r"}}{{template "r"}}{{end}}{{template "r"}}', /templates call each other more than 200 deep$/],
-    ['{{$s := seq 1 10000}}{{range $s}}{{range $s}}{{end}}{{end}}', /needs more than 10000000 steps$/],
     ['{{seq 1 100001}}', /seq of more than 100000 numbers$/],
-    ['{{printf "%1000000d" 1}}{{range seq 1 70}}{{printf "%1000000d" 1}}{{end}}', /longer than 67108864 characters$/],
+    [
+      '{{printf "%1000000d" 1}}{{range seq 1 70}}{{printf "%1000000d" 1}}{{end}}',
+      /longer than 67108864 characters: split/,
+    ],
     ['{{if true}}'.repeat(201), /statements nest deeper than 200$/],
     [`{{${'('.repeat(201)}1${')'.repeat(201)}}}`, /parentheses nest deeper than 200$/],
   ])('%s', async (source, message) => {

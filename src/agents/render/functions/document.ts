@@ -1,18 +1,35 @@
 /** The template function `document`: the keys below a path with the lists, order and types that `muster apply` was given. */
 import { assemble } from '../../../document/assemble.ts'
-import { type DocumentNode, isCollection, isWithin, parentOf, walk } from '../../../document/node.ts'
+import { type DocumentNode, isCollection, isWithin, parentOf, upFrom, walk } from '../../../document/node.ts'
 import { scalarValue } from '../../../document/scalars.ts'
-import { decodeShape, isShapeKey, shapeAt } from '../../../document/shape.ts'
+import { decodeShape, isShapeKey } from '../../../document/shape.ts'
+import { type Budget, CHAR_BYTES, type Limits } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
+import { detached } from '../template/text-builder.ts'
 import { Numeral, OrderedMap, type Value } from '../template/values.ts'
 import { cleanPath } from './glob.ts'
+import { KeyView } from './key-view.ts'
 
 export interface DocumentScope {
   /** The `keys` of the resource. Shapes are known at them and above them. */
   readonly followed: readonly string[]
   /** Keys with a TTL, which belong to no document. */
   expiring(): ReadonlySet<string>
+}
+
+/** What a node takes without its path: in a document, and in the index. */
+const ASSEMBLED: Limits = { steps: 20, bytes: 300 }
+const INDEXED: Limits = { steps: 10, bytes: 100 }
+
+/** Made once, so that a document costs its own keys and not all the others. */
+interface Index {
+  /** Undefined stands for a directory. */
+  readonly keys: KeyView<string | undefined>
+  /** By the directory that they describe. */
+  readonly shapes: KeyView<DocumentNode>
+  /** What the nearest shape says of each path. */
+  readonly described: ReadonlyMap<string, DocumentNode>
 }
 
 /** The nodes behind maps and lists, so that `toJSON` and `toYAML` can spell each value as the file did. */
@@ -28,41 +45,71 @@ export function documentFunction(
   missingIsEmpty: boolean,
 ): TemplateFunction {
   const made = new Map<string, Value>()
-  let all: ReturnType<typeof keysAndShapes> | undefined
-  const make = (path: string): Value => {
-    all ??= keysAndShapes(values, scope?.expiring())
-    const keys = new Map(all.keys.filter(([key]) => isWithin(path, key)))
+  let index: Index | undefined
+  const make = (path: string, budget: Budget): Value => {
+    index ??= indexOf(values, scope?.expiring(), budget)
+    const { shapes, described } = index
+    const keys = index.keys.within(path, budget)
+    budget.spend(scope?.followed.length ?? 0)
     const isFollowed = scope?.followed.some((one) => isWithin(path, one)) ?? true
     if (keys.size === 0 && !isFollowed && !missingIsEmpty) throw new FunctionError(`key does not exist: ${path}`)
-    const isInDocument =
-      [...all.shapes.keys()].some((directory) => isWithin(directory, path)) && keys.get(path) !== undefined
-    if (keys.size > 0 && !isFollowed && !isInDocument && shapeAt(all.shapes, path) === undefined)
+    const isInDocument = keys.get(path) !== undefined && upFrom(path).some((one) => shapes.get(one) !== undefined)
+    const own = described.get(path)
+    if (keys.size > 0 && !isFollowed && !isInDocument && own === undefined)
       throw new FunctionError(`the lists and types of ${path} are not known: add it to the keys of the resource`)
-    return valueFrom(assemble(path, keys, all.shapes))
+    chargeNodes(path, keys.keys(), budget)
+    const inside = shapes.within(path, budget)
+    return valueFrom(assemble(path, keys, own === undefined ? inside : inside.set(path, own)))
   }
-  const run: TemplateFunction['run'] = ([given]) => {
+  const run: TemplateFunction['run'] = ([given], budget) => {
     const path = cleanPath(`/${String(given)}`)
-    if (!made.has(path)) made.set(path, make(path))
+    if (!made.has(path)) made.set(detached(path), make(path, budget))
     return made.get(path) as Value
   }
-  return { parameters: ['string'], run }
+  return { parameters: ['string'], reads: 'closely', run }
 }
 
-function keysAndShapes(values: ReadonlyMap<string, string>, expiring: ReadonlySet<string> | undefined) {
-  const keys: (readonly [string, string | undefined])[] = []
+/** The bytes are never freed, because documents and their index are kept for the whole run. */
+function chargeNode(path: string, { steps, bytes }: Limits, budget: Budget): void {
+  budget.spend(steps)
+  budget.scan(4 * path.length)
+  budget.holdBytes(bytes + CHAR_BYTES * path.length)
+}
+
+/** A node for the path, for each key, and for each directory between them. @param keys In order. */
+function chargeNodes(path: string, keys: Iterable<string>, budget: Budget): void {
+  chargeNode(path, ASSEMBLED, budget)
+  let before = path
+  for (const key of keys) {
+    for (let at = key; !isWithin(at, before); at = parentOf(at)) chargeNode(at, ASSEMBLED, budget)
+    before = key
+  }
+}
+
+function indexOf(
+  values: ReadonlyMap<string, string>,
+  expiring: ReadonlySet<string> | undefined,
+  budget: Budget,
+): Index {
+  const keys = new Map<string, string | undefined>()
   const shapes = new Map<string, DocumentNode>()
   for (const [key, value] of values) {
     const shape = isShapeKey(key) ? decodeShape(value) : undefined
     if (shape !== undefined) shapes.set(parentOf(key), shape)
     else if (isShapeKey(key))
       throw new FunctionError('lists and types are not known: there are too many keys for one stream')
-    else if (expiring?.has(key) !== true) keys.push([key, value])
+    else if (expiring?.has(key) !== true) keys.set(key, value)
   }
-  // Templates get no directories. The shapes stand for the empty ones.
-  for (const [directory, shape] of shapes)
-    for (const [key, node] of walk(shape, directory))
-      if (isCollection(node) && !values.has(key)) keys.push([key, undefined])
-  return { keys, shapes }
+  const described = new Map<string, DocumentNode>()
+  for (const [directory, shape] of [...shapes].sort(([a], [b]) => b.length - a.length)) {
+    for (const [key, node] of walk(shape, directory)) {
+      chargeNode(key, INDEXED, budget)
+      if (!described.has(key)) described.set(key, node)
+      // Templates get no directories. The shapes stand for the empty ones.
+      if (isCollection(node) && !values.has(key)) keys.set(key, undefined)
+    }
+  }
+  return { keys: new KeyView(keys), shapes: new KeyView(shapes), described }
 }
 
 function valueFrom(node: DocumentNode): Value {

@@ -4,9 +4,15 @@
  * Owns: `*`, `?`, `[a-z]`, `[^a]` and `\` in patterns of keys; `*` stops at `/`.
  */
 import { FunctionError } from '../template/errors.ts'
+import { withoutTrailing } from '../template/text-builder.ts'
+
+/** As long as a key can be. V8 cannot compile an expression of any size. */
+const PATTERN_CHARS_MAX = 4096
 
 /** A pattern as a test. @throws FunctionError when it is malformed. */
 export function globTest(pattern: string): (key: string) => boolean {
+  if (pattern.length > PATTERN_CHARS_MAX)
+    throw new FunctionError(`the pattern is longer than ${PATTERN_CHARS_MAX} characters: write a shorter one`)
   const expression = new RegExp(`^${translate(pattern)}$`, 'su')
   return (key) => expression.test(key)
 }
@@ -121,6 +127,6 @@ export function dirOf(path: string): string {
 /** Go's path.Base. */
 export function baseOf(path: string): string {
   if (path === '') return '.'
-  const trimmed = path.replace(/\/+$/, '')
+  const trimmed = withoutTrailing(path, '/')
   return trimmed === '' ? '/' : trimmed.slice(trimmed.lastIndexOf('/') + 1)
 }

@@ -1,46 +1,19 @@
 /**
  * What a template asks of the store: `get`, `getv`, `gets`, `getvs`, `exists`, `ls`, `lsdir`, as in confd, oddities included.
  *
- * Owns: a fixed view of the keys of one template. Leaves to others: where the view comes from.
+ * Owns: the functions, and the price of each key that they look at. Leaves to others: where the view comes from.
  */
+import { type Budget, MAP_BYTES } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
-import { compareBytes, Struct, type Value } from '../template/values.ts'
+import { Struct, sortTexts, type Value } from '../template/values.ts'
 import { baseOf, cleanPath, dirOf, globTest, literalPrefix } from './glob.ts'
+import type { KeyView } from './key-view.ts'
 
-/** Keys with values at one moment, sorted by key. Directories are not in it. */
-export class KeyView {
-  readonly #values: ReadonlyMap<string, string>
-  #sorted: readonly string[] | undefined
-
-  /** @param values By key, each with a leading `/`, the prefix of the template taken off. */
-  constructor(values: ReadonlyMap<string, string>) {
-    this.#values = values
-  }
-
-  get size(): number {
-    return this.#values.size
-  }
-
-  get(key: string): string | undefined {
-    return this.#values.get(key)
-  }
-
-  /** Keys that begin with this text, in order. */
-  startingWith(prefix: string): readonly string[] {
-    this.#sorted ??= [...this.#values.keys()].sort(compareBytes)
-    const sorted = this.#sorted
-    let low = 0
-    for (let high = sorted.length; low < high; ) {
-      const middle = (low + high) >> 1
-      if (compareBytes(sorted[middle] as string, prefix) < 0) low = middle + 1
-      else high = middle
-    }
-    let end = low
-    while (end < sorted.length && (sorted[end] as string).startsWith(prefix)) end += 1
-    return sorted.slice(low, end)
-  }
-}
+/** For each character of a pattern that has to be compiled. */
+const PATTERN_CHAR_STEPS = 20
+/** For each character of a key that is cut into its names. */
+const CUT_CHAR_STEPS = 1 / 4
 
 /**
  * The functions on a view.
@@ -64,43 +37,63 @@ export function keyFunctions(view: KeyView, missingIsEmpty: boolean): ReadonlyMa
         run: ([key, other]) => view.get(String(key)) ?? other ?? mustGet(String(key)),
       },
     ],
-    [
-      'gets',
-      {
-        parameters: ['string'],
-        run: ([pattern]) => matching(view, String(pattern)).map((key) => pair(key, mustGet(key))),
-      },
-    ],
-    [
-      'getvs',
-      { parameters: ['string'], run: ([pattern]) => matching(view, String(pattern)).map(mustGet).sort(compareBytes) },
-    ],
-    ['tree', { parameters: ['string'], run: ([path]) => tree(view, cleanPath(String(path))) }],
-    ['ls', { parameters: ['string'], run: ([path]) => list(view, String(path)) }],
-    ['lsdir', { parameters: ['string'], run: ([path]) => listDirectories(view, String(path)) }],
+    ['gets', onPath((pattern, budget) => pairs(view, matching(view, pattern, budget), budget))],
+    ['getvs', onPath((pattern, budget) => sortTexts(matching(view, pattern, budget).map(mustGet), budget))],
+    ['tree', onPath((path, budget) => tree(view, cleanPath(path), budget))],
+    ['ls', onPath((path, budget) => list(view, path, budget))],
+    ['lsdir', onPath((path, budget) => listDirectories(view, path, budget))],
   ])
+}
+
+function onPath(run: (path: string, budget: Budget) => Value): TemplateFunction {
+  return { parameters: ['string'], reads: 'closely', run: ([path], budget) => run(String(path), budget) }
 }
 
 function pair(key: string, value: string): Struct {
   return new Struct('memkv.KVPair', { Key: key, Value: value })
 }
 
-function matching(view: KeyView, pattern: string): readonly string[] {
-  const test = globTest(pattern)
-  return view.startingWith(literalPrefix(pattern)).filter(test)
+function pairs(view: KeyView, keys: readonly string[], budget: Budget): Value {
+  budget.spend(2 * keys.length)
+  budget.need(keys.length * MAP_BYTES)
+  return keys.map((key) => pair(key, view.get(key) ?? ''))
+}
+
+function matching(view: KeyView, pattern: string, budget: Budget): readonly string[] {
+  // Without its prefix, the pattern is the same for each directory of a range, and V8 compiles it once.
+  const prefix = literalPrefix(pattern)
+  const rest = pattern.slice(prefix.length)
+  const test = globTest(rest)
+  budget.spend(rest.length * PATTERN_CHAR_STEPS)
+  return view.startingWith(prefix, budget).filter((key) => {
+    budget.scan((key.length - prefix.length) * rest.length)
+    return test(key.slice(prefix.length))
+  })
+}
+
+/** The keys that begin so, paid for by one who cuts each into its names. */
+function keysToCut(view: KeyView, prefix: string, budget: Budget): readonly string[] {
+  const keys = view.startingWith(prefix, budget)
+  for (const key of keys) budget.spend(key.length * CUT_CHAR_STEPS)
+  return keys
 }
 
 /** Ours: the keys below a path as maps within maps, for `toJSON` and `toYAML`. */
-function tree(view: KeyView, path: string): Value {
+function tree(view: KeyView, path: string, budget: Budget): Value {
   type Branch = Map<string, Branch | string>
   const top: Branch = new Map()
   const prefix = path === '/' ? path : `${path}/`
-  for (const key of view.startingWith(prefix)) {
+  let branches = 0
+  for (const key of keysToCut(view, prefix, budget)) {
     const names = key.slice(prefix.length).split('/')
     const last = names.pop() as string
     let branch = top
     for (const name of names) {
-      if (!(branch.get(name) instanceof Map)) branch.set(name, new Map())
+      if (!(branch.get(name) instanceof Map)) {
+        branches += 1
+        budget.need(branches * MAP_BYTES)
+        branch.set(name, new Map())
+      }
       branch = branch.get(name) as Branch
     }
     branch.set(last, view.get(key) ?? '')
@@ -109,26 +102,26 @@ function tree(view: KeyView, path: string): Value {
 }
 
 /** Names right below a path; of a key that has a value its own name too. */
-function list(view: KeyView, path: string): Value {
+function list(view: KeyView, path: string, budget: Budget): Value {
   const prefix = termsOf(path)
   const names = new Set<string>()
-  for (const key of view.startingWith(cleanPath(path))) {
+  for (const key of keysToCut(view, cleanPath(path), budget)) {
     if (key === path) names.add(baseOf(key))
     else if (beginsWith(termsOf(dirOf(key)), prefix)) names.add(withoutPrefix(key, path).split('/')[0] ?? '')
   }
-  return [...names].sort(compareBytes)
+  return sortTexts([...names], budget)
 }
 
 /** Names right below a path that hold others. */
-function listDirectories(view: KeyView, path: string): Value {
+function listDirectories(view: KeyView, path: string, budget: Budget): Value {
   const prefix = termsOf(path)
   const names = new Set<string>()
-  for (const key of view.startingWith(path)) {
+  for (const key of keysToCut(view, path, budget)) {
     const terms = termsOf(dirOf(key))
     const name = terms[prefix.length]
     if (name !== undefined && beginsWith(terms, prefix)) names.add(name)
   }
-  return [...names].sort(compareBytes)
+  return sortTexts([...names], budget)
 }
 
 /** As confd cuts a path, but for the root: confd finds two empty names there, and so next to nothing below it. */

@@ -1,6 +1,7 @@
 /**
  * confd's functions on numbers, lists and maps, and `default`.
  */
+import type { Budget } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
 import type { TemplateFunction } from '../template/functions.ts'
 import { isList, isNil, lengthOf, Struct, type Value } from '../template/values.ts'
@@ -11,7 +12,7 @@ const SEQ_MAX = 100_000n
 type Whole = (a: bigint, b: bigint) => bigint
 
 export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
-  ['atoi', { parameters: ['string'], run: ([text]) => atoi(String(text)) }],
+  ['atoi', { parameters: ['string'], reads: 'closely', run: ([text]) => atoi(String(text)) }],
   ['parseBool', { parameters: ['string'], run: ([text]) => parseBool(String(text)) }],
   ['add', arithmetic((a, b) => a + b)],
   ['sub', arithmetic((a, b) => a - b)],
@@ -19,12 +20,22 @@ export const LIST_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<str
   ['div', arithmetic((a, b) => a / notZero(b))],
   ['mod', arithmetic((a, b) => a % notZero(b))],
   ['seq', { parameters: ['int', 'int'], run: ([first, last]) => seq(first as bigint, last as bigint) }],
-  ['reverse', { parameters: ['any'], run: ([list = null]) => (isList(list) ? [...list].reverse() : list) }],
-  ['sortByLength', { parameters: ['strings'], run: ([list = null]) => byLength(list, (one) => one) }],
-  ['sortKVByLength', { parameters: ['any'], run: ([list = null]) => byLength(list, keyOf) }],
-  ['map', { parameters: [], rest: 'any', run: makeMap }],
+  [
+    'reverse',
+    { parameters: ['any'], reads: 'parts', run: ([list = null]) => (isList(list) ? list.toReversed() : list) },
+  ],
+  ['sortByLength', { parameters: ['strings'], run: ([list = null], budget) => byLength(list, (one) => one, budget) }],
+  ['sortKVByLength', { parameters: ['any'], run: ([list = null], budget) => byLength(list, keyOf, budget) }],
+  ['map', { parameters: [], rest: 'any', reads: 'parts', run: makeMap }],
   // Not for 0, false or "", as Helm's is: those are settings too.
-  ['default', { parameters: ['any', 'any'], run: ([other = null, value = null]) => (isNil(value) ? other : value) }],
+  [
+    'default',
+    {
+      parameters: ['any', 'any'],
+      reads: 'parts',
+      run: ([other = null, value = null]) => (isNil(value) ? other : value),
+    },
+  ],
 ])
 
 function arithmetic(job: Whole): TemplateFunction {
@@ -43,9 +54,9 @@ function notZero(number: bigint): bigint {
 }
 
 function atoi(text: string): bigint {
-  const whole = /^[+-]?\d+$/.test(text) ? BigInt(text.replace(/^\+/, '')) : undefined
-  if (whole === undefined) throw new FunctionError('the text is not a whole number')
-  return in64Bits(whole)
+  if (!/^[+-]?\d+$/.test(text)) throw new FunctionError('the text is not a whole number')
+  // Reading millions of digits exactly would take seconds, only to refuse them.
+  return in64Bits(Number.isFinite(Number(text)) ? BigInt(text.replace(/^\+/, '')) : 2n ** 64n)
 }
 
 function parseBool(text: string): boolean {
@@ -59,9 +70,14 @@ function seq(first: bigint, last: bigint): Value {
   return Array.from({ length: last < first ? 0 : Number(last - first) + 1 }, (_, at) => first + BigInt(at))
 }
 
-function byLength(list: Value, textOf: (value: Value) => Value): Value {
+function byLength(list: Value, textOf: (value: Value) => Value, budget: Budget): Value {
   if (!isList(list)) throw new FunctionError('expected a list')
-  return [...list].sort((a, b) => lengthOf(textOf(a)) - lengthOf(textOf(b)))
+  budget.spend((list.length * Math.log2(list.length + 1)) / 4)
+  const measured = list.map((item): { item: Value; length: number } => ({
+    item,
+    length: lengthOf(textOf(item), budget),
+  }))
+  return measured.sort((a, b) => a.length - b.length).map(({ item }) => item)
 }
 
 function keyOf(value: Value): Value {
@@ -70,12 +86,13 @@ function keyOf(value: Value): Value {
   return key
 }
 
-function makeMap(values: readonly Value[]): Value {
+function makeMap(values: readonly Value[], budget: Budget): Value {
   if (values.length % 2 !== 0) throw new FunctionError('invalid map call')
   const map = new Map<string, Value>()
   for (let at = 0; at < values.length; at += 2) {
     const key = values[at]
     if (typeof key !== 'string') throw new FunctionError('map keys must be strings')
+    budget.scan(key.length)
     map.set(key, values[at + 1] ?? null)
   }
   return map

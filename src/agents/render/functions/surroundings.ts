@@ -7,6 +7,7 @@
 
 import { existsSync } from 'node:fs'
 import { RenderError, reasonOf } from '../errors.ts'
+import type { Budget } from '../template/budget.ts'
 import type { TemplateFunction } from '../template/functions.ts'
 import { Moment } from '../template/moment.ts'
 import { compareBytes, Struct, type Value } from '../template/values.ts'
@@ -43,6 +44,10 @@ const NO_SUCH_NAME: ReadonlySet<unknown> = new Set([
 ])
 /** Names that one rendering may ask for. */
 const NAMES_MAX = 1_000
+/** DNS has no name that comes near this length, so a longer one is not kept or asked for. */
+const NAME_CHARS_MAX = 1_024
+/** Of a question to the operating system. */
+const SYSTEM_CALL_STEPS = 50
 
 /** The answers that one rendering has, and what it still wants to know. */
 export class Names {
@@ -87,6 +92,7 @@ export class Names {
   }
 
   #look(key: string, look: () => Promise<readonly Value[]>): readonly Value[] {
+    if (key.length > NAME_CHARS_MAX) return []
     const known = this.#answers.get(key)
     if (known !== undefined) return known
     this.#wanted.set(key, look)
@@ -101,6 +107,11 @@ function structOf({ target, port, priority, weight }: SrvRecord): Struct {
   return new Struct('net.SRV', fields, true)
 }
 
+function fileExists([path]: readonly Value[], budget: Budget): boolean {
+  budget.spend(SYSTEM_CALL_STEPS)
+  return existsSync(String(path))
+}
+
 export function surroundingFunctions(
   { env, nowMs, utc }: Surroundings,
   names: Names,
@@ -110,7 +121,7 @@ export function surroundingFunctions(
   return new Map<string, TemplateFunction>([
     ['getenv', { parameters: ['string'], rest: 'string', run: ([name, other = '']) => env[String(name)] || other }],
     ['datetime', { parameters: [], run: () => new Moment(nowMs(), 0, utc) }],
-    ['fileExists', { parameters: ['string'], run: ([path]) => existsSync(String(path)) }],
+    ['fileExists', { parameters: ['string'], reads: 'closely', run: fileExists }],
     ['lookupIP', { parameters: ['string'], run: ([host]) => names.addresses(String(host)) }],
     ['lookupIPV4', { parameters: ['string'], run: ([host]) => only(host, '.') }],
     ['lookupIPV6', { parameters: ['string'], run: ([host]) => only(host, ':') }],

@@ -3,11 +3,13 @@
  *
  * Owns: all of them but `and` and `or`, which look at one argument at a time (evaluate).
  */
+import type { Budget } from './budget.ts'
 import { equalsAny, order } from './compare.ts'
 import { FunctionError } from './errors.ts'
 import type { FunctionTable, TemplateFunction } from './functions.ts'
 import { entryOf } from './members.ts'
 import { sprint, sprintf, sprintln } from './printf.ts'
+import { rewritten } from './text-builder.ts'
 import { isList, isMap, isNil, isTrue, lengthOf, Numeral, textOfBytes, typeName, type Value } from './values.ts'
 
 /** `and` and `or` stand here with their parameters, so that their arguments are counted; the evaluator runs them. */
@@ -16,38 +18,55 @@ const LAZY: TemplateFunction = { parameters: ['any'], rest: 'any', run: (values)
 export const BUILTINS: FunctionTable = new Map<string, TemplateFunction>([
   ['and', LAZY],
   ['or', LAZY],
-  ['not', { parameters: ['any'], run: ([value = null]) => !isTrue(value) }],
-  ['len', { parameters: ['any'], run: ([value = null]) => BigInt(lengthOf(value)) }],
-  ['index', { parameters: ['any'], rest: 'any', run: ([value = null, ...keys]) => keys.reduce(elementOf, value) }],
-  ['slice', { parameters: ['any'], rest: 'any', run: ([value = null, ...bounds]) => sliceOf(value, bounds) }],
-  ['print', { parameters: [], rest: 'any', run: sprint }],
-  ['println', { parameters: [], rest: 'any', run: sprintln }],
-  ['printf', { parameters: ['string'], rest: 'any', run: ([format, ...values]) => sprintf(String(format), values) }],
-  ['html', { parameters: [], rest: 'any', run: (values) => escapeHtml(sprint(values)) }],
-  ['js', { parameters: [], rest: 'any', run: (values) => escapeJs(sprint(values)) }],
-  ['urlquery', { parameters: [], rest: 'any', run: (values) => escapeQuery(sprint(values)) }],
+  ['not', { parameters: ['any'], reads: 'parts', run: ([value = null]) => !isTrue(value) }],
+  ['len', { parameters: ['any'], reads: 'parts', run: ([value = null], budget) => BigInt(lengthOf(value, budget)) }],
+  ['index', { parameters: ['any'], rest: 'any', reads: 'parts', run: indexOf }],
+  ['slice', { parameters: ['any'], rest: 'any', reads: 'parts', run: sliceOf }],
+  ['print', { parameters: [], rest: 'any', reads: 'parts', run: sprint }],
+  ['println', { parameters: [], rest: 'any', reads: 'parts', run: sprintln }],
+  ['printf', { parameters: ['string'], rest: 'any', reads: 'parts', run: sprintf }],
+  ['html', escaping(escapeHtml)],
+  ['js', escaping(escapeJs)],
+  ['urlquery', escaping(escapeQuery)],
   ['call', { parameters: ['any'], rest: 'any', run: callOf }],
-  ['eq', { parameters: ['any'], rest: 'any', run: ([first = null, ...others]) => equalsAny(first, others) }],
-  ['ne', { parameters: ['any', 'any'], run: ([a = null, b = null]) => !equalsAny(a, [b]) }],
+  ['eq', { parameters: ['any'], rest: 'any', reads: 'parts', run: isEqual }],
+  ['ne', { parameters: ['any', 'any'], reads: 'parts', run: (values, budget) => !isEqual(values, budget) }],
   ['lt', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) < 0 }],
   ['le', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) <= 0 }],
   ['gt', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) > 0 }],
   ['ge', { parameters: ['any', 'any'], run: ([a = null, b = null]) => order(a, b) >= 0 }],
 ])
 
+function escaping(change: (text: string) => string): TemplateFunction {
+  return { parameters: [], rest: 'any', run: (values, budget) => rewritten(sprint(values, budget), budget, change) }
+}
+
+function isEqual([first = null, ...others]: readonly Value[], budget: Budget): boolean {
+  return equalsAny(first, others, budget)
+}
+
 function callOf([value = null]: readonly Value[]): Value {
   throw new FunctionError(isNil(value) ? 'call of nil' : `non-function of type ${typeName(value)}`)
 }
 
-function elementOf(value: Value, key: Value): Value {
+function indexOf([value = null, ...keys]: readonly Value[], budget: Budget): Value {
+  return keys.reduce((outer, key) => elementOf(outer, key, budget), value)
+}
+
+function bytesOf(text: string, budget: Budget): Buffer {
+  budget.scan(text.length)
+  return Buffer.from(text)
+}
+
+function elementOf(value: Value, key: Value, budget: Budget): Value {
   if (isNil(value)) throw new FunctionError('index of untyped nil')
   if (isMap(value)) {
     if (typeof key !== 'string') throw new FunctionError(`value has type ${typeName(key)}; should be string`)
-    return entryOf(value, key)
+    return entryOf(value, key, budget)
   }
   if (isList(value)) return value[indexIn(key, value.length)] ?? null
   if (typeof value === 'string') {
-    const bytes = Buffer.from(value)
+    const bytes = bytesOf(value, budget)
     return BigInt(bytes[indexIn(key, bytes.length)] ?? 0)
   }
   throw new FunctionError(`can't index item of type ${typeName(value)}`)
@@ -66,13 +85,13 @@ function indexNumber(key: Value): bigint {
   return key
 }
 
-function sliceOf(value: Value, bounds: readonly Value[]): Value {
+function sliceOf([value = null, ...bounds]: readonly Value[], budget: Budget): Value {
   if (isNil(value)) throw new FunctionError('slice of untyped nil')
   if (bounds.length > 3) throw new FunctionError(`too many slice indexes: ${bounds.length}`)
   if (typeof value === 'string' && bounds.length === 3) throw new FunctionError('cannot 3-index slice a string')
   if (typeof value !== 'string' && !isList(value))
     throw new FunctionError(`can't slice item of type ${typeName(value)}`)
-  const whole = typeof value === 'string' ? Buffer.from(value) : value
+  const whole = typeof value === 'string' ? bytesOf(value, budget) : value
   const at = bounds.map((bound) => {
     const number = indexNumber(bound)
     if (number < 0n || number > BigInt(whole.length)) throw new FunctionError(`index out of range: ${number}`)

@@ -3,29 +3,32 @@
  *
  * Owns: what may be compared with what, as in Go. A numeral also compares with any number, since its author may write 2 today and 2.5 tomorrow.
  */
+import type { Budget } from './budget.ts'
 import { FunctionError } from './errors.ts'
 import { compareBytes, isNil, Numeral, Struct, typeName, type Value } from './values.ts'
 
 /** Whether the first equals any of the others. @throws FunctionError when they cannot be compared. */
-export function equalsAny(first: Value, others: readonly Value[]): boolean {
+export function equalsAny(first: Value, others: readonly Value[], budget: Budget): boolean {
   if (others.length === 0) throw new FunctionError('missing argument for comparison')
-  return others.some((other) => equals(first, other))
+  return others.some((other) => equals(first, other, budget))
 }
 
-function equals(a: Value, b: Value): boolean {
+function equals(a: Value, b: Value, budget: Budget): boolean {
   if (isNil(a) || isNil(b)) return isNil(a) && isNil(b)
   if (a instanceof Numeral || b instanceof Numeral) return numberOf(a) <= numberOf(b) && numberOf(a) >= numberOf(b)
   if (typeof a === 'object' && typeof b === 'object') {
-    if (a instanceof Struct && b instanceof Struct && a.typeName === b.typeName) return a === b || haveSameFields(a, b)
+    if (a instanceof Struct && b instanceof Struct && a.typeName === b.typeName)
+      return a === b || haveSameFields(a, b, budget)
     throw new FunctionError(`non-comparable type ${typeName(a)}: ${typeName(b)}`)
   }
   if (typeof a !== typeof b) throw new FunctionError('incompatible types for comparison')
+  if (typeof a === 'string' && typeof b === 'string' && a.length === b.length) budget.scan(2 * a.length)
   return a === b
 }
 
 /** Records are equal when their fields are; those that Go hands out by pointer only when they are one and the same. */
-function haveSameFields(a: Struct, b: Struct): boolean {
-  return !a.pointer && [...a.fields].every(([name, value]) => equals(value, b.fields.get(name) ?? null))
+function haveSameFields(a: Struct, b: Struct, budget: Budget): boolean {
+  return !a.pointer && [...a.fields].every(([name, value]) => equals(value, b.fields.get(name) ?? null, budget))
 }
 
 /** Negative, 0 or positive. @throws FunctionError when they have no order. */

@@ -6,6 +6,8 @@
 
 /** Characters of a construct that a message quotes. */
 const QUOTED_CHARS_MAX = 60
+/** Characters of the rest, which may name a key or a word of the template. */
+const PROBLEM_CHARS_MAX = 5000
 
 /** The text is no template. Its code is API. */
 export class TemplateSyntaxError extends Error {
@@ -14,7 +16,7 @@ export class TemplateSyntaxError extends Error {
   readonly line: number
 
   constructor(file: string, line: number, problem: string) {
-    super(`template: ${file}:${line}: ${problem}`)
+    super(`template: ${file}:${line}: ${shortened(problem, PROBLEM_CHARS_MAX)}`)
     this.name = 'TemplateSyntaxError'
     this.file = file
     this.line = line
@@ -33,12 +35,18 @@ export class TemplateFailedError extends Error {
     construct: string,
     problem: string,
   ) {
-    const text = construct.length > QUOTED_CHARS_MAX ? `${construct.slice(0, QUOTED_CHARS_MAX)}...` : construct
-    super(`template: ${place.file}:${place.line}:${place.column}: at <${text}>: ${problem}`)
+    const text = shortened(construct, QUOTED_CHARS_MAX)
+    super(
+      `template: ${place.file}:${place.line}:${place.column}: at <${text}>: ${shortened(problem, PROBLEM_CHARS_MAX)}`,
+    )
     this.name = 'TemplateFailedError'
     this.file = place.file
     this.line = place.line
   }
+}
+
+function shortened(text: string, charsMax: number): string {
+  return text.length > charsMax ? `${text.slice(0, charsMax)}...` : text
 }
 
 /** A function cannot do what it was asked; the evaluator adds where. It quotes no value, since logs and status pages show it. */

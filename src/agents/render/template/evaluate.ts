@@ -1,18 +1,24 @@
 /**
  * From a parsed template and its functions to text.
  *
- * Owns: statements, loops, calls of templates, the bounds of one rendering. Leaves to others: pipelines (pipeline).
+ * Owns: statements, loops, calls of templates, how deep they nest. Leaves to others: pipelines (pipeline).
  */
+import { Budget } from './budget.ts'
+import { FunctionError } from './errors.ts'
 import type { FunctionTable } from './functions.ts'
+import { entryOf } from './members.ts'
 import type { Body, Branch, ParsedTemplate, Span, Statement } from './nodes.ts'
 import { PipelineRunner } from './pipeline.ts'
 import { printValue } from './print.ts'
+import { TextBuilder } from './text-builder.ts'
 import { isList, isMap, isNil, isTrue, sortedKeys, typeName, type Value } from './values.ts'
+import { Variables } from './variables.ts'
 
-/** Characters of one rendering. A file of more is no configuration. */
-const OUTPUT_CHARS_MAX = 64 * 1024 * 1024
 /** Templates that call each other. */
 const CALLS_MAX = 200
+/** Statements within statements, through all calls. The stack has to hold these, and the deepest value within the deepest parentheses. */
+const NESTING_MAX = 1000
+const CALL_STEPS = 3
 
 /** How a list of statements ended. */
 type Flow = 'on' | 'break' | 'continue'
@@ -22,52 +28,70 @@ type Flow = 'on' | 'break' | 'continue'
  *
  * @param dot What `.` and `$` are at first. @throws TemplateFailedError
  */
-export function renderTemplate(template: ParsedTemplate, functions: FunctionTable, dot: Value): string {
-  return new Evaluation(template, functions).run(dot)
+export function renderTemplate(
+  template: ParsedTemplate,
+  functions: FunctionTable,
+  dot: Value,
+  budget = new Budget(),
+): string {
+  return new Evaluation(template, functions, budget).run(dot)
 }
 
 class Evaluation {
   readonly #template: ParsedTemplate
+  readonly #budget: Budget
+  readonly #variables: Variables
   readonly #runner: PipelineRunner
-  readonly #parts: string[] = []
-  #chars = 0
+  readonly #output: TextBuilder
   #calls = 0
+  #nesting = 0
 
-  constructor(template: ParsedTemplate, functions: FunctionTable) {
+  constructor(template: ParsedTemplate, functions: FunctionTable, budget: Budget) {
     this.#template = template
-    this.#runner = new PipelineRunner(template, functions)
+    this.#budget = budget
+    this.#variables = new Variables(budget)
+    this.#runner = new PipelineRunner(template, functions, this.#variables, budget)
+    this.#output = new TextBuilder(budget)
   }
 
   run(dot: Value): string {
-    this.#runner.enter(dot)
-    this.#body(this.#template.main, dot)
-    return this.#parts.join('')
+    return this.#runner.guard({ at: 0, end: 0 }, undefined, () => {
+      this.#variables.within(dot, () => this.#body(this.#template.main, dot))
+      return this.#output.finish()
+    })
   }
 
   #body(body: Body, dot: Value): Flow {
+    if (this.#nesting >= NESTING_MAX)
+      throw new FunctionError(`statements and calls nest deeper than ${NESTING_MAX}: end the recursion sooner`)
+    this.#nesting += 1
+    let flow: Flow = 'on'
     for (const statement of body) {
-      const flow = this.#statement(statement, dot)
-      if (flow !== 'on') return flow
+      try {
+        flow = this.#statement(statement, dot)
+      } catch (error) {
+        throw error instanceof FunctionError ? this.#runner.failure(spanOf(statement), error.message) : error
+      }
+      if (flow !== 'on') break
     }
-    return 'on'
+    this.#nesting -= 1
+    return flow
   }
 
   #statement(statement: Statement, dot: Value): Flow {
     switch (statement.kind) {
       case 'text':
-        this.#print(statement.text, undefined)
+        this.#output.add(statement.text)
         return 'on'
       case 'action': {
         const { pipeline } = statement
         const value = this.#runner.value(pipeline, dot)
-        if (pipeline.targets.length > 0) return 'on'
-        const text = this.#runner.guard(pipeline, undefined, () => printValue(value))
-        this.#print(text, pipeline)
+        if (pipeline.targets.length === 0) this.#print(value)
         return 'on'
       }
       case 'template': {
         const value = statement.pipeline === undefined ? null : this.#runner.value(statement.pipeline, dot)
-        this.#call(statement.name, value, statement)
+        this.#call(statement.name, value)
         return 'on'
       }
       case 'break':
@@ -79,13 +103,15 @@ class Evaluation {
   }
 
   #branch(branch: Branch, dot: Value): Flow {
-    const mark = this.#runner.mark()
+    const mark = this.#variables.mark()
     const value = this.#runner.value(branch.pipeline, dot)
+    this.#budget.hold(value)
     let flow: Flow = 'on'
     if (branch.kind === 'range') flow = this.#range(branch, value, dot)
     else if (isTrue(value)) flow = this.#body(branch.body, branch.kind === 'with' ? value : dot)
     else if (branch.otherwise !== undefined) flow = this.#body(branch.otherwise, dot)
-    this.#runner.forget(mark)
+    this.#budget.free(value)
+    this.#variables.forget(mark)
     return flow
   }
 
@@ -93,51 +119,58 @@ class Evaluation {
     if (isList(value)) {
       if (value.length > 0) return this.#each(branch, value.length, (at) => [BigInt(at), value[at] ?? null])
     } else if (isMap(value)) {
-      const keys = sortedKeys(value)
-      if (keys.length > 0) {
-        return this.#each(branch, keys.length, (at) => [keys[at] ?? '', value.get(keys[at] ?? '') ?? null])
-      }
+      if (value.size > 0) return this.#eachEntry(branch, value)
     } else if (!isNil(value)) {
       throw this.#runner.failure(branch.pipeline, `range can't iterate over a value of type ${typeName(value)}`)
     }
     return branch.otherwise === undefined ? 'on' : this.#body(branch.otherwise, dot)
   }
 
+  #eachEntry(branch: Branch, map: ReadonlyMap<string, Value>): Flow {
+    const keys = sortedKeys(map, this.#budget)
+    this.#budget.hold(keys)
+    this.#each(branch, keys.length, (at) => [keys[at] ?? '', entryOf(map, keys[at] ?? '', this.#budget)])
+    this.#budget.free(keys)
+    return 'on'
+  }
+
   #each(branch: Branch, count: number, pairAt: (at: number) => readonly [Value, Value]): Flow {
-    const { targets, assigns } = branch.pipeline
+    const { targets } = branch.pipeline
     for (let at = 0; at < count; at += 1) {
-      this.#runner.step(branch)
-      const mark = this.#runner.mark()
+      this.#budget.spend(1)
+      const mark = this.#variables.mark()
       const [key, element] = pairAt(at)
       targets.forEach((name, place) => {
-        const value = targets.length === 2 && place === 0 ? key : element
-        if (assigns) this.#runner.assign(name, value)
-        else this.#runner.declare(name, value)
+        this.#runner.bind(branch.pipeline, name, targets.length === 2 && place === 0 ? key : element)
       })
       const flow = this.#body(branch.body, element)
-      this.#runner.forget(mark)
+      this.#variables.forget(mark)
       if (flow === 'break') break
     }
     return 'on'
   }
 
-  #call(name: string, value: Value, span: Span): void {
+  #call(name: string, value: Value): void {
+    this.#budget.spend(CALL_STEPS)
+    this.#budget.scan(name.length)
     const body = name === this.#template.file ? this.#template.main : this.#template.defined.get(name)
-    if (body === undefined) throw this.#runner.failure(span, `template ${JSON.stringify(name)} not defined`)
+    if (body === undefined) throw new FunctionError(`template ${JSON.stringify(name)} not defined`)
     this.#calls += 1
-    if (this.#calls > CALLS_MAX)
-      throw this.#runner.failure(span, `templates call each other more than ${CALLS_MAX} deep`)
-    const outer = this.#runner.enter(value)
-    this.#body(body, value)
-    this.#runner.leave(outer)
+    if (this.#calls > CALLS_MAX) throw new FunctionError(`templates call each other more than ${CALLS_MAX} deep`)
+    this.#variables.within(value, () => this.#body(body, value))
     this.#calls -= 1
   }
 
-  #print(text: string, span: Span | undefined): void {
-    this.#chars += text.length
-    if (this.#chars > OUTPUT_CHARS_MAX) {
-      throw this.#runner.failure(span ?? { at: 0, end: 0 }, `the output is longer than ${OUTPUT_CHARS_MAX} characters`)
-    }
-    this.#parts.push(text)
+  #print(value: Value): void {
+    // A list or map is in memory beside its text. A text is its own.
+    const held = typeof value === 'object' ? value : null
+    this.#budget.hold(held)
+    this.#output.add(printValue(value, this.#budget))
+    this.#budget.free(held)
   }
+}
+
+function spanOf(statement: Statement): Span {
+  if (statement.kind === 'action') return statement.pipeline
+  return 'at' in statement ? statement : { at: 0, end: 0 }
 }

@@ -1,9 +1,11 @@
 /**
  * What a function that templates may call looks like.
  *
- * Owns: the types of parameters, and the check of arguments against them. Leaves to others: the functions.
+ * Owns: the types of parameters, the check of arguments against them, and the price of a call. Leaves to others: the functions.
  */
+import { type Budget, CHAR_BYTES } from './budget.ts'
 import { FunctionError, noValue } from './errors.ts'
+import { detached } from './text-builder.ts'
 import { isList, MISSING, Numeral, typeName, type Value } from './values.ts'
 
 /** What a parameter takes. `strings` is a list of nothing but strings. */
@@ -16,11 +18,19 @@ export interface TemplateFunction {
   readonly rest?: ParameterType
   /** How many of the parameters may be left out. */
   readonly optional?: number
-  /** @throws FunctionError */
-  run(values: readonly Value[]): Value
+  /**
+   * How much of its arguments it reads, and pays for before it runs. Without this: all of them, once.
+   * `parts`: it only picks from them or hands them on, and charges for what it reads. `closely`: it takes text apart by character.
+   */
+  readonly reads?: 'parts' | 'closely'
+  /** @param budget For work and memory beyond its arguments and its result. @throws FunctionError */
+  run(values: readonly Value[], budget: Budget): Value
 }
 
 export type FunctionTable = ReadonlyMap<string, TemplateFunction>
+
+/** For each byte of the arguments of a function that reads closely. */
+const CLOSE_READING = { steps: 1 / 8, bytes: 8 }
 
 const GO_NAMES: Readonly<Record<ParameterType, string>> = {
   any: 'interface {}',
@@ -28,6 +38,27 @@ const GO_NAMES: Readonly<Record<ParameterType, string>> = {
   string: 'string',
   strings: '[]string',
   map: 'map[string]interface {}',
+}
+
+/** Every call goes through here, and pays for its arguments and its result. @throws FunctionError */
+export function callFunction(definition: TemplateFunction, values: readonly Value[], budget: Budget): Value {
+  let bytes = 0
+  let longest = 0
+  for (const value of values) {
+    if (definition.reads !== 'parts') bytes += budget.sizeOf(value)
+    if (typeof value === 'string') longest = Math.max(longest, value.length)
+  }
+  budget.scan(bytes / CHAR_BYTES)
+  if (definition.reads === 'closely') {
+    budget.spend(bytes * CLOSE_READING.steps)
+    budget.need(bytes * CLOSE_READING.bytes)
+  }
+  const result = definition.run(values, budget)
+  budget.need(budget.sizeOf(result))
+  if (typeof result !== 'string' || result.length >= longest) return result
+  // It may be a slice, which would keep more in memory than the budget counts.
+  budget.scan(result.length)
+  return detached(result)
 }
 
 /** @throws FunctionError when there are too few or too many. */

@@ -7,6 +7,7 @@
 import { TemplateSyntaxError } from './errors.ts'
 import { placeOf, type Span } from './nodes.ts'
 import { unquote } from './quoted.ts'
+import { withoutTrailing } from './text-builder.ts'
 
 export type TokenKind =
   | 'text'
@@ -35,6 +36,8 @@ export interface Token extends Span {
   readonly spaced: boolean
 }
 
+/** Each takes up to 200 bytes once it is parsed, and the agent keeps what it has parsed. */
+const TOKENS_MAX = 500_000
 const BLANKS = ' \t\r\n'
 const NAME = /[\p{L}\p{Nd}_]+/uy
 const NUMBER =
@@ -81,7 +84,7 @@ class Lexer {
   #text(end: number, trimsBefore: boolean): void {
     let text = this.#source.slice(this.#at, end)
     if (this.#trims) text = text.replace(/^[ \t\r\n]+/, '')
-    if (trimsBefore) text = text.replace(/[ \t\r\n]+$/, '')
+    if (trimsBefore) text = withoutTrailing(text, BLANKS)
     this.#trims = false
     const at = this.#at
     this.#at = end
@@ -217,6 +220,8 @@ class Lexer {
   }
 
   #push(kind: TokenKind, at: number, spaced: boolean, text = this.#source.slice(at, this.#at)): void {
+    if (this.#tokens.length >= TOKENS_MAX)
+      throw this.#error(at, `the template has more than ${TOKENS_MAX} words and delimiters: use range, or split it`)
     this.#tokens.push({ kind, text, at, end: this.#at, spaced })
   }
 

@@ -3,16 +3,20 @@
  *
  * Owns: the look-up and its errors.
  */
+import type { Budget } from './budget.ts'
 import { FunctionError } from './errors.ts'
-import { checkArgument, checkCount, type TemplateFunction, typeAt } from './functions.ts'
-import { Moment } from './moment.ts'
+import { callFunction, checkArgument, checkCount, type TemplateFunction, typeAt } from './functions.ts'
+import { Moment, PLAIN_LAYOUT } from './moment.ts'
 import { isList, isMap, isNil, MISSING, Struct, typeName, type Value } from './values.ts'
 
-type Method = (moment: Moment, values: readonly Value[]) => Value
+type Method = (moment: Moment, values: readonly Value[], budget: Budget) => Value
+
+/** Most of them work out the whole date. */
+const METHOD_STEPS = 5
 
 const METHODS: ReadonlyMap<string, Method> = new Map<string, Method>([
-  ['Format', (moment, [layout]) => moment.format(String(layout))],
-  ['String', (moment) => moment.toString()],
+  ['Format', (moment, [layout], budget) => moment.format(String(layout), budget)],
+  ['String', (moment, _, budget) => moment.format(PLAIN_LAYOUT, budget)],
   ['UTC', (moment) => moment.utc()],
   ['Local', (moment) => moment.local()],
   ['Unix', (moment) => moment.unix()],
@@ -34,11 +38,11 @@ const METHODS: ReadonlyMap<string, Method> = new Map<string, Method>([
  * @param values Arguments behind it; only methods take any.
  * @throws FunctionError when it has no such thing.
  */
-export function memberOf(value: Value, name: string, values: readonly Value[]): Value {
-  if (value instanceof Moment) return methodOf(value, name, values)
+export function memberOf(value: Value, name: string, values: readonly Value[], budget: Budget): Value {
+  if (value instanceof Moment) return methodOf(value, name, values, budget)
   if (isMap(value) || value instanceof Struct) {
     if (values.length > 0) throw new FunctionError(`${name} is not a method but has arguments`)
-    const found = isMap(value) ? entryOf(value, name) : value.fields.get(name)
+    const found = isMap(value) ? entryOf(value, name, budget) : value.fields.get(name)
     if (found !== undefined) return found
   }
   if (isNil(value)) return MISSING
@@ -46,18 +50,22 @@ export function memberOf(value: Value, name: string, values: readonly Value[]): 
   throw new FunctionError(`can't evaluate field ${name} in ${type}`)
 }
 
-export function entryOf(map: ReadonlyMap<string, Value>, name: string): Value {
+export function entryOf(map: ReadonlyMap<string, Value>, name: string, budget: Budget): Value {
+  budget.scan(name.length)
   const found = map.get(name)
   return found === undefined ? MISSING : found
 }
 
-function methodOf(moment: Moment, name: string, values: readonly Value[]): Value {
+function methodOf(moment: Moment, name: string, values: readonly Value[], budget: Budget): Value {
   const method = METHODS.get(name)
   if (method === undefined) throw new FunctionError(`can't evaluate field ${name} in type time.Time`)
   const definition: TemplateFunction = {
     parameters: name === 'Format' ? ['string'] : [],
-    run: (checked) => method(moment, checked),
+    reads: 'closely',
+    run: (checked) => method(moment, checked, budget),
   }
   checkCount(name, definition, values.length)
-  return definition.run(values.map((value, at) => checkArgument(value, typeAt(definition, at))))
+  budget.spend(METHOD_STEPS)
+  const checked = values.map((value, at) => checkArgument(value, typeAt(definition, at)))
+  return callFunction(definition, checked, budget)
 }

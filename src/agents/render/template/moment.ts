@@ -4,6 +4,7 @@
  * Owns: its methods, and Go's layouts (`2006-01-02 15:04:05`). The names of zones are those of Node.js, so that some that Go
  * abbreviates (`CET`) show as `GMT+1`.
  */
+import type { Budget } from './budget.ts'
 
 const MONTHS = [
   ...['January', 'February', 'March', 'April', 'May', 'June', 'July'],
@@ -13,7 +14,10 @@ const DAYS = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 
 const ELEMENT =
   /January|Jan(?![a-z])|Monday|Mon(?![a-z])|MST|2006|002|__2|_2006|_2|0[1-6]|15|PM|pm|[Z-]07(?::00:00|0000|:00|00)?|[.,](?:0+|9+)(?!\d)|[1-5]/g
 /** How Go prints a time. */
-const PLAIN_LAYOUT = '2006-01-02 15:04:05.999999999 -0700 MST'
+export const PLAIN_LAYOUT = '2006-01-02 15:04:05.999999999 -0700 MST'
+const ELEMENT_STEPS = 3
+/** `Intl` is slow to give the name of a zone. */
+const ZONE_NAME_STEPS = 400
 
 export class Moment {
   readonly #ms: number
@@ -65,13 +69,12 @@ export class Moment {
   }
 
   /** As Go's Time.Format. */
-  format(layout: string): string {
+  format(layout: string, budget: Budget): string {
     const parts = this.parts()
-    return layout.replace(ELEMENT, (element) => this.#element(element, parts))
-  }
-
-  toString(): string {
-    return this.format(PLAIN_LAYOUT)
+    return layout.replace(ELEMENT, (element) => {
+      budget.spend(element === 'MST' && !this.#utc ? ZONE_NAME_STEPS : ELEMENT_STEPS)
+      return this.#element(element, parts)
+    })
   }
 
   #element(element: string, parts: ReturnType<Moment['parts']>): string {

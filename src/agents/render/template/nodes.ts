@@ -54,7 +54,7 @@ export interface Pipeline extends Span {
 export type Body = readonly Statement[]
 
 export type Statement =
-  | { readonly kind: 'text'; readonly text: string }
+  | (Span & { readonly kind: 'text'; readonly text: string })
   | { readonly kind: 'action'; readonly pipeline: Pipeline }
   | Branch
   | (Span & { readonly kind: 'template'; readonly name: string; readonly pipeline: Pipeline | undefined })

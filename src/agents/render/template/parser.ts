@@ -54,7 +54,7 @@ class Parser {
     while (true) {
       const token = this.#reader.next()
       if (token.kind === 'text') {
-        body.push({ kind: 'text', text: token.text })
+        body.push({ kind: 'text', text: token.text, at: token.at, end: token.end })
         continue
       }
       if (token.kind === 'end') {
@@ -171,7 +171,7 @@ class Parser {
     this.#ranges = ranges
     this.#depth -= 1
     const before = this.#defined.get(name)
-    if (before !== undefined && !isBlank(before) && !isBlank(body)) {
+    if (before !== undefined && !isBlank(body) && !isBlank(before)) {
       throw this.#reader.error(`template: multiple definition of template ${JSON.stringify(name)}`)
     }
     if (before === undefined || !isBlank(body)) this.#defined.set(name, body)

@@ -5,6 +5,7 @@
  */
 import type { Token } from './lexer.ts'
 import type { Command, Operand, Pipeline } from './nodes.ts'
+import { Scope } from './scope.ts'
 import type { TokenReader } from './token-reader.ts'
 
 /** Whether a name is that of a function. */
@@ -20,7 +21,7 @@ const DEPTH_MAX = 200
 export class PipelineParser {
   readonly #reader: TokenReader
   readonly #isFunction: KnownNames
-  #variables: string[] = ['$']
+  #variables = newScope()
   #depth = 0
 
   constructor(reader: TokenReader, isFunction: KnownNames) {
@@ -30,22 +31,22 @@ export class PipelineParser {
 
   /** How many variables are known; for `forget`. */
   mark(): number {
-    return this.#variables.length
+    return this.#variables.mark()
   }
 
   forget(mark: number): void {
-    this.#variables.length = mark
+    this.#variables.forget(mark)
   }
 
   /** A definition begins: only `$` is known. Returns what `leave` wants. */
-  enter(): readonly string[] {
+  enter(): Scope<void> {
     const outer = this.#variables
-    this.#variables = ['$']
+    this.#variables = newScope()
     return outer
   }
 
-  leave(outer: readonly string[]): void {
-    this.#variables = [...outer]
+  leave(outer: Scope<void>): void {
+    this.#variables = outer
   }
 
   /** Takes a pipeline and what ends it. @param context For messages. @throws TemplateSyntaxError */
@@ -97,8 +98,8 @@ export class PipelineParser {
 
   #declare(tokens: readonly Token[], declares: boolean): readonly string[] {
     for (const { text } of tokens) {
-      if (declares) this.#variables.push(text)
-      else if (!this.#variables.includes(text)) throw this.#reader.error(`undefined variable "${text}"`)
+      if (declares) this.#variables.declare(text)
+      else if (this.#variables.find(text) === undefined) throw this.#reader.error(`undefined variable "${text}"`)
     }
     return tokens.map(({ text }) => text)
   }
@@ -170,7 +171,7 @@ export class PipelineParser {
         return { kind: 'field', names: [text.slice(1)], at, end }
       case 'variable':
         this.#reader.next()
-        if (!this.#variables.includes(text)) throw this.#reader.error(`undefined variable "${text}"`)
+        if (this.#variables.find(text) === undefined) throw this.#reader.error(`undefined variable "${text}"`)
         return { kind: 'variable', name: text, names: [], at, end }
       case 'string':
         this.#reader.next()
@@ -225,6 +226,12 @@ export class PipelineParser {
       end,
     }
   }
+}
+
+function newScope(): Scope<void> {
+  const scope = new Scope<void>()
+  scope.declare('$')
+  return scope
 }
 
 /** A whole number in Go's bases; undefined: it is a float, or nothing. */

@@ -1,82 +1,52 @@
 /**
  * What a pipeline is worth.
  *
- * Owns: commands, arguments, variables, `and` and `or`; where a failure is. Leaves to others: statements (evaluate), functions.
+ * Owns: commands, arguments, `and` and `or`; where a failure is. Leaves to others: statements (evaluate), variables, functions.
  */
 import assert from 'node:assert'
+import type { Budget } from './budget.ts'
 import { FunctionError, TemplateFailedError } from './errors.ts'
-import { checkArgument, checkCount, type FunctionTable, type ParameterType, typeAt } from './functions.ts'
+import { callFunction, checkArgument, checkCount, type FunctionTable, type ParameterType, typeAt } from './functions.ts'
 import { memberOf } from './members.ts'
 import { type Command, type Operand, type ParsedTemplate, type Pipeline, placeOf, type Span } from './nodes.ts'
 import { isTrue, type Value } from './values.ts'
+import type { Variables } from './variables.ts'
 
-/** Steps of one rendering: nested ranges over long lists end in seconds, not never. */
-const STEPS_MAX = 10_000_000
+/** Of an argument, or of a name behind a dot. A command takes a whole step. */
+const WORD_STEPS = 0.5
 
-/** One rendering: the variables, and what it has cost. */
 export class PipelineRunner {
   readonly #template: ParsedTemplate
   readonly #functions: FunctionTable
-  #names: string[] = ['$']
-  #values: Value[] = [null]
-  #steps = 0
+  readonly #variables: Variables
+  readonly #budget: Budget
 
-  constructor(template: ParsedTemplate, functions: FunctionTable) {
+  constructor(template: ParsedTemplate, functions: FunctionTable, variables: Variables, budget: Budget) {
     this.#template = template
     this.#functions = functions
+    this.#variables = variables
+    this.#budget = budget
   }
 
-  mark(): number {
-    return this.#names.length
-  }
-
-  /** Forgets the variables that came since `mark`. */
-  forget(mark: number): void {
-    this.#names.length = mark
-    this.#values.length = mark
-  }
-
-  /** A template is called: it sees only `$`. Returns what `leave` wants. */
-  enter(root: Value): readonly [string[], Value[]] {
-    const outer: readonly [string[], Value[]] = [this.#names, this.#values]
-    this.#names = ['$']
-    this.#values = [root]
-    return outer
-  }
-
-  leave([names, values]: readonly [string[], Value[]]): void {
-    this.#names = names
-    this.#values = values
-  }
-
-  declare(name: string, value: Value): void {
-    this.#names.push(name)
-    this.#values.push(value)
-  }
-
-  assign(name: string, value: Value): void {
-    this.#values[this.#find(name)] = value
-  }
-
-  /** Value of a pipeline, which its variables get too. @throws TemplateFailedError */
+  /** Value of a pipeline, which its variables get too. @throws TemplateFailedError; FunctionError where only the statement is to blame. */
   value(pipeline: Pipeline, dot: Value): Value {
-    let value: Value = null
-    let first = true
+    let value: Value | undefined
     for (const command of pipeline.commands) {
-      value = this.#command(command, dot, first ? undefined : value)
-      first = false
+      const piped = value
+      if (piped !== undefined) this.#budget.hold(piped)
+      value = this.#command(command, dot, piped)
+      if (piped !== undefined) this.#budget.free(piped)
     }
-    for (const name of pipeline.targets) {
-      if (pipeline.assigns) this.assign(name, value)
-      else this.declare(name, value)
-    }
+    assert(value !== undefined, 'the parser makes no empty pipelines')
+    for (const name of pipeline.targets) this.bind(pipeline, name, value)
     return value
   }
 
-  /** Counts one step of work. @throws TemplateFailedError when there were too many. */
-  step(span: Span): void {
-    this.#steps += 1
-    if (this.#steps > STEPS_MAX) throw this.failure(span, `the template needs more than ${STEPS_MAX} steps`)
+  /** Gives a value to a variable on the left of the pipeline. */
+  bind({ assigns }: Pipeline, name: string, value: Value): void {
+    this.#budget.spend(WORD_STEPS)
+    if (assigns) this.#variables.assign(name, value)
+    else this.#variables.declare(name, value)
   }
 
   failure(span: Span, problem: string): TemplateFailedError {
@@ -92,14 +62,14 @@ export class PipelineRunner {
   #command(command: Command, dot: Value, piped: Value | undefined): Value {
     const [first, ...rest] = command.words
     assert(first !== undefined, 'the parser makes no empty commands')
-    this.step(command)
+    this.#budget.spend(1 + rest.length * WORD_STEPS)
     switch (first.kind) {
       case 'function':
         return this.#call(first.name, command, rest, dot, piped)
       case 'field':
         return this.#chain(dot, first.names, command, rest, dot, piped)
       case 'variable':
-        return this.#chain(this.#variable(first.name), first.names, command, rest, dot, piped)
+        return this.#chain(this.#variables.get(first.name), first.names, command, rest, dot, piped)
       case 'chain':
         return this.#chain(this.#operand(first.of, dot, 'any'), first.names, command, rest, dot, piped)
       case 'group':
@@ -124,11 +94,21 @@ export class PipelineRunner {
     dot: Value,
     piped: Value | undefined,
   ): Value {
-    const values = rest.map((word) => this.#operand(word, dot, 'any'))
-    if (piped !== undefined) values.push(piped)
+    this.#budget.spend(names.length * WORD_STEPS)
+    if (rest.length === 0 && piped === undefined) return this.#members(from, names, span, [])
+    this.#budget.hold(from)
+    const values = rest.map((word) => this.#argument(word, dot, 'any'))
+    const value = this.#members(from, names, span, piped === undefined ? values : [...values, piped])
+    for (const held of values) this.#budget.free(held)
+    this.#budget.free(from)
+    return value
+  }
+
+  #members(from: Value, names: readonly string[], span: Span, values: readonly Value[]): Value {
     return this.guard(span, undefined, () => {
       if (names.length === 0 && values.length > 0) throw new FunctionError("can't give argument to non-function")
-      return names.reduce((value, name, at) => memberOf(value, name, at === names.length - 1 ? values : []), from)
+      const last = names.length - 1
+      return names.reduce((value, name, at) => memberOf(value, name, at === last ? values : [], this.#budget), from)
     })
   }
 
@@ -138,15 +118,21 @@ export class PipelineRunner {
     const count = rest.length + (piped === undefined ? 0 : 1)
     this.guard(span, undefined, () => checkCount(name, definition, count))
     if (name === 'and' || name === 'or') return this.#lazy(name, rest, dot, piped)
-    const values = rest.map((word, at) => {
-      const type = typeAt(definition, at)
-      const value = this.#operand(word, dot, type)
-      return this.guard(word, undefined, () => checkArgument(value, type))
-    })
+    const values = rest.map((word, at) => this.#argument(word, dot, typeAt(definition, at)))
     if (piped !== undefined) {
       values.push(this.guard(span, undefined, () => checkArgument(piped, typeAt(definition, rest.length))))
     }
-    return this.guard(span, name, () => definition.run(values))
+    const result = this.guard(span, name, () => callFunction(definition, values, this.#budget))
+    for (let at = 0; at < rest.length; at += 1) this.#budget.free(values[at] as Value)
+    return result
+  }
+
+  /** It is held while the next ones are worked out. The caller frees it. */
+  #argument(word: Operand, dot: Value, type: ParameterType): Value {
+    const given = this.#operand(word, dot, type)
+    const value = this.guard(word, undefined, () => checkArgument(given, type))
+    this.#budget.hold(value)
+    return value
   }
 
   /** `and` and `or` look no further than they must. */
@@ -179,7 +165,7 @@ export class PipelineRunner {
       case 'field':
         return this.#chain(dot, operand.names, operand, [], dot, undefined)
       case 'variable':
-        return this.#chain(this.#variable(operand.name), operand.names, operand, [], dot, undefined)
+        return this.#chain(this.#variables.get(operand.name), operand.names, operand, [], dot, undefined)
       case 'chain':
         return this.#chain(this.#operand(operand.of, dot, 'any'), operand.names, operand, [], dot, undefined)
       case 'function':
@@ -189,16 +175,6 @@ export class PipelineRunner {
         return this.value(pipeline, dot)
       }
     }
-  }
-
-  #variable(name: string): Value {
-    return this.#values[this.#find(name)] ?? null
-  }
-
-  #find(name: string): number {
-    const at = this.#names.lastIndexOf(name)
-    assert(at >= 0, 'the parser knows all variables')
-    return at
   }
 
   /** Adds the place to a FunctionError. @param name The function that is called. */

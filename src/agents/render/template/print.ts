@@ -3,45 +3,80 @@
  *
  * Owns: the text of every kind of value, the digits of floats. Leaves to others: verbs, widths and flags (printf).
  */
+import { type Budget, checkDepth } from './budget.ts'
 import { noValue } from './errors.ts'
-import { isList, isMap, MISSING, Struct, sortedKeys, type Value } from './values.ts'
+import { Moment, PLAIN_LAYOUT } from './moment.ts'
+import { TextBuilder } from './text-builder.ts'
+import { isList, isMap, MISSING, Numeral, type Struct, sortedKeys, type Value } from './values.ts'
 
-/** Lists within maps within lists: what JSON holds is bounded by its text, and this by the stack. */
-const DEPTH_MAX = 500
+/** Finding the digits of a float. */
+export const FLOAT_STEPS = 20
 /** Where nothing is said about digits, `%g` shows an exponent from a million on. */
 const EXPONENT_LIMIT = 6
 
-/** Prints one value that stands within another. */
-export type PrintOne = (value: Value, depth: number) => string
+/** What is printed in one piece. */
+export type Single = Exclude<Value, null | typeof MISSING | readonly Value[] | ReadonlyMap<string, Value> | Struct>
 
-/** As `%v` prints it. Nil is `<nil>` within a list or map. @throws FunctionError on nil by itself, and on what is missing. */
-export function printValue(value: Value, depth = 0): string {
-  if (value === MISSING || (value === null && depth === 0)) throw noValue()
-  switch (typeof value) {
-    case 'string':
-      return value
-    case 'bigint':
-    case 'boolean':
-      return String(value)
-    case 'number':
-      return printFloat(value)
-    default:
-      return value === null ? '<nil>' : printComposite(value, printValue, false, depth)
-  }
+/** As `%v` prints it. @throws FunctionError as `printWith`. */
+export function printValue(value: Value, budget: Budget): string {
+  return printWith(value, printSingle, false, budget)
 }
 
-/** Lists, maps, records, times and numerals. @param named `%+v`: fields with their names. */
-export function printComposite(value: Value & object, printOne: PrintOne, named: boolean, depth: number): string {
-  if (depth > DEPTH_MAX) return '...'
-  const one = (inner: Value): string => printOne(inner, depth + 1)
-  if (isList(value)) return `[${value.map(one).join(' ')}]`
-  if (isMap(value))
-    return `map[${sortedKeys(value)
-      .map((key) => `${one(key)}:${one(value.get(key) ?? null)}`)
-      .join(' ')}]`
-  if (!(value instanceof Struct)) return value.toString()
-  const fields = [...value.fields].map(([name, inner]) => (named ? `${name}:${one(inner)}` : one(inner)))
-  return `${value.pointer ? '&' : ''}{${fields.join(' ')}}`
+export function printSingle(value: Single, budget: Budget): string {
+  if (typeof value === 'string') return value
+  if (value instanceof Moment) return value.format(PLAIN_LAYOUT, budget)
+  if (typeof value !== 'number') return String(value)
+  budget.spend(FLOAT_STEPS)
+  return printFloat(value)
+}
+
+/**
+ * Puts the brackets of lists, maps and records around what `print` makes of their items. Nil is `<nil>` within them.
+ *
+ * @param named `%+v`: fields with their names. @throws FunctionError on nil by itself, and on what is missing.
+ */
+export function printWith(
+  value: Value,
+  print: (value: Single, budget: Budget) => string,
+  named: boolean,
+  budget: Budget,
+): string {
+  if (value === null) throw noValue()
+  if (isSingle(value)) return print(value, budget)
+  const text = new TextBuilder(budget)
+  const write = (one: Value, depth: number): void => {
+    if (one === MISSING) throw noValue()
+    if (one === null || isSingle(one)) {
+      text.add(one === null ? '<nil>' : print(one, budget))
+      return
+    }
+    checkDepth(depth)
+    let count = 0
+    const item = (label: string, inner: Value): void => {
+      text.add(count === 0 ? label : ` ${label}`)
+      count += 1
+      write(inner, depth + 1)
+    }
+    if (isList(one)) {
+      text.add('[')
+      for (const inner of one) item('', inner)
+      text.add(']')
+    } else if (isMap(one)) {
+      text.add('map[')
+      for (const key of sortedKeys(one, budget)) item(`${print(key, budget)}:`, one.get(key) ?? null)
+      text.add(']')
+    } else {
+      text.add(one.pointer ? '&{' : '{')
+      for (const [name, inner] of one.fields) item(named ? `${name}:` : '', inner)
+      text.add('}')
+    }
+  }
+  write(value, 1)
+  return text.finish()
+}
+
+function isSingle(value: Value): value is Single {
+  return typeof value === 'object' ? value instanceof Numeral || value instanceof Moment : value !== MISSING
 }
 
 /** Go's `%g` with as many digits as the number has: an exponent from a million on and below 1e-4. */

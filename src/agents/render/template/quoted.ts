@@ -14,29 +14,31 @@ const ESCAPE = /\\(?:x([0-9a-fA-F]{2})|([0-7]{3})|u([0-9a-fA-F]{4})|U([0-9a-fA-F
  */
 export function unquote(text: string, mark: '"' | "'"): string | undefined {
   if (!text.includes('\\')) return text
-  const parts: Buffer[] = []
+  // No escape stands for more bytes than it has.
+  const room = Buffer.alloc(Buffer.byteLength(text))
+  let length = 0
   ESCAPE.lastIndex = 0
   let at = 0
   for (let match = ESCAPE.exec(text); match !== null; match = ESCAPE.exec(text)) {
     at = ESCAPE.lastIndex
     const [whole, hex, octal, short, long, letter] = match
     const point = short ?? long
-    if (hex !== undefined) parts.push(Buffer.from([Number.parseInt(hex, 16)]))
+    if (hex !== undefined) length = room.writeUInt8(Number.parseInt(hex, 16), length)
     else if (octal !== undefined) {
       const byte = Number.parseInt(octal, 8)
       if (byte > 255) return undefined
-      parts.push(Buffer.from([byte]))
+      length = room.writeUInt8(byte, length)
     } else if (point !== undefined) {
       const codePoint = Number.parseInt(point, 16)
       if (codePoint > 0x10ffff || (codePoint >= 0xd800 && codePoint < 0xe000)) return undefined
-      parts.push(Buffer.from(String.fromCodePoint(codePoint)))
+      length += room.write(String.fromCodePoint(codePoint), length)
     } else if (letter !== undefined) {
       const byte = letter === mark ? mark.charCodeAt(0) : SIMPLE[letter]
       if (byte === undefined) return undefined
-      parts.push(Buffer.from([byte]))
-    } else parts.push(Buffer.from(whole))
+      length = room.writeUInt8(byte, length)
+    } else length += room.write(whole, length)
   }
-  const bytes = Buffer.concat(parts)
+  const bytes = room.subarray(0, length)
   return at === text.length && isUtf8(bytes) ? bytes.toString('utf8') : undefined
 }
 
@@ -50,21 +52,17 @@ const NAMED: Readonly<Record<string, string>> = {
   '\v': '\\v',
   '\\': '\\\\',
 }
-const NOT_PRINTED = /[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/u
+const ESCAPED = /["'\\]|[^\p{L}\p{M}\p{N}\p{P}\p{S} ]/gu
 
-/** As Go's `%q`. */
-export function quote(text: string, mark: '"' | "'" = '"'): string {
-  let quoted = ''
-  for (const char of text) {
-    if (char === mark) quoted += `\\${mark}`
-    else if (NAMED[char] !== undefined) quoted += NAMED[char]
-    else if (!NOT_PRINTED.test(char)) quoted += char
-    else {
-      const codePoint = char.codePointAt(0) as number
-      const hex = codePoint.toString(16)
-      if (codePoint < 0x20 || codePoint === 0x7f) quoted += `\\x${hex.padStart(2, '0')}`
-      else quoted += codePoint > 0xffff ? `\\U${hex.padStart(8, '0')}` : `\\u${hex.padStart(4, '0')}`
-    }
-  }
-  return `${mark}${quoted}${mark}`
+/** What Go's `%q` puts between these marks. */
+export function escaped(text: string, mark: '"' | "'"): string {
+  return text.replace(ESCAPED, (char) => {
+    if (char === '"' || char === "'") return char === mark ? `\\${mark}` : char
+    const named = NAMED[char]
+    if (named !== undefined) return named
+    const codePoint = char.codePointAt(0) as number
+    const hex = codePoint.toString(16)
+    if (codePoint < 0x20 || codePoint === 0x7f) return `\\x${hex.padStart(2, '0')}`
+    return codePoint > 0xffff ? `\\U${hex.padStart(8, '0')}` : `\\u${hex.padStart(4, '0')}`
+  })
 }

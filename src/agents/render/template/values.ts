@@ -9,6 +9,7 @@
 import { isUtf8 } from 'node:buffer'
 import { scalar } from '../../../document/node.ts'
 import { scalarValue } from '../../../document/scalars.ts'
+import type { Budget } from './budget.ts'
 import { FunctionError } from './errors.ts'
 import type { Moment } from './moment.ts'
 
@@ -83,8 +84,8 @@ export function typeName(value: Value): string {
   if (isMap(value)) return 'map[string]interface {}'
   if (value instanceof Struct) return `${value.pointer ? '*' : ''}${value.typeName}`
   if (!isList(value)) return 'time.Time'
-  const of = value.length === 0 ? 'interface {}' : typeName(value[0] as Value)
-  return value.every((one) => typeName(one) === of) ? `[]${of}` : '[]interface {}'
+  const [of = 'interface {}', ...others] = new Set(value.map(typeName))
+  return others.length === 0 ? `[]${of}` : '[]interface {}'
 }
 
 /** Go's `if`: false, zero, nil and what is empty are false. */
@@ -99,8 +100,11 @@ export function isTrue(value: Value): boolean {
 }
 
 /** Go's `len`: bytes of a string. @throws FunctionError on what has no length. */
-export function lengthOf(value: Value): number {
-  if (typeof value === 'string') return Buffer.byteLength(value)
+export function lengthOf(value: Value, budget: Budget): number {
+  if (typeof value === 'string') {
+    budget.scan(value.length)
+    return Buffer.byteLength(value)
+  }
   if (isMap(value)) return value.size
   if (isList(value)) return value.length
   throw new FunctionError(isNil(value) ? 'len of nil pointer' : `len of type ${typeName(value)}`)
@@ -113,8 +117,17 @@ export function textOfBytes(bytes: Buffer): string {
 }
 
 /** Keys in the order in which Go ranges over and prints them. */
-export function sortedKeys(map: ReadonlyMap<string, Value>): string[] {
-  return map instanceof OrderedMap ? [...map.keys()] : [...map.keys()].sort(compareBytes)
+export function sortedKeys(map: ReadonlyMap<string, Value>, budget: Budget): string[] {
+  return map instanceof OrderedMap ? [...map.keys()] : sortTexts([...map.keys()], budget)
+}
+
+/** Sorts in place, and pays for each comparison. */
+export function sortTexts(texts: string[], budget: Budget): string[] {
+  return texts.sort((a, b) => {
+    budget.spend(0.5)
+    budget.scan(a.length + b.length)
+    return compareBytes(a, b)
+  })
 }
 
 /** By UTF-8 bytes, as Go compares strings: UTF-16 puts characters beyond the first plane before some of it. */

@@ -1,0 +1,71 @@
+/**
+ * `json` and `jsonArray`: from text to values.
+ *
+ * Owns: what the text will cost, which has to be known before `JSON.parse` begins, since nothing can stop that.
+ */
+import { type Budget, CHAR_BYTES, checkDepth, ITEM_BYTES, MAP_BYTES } from '../template/budget.ts'
+import { FunctionError } from '../template/errors.ts'
+import { detached } from '../template/text-builder.ts'
+import { Numeral, type Value } from '../template/values.ts'
+
+/** As in documents. Reading and printing a number takes more than linear time. */
+const NUMBER_CHARS_MAX = 1000
+/** An item exists three times: as V8 parsed it, as the place of its source, and as our value. */
+const PARSED_ITEM_BYTES = 4 * ITEM_BYTES
+const PARSED_ITEM_STEPS = 8
+const CHARS_PER_STEP = 16
+
+export function parseJson(text: string, kind: 'object' | 'array', budget: Budget): Value {
+  charge(text, budget)
+  let parsed: unknown
+  try {
+    parsed = JSON.parse(text, keepNumerals)
+  } catch (error) {
+    // The parser's own message quotes the text.
+    throw error instanceof SyntaxError ? new FunctionError('the text is not valid JSON') : error
+  }
+  if (parsed === null) return kind === 'array' ? [] : new Map()
+  const isArray = Array.isArray(parsed)
+  if (typeof parsed !== 'object' || parsed instanceof Numeral || isArray !== (kind === 'array')) {
+    throw new FunctionError(`the text is not a JSON ${kind}`)
+  }
+  return fromJson(parsed)
+}
+
+/** By the punctuation outside of strings. */
+function charge(text: string, budget: Budget): void {
+  budget.spend(text.length / CHARS_PER_STEP)
+  let items = 1
+  let maps = 0
+  let depth = 0
+  let isInString = false
+  for (let at = 0; at < text.length; at += 1) {
+    const char = text[at]
+    if (char === '"') isInString = !isInString
+    else if (isInString) at += char === '\\' ? 1 : 0
+    else if (char === ',') items += 1
+    else if (char === ']' || char === '}') depth -= 1
+    else if (char === '[' || char === '{') {
+      items += 1
+      maps += char === '{' ? 1 : 0
+      depth += 1
+      checkDepth(depth)
+    }
+  }
+  budget.spend(items * PARSED_ITEM_STEPS)
+  budget.need(items * PARSED_ITEM_BYTES + maps * MAP_BYTES + text.length * CHAR_BYTES)
+}
+
+function keepNumerals(_name: string, value: unknown, context?: { readonly source?: string }): unknown {
+  if (typeof value !== 'number') return value
+  const text = context?.source ?? String(value)
+  if (text.length > NUMBER_CHARS_MAX)
+    throw new FunctionError(`a number has more than ${NUMBER_CHARS_MAX} characters: store it as a string`)
+  return new Numeral(detached(text))
+}
+
+function fromJson(value: unknown): Value {
+  if (Array.isArray(value)) return value.map(fromJson)
+  if (typeof value !== 'object' || value === null || value instanceof Numeral) return value as Value
+  return new Map(Object.entries(value).map(([name, inner]) => [name, fromJson(inner)]))
+}
