@@ -23,6 +23,7 @@ import { parseTemplate } from './template/parser.ts'
 
 /** A template that asks for a name that it learned by asking for a name, and so on. */
 const ROUNDS_MAX = 10
+const PURE_FUNCTIONS = new Map([...BUILTINS, ...TEXT_FUNCTIONS, ...LIST_FUNCTIONS, ...ENCODE_FUNCTIONS])
 
 export interface RenderSettings extends Surroundings {
   /** A key that is not there has an empty value, instead of being an error. */
@@ -32,7 +33,7 @@ export interface RenderSettings extends Surroundings {
 
 /** Parses a template that may call confd's functions. @param file Its name in messages. @throws TemplateSyntaxError */
 export function parseConfdTemplate(file: string, source: string): ParsedTemplate {
-  return parseTemplate(file, source, (name) => NAMES.has(name))
+  return parseTemplate(file, source, (name) => ALL_FUNCTIONS.get(name) !== undefined)
 }
 
 /** Renders it. @throws TemplateFailedError; RenderError when names cannot be looked up. */
@@ -70,24 +71,20 @@ function functionsOn(
   settings: RenderSettings,
   names: Names,
 ): FunctionTable {
-  return new Map([
-    ...BUILTINS,
-    ...TEXT_FUNCTIONS,
-    ...LIST_FUNCTIONS,
-    ...ENCODE_FUNCTIONS,
-    ...surroundingFunctions(settings, names),
-    ...keyFunctions(view, settings.missingIsEmpty),
-    ['document', documentFunction(values, settings.scope, settings.missingIsEmpty)],
-  ])
+  const around = surroundingFunctions(settings, names)
+  const onKeys = keyFunctions(view, settings.missingIsEmpty)
+  const document = documentFunction(values, settings.scope, settings.missingIsEmpty)
+  return {
+    get: (name) =>
+      PURE_FUNCTIONS.get(name) ?? (name === 'document' ? document : (onKeys.get(name) ?? around.get(name))),
+  }
 }
 
 const NOBODY = { addresses: () => Promise.resolve([]), services: () => Promise.resolve([]) }
-/** Names of all functions; what they do depends on the view. */
-const NAMES: ReadonlySet<string> = new Set(
-  functionsOn(
-    new Map(),
-    new KeyView(new Map()),
-    { env: {}, nowMs: () => 0, resolver: NOBODY, missingIsEmpty: false, utc: true },
-    new Names(NOBODY),
-  ).keys(),
+/** Says which functions there are; what they do depends on the view. */
+const ALL_FUNCTIONS = functionsOn(
+  new Map(),
+  new KeyView(new Map()),
+  { env: {}, nowMs: () => 0, resolver: NOBODY, missingIsEmpty: false, utc: true },
+  new Names(NOBODY),
 )

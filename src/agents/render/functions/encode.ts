@@ -57,8 +57,8 @@ function charge(value: Value, depth: number, format: Format, budget: Budget): nu
   const inside = value instanceof Struct ? value.fields : value
   if (!isList(inside) && !isMap(inside)) return bytes
   checkDepth(depth)
-  for (const item of isList(inside) ? inside : [...inside.keys(), ...inside.values()])
-    bytes += charge(item, depth + 1, format, budget)
+  if (isMap(inside)) for (const name of inside.keys()) bytes += charge(name, depth + 1, format, budget)
+  for (const item of inside.values()) bytes += charge(item, depth + 1, format, budget)
   return bytes
 }
 

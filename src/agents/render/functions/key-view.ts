@@ -38,7 +38,8 @@ export class KeyView<T = string> {
   /** The key at a clean path and those below it, in order. */
   within(path: string, budget: Budget): Map<string, T> {
     const below = this.startingWith(path === '/' ? path : `${path}/`, budget)
-    const keys = this.#values.has(path) ? [path, ...below] : below
-    return new Map(keys.map((key) => [key, this.#values.get(key) as T]))
+    const found = new Map<string, T>()
+    for (const key of this.#values.has(path) ? [path, ...below] : below) found.set(key, this.#values.get(key) as T)
+    return found
   }
 }

@@ -15,8 +15,8 @@ export interface Limits {
 
 /** A step is about the work of one simple action. The bytes leave a heap of 512 MiB room for the keys, and for one copy of the longest text. */
 export const RENDER_LIMITS: Limits = { steps: 50_000_000, bytes: 192 * 1024 * 1024 }
-/** Lists and maps within each other, for all that walks them by recursion. */
-const VALUE_DEPTH_MAX = 500
+/** Lists and maps within each other, for all that walks them by recursion. A key has at most 256 levels. */
+const VALUE_DEPTH_MAX = 300
 
 /** V8 needs two as soon as one character of a text is beyond Latin-1. */
 export const CHAR_BYTES = 2

@@ -6,7 +6,7 @@
 import type { Budget } from './budget.ts'
 import { equalsAny, order } from './compare.ts'
 import { FunctionError } from './errors.ts'
-import type { FunctionTable, TemplateFunction } from './functions.ts'
+import type { TemplateFunction } from './functions.ts'
 import { entryOf } from './members.ts'
 import { sprint, sprintf, sprintln } from './printf.ts'
 import { rewritten } from './text-builder.ts'
@@ -15,7 +15,7 @@ import { isList, isMap, isNil, isTrue, lengthOf, Numeral, textOfBytes, typeName,
 /** `and` and `or` stand here with their parameters, so that their arguments are counted; the evaluator runs them. */
 const LAZY: TemplateFunction = { parameters: ['any'], rest: 'any', run: (values) => values.at(-1) ?? null }
 
-export const BUILTINS: FunctionTable = new Map<string, TemplateFunction>([
+export const BUILTINS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
   ['and', LAZY],
   ['or', LAZY],
   ['not', { parameters: ['any'], reads: 'parts', run: ([value = null]) => !isTrue(value) }],

@@ -1,13 +1,15 @@
 /**
  * From a parsed template and its functions to text.
  *
- * Owns: statements, loops, calls of templates, how deep they nest. Leaves to others: pipelines (pipeline).
+ * Owns: statements, loops, calls of templates. Leaves to others: pipelines (pipeline).
+ *
+ * It keeps a stack of its own: 200 calls with 200 nested statements each would overflow that of JavaScript.
  */
 import { Budget } from './budget.ts'
 import { FunctionError } from './errors.ts'
 import type { FunctionTable } from './functions.ts'
 import { entryOf } from './members.ts'
-import type { Body, Branch, ParsedTemplate, Span, Statement } from './nodes.ts'
+import type { Body, Branch, ParsedTemplate, Pipeline, Span, Statement } from './nodes.ts'
 import { PipelineRunner } from './pipeline.ts'
 import { printValue } from './print.ts'
 import { TextBuilder } from './text-builder.ts'
@@ -16,12 +18,22 @@ import { Variables } from './variables.ts'
 
 /** Templates that call each other. */
 const CALLS_MAX = 200
-/** Statements within statements, through all calls. The stack has to hold these, and the deepest value within the deepest parentheses. */
-const NESTING_MAX = 1000
 const CALL_STEPS = 3
+const BEGINNING: Span = { at: 0, end: 0 }
 
-/** How a list of statements ended. */
-type Flow = 'on' | 'break' | 'continue'
+/** Statements that are being run. */
+interface Frame {
+  /** What they belong to. */
+  readonly span: Span
+  readonly body: Body
+  /** Index of the next one. */
+  at: number
+  dot: Value
+  /** Of a range: begins its next turn and gives the dot of that, or undefined after the last. */
+  readonly nextTurn: (() => Value | undefined) | undefined
+  /** Frees what was held for them. */
+  readonly leave: () => void
+}
 
 /**
  * Renders a template.
@@ -43,8 +55,10 @@ class Evaluation {
   readonly #variables: Variables
   readonly #runner: PipelineRunner
   readonly #output: TextBuilder
+  readonly #frames: Frame[] = []
+  /** To blame for an error that names no place itself. */
+  #span = BEGINNING
   #calls = 0
-  #nesting = 0
 
   constructor(template: ParsedTemplate, functions: FunctionTable, budget: Budget) {
     this.#template = template
@@ -55,99 +69,112 @@ class Evaluation {
   }
 
   run(dot: Value): string {
-    return this.#runner.guard({ at: 0, end: 0 }, undefined, () => {
-      this.#variables.within(dot, () => this.#body(this.#template.main, dot))
+    try {
+      this.#call(this.#template.file, dot)
+      for (let frame = this.#frames.at(-1); frame !== undefined; frame = this.#frames.at(-1)) this.#advance(frame)
       return this.#output.finish()
-    })
-  }
-
-  #body(body: Body, dot: Value): Flow {
-    if (this.#nesting >= NESTING_MAX)
-      throw new FunctionError(`statements and calls nest deeper than ${NESTING_MAX}: end the recursion sooner`)
-    this.#nesting += 1
-    let flow: Flow = 'on'
-    for (const statement of body) {
-      try {
-        flow = this.#statement(statement, dot)
-      } catch (error) {
-        throw error instanceof FunctionError ? this.#runner.failure(spanOf(statement), error.message) : error
-      }
-      if (flow !== 'on') break
+    } catch (error) {
+      throw error instanceof FunctionError ? this.#runner.failure(this.#span, error.message) : error
     }
-    this.#nesting -= 1
-    return flow
   }
 
-  #statement(statement: Statement, dot: Value): Flow {
+  #advance(frame: Frame): void {
+    if (frame.at < frame.body.length) {
+      frame.at += 1
+      this.#statement(frame.body[frame.at - 1] as Statement, frame.dot)
+      return
+    }
+    this.#span = frame.span
+    const dot = frame.nextTurn?.()
+    if (dot === undefined) this.#leave()
+    else {
+      frame.dot = dot
+      frame.at = 0
+    }
+  }
+
+  /** A range is entered at its end, so that its first turn begins as all others do. */
+  #enter(body: Body, dot: Value, leave: Frame['leave'], nextTurn?: Frame['nextTurn']): void {
+    this.#frames.push({ span: this.#span, body, at: nextTurn === undefined ? 0 : body.length, dot, nextTurn, leave })
+  }
+
+  #leave(): void {
+    this.#frames.pop()?.leave()
+  }
+
+  #statement(statement: Statement, dot: Value): void {
     switch (statement.kind) {
       case 'text':
+        this.#span = statement
         this.#output.add(statement.text)
-        return 'on'
+        break
       case 'action': {
-        const { pipeline } = statement
-        const value = this.#runner.value(pipeline, dot)
-        if (pipeline.targets.length === 0) this.#print(value)
-        return 'on'
+        this.#span = statement.pipeline
+        const value = this.#runner.value(statement.pipeline, dot)
+        if (statement.pipeline.targets.length === 0) this.#print(value)
+        break
       }
-      case 'template': {
-        const value = statement.pipeline === undefined ? null : this.#runner.value(statement.pipeline, dot)
-        this.#call(statement.name, value)
-        return 'on'
-      }
+      case 'template':
+        this.#span = statement
+        this.#call(
+          statement.name,
+          statement.pipeline === undefined ? null : this.#runner.value(statement.pipeline, dot),
+        )
+        break
       case 'break':
       case 'continue':
-        return statement.kind
+        this.#endTurn(statement.kind)
+        break
       default:
-        return this.#branch(statement, dot)
+        this.#span = statement.pipeline
+        this.#branch(statement, dot)
     }
   }
 
-  #branch(branch: Branch, dot: Value): Flow {
+  /** The parser allows these only within a range. */
+  #endTurn(kind: 'break' | 'continue'): void {
+    const at = this.#frames.findLastIndex(({ nextTurn }) => nextTurn !== undefined)
+    const range = this.#frames[at] as Frame
+    range.at = range.body.length
+    while (this.#frames.length > (kind === 'break' ? at : at + 1)) this.#leave()
+  }
+
+  #branch({ kind, pipeline, body, otherwise = [] }: Branch, dot: Value): void {
     const mark = this.#variables.mark()
-    const value = this.#runner.value(branch.pipeline, dot)
+    const value = this.#runner.value(pipeline, dot)
+    if (kind === 'range' && !isList(value) && !isMap(value) && !isNil(value))
+      throw new FunctionError(`range can't iterate over a value of type ${typeName(value)}`)
+    const keys = kind === 'range' && isMap(value) ? sortedKeys(value, this.#budget) : null
     this.#budget.hold(value)
-    let flow: Flow = 'on'
-    if (branch.kind === 'range') flow = this.#range(branch, value, dot)
-    else if (isTrue(value)) flow = this.#body(branch.body, branch.kind === 'with' ? value : dot)
-    else if (branch.otherwise !== undefined) flow = this.#body(branch.otherwise, dot)
-    this.#budget.free(value)
-    this.#variables.forget(mark)
-    return flow
-  }
-
-  #range(branch: Branch, value: Value, dot: Value): Flow {
-    if (isList(value)) {
-      if (value.length > 0) return this.#each(branch, value.length, (at) => [BigInt(at), value[at] ?? null])
-    } else if (isMap(value)) {
-      if (value.size > 0) return this.#eachEntry(branch, value)
-    } else if (!isNil(value)) {
-      throw this.#runner.failure(branch.pipeline, `range can't iterate over a value of type ${typeName(value)}`)
-    }
-    return branch.otherwise === undefined ? 'on' : this.#body(branch.otherwise, dot)
-  }
-
-  #eachEntry(branch: Branch, map: ReadonlyMap<string, Value>): Flow {
-    const keys = sortedKeys(map, this.#budget)
     this.#budget.hold(keys)
-    this.#each(branch, keys.length, (at) => [keys[at] ?? '', entryOf(map, keys[at] ?? '', this.#budget)])
-    this.#budget.free(keys)
-    return 'on'
+    const leave = (): void => {
+      this.#budget.free(keys)
+      this.#budget.free(value)
+      this.#variables.forget(mark)
+    }
+    if (!isTrue(value)) this.#enter(otherwise, dot, leave)
+    else if (kind === 'range')
+      this.#enter(body, dot, leave, this.#turns(pipeline, value, keys ?? (value as readonly Value[])))
+    else this.#enter(body, kind === 'with' ? value : dot, leave)
   }
 
-  #each(branch: Branch, count: number, pairAt: (at: number) => readonly [Value, Value]): Flow {
-    const { targets } = branch.pipeline
-    for (let at = 0; at < count; at += 1) {
-      this.#budget.spend(1)
-      const mark = this.#variables.mark()
-      const [key, element] = pairAt(at)
-      targets.forEach((name, place) => {
-        this.#runner.bind(branch.pipeline, name, targets.length === 2 && place === 0 ? key : element)
-      })
-      const flow = this.#body(branch.body, element)
+  /** @param items Those of a list, or the keys of a map. */
+  #turns(pipeline: Pipeline, value: Value, items: readonly Value[]): Frame['nextTurn'] {
+    const mark = this.#variables.mark()
+    const [first, second] = pipeline.targets
+    let at = -1
+    return () => {
       this.#variables.forget(mark)
-      if (flow === 'break') break
+      at += 1
+      if (at >= items.length) return undefined
+      this.#budget.spend(1)
+      const item = items[at] as Value
+      const element = isMap(value) ? entryOf(value, String(item), this.#budget) : item
+      if (first === undefined) return element
+      if (second !== undefined) this.#runner.bind(pipeline, first, isMap(value) ? item : BigInt(at))
+      this.#runner.bind(pipeline, second ?? first, element)
+      return element
     }
-    return 'on'
   }
 
   #call(name: string, value: Value): void {
@@ -155,22 +182,23 @@ class Evaluation {
     this.#budget.scan(name.length)
     const body = name === this.#template.file ? this.#template.main : this.#template.defined.get(name)
     if (body === undefined) throw new FunctionError(`template ${JSON.stringify(name)} not defined`)
-    this.#calls += 1
     if (this.#calls > CALLS_MAX) throw new FunctionError(`templates call each other more than ${CALLS_MAX} deep`)
-    this.#variables.within(value, () => this.#body(body, value))
-    this.#calls -= 1
+    this.#calls += 1
+    const outer = this.#variables.enter(value)
+    this.#enter(body, value, () => {
+      this.#variables.leave(outer)
+      this.#calls -= 1
+    })
   }
 
   #print(value: Value): void {
-    // A list or map is in memory beside its text. A text is its own.
-    const held = typeof value === 'object' ? value : null
-    this.#budget.hold(held)
+    if (typeof value === 'string') {
+      this.#output.add(value)
+      return
+    }
+    // It is in memory beside its text.
+    this.#budget.hold(value)
     this.#output.add(printValue(value, this.#budget))
-    this.#budget.free(held)
+    this.#budget.free(value)
   }
-}
-
-function spanOf(statement: Statement): Span {
-  if (statement.kind === 'action') return statement.pipeline
-  return 'at' in statement ? statement : { at: 0, end: 0 }
 }

@@ -27,7 +27,7 @@ export interface TemplateFunction {
   run(values: readonly Value[], budget: Budget): Value
 }
 
-export type FunctionTable = ReadonlyMap<string, TemplateFunction>
+export type FunctionTable = Pick<ReadonlyMap<string, TemplateFunction>, 'get'>
 
 /** For each byte of the arguments of a function that reads closely. */
 const CLOSE_READING = { steps: 1 / 8, bytes: 8 }

@@ -60,7 +60,8 @@ export class PipelineRunner {
 
   /** @param piped What the command before it was worth; undefined: it is the first. */
   #command(command: Command, dot: Value, piped: Value | undefined): Value {
-    const [first, ...rest] = command.words
+    const first = command.words[0]
+    const rest = command.words.slice(1)
     assert(first !== undefined, 'the parser makes no empty commands')
     this.#budget.spend(1 + rest.length * WORD_STEPS)
     switch (first.kind) {
@@ -94,6 +95,7 @@ export class PipelineRunner {
     dot: Value,
     piped: Value | undefined,
   ): Value {
+    if (names.length === 0 && rest.length === 0 && piped === undefined) return from
     this.#budget.spend(names.length * WORD_STEPS)
     if (rest.length === 0 && piped === undefined) return this.#members(from, names, span, [])
     this.#budget.hold(from)
@@ -105,7 +107,7 @@ export class PipelineRunner {
   }
 
   #members(from: Value, names: readonly string[], span: Span, values: readonly Value[]): Value {
-    return this.guard(span, undefined, () => {
+    return this.#guard(span, undefined, () => {
       if (names.length === 0 && values.length > 0) throw new FunctionError("can't give argument to non-function")
       const last = names.length - 1
       return names.reduce((value, name, at) => memberOf(value, name, at === last ? values : [], this.#budget), from)
@@ -116,13 +118,13 @@ export class PipelineRunner {
     const definition = this.#functions.get(name)
     assert(definition !== undefined, 'the parser knows all functions')
     const count = rest.length + (piped === undefined ? 0 : 1)
-    this.guard(span, undefined, () => checkCount(name, definition, count))
+    this.#guard(span, undefined, () => checkCount(name, definition, count))
     if (name === 'and' || name === 'or') return this.#lazy(name, rest, dot, piped)
     const values = rest.map((word, at) => this.#argument(word, dot, typeAt(definition, at)))
     if (piped !== undefined) {
-      values.push(this.guard(span, undefined, () => checkArgument(piped, typeAt(definition, rest.length))))
+      values.push(this.#guard(span, undefined, () => checkArgument(piped, typeAt(definition, rest.length))))
     }
-    const result = this.guard(span, name, () => callFunction(definition, values, this.#budget))
+    const result = this.#guard(span, name, () => callFunction(definition, values, this.#budget))
     for (let at = 0; at < rest.length; at += 1) this.#budget.free(values[at] as Value)
     return result
   }
@@ -130,7 +132,7 @@ export class PipelineRunner {
   /** It is held while the next ones are worked out. The caller frees it. */
   #argument(word: Operand, dot: Value, type: ParameterType): Value {
     const given = this.#operand(word, dot, type)
-    const value = this.guard(word, undefined, () => checkArgument(given, type))
+    const value = this.#guard(word, undefined, () => checkArgument(given, type))
     this.#budget.hold(value)
     return value
   }
@@ -178,7 +180,7 @@ export class PipelineRunner {
   }
 
   /** Adds the place to a FunctionError. @param name The function that is called. */
-  guard<T>(span: Span, name: string | undefined, job: () => T): T {
+  #guard<T>(span: Span, name: string | undefined, job: () => T): T {
     try {
       return job()
     } catch (error) {

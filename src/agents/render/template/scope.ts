@@ -12,7 +12,7 @@ export interface Variable<T> {
 
 export class Scope<T> {
   readonly #declared: Variable<T>[] = []
-  readonly #visible = new Map<string, Variable<T> | undefined>()
+  readonly #visible = new Map<string, Variable<T>>()
 
   declare(name: string, value: T): void {
     const variable = { name, value, hidden: this.#visible.get(name) }
@@ -33,7 +33,8 @@ export class Scope<T> {
   forget(mark: number, onForgotten?: (value: T) => void): void {
     while (this.#declared.length > mark) {
       const { name, value, hidden } = this.#declared.pop() as Variable<T>
-      this.#visible.set(name, hidden)
+      if (hidden === undefined) this.#visible.delete(name)
+      else this.#visible.set(name, hidden)
       onForgotten?.(value)
     }
   }

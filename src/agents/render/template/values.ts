@@ -132,8 +132,9 @@ export function sortTexts(texts: string[], budget: Budget): string[] {
 
 /** By UTF-8 bytes, as Go compares strings: UTF-16 puts characters beyond the first plane before some of it. */
 export function compareBytes(a: string, b: string): number {
-  const order = a < b ? -1 : Number(a > b)
-  return SURROGATE.test(a) || SURROGATE.test(b) ? Buffer.compare(Buffer.from(a), Buffer.from(b)) : order
+  // Both orders agree unless both texts have characters from the surrogates upwards.
+  if (HIGH_UNIT.test(a) && HIGH_UNIT.test(b)) return Buffer.compare(Buffer.from(a), Buffer.from(b))
+  return a < b ? -1 : Number(a !== b)
 }
 
-const SURROGATE = /[\ud800-\udfff]/
+const HIGH_UNIT = /[\ud800-\uffff]/

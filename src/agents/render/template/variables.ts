@@ -19,12 +19,15 @@ export class Variables {
     this.#budget = budget
   }
 
-  /** Runs a template, which sees only `$`. */
-  within(root: Value, run: () => void): void {
+  /** A template is called: it sees only `$`. Returns what `leave` wants. */
+  enter(root: Value): Scope<Value> {
     const outer = this.#scope
     this.#scope = new Scope()
     this.declare('$', root)
-    run()
+    return outer
+  }
+
+  leave(outer: Scope<Value>): void {
     this.forget(0)
     this.#scope = outer
   }
