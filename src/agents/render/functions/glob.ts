@@ -110,6 +110,7 @@ function malformed(): FunctionError {
 /** Go's path.Clean. */
 export function cleanPath(path: string): string {
   const rooted = path.startsWith('/')
+  if (rooted && !/\/\.{0,2}(\/|$)/.test(path)) return path
   const names: string[] = []
   for (const name of path.split('/')) {
     if (name === '' || name === '.') continue

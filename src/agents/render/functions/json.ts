@@ -14,12 +14,14 @@ const NUMBER_CHARS_MAX = 1000
 const PARSED_ITEM_BYTES = 4 * ITEM_BYTES
 const PARSED_ITEM_STEPS = 8
 const CHARS_PER_STEP = 16
+/** Finds all numbers that JavaScript might print otherwise. Asking for their sources makes parsing several times slower. */
+const RESPELT_NUMBER = /[:,[]\s*-?\d{1,15}[.eE]|\d{16}|-0/
 
 export function parseJson(text: string, kind: 'object' | 'array', budget: Budget): Value {
   charge(text, budget)
   let parsed: unknown
   try {
-    parsed = JSON.parse(text, keepNumerals)
+    parsed = JSON.parse(text, RESPELT_NUMBER.test(text) ? keepNumerals : undefined)
   } catch (error) {
     // The parser's own message quotes the text.
     throw error instanceof SyntaxError ? new FunctionError('the text is not valid JSON') : error
@@ -65,6 +67,7 @@ function keepNumerals(_name: string, value: unknown, context?: { readonly source
 }
 
 function fromJson(value: unknown): Value {
+  if (typeof value === 'number') return new Numeral(String(value))
   if (Array.isArray(value)) return value.map(fromJson)
   if (typeof value !== 'object' || value === null || value instanceof Numeral) return value as Value
   return new Map(Object.entries(value).map(([name, inner]) => [name, fromJson(inner)]))

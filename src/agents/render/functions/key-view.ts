@@ -1,6 +1,6 @@
 /** Keys at one moment, which can be found by their beginning without a look at all the others. */
 import type { Budget } from '../template/budget.ts'
-import { compareBytes } from '../template/values.ts'
+import { compareBytes, sortTexts } from '../template/values.ts'
 
 /** Of the binary search. */
 const SEARCH_STEPS = 10
@@ -20,7 +20,7 @@ export class KeyView<T = string> {
 
   /** Keys that begin with this text, in order. */
   startingWith(prefix: string, budget: Budget): readonly string[] {
-    this.#sorted ??= [...this.#values.keys()].sort(compareBytes)
+    this.#sorted ??= sortTexts([...this.#values.keys()])
     const sorted = this.#sorted
     let low = 0
     for (let high = sorted.length; low < high; ) {

@@ -4,6 +4,9 @@
  * Owns: that a later one hides an earlier one of its name, and finding one in constant time.
  */
 
+/** So many names may keep their entry without a variable. A range declares the same few in each turn, and deleting is slow. */
+const IDLE_NAMES_MAX = 64
+
 export interface Variable<T> {
   readonly name: string
   value: T
@@ -12,7 +15,7 @@ export interface Variable<T> {
 
 export class Scope<T> {
   readonly #declared: Variable<T>[] = []
-  readonly #visible = new Map<string, Variable<T>>()
+  readonly #visible = new Map<string, Variable<T> | undefined>()
 
   declare(name: string, value: T): void {
     const variable = { name, value, hidden: this.#visible.get(name) }
@@ -33,7 +36,7 @@ export class Scope<T> {
   forget(mark: number, onForgotten?: (value: T) => void): void {
     while (this.#declared.length > mark) {
       const { name, value, hidden } = this.#declared.pop() as Variable<T>
-      if (hidden === undefined) this.#visible.delete(name)
+      if (hidden === undefined && this.#visible.size > IDLE_NAMES_MAX) this.#visible.delete(name)
       else this.#visible.set(name, hidden)
       onForgotten?.(value)
     }

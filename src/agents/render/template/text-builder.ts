@@ -13,6 +13,8 @@ const PIECES_MAX = 1024
 const PIECE_STEPS = 0.5
 /** Shorter text is always copied. */
 const LINKED_CHARS_MIN = 256
+/** V8 copies what is shorter. */
+const SLICED_CHARS_MIN = 13
 /** A text that grows is copied so often while its length doubles. That takes linear time, and keeps its links smaller than its characters. */
 const COPIES_PER_DOUBLING = 32
 /** Characters that `rewritten` changes between two looks at the budget. */
@@ -60,7 +62,7 @@ function sizeClass(chars: number): number {
 
 /** The same characters, without a hold on the longer text that they may have been cut from. */
 export function detached(text: string): string {
-  return ` ${text}`.slice(1)
+  return text.length < SLICED_CHARS_MIN ? text : ` ${text}`.slice(1)
 }
 
 /** Text after a change that treats each character by itself, at the price of a step for each that it adds or for four that it keeps. */

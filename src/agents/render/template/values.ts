@@ -121,13 +121,13 @@ export function sortedKeys(map: ReadonlyMap<string, Value>, budget: Budget): str
   return map instanceof OrderedMap ? [...map.keys()] : sortTexts([...map.keys()], budget)
 }
 
-/** Sorts in place, and pays for each comparison. */
-export function sortTexts(texts: string[], budget: Budget): string[] {
-  return texts.sort((a, b) => {
-    budget.spend(0.5)
-    budget.scan(a.length + b.length)
-    return compareBytes(a, b)
-  })
+/** Sorts in place. Each text takes part in about log n comparisons. @param budget Missing: the work is done once, whatever the template does. */
+export function sortTexts(texts: string[], budget?: Budget): string[] {
+  const rounds = Math.log2(texts.length + 1)
+  budget?.spend((rounds * texts.length) / 2)
+  budget?.scan(rounds * texts.reduce((chars, text) => chars + text.length, 0))
+  // JavaScript's own order is much faster.
+  return texts.some((text) => HIGH_UNIT.test(text)) ? texts.sort(compareBytes) : texts.sort()
 }
 
 /** By UTF-8 bytes, as Go compares strings: UTF-16 puts characters beyond the first plane before some of it. */
