@@ -1,11 +1,12 @@
 /**
  * What one render may use: steps for its time, and bytes for its memory.
  *
- * Owns: the bounds, the size of values, and the sentences for running out. Leaves to others: the price of a call (functions).
+ * Owns: the bounds, and the size of values. Leaves to others: counting steps (steps), the price of a call (functions).
  *
- * Steps are spent for good. Bytes are held and freed again, because a loop may well go through more data than fits at once.
+ * Bytes are held and freed again, because a loop may well go through more data than fits at once.
  */
 import { FunctionError } from './errors.ts'
+import { Steps } from './steps.ts'
 import { isList, isMap, Numeral, Struct, type Value } from './values.ts'
 
 export interface Limits {
@@ -24,40 +25,25 @@ export const CHAR_BYTES = 2
 export const ITEM_BYTES = 40
 /** A map or record without its entries. */
 export const MAP_BYTES = 200
-/** Characters that are copied, compared or searched in one step. */
-const CHARS_PER_STEP = 64
 /** Of each item that is measured. That pays for making it, too. */
 const ITEM_STEPS = 0.25
 /** Below this, measuring a value again is cheaper than remembering it. */
 const REMEMBERED_BYTES_MIN = 2048
 
 /** All its methods throw a FunctionError when it is used up. */
-export class Budget {
+export class Budget extends Steps {
   readonly #limits: Limits
   #large = new WeakMap<object, { readonly bytes: number; holders: number }>()
-  #steps = 0
   #bytes = 0
 
   constructor(limits = RENDER_LIMITS) {
+    super(limits.steps)
     this.#limits = limits
   }
 
   /** What has been spent, and what is held now. */
   get used(): Limits {
-    return { steps: this.#steps, bytes: this.#bytes }
-  }
-
-  spend(steps: number): void {
-    this.#steps += steps
-    if (this.#steps <= this.#limits.steps) return
-    throw new FunctionError(
-      `the template needs more than ${this.#limits.steps} steps: move work out of its ranges, or give it fewer keys`,
-    )
-  }
-
-  /** Spends what it takes to go over so many characters once. */
-  scan(chars: number): void {
-    this.spend(chars / CHARS_PER_STEP)
+    return { steps: this.spent, bytes: this.#bytes }
   }
 
   /** Asks for room before something is built that may be far larger than what it is made of. */

@@ -4,7 +4,7 @@
  * Owns: its methods, and Go's layouts (`2006-01-02 15:04:05`). The names of zones are those of Node.js, so that some that Go
  * abbreviates (`CET`) show as `GMT+1`.
  */
-import type { Budget } from './budget.ts'
+import type { Steps } from './steps.ts'
 
 const MONTHS = [
   ...['January', 'February', 'March', 'April', 'May', 'June', 'July'],
@@ -69,10 +69,10 @@ export class Moment {
   }
 
   /** As Go's Time.Format. */
-  format(layout: string, budget: Budget): string {
+  format(layout: string, steps: Steps): string {
     const parts = this.parts()
     return layout.replace(ELEMENT, (element) => {
-      budget.spend(element === 'MST' && !this.#utc ? ZONE_NAME_STEPS : ELEMENT_STEPS)
+      steps.spend(element === 'MST' && !this.#utc ? ZONE_NAME_STEPS : ELEMENT_STEPS)
       return this.#element(element, parts)
     })
   }

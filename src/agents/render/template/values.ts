@@ -9,9 +9,9 @@
 import { isUtf8 } from 'node:buffer'
 import { scalar } from '../../../document/node.ts'
 import { scalarValue } from '../../../document/scalars.ts'
-import type { Budget } from './budget.ts'
 import { FunctionError } from './errors.ts'
 import type { Moment } from './moment.ts'
+import type { Steps } from './steps.ts'
 
 /** A field that does not exist. It tests like nil, but no function turns it into text: `toJSON` would write a misspelt field as `null`. */
 export const MISSING = Symbol('missing')
@@ -100,9 +100,9 @@ export function isTrue(value: Value): boolean {
 }
 
 /** Go's `len`: bytes of a string. @throws FunctionError on what has no length. */
-export function lengthOf(value: Value, budget: Budget): number {
+export function lengthOf(value: Value, steps: Steps): number {
   if (typeof value === 'string') {
-    budget.scan(value.length)
+    steps.scan(value.length)
     return Buffer.byteLength(value)
   }
   if (isMap(value)) return value.size
@@ -117,15 +117,15 @@ export function textOfBytes(bytes: Buffer): string {
 }
 
 /** Keys in the order in which Go ranges over and prints them. */
-export function sortedKeys(map: ReadonlyMap<string, Value>, budget: Budget): string[] {
-  return map instanceof OrderedMap ? [...map.keys()] : sortTexts([...map.keys()], budget)
+export function sortedKeys(map: ReadonlyMap<string, Value>, steps: Steps): string[] {
+  return map instanceof OrderedMap ? [...map.keys()] : sortTexts([...map.keys()], steps)
 }
 
-/** Sorts in place. Each text takes part in about log n comparisons. @param budget Missing: the work is done once, whatever the template does. */
-export function sortTexts(texts: string[], budget?: Budget): string[] {
+/** Sorts in place. Each text takes part in about log n comparisons. @param steps Missing: the work is done once, whatever the template does. */
+export function sortTexts(texts: string[], steps?: Steps): string[] {
   const rounds = Math.log2(texts.length + 1)
-  budget?.spend((rounds * texts.length) / 2)
-  budget?.scan(rounds * texts.reduce((chars, text) => chars + text.length, 0))
+  steps?.spend((rounds * texts.length) / 2)
+  steps?.scan(rounds * texts.reduce((chars, text) => chars + text.length, 0))
   // JavaScript's own order is much faster.
   return texts.some((text) => HIGH_UNIT.test(text)) ? texts.sort(compareBytes) : texts.sort()
 }

@@ -48,12 +48,17 @@ describe('ordinary templates', () => {
     expect(await outcomeOf(source, {}, new Budget(SMALL))).toBe('rendered')
   })
 
-  test.for(['7', '-0', '1.0', '1e2', '-1E2', '9007199254740993'])('the JSON number %s prints as it was written', async (number) => {
-    expect(await render('{{jsonArray (getv "/v")}}', { '/v': `[\n ${number}]` })).toBe(`[${number}]`)
-  })
+  test.for(['7', '-0', '1.0', '1e2', '-1E2', '9007199254740993'])(
+    'the JSON number %s prints as it was written',
+    async (number) => {
+      expect(await render('{{jsonArray (getv "/v")}}', { '/v': `[\n ${number}]` })).toBe(`[${number}]`)
+    },
+  )
 
   test('values are sorted by their UTF-8', async () => {
-    expect(await render('{{getvs "/*"}}', { '/a': '\u{1f600}', '/b': '\uff00', '/c': 'z' })).toBe('[z \uff00 \u{1f600}]')
+    expect(await render('{{getvs "/*"}}', { '/a': '\u{1f600}', '/b': '\uff00', '/c': 'z' })).toBe(
+      '[z \uff00 \u{1f600}]',
+    )
   })
 
   test('characters stay whole where a long text is changed in parts', async () => {

@@ -74,7 +74,10 @@ export const WORST_CASES: Readonly<Record<string, WorstCase>> = {
     source: `{{define "r"}}${'{{$a := 1}}'.repeat(90_000)}{{template "r"}}{{end}}{{template "r"}}`,
     ends: ROOM,
   },
-  'many variables that are gone': { source: `{{define "r"}}{{if 1}}${Array.from({ length: 90_000 }, (_, at) => `{{$a${at} := 1}}`).join('')}{{end}}{{template "r"}}{{end}}{{template "r"}}`, ends: /more than 200 deep/ },
+  'many variables that are gone': {
+    source: `{{define "r"}}{{if 1}}${Array.from({ length: 90_000 }, (_, at) => `{{$a${at} := 1}}`).join('')}{{end}}{{template "r"}}{{end}}{{template "r"}}`,
+    ends: /more than 200 deep/,
+  },
   'the first of many variables': {
     source: `{{$a := 1}}${'{{$b := $a}}'.repeat(90_000)}${forEver('{{$x := $a}}')}`,
     ends: STEPS,
