@@ -22,6 +22,9 @@ const SMALL_HEAP_BYTES_MAX = 48 * MIB
 const GROWTH_PERCENT = 300
 const ROOMY_LIMIT_BYTES_MIN = 2048 * MIB
 const GROWTH_AS_V8_LIKES = 0
+/** From this part of a limit that is not roomy, the heap grows in small steps. */
+const CROWDED_PART = 1 / 4
+const CROWDED_GROWTH_PERCENT = 15
 
 /** Sets a flag anew after collections, among which there may have been a full one. */
 type Adjust = (wasFull: boolean) => void
@@ -30,10 +33,9 @@ type Adjust = (wasFull: boolean) => void
 export function keepPausesShort(): void {
   if (Number.parseInt(process.versions.v8, 10) > V8_MAJOR_MAX) return
   const given = [...process.execArgv, process.env['NODE_OPTIONS'] ?? ''].join(' ').replaceAll('_', '-')
-  const isRoomy = getHeapStatistics().heap_size_limit >= ROOMY_LIMIT_BYTES_MIN
   const adjustments: Adjust[] = []
   if (!/semi-space|minor-gc/.test(given)) adjustments.push(collectYoungOften())
-  if (!/heap-growing/.test(given) && isRoomy) adjustments.push(letSmallHeapGrow())
+  if (!/heap-growing/.test(given)) adjustments.push(steerHeapGrowth())
   new PerformanceObserver((list) => {
     const wasFull = list
       .getEntries()
@@ -58,11 +60,16 @@ function collectYoungOften(): Adjust {
  * V8 grants a calm program only a few megabytes between two full collections. A steady writer uses these up every three seconds, and each
  * collection then keeps two cores busy for 20 ms. So a small heap gets the room that it would get under load. That saves a fifth of the
  * CPU of small writes.
+ *
+ * Where memory is short, V8 allows too much garbage. It does not count its table of strings, which lies outside the heap and gains an entry
+ * for every short string that `JSON.parse` meets. So a crowded heap is collected more often.
  */
-function letSmallHeapGrow(): Adjust {
+function steerHeapGrowth(): Adjust {
   const setGrowth = numberFlag('heap-growing-percent')
   const decide = (): void => {
-    setGrowth(getHeapStatistics().used_heap_size <= SMALL_HEAP_BYTES_MAX ? GROWTH_PERCENT : GROWTH_AS_V8_LIKES)
+    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics()
+    if (limit >= ROOMY_LIMIT_BYTES_MIN) setGrowth(used <= SMALL_HEAP_BYTES_MAX ? GROWTH_PERCENT : GROWTH_AS_V8_LIKES)
+    else setGrowth(used >= limit * CROWDED_PART ? CROWDED_GROWTH_PERCENT : GROWTH_AS_V8_LIKES)
   }
   decide()
   return (wasFull) => {

@@ -8,7 +8,7 @@ import { MUSTERD } from '../support/commands.ts'
 import { memberArgs, planMembers } from '../support/member-process.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 
-const REPORT = `data:text/javascript,process.on('exit', () => console.error(JSON.stringify([process.pid, ...process.execArgv])))`
+const REPORT = `data:text/javascript,process.on('exit', () => console.error(JSON.stringify([process.pid, ...process.execArgv, 'malloc ' + process.env.MALLOC_MMAP_THRESHOLD_])))`
 
 /** The limits of the heap on the command line of the process that ends. */
 async function limitsOf(words: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<unknown[]> {
@@ -21,7 +21,7 @@ async function limitsOf(words: readonly string[], env: NodeJS.ProcessEnv = {}): 
 
 test('the limit is raised, and the process stays the same', async () => {
   const mebibytes = Math.floor((allowedBytes() * HEAP_PERCENT) / 100 / 2 ** 20)
-  expect(await limitsOf([])).toEqual([`--max-old-space-size=${mebibytes}`])
+  expect(await limitsOf([])).toEqual([`--max-old-space-size=${mebibytes}`, expect.stringContaining('--max-heap-size')])
 })
 
 test('a limit that the user chose stays', async () => {
@@ -49,6 +49,7 @@ test.for([[], [`--max-old-space-size-percentage=${HEAP_PERCENT}`]])(
     await child.exited
     // The log before the report may name other flags, such as --max-connections.
     const report = child.stderr.trimEnd().split('\n').at(-1)
-    expect(report.match(/--max[^"]*/g)).toEqual(['--max-old-space-size=512'])
+    expect(report.match(/--max[^"]*/g)).toEqual(['--max-old-space-size=512', '--max-heap-size=527'])
+    expect(report).toContain('malloc 1048576')
   },
 )

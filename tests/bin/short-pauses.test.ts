@@ -69,6 +69,8 @@ test('a small heap gets room to grow, and a large one does not', async () => {
   expect(large).toBeLessThan(4)
 })
 
-test('where memory is short, V8 decides how the heap grows', async () => {
-  expect((await growth(512)).small).toBeLessThan(4)
+test('where memory is short, V8 decides how a small heap grows, and a crowded one grows little', async () => {
+  const { small, large } = await growth(400)
+  expect(small).toBeLessThan(4)
+  expect(large).toBeLessThanOrEqual(1.2)
 })
