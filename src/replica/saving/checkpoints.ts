@@ -84,9 +84,9 @@ export class Checkpoints {
 
   /** Once a turn: cuts the state if that is due. */
   take(store: StateMachine, membership: Membership): PendingCheckpoint | undefined {
-    const load = this.#load(store)
+    const load = this.#load(store.unsavedBytes)
     const isWanted = load >= 1 || this.#needsWhole || this.#isDeferred || this.#waiting.length > 0
-    if (!isWanted || (load < OVERDUE && (this.#underWay > 0 || store.sweeping))) return undefined
+    if (!isWanted || (!this.isOverdue(store) && (this.#underWay > 0 || store.sweeping))) return undefined
     const waiting = this.#waiting
     this.#waiting = []
     // A whole checkpoint goes into a new generation, which checks for room as it is written.
@@ -106,14 +106,17 @@ export class Checkpoints {
     return { ...cut, keptBounds, membership, ended: (isSaved) => this.#ended(cut, isSaved, waiting) }
   }
 
-  /** Whether nothing more may be applied before the next turn. */
+  /**
+   * Whether nothing more may be applied before the next turn. Removed nodes do not count: they take no more memory than they did in the tree.
+   * Otherwise one short delete would hold up every member until its last checkpoint is written.
+   */
   isOverdue(store: StateMachine): boolean {
-    return this.#load(store) >= OVERDUE
+    return this.#load(store.unsavedBytes - store.removedBytes) >= OVERDUE
   }
 
-  #load(store: StateMachine): number {
+  #load(nodeBytes: number): number {
     const { entries, bytes } = this.#bounds
-    return Math.max(this.#entries / entries, Math.max(this.#bytes, store.unsavedBytes) / bytes)
+    return Math.max(this.#entries / entries, Math.max(this.#bytes, nodeBytes) / bytes)
   }
 
   #ended({ marks, isWhole, saved }: Omit<Checkpoint, 'membership'>, isSaved: boolean, waiting: (() => void)[]): void {

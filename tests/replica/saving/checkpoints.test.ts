@@ -58,6 +58,16 @@ describe('a checkpoint is due', () => {
     ])
   })
 
+  test('beside one that is being written not for a delete, however much it removes', () => {
+    const { rig, turn } = make({ bytes: 10_000 })
+    rig.do(command.set('/k', 'v'.repeat(200_000)))
+    const first = turn(1)
+    rig.do(command.remove('/k'))
+    expect(turn(1)).toBeUndefined()
+    first.ended(true)
+    expect(turn(0)?.proof.count).toBe(0)
+  })
+
   test('after a removed directory is swept, or at four times the bound', () => {
     const [patient, overdue] = [make(), make()]
     for (const { rig, turn } of [patient, overdue]) {
