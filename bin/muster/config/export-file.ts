@@ -3,6 +3,7 @@
 import { stat, writeFile } from 'node:fs/promises'
 import type { Command } from 'commander'
 import { demandDirectory } from '../../../src/agents/config/apply.ts'
+import { STORED_KEYS_MAX } from '../../../src/agents/config/bounds.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { type ExportFormat, writeDocument } from '../../../src/agents/config/write.ts'
 import { SHELL_NAME } from '../../../src/agents/config/write-env.ts'
@@ -26,7 +27,7 @@ export function exportFile(command: Command, format: ExportFormat, flags: Export
   const { prefix, output = '-', local = false } = flags
   return withClient(command, async (client) => {
     const reader: KeyReader = { get: (path, options) => client.get(path, { ...options, quorum: !local }) }
-    const stored = await readStored(reader, prefix)
+    const stored = await readStored(reader, prefix, { keysMax: STORED_KEYS_MAX })
     if (stored.top === undefined) throw new ConfigError('MUSTER_CONFIG_MISFIT', `there is nothing at ${prefix}`)
     demandDirectory(prefix, stored)
     const document = documentOf(prefix, stored)

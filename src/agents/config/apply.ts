@@ -4,6 +4,7 @@
  * Owns: that condition, and finding out what became of a transaction whose answer was lost. Sending it again is safe, because the condition
  * holds at most once.
  */
+
 import { ErrorCode, TRANSACTION_LIMITS } from '../../api.ts'
 import { ApiError, ClientError } from '../../client/errors.ts'
 import { type TxnChange, type TxnCondition, TxnError } from '../../client/keys/changes.ts'
@@ -11,6 +12,7 @@ import { readStored, type Stored } from '../../client/keys/document.ts'
 import type { Keys } from '../../client/keys/keys.ts'
 import { isWithin, parentOf } from '../../document/node.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
+import { STORED_KEYS_MAX } from './bounds.ts'
 import { ConfigError } from './errors.ts'
 import { type Plan, planApply } from './plan.ts'
 import type { Wanted } from './source.ts'
@@ -41,6 +43,7 @@ export interface Made {
 /** @throws ConfigError; ClientError. */
 export async function compare(client: Client, wanted: Wanted, prune: boolean): Promise<Comparison> {
   const stored = await readStored(client, wanted.prefix, {
+    keysMax: STORED_KEYS_MAX,
     hidden: [...wanted.keys.keys()].filter((key) => /\/_[^/]*$/.test(key)),
     mayHaveShape: (directory) => prune || wanted.keys.has(directory),
   })

@@ -1,17 +1,18 @@
 /** What a file may hold, whatever its format. A parser takes a hundred times the memory of its input, so tokens are counted before it runs. */
 
-import { getHeapStatistics } from 'node:v8'
 import { DEPTH_MAX, type DocumentNode } from '../../document/node.ts'
+import { scaledToHeap } from '../../platform/heap-share.ts'
 import { LineError } from './errors.ts'
 
-/** The bounds are for a heap of 2 GiB, and shrink with a smaller one. */
-const HEAP_SHARE = Math.min(1, getHeapStatistics().heap_size_limit / 2 ** 31)
+const MOST_KEYS = 200_000
 /** A few lines of YAML can stand for billions of keys. */
-export const KEYS_MAX = Math.floor(200_000 * HEAP_SHARE)
+export const KEYS_MAX = scaledToHeap(MOST_KEYS, 2)
+/** In the directory that a file is compared with, or made of. */
+export const STORED_KEYS_MAX = 4 * KEYS_MAX
 /** Lines, and tokens. Each key of the largest file may take seven. */
 export const TOKENS_MAX = 7 * KEYS_MAX
 /** Of all values together, and of one. No request can carry a longer one. */
-const CHARS_MAX = Math.floor(256 * 1024 * 1024 * HEAP_SHARE)
+const CHARS_MAX = scaledToHeap(256 * 1024 * 1024, 2)
 const VALUE_CHARS_MAX = 10 * 1024 * 1024
 /** The libraries build these one by one, at 32 bytes each: YAML's text in double quotes, and both characters of an escape. */
 export const QUOTED_CHARS_MAX = Math.floor(CHARS_MAX / 8)
@@ -47,7 +48,7 @@ export class Budget {
 export function tooMany(line: number | undefined, max: number, what: string): LineError {
   return new LineError(
     line,
-    `there are more than ${max} ${what}; split the file${HEAP_SHARE < 1 ? ', or use a machine with more memory' : ''}`,
+    `there are more than ${max} ${what}; split the file${KEYS_MAX < MOST_KEYS ? ', or use a machine with more memory' : ''}`,
   )
 }
 

@@ -3,14 +3,18 @@
  *
  * When a reader comes or goes, all paths are read again. Readers must take a view without waiting for anything, since they hold up the others.
  */
+
 import type { ClientError } from '../../client/errors.ts'
 import type { FollowTogetherOptions } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
 import { pause } from '../../platform/backoff.ts'
+import { scaledToHeap } from '../../platform/heap-share.ts'
 import type { FeedSource, FeedView } from '../render/feed.ts'
 
 /** Readers that come within this time begin one stream. */
 const GATHER_MS = 20
+/** Of one view. A rollout copies the configuration several times. */
+const CHARS_MAX = scaledToHeap(128 * 1024 * 1024, 2)
 
 type Views = ReadonlyMap<string, FeedView>
 
@@ -43,7 +47,7 @@ export class SharedStream implements FeedSource {
       this.#readers.delete(reader)
       this.#restart()
     }
-    yield* this.#client.followTogether(paths, options)
+    yield* this.#client.followTogether(paths, { ...options, charsMax: CHARS_MAX })
   }
 
   #restart(): void {
@@ -61,10 +65,11 @@ export class SharedStream implements FeedSource {
     const onRefused = (path: string, error: ClientError): void => {
       for (const reader of readers) reader.refuse(path, error)
     }
+    const options = { quorum: true, signal, onRefused, charsMax: CHARS_MAX }
     let isAnew = true
     let failure: unknown
     try {
-      for await (const views of this.#client.followTogether(paths, { quorum: true, signal, onRefused })) {
+      for await (const views of this.#client.followTogether(paths, options)) {
         await Promise.all(readers.map((reader) => reader.give(views, isAnew)))
         isAnew = false
       }

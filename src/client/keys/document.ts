@@ -3,13 +3,14 @@
  *
  * Owns: the listing, finding the shapes, the hidden keys that they name, and that all of it is of one moment.
  */
+
 import { ErrorCode } from '../../api.ts'
 import { assemble } from '../../document/assemble.ts'
 import { type DocumentValue, jsonOf, valueOfDocument } from '../../document/json.ts'
 import { type DocumentNode, isWithin, parentOf, upFrom, walk } from '../../document/node.ts'
 import { decodeShape, hiddenPaths, type Shapes, shapeKey } from '../../document/shape.ts'
 import { ApiError, ClientError } from '../errors.ts'
-import type { NodeJson } from './node.ts'
+import { type NodeJson, treeTooLarge } from './node.ts'
 
 const READS_AT_ONCE = 16
 /** A reading begins again when a transaction came between its requests. */
@@ -55,6 +56,8 @@ export interface ReadingOptions {
   readonly hidden?: readonly string[]
   /** Whether a directory below the prefix is asked for a shape of its own. By default those are that no shape describes. */
   readonly mayHaveShape?: (directory: string) => boolean
+  /** By default only the size of an answer limits them. */
+  readonly keysMax?: number
 }
 
 /** @throws ClientError */
@@ -168,6 +171,8 @@ class Reading implements Stored {
     const expires = expiration !== undefined || this.keys.get(parentOf(key))?.expires === true
     if (!expires && key.includes('/_', this.#prefix.length - 1)) this.#note(node)
     this.keys.set(key, { value: dir === true ? undefined : value, expires })
+    const { keysMax = Number.POSITIVE_INFINITY } = this.#options
+    if (this.keys.size > keysMax) throw treeTooLarge(this.#prefix, `${keysMax} keys`)
     for (const child of nodes) this.#collect(child)
   }
 

@@ -66,3 +66,14 @@ export function badAnswer(detail: string, cause?: unknown, reads = true): Client
     cause,
   })
 }
+
+export function treeTooLarge(path: string, bound: string): ClientError {
+  return new ClientError(
+    'MUSTER_CLIENT_ANSWER_TOO_LARGE',
+    `what is below ${path} is more than ${bound}: use a smaller directory`,
+    {
+      definite: true,
+      retriable: false,
+    },
+  )
+}

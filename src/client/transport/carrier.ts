@@ -7,6 +7,7 @@
 
 import type { Readable } from 'node:stream'
 import { type ClusterIdentity, identityIn } from '../../platform/cluster-identity.ts'
+import { scaledToHeap } from '../../platform/heap-share.ts'
 import type { LoginVerdict } from '../errors.ts'
 import { ClientError, LOGIN_VERDICTS } from '../errors.ts'
 import { type Endpoints, originOf } from '../failover/endpoints.ts'
@@ -40,7 +41,7 @@ export interface Ask {
 }
 
 /** Bytes of an answer that is taken as a whole: a value of 10 MiB, twice, with every character escaped. */
-export const ANSWER_BYTES_MAX = 128 * 1024 * 1024
+export const ANSWER_BYTES_MAX = scaledToHeap(128 * 1024 * 1024, 1)
 /** Answers of this length are taken in the fastest way. */
 const SMALL_BYTES_MAX = 64 * 1024
 /** Followers of etcd 0.4 send writers to the leader. */

@@ -7,6 +7,7 @@
  * The tree changes only while the reader waits for the next view, so a view is complete and stays as it is in between; what
  * happens meanwhile is queued, and makes one view. A queue that is full is thrown away and the tree read again.
  */
+import { scaledToHeap } from '../../platform/heap-share.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import { type ChangeJson, type EventJson, type NodeJson, parseEvent, plainEvent } from '../keys/node.ts'
 import type { Prefix } from '../keys/prefix.ts'
@@ -20,9 +21,9 @@ import { NoStreams } from './stream.ts'
 import { type ViewNode, ViewTree } from './view.ts'
 import { cleaned, indexOf, isAbout, type WatchOptions, watchBatches } from './watch.ts'
 
-const NODES_MAX_DEFAULT = 1_000_000
+const NODES_MAX_DEFAULT = scaledToHeap(1_000_000, 1)
 /** Characters of paths and values together. */
-const CHARS_MAX_DEFAULT = 256 * 1024 * 1024
+const CHARS_MAX_DEFAULT = scaledToHeap(256 * 1024 * 1024, 2)
 /** Paths that are read side by side: one that waits for a connection would run out of its time. */
 const READS_AT_ONCE = 16
 
@@ -32,9 +33,9 @@ export interface FollowOptions {
    * server has, which may lie behind what somebody else has seen.
    */
   readonly quorum?: boolean
-  /** Nodes that a view may have. 1,000,000 by default. */
+  /** Nodes that a view may have. 1,000,000 by default, and fewer with a heap below 1 GiB. */
   readonly nodesMax?: number
-  /** Characters of their paths and values. 268,435,456 by default. */
+  /** Characters of their paths and values. 268,435,456 by default, and fewer with a heap below 2 GiB. */
   readonly charsMax?: number
   /** For reading, instead of the client's: a server prepares a large tree for long before it sends a byte. Milliseconds. */
   readonly timeoutMs?: number | undefined

@@ -4,8 +4,8 @@
  * Owns: applying events to it, its bounds. Leaves to others: where it is read and where events come from (follow).
  */
 
-import { ClientError } from '../errors.ts'
 import type { EventJson, NodeJson } from '../keys/node.ts'
+import { treeTooLarge } from '../keys/node.ts'
 import { ViewFolders } from './view-folders.ts'
 
 /** A key or directory of a view. */
@@ -91,8 +91,8 @@ export class ViewTree {
     this.#nodes.set(path, node)
     FOLDERS.get(this.#nodes)?.set(path, node)
     this.#chars += node.value.length + (before === undefined ? path.length : -before.value.length)
-    if (this.#nodes.size > this.#nodesMax) throw tooLarge(this.#top, `${this.#nodesMax} nodes`)
-    if (this.#chars > this.#charsMax) throw tooLarge(this.#top, `${this.#charsMax} characters`)
+    if (this.#nodes.size > this.#nodesMax) throw treeTooLarge(this.#top, `${this.#nodesMax} nodes`)
+    if (this.#chars > this.#charsMax) throw treeTooLarge(this.#top, `${this.#charsMax} characters`)
   }
 
   /** Events do not tell of directories that were made along with a key. */
@@ -123,11 +123,4 @@ export class ViewTree {
     this.#nodes.delete(path)
     FOLDERS.get(this.#nodes)?.set(path, undefined)
   }
-}
-
-function tooLarge(path: string, bound: string): ClientError {
-  return new ClientError('MUSTER_CLIENT_ANSWER_TOO_LARGE', `what is below ${path} is more than ${bound}`, {
-    definite: true,
-    retriable: false,
-  })
 }
