@@ -526,6 +526,20 @@ tests:
               summary: m1 is running out of memory for its keys
               runbook: docs/monitoring.md#mustermemorylow
 
+  - name: a member leaves something out of a view
+    interval: 1m
+    input_series:
+      - series: 'muster_alarm{job="muster", instance="m1", code="MUSTER_VIEW_INCOMPLETE"}'
+        values: "1x20"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: MusterViewIncomplete
+        exp_alerts:
+          - exp_labels: { job: muster, instance: m1, code: MUSTER_VIEW_INCOMPLETE, severity: warning }
+            exp_annotations:
+              summary: m1 leaves instances or tags out of its catalog or DNS
+              runbook: docs/monitoring.md#musterviewincomplete
+
   - name: too few members have room, and one has a wrong clock
     interval: 1m
     input_series:

@@ -96,6 +96,13 @@ groups:
           summary: "{{ $labels.instance }} is running out of memory for its keys"
           runbook: docs/monitoring.md#mustermemorylow
 
+      - alert: MusterViewIncomplete
+        expr: muster_alarm{job="muster", code="MUSTER_VIEW_INCOMPLETE"} > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} leaves instances or tags out of its catalog or DNS"
+          runbook: docs/monitoring.md#musterviewincomplete
+
       - alert: MusterNoSpace
         expr: muster_alarm{job="muster", code="MUSTER_NO_SPACE"} > 0
         labels: { severity: critical }

@@ -5,7 +5,7 @@
  * else was faster. Leaves to others: deciding (users, roles, flag), replication (the member behind the port).
  */
 import type { AccessCommand, AuthCommand } from '../store/commands/command.ts'
-import { type Change, type Decision, type Refused, refuse } from './decision.ts'
+import { type Change, type Decision, type Refused, refuse, withinTotal } from './decision.ts'
 import type { AuthRecords } from './records.ts'
 
 /** Changes that wait for their turn at one member. One more is refused. */
@@ -61,7 +61,7 @@ export class Administration {
     let tries = 0
     const attempt = (made: string): void => {
       if (this.#isWriting) return this.#wait({ attempt: () => attempt(made), done })
-      const decision = decide(made)
+      const decision = withinTotal(this.#records, decide(made))
       const isChange = decision.kind === 'change'
       if (isChange && hash !== undefined && made === '') {
         hash((fresh) => (fresh === undefined ? done('busy') : attempt(fresh)))
@@ -96,6 +96,8 @@ export class Administration {
   }
 }
 
-function failure({ limit }: Obstacle): Ended {
+function failure({ condition, limit }: Obstacle): Ended {
+  if (condition === 'MUSTER_NO_SPACE' || condition === 'MUSTER_NO_MEMORY')
+    return refuse(500, 'the store is full: delete keys, users or tokens, or give the members more room')
   return limit === undefined ? 'failed' : refuse(500, `too many requests wait (${limit} reached): try again shortly`)
 }

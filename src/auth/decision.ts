@@ -4,7 +4,7 @@
  * Owns: the shapes, and the bounds of what is kept. Leaves to others: deciding (users, roles, flag), doing it (administration).
  */
 import type { AuthPut } from '../store/commands/command.ts'
-import type { Role, User } from './records.ts'
+import type { AuthRecords, Role, User } from './records.ts'
 
 /** The answer is no, or there is nothing to do. */
 export interface Refused {
@@ -32,6 +32,9 @@ export const RECORDS_MAX = 10_000
 /** Characters that the record of a user or role may have. A change that leads to more is refused. */
 export const RECORD_LENGTH_MAX = 256 * 1024
 
+/** The same for all of them together. A member keeps them parsed, which can take ten times as much. */
+const ALL_LENGTH_MAX = 8 * 1024 * 1024
+
 /** Refuses before the store was asked for anything. */
 export function refuse(status: number, message: string): Refused {
   return { kind: 'refused', status, message, lays: false }
@@ -47,6 +50,17 @@ export function change(status: 200 | 201, puts: readonly AuthPut[], shown: Chang
   if (puts.some(({ value }) => (value?.length ?? 0) > RECORD_LENGTH_MAX))
     return refuse(413, 'auth: The record is too large')
   return { kind: 'change', status, puts, shown }
+}
+
+/** The decision, unless it would make users and roles too large together. What makes them no larger always passes. */
+export function withinTotal(records: AuthRecords, decision: Decision): Decision {
+  if (decision.kind !== 'change') return decision
+  const { before, after } = records.lengthWith(decision.puts)
+  if (after <= Math.max(before, ALL_LENGTH_MAX)) return decision
+  return refuse(
+    413,
+    `auth: Users and roles may have ${ALL_LENGTH_MAX} characters together: remove some, or use patterns with *`,
+  )
 }
 
 /** The refusal of one record too many. */

@@ -15,4 +15,6 @@ export interface AuthSource {
   /** In no particular order. */
   names(section: AuthSection): readonly string[]
   count(section: AuthSection): number
+  /** Of all its records together. */
+  lengthOf(section: AuthSection): number
 }

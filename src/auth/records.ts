@@ -167,6 +167,18 @@ export class AuthRecords {
     return this.#source().count(section)
   }
 
+  /** The length of the records of all users and roles, now and after these puts. */
+  lengthWith(puts: readonly AuthPut[]): { readonly before: number; readonly after: number } {
+    const source = this.#source()
+    const before = source.lengthOf('users') + source.lengthOf('roles')
+    let after = before
+    for (const { key, value = '' } of puts) {
+      const [section, name = ''] = key.split('/')
+      if (section === 'users' || section === 'roles') after += value.length - (source.get(section, name)?.length ?? 0)
+    }
+    return { before, after }
+  }
+
   #read<T>(
     seen: Map<string, T | undefined>,
     section: AuthSection,

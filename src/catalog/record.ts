@@ -57,7 +57,7 @@ const PRIORITY_DEFAULT = 10
 const STATUSES: readonly string[] = ['passing', 'warning', 'critical', 'draining'] satisfies readonly InstanceStatus[]
 
 /** Whether new connections may go to an instance. */
-export function isRoutable({ status }: ServiceInstance): boolean {
+export function isRoutable({ status }: Pick<ServiceInstance, 'status'>): boolean {
   return status === 'passing' || status === 'warning'
 }
 

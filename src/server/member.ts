@@ -27,6 +27,7 @@ import { CertificateWatch } from './health/certificate-watch.ts'
 import { DirectoryWatch } from './health/directory-watch.ts'
 import { Eraser } from './health/eraser.ts'
 import { Health } from './health/health.ts'
+import { memorySharesOf } from './health/memory-rules.ts'
 import { Scrub } from './health/scrub.ts'
 import { Telemetry } from './metrics/telemetry.ts'
 import { LostPassword } from './recovery/lost-password.ts'
@@ -71,14 +72,17 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   })
   const cluster = new ClusterView({ replica, own, transport, identity: handshakes.identity, tls: tls.peer })
   const peerServer = buildPeerServer(context, replication, health, own)
-  const catalog = new MemberCatalog(replica.store)
+  const catalog = new MemberCatalog(replica.store, {
+    spareBytes: memorySharesOf(context.memoryBytes).catalog,
+    onIncomplete: health.views.incomplete,
+  })
   const keyIndexes = new KeyIndexes(replica.store)
   const http = buildHttpServer(context, { member: port, cluster, catalog, keyIndexes, metrics: telemetry.metrics })
   const dns = new MemberDns(config, log, {
     catalog,
     store: replica.store,
     freshness: health.freshness,
-    connect: () => http.connect(),
+    onIncomplete: () => health.views.incomplete('dns'),
   })
   const upkeep = new Upkeep(context, replica, data.fit)
   const serving = new Serving(context, { replica, transport, port, http, dns, loading, agreedLevel, upkeep })

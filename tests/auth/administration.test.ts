@@ -55,6 +55,20 @@ function makeRig() {
   }
 }
 
+test('users and roles stop growing at their total length, and may still shrink', () => {
+  const { auth, ends, grant, remove, settle } = makeRig()
+  const roles = ['r'.repeat(250_000)]
+  for (let n = 0; n < 33; n += 1) auth.user(`u${n}`, roles)
+  auth.user('a', [])
+  grant('b'.repeat(100_000))
+  grant('c'.repeat(100_000))
+  settle()
+  auth.user('beyond', roles)
+  remove()
+  settle()
+  expect(ends).toEqual(['200', expect.stringMatching(/^413 .*8388608 characters together/), '200'])
+})
+
 test('of changes that are made at the same time none is lost', () => {
   const { auth, ends, grant, settle } = makeRig()
   auth.user('a', [])

@@ -3,6 +3,7 @@ import { decode } from 'dns-packet'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Pool } from '../../src/agents/ambassador/pool.ts'
 import { Addresses } from '../../src/agents/dns/addresses.ts'
+import { followedStore } from '../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../src/agents/dns/server.ts'
 import { settleDns } from '../../src/agents/dns/settings.ts'
 import { SILENT } from '../../src/agents/log.ts'
@@ -53,7 +54,11 @@ test('beside odd records every reader shows the good one', async () => {
   const lines = (await (await fetch(`${server.url}/metrics`)).text()).split('\n')
   expect(lines.filter((line) => !/^(#.*|\w+(\{(\w+="([^"\\]|\\[n"\\])*",?)*\})? \S+|)$/.test(line))).toEqual([])
 
-  const dns = await DnsServer.open(settleDns({ listen: '127.0.0.1:0' }), client, SILENT)
+  const dns = await DnsServer.open(
+    settleDns({ listen: '127.0.0.1:0' }),
+    followedStore(client, '/services', SILENT),
+    SILENT,
+  )
   onTestFinished(() => dns.close())
   const ask = async (type) =>
     decode(await overTcp(dns.addresses[0].port, questionPacket('web.service.muster', type))).answers.map(

@@ -9,6 +9,7 @@ import { once } from 'node:events'
 import { connect } from 'node:net'
 import { type DecodedPacket, decode, encode, type RecordType } from 'dns-packet'
 import { onTestFinished } from 'vitest'
+import { followedStore } from '../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../src/agents/dns/server.ts'
 import { type DnsFlags, settleDns } from '../../src/agents/dns/settings.ts'
 import { SILENT } from '../../src/agents/log.ts'
@@ -34,7 +35,8 @@ export interface DnsRig extends StoreWire {
 /** A server of names over a wire that can be cut. */
 export async function startDnsRig(words: DnsFlags = {}): Promise<DnsRig> {
   const wire = await startStoreWire()
-  const server = await DnsServer.open(settleDns({ listen: '127.0.0.1:0', ...words }), wire.client, SILENT)
+  const settings = settleDns({ listen: '127.0.0.1:0', ...words })
+  const server = await DnsServer.open(settings, followedStore(wire.client, settings.prefix, SILENT), SILENT)
   onTestFinished(() => server.close())
   const port = server.addresses[0]?.port ?? 0
   const resolver = resolverAt(port)

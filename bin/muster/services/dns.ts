@@ -6,6 +6,7 @@
 
 import process from 'node:process'
 import type { Command } from 'commander'
+import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { settleDns } from '../../../src/agents/dns/settings.ts'
 import type { AgentLog } from '../../../src/agents/log.ts'
@@ -79,7 +80,7 @@ async function serve(flags: DnsFlags, log: AgentLog): Promise<void> {
   const stop = (): void => told.resolve()
   process.on('SIGINT', stop).on('SIGTERM', stop)
   try {
-    const server = await DnsServer.open(settings, client, log, { cache })
+    const server = await DnsServer.open(settings, followedStore(client, settings.prefix, log, cache), log)
     const { domains } = settings
     for (const address of server.addresses) log.info({ address: formatAddress(address), domains }, 'answering')
     await told.promise

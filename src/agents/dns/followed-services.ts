@@ -11,8 +11,8 @@ import { metaDirectory, serviceDirectory } from '../../catalog/layouts/services.
 import type { ServiceInstance } from '../../catalog/record.ts'
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { Folder } from '../../client/watch/view-folders.ts'
+import type { ServiceSource, ServicesListener } from './dns-store.ts'
 import { RecordStreams } from './record-streams.ts'
-import type { ServiceSource, ServicesListener } from './service-source.ts'
 import { type Changes, Subtree, type SubtreeOptions } from './subtree.ts'
 
 const NONE: Values = new Map()

@@ -5,48 +5,39 @@
  * Owns: reading both when they are asked for, how many such questions may wait. Leaves to others: what records say (`skydns.ts`).
  */
 
-import { emptyFolder, type Folder } from '../../client/watch/view-folders.ts'
+import type { ReadBudget } from '../../catalog/read-budget.ts'
+import type { Directories, Entry, SkydnsSource } from './dns-store.ts'
 import { type Found, NOBODY, UNKNOWN } from './endpoint.ts'
-import type { Entry, HiddenDirectories } from './hidden.ts'
-import { findSkydns } from './skydns.ts'
+import { findSkydns, SKYDNS, type SkyFolder } from './skydns.ts'
 
 /** Anybody can ask for names that nobody has heard of, and each costs the store a reading. */
 const READING_MAX = 16
 
 type Answer = Found | undefined
 
-export interface HiddenSkydnsSources {
-  /** Reads all that is below a directory. */
-  readonly hidden: HiddenDirectories
-  /** Reads only whether it is there. */
-  readonly above: HiddenDirectories
-  /** What the watch has told. */
-  readonly followed: () => Folder
-}
-
 export class HiddenSkydns {
-  readonly #sources: HiddenSkydnsSources
+  readonly #source: () => SkydnsSource
   readonly #ttl: number
   #reading = 0
 
   /** @param ttl of records that do not say theirs. Seconds. */
-  constructor(sources: HiddenSkydnsSources, ttl: number) {
-    this.#sources = sources
+  constructor(source: () => SkydnsSource, ttl: number) {
+    this.#source = source
     this.#ttl = ttl
   }
 
   /** @param labels of the whole name, in lower case. @returns undefined: nothing stands there. */
-  find(labels: readonly string[]): Answer | Promise<Answer> {
+  find(labels: readonly string[], budget?: ReadBudget): Answer | Promise<Answer> {
     const parts = labels.toReversed()
     // A label may have any byte, and must not lead to other keys.
     if (parts.some((part) => !/^([\w-]+|\*)$/.test(part))) return undefined
     const depth = parts.findLastIndex((part) => part.startsWith('_')) + 1
     if (depth === 0) return this.#findAbove(parts, this.#knownDepth(parts) + 1)
     if (this.#reading >= READING_MAX) return UNKNOWN
-    const { hidden } = this.#sources
+    const { hidden } = this.#source()
     const way = parts.slice(0, depth)
     return this.#read(hidden, way, (entry) => {
-      const found = entry === undefined ? undefined : findSkydns(treeWith(way, entry), labels, this.#ttl)
+      const found = entry === undefined ? undefined : findSkydns(treeWith(way, entry), labels, this.#ttl, budget)
       if (found !== undefined) return { ...found, refresh: () => hidden.refresh(pathOf(way)) }
       // Below a hidden directory too, others are made for hidden keys alone.
       return entry === undefined || depth === parts.length ? undefined : this.#findAbove(parts, parts.length)
@@ -57,13 +48,13 @@ export class HiddenSkydns {
   #findAbove(parts: readonly string[], depth: number): Answer | Promise<Answer> {
     if (depth > parts.length) return NOBODY
     if (this.#reading >= READING_MAX) return undefined
-    return this.#read(this.#sources.above, parts.slice(0, depth), (entry) =>
+    return this.#read(this.#source().above, parts.slice(0, depth), (entry) =>
       typeof entry === 'object' ? this.#findAbove(parts, depth + 1) : undefined,
     )
   }
 
   #knownDepth(parts: readonly string[]): number {
-    let folder: Folder | undefined = this.#sources.followed()
+    let folder: SkyFolder | undefined = this.#source().top
     const unknown = parts.findIndex((part) => {
       folder = folder?.folders.get(part)
       return folder === undefined
@@ -72,7 +63,7 @@ export class HiddenSkydns {
   }
 
   #read(
-    directories: HiddenDirectories,
+    directories: Directories,
     way: readonly string[],
     then: (entry: Entry) => Answer | Promise<Answer>,
   ): Answer | Promise<Answer> {
@@ -87,15 +78,16 @@ export class HiddenSkydns {
 }
 
 function pathOf(way: readonly string[]): string {
-  return `/skydns/${way.join('/')}`
+  return `${SKYDNS}/${way.join('/')}`
 }
 
 /** A tree that has nothing but this entry. */
-function treeWith(way: readonly string[], entry: Folder | string): Folder {
-  return way.reduceRight<Folder | string>((below, part) => {
-    const folder = emptyFolder()
-    if (typeof below === 'string') folder.values.set(part, below)
-    else folder.folders.set(part, below)
-    return folder
-  }, entry) as Folder
+function treeWith(way: readonly string[], entry: SkyFolder | string): SkyFolder {
+  return way.reduceRight<SkyFolder | string>(
+    (below, part) =>
+      typeof below === 'string'
+        ? { folders: new Map(), values: new Map([[part, below]]) }
+        : { folders: new Map([[part, below]]), values: new Map() },
+    entry,
+  ) as SkyFolder
 }

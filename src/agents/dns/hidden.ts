@@ -10,13 +10,11 @@ import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
 import { emptyFolder, type Folder } from '../../client/watch/view-folders.ts'
 import type { StateCache } from '../state-cache.ts'
+import type { Directories, Entry } from './dns-store.ts'
 
 const FRESH_MS_DEFAULT = 10_000
 /** An answer waits for a reading no longer; then it goes without. Milliseconds. */
 const READ_MS_MAX = 1_000
-
-/** What stands at a path: a directory, the value of a key, or nothing. */
-export type Entry = Folder | string | undefined
 
 interface Kept {
   entry: Entry
@@ -39,7 +37,7 @@ export interface HiddenOptions {
   readonly keptMax?: number
 }
 
-export class HiddenDirectories {
+export class HiddenDirectories implements Directories {
   readonly #options: HiddenOptions
   readonly #kept = new Map<string, Kept>()
 

@@ -8,12 +8,19 @@
  * Every name above an existing one exists. Resolvers ask label by label, and take "no such name" for all that is below it (RFC 8020).
  */
 import { label } from '../../catalog/layouts/skydns2.ts'
+import type { ReadBudget } from '../../catalog/read-budget.ts'
 import type { ServiceInstance } from '../../catalog/record.ts'
+import type { ServiceSource } from './dns-store.ts'
 import { type Endpoint, type Found, NOBODY } from './endpoint.ts'
-import type { ServiceSource } from './service-source.ts'
 
 /** What an SRV record can say of priority and weight. Records of instances have whatever somebody wrote. */
 const U16_MAX = 65_535
+/** Names of services, and those above them. The table is made anew in one go when a service comes or goes. Later services are left out. */
+const NAMES_MAX = 100_000
+/** Services whose names differ only in case. */
+const SPELLINGS_MAX = 16
+/** No question can be longer. */
+const NAME_CHARS_MAX = 253
 
 type Instances = readonly ServiceInstance[]
 
@@ -29,17 +36,25 @@ interface Names {
   readonly services: ReadonlyMap<string, readonly string[]>
   /** Those that have a service below them; the empty one too. */
   readonly above: ReadonlySet<string>
+  readonly isWhole: boolean
 }
 
 export class ServiceNames {
   readonly #source: () => ServiceSource
   readonly #ttl: number
+  readonly #onTooMany: () => void
   #names: Names | undefined
 
   /** @param ttl Seconds for which others may remember an answer. */
-  constructor(source: () => ServiceSource, ttl: number) {
+  constructor(source: () => ServiceSource, ttl: number, onTooMany: () => void) {
+    this.#onTooMany = onTooMany
     this.#source = source
     this.#ttl = ttl
+  }
+
+  /** False: a name that is not found may be that of a service all the same. */
+  get isWhole(): boolean {
+    return this.#names?.isWhole !== false
   }
 
   /** Services have come or gone. */
@@ -51,7 +66,7 @@ export class ServiceNames {
    * @param labels in lower case, with what follows the services' names left out; at least one.
    * @returns undefined: no such name.
    */
-  find(labels: readonly string[]): Found | undefined | Promise<Found | undefined> {
+  find(labels: readonly string[], budget?: ReadBudget): Found | undefined | Promise<Found | undefined> {
     const source = this.#source()
     const readings = this.#readingsOf(labels)
     const names = readings.flatMap(({ services }) => services)
@@ -67,7 +82,7 @@ export class ServiceNames {
       }
       return exists ? NOBODY : undefined
     }
-    const lists = names.map((name) => source.instances(name))
+    const lists = names.map((name) => source.instances(name, budget))
     return lists.some((list) => list instanceof Promise)
       ? Promise.all(lists).then(answer)
       : answer(lists as Instances[])
@@ -108,12 +123,17 @@ export class ServiceNames {
     if (this.#names !== undefined) return this.#names
     const services = new Map<string, string[]>()
     const above = new Set([''])
+    let isWhole = true
     for (const service of this.#source().names()) {
+      if (service.length > NAME_CHARS_MAX) continue
+      isWhole = services.size + above.size < NAMES_MAX
+      if (!isWhole) break
       const name = service.toLowerCase().split('/').reverse().join('.')
-      services.set(name, [...(services.get(name) ?? []), service].sort())
+      services.set(name, [...(services.get(name) ?? []), service].sort().slice(0, SPELLINGS_MAX))
       for (let dot = name.indexOf('.'); dot >= 0; dot = name.indexOf('.', dot + 1)) above.add(name.slice(dot + 1))
     }
-    this.#names = { services, above }
+    if (!isWhole) this.#onTooMany()
+    this.#names = { services, above, isWhole }
     return this.#names
   }
 }

@@ -5,8 +5,10 @@
  * Owns: wildcards, fields in any case, groups, weights as shares of 100, names for addresses, `targetstrip`. Pure.
  */
 import { isIP } from 'node:net'
-import type { Folder } from '../../client/watch/view-folders.ts'
+import type { ReadBudget } from '../../catalog/read-budget.ts'
 import type { Endpoint, Found } from './endpoint.ts'
+
+export const SKYDNS = '/skydns'
 
 /** Records that one name may stand for; those beyond are left out. */
 const RECORDS_MAX = 10_000
@@ -16,6 +18,18 @@ const PRIORITY_DEFAULT = 10
 const WEIGHT_DEFAULT = 100
 /** Source: RFC 2181, 8. */
 const TTL_MAX = 2 ** 31 - 1
+
+/** A directory. A name is in one of its two parts. */
+export interface SkyFolder {
+  readonly folders: ByName<SkyFolder>
+  readonly values: ByName<string>
+}
+
+export interface ByName<T> {
+  get(name: string): T | undefined
+  /** May have further ones, for which `get` finds nothing. */
+  keys(): Iterable<string>
+}
 
 /** A record as it stands. */
 interface SkyRecord extends Endpoint {
@@ -29,10 +43,15 @@ interface SkyRecord extends Endpoint {
  * @param ttl of records that do not say theirs. Seconds.
  * @returns undefined: nothing stands there.
  */
-export function findSkydns(top: Folder, labels: readonly string[], ttl: number): Found | undefined {
+export function findSkydns(
+  top: SkyFolder,
+  labels: readonly string[],
+  ttl: number,
+  budget?: ReadBudget,
+): Found | undefined {
   const parts = labels.toReversed()
   const star = parts.findIndex(isWildcard)
-  let folder: Folder = top
+  let folder = top
   for (const [at, part] of parts.slice(0, star < 0 ? parts.length : star).entries()) {
     const below = folder.folders.get(part)
     if (below === undefined) {
@@ -45,8 +64,7 @@ export function findSkydns(top: Folder, labels: readonly string[], ttl: number):
   }
   const records: SkyRecord[] = []
   const known = new Set<string>()
-  for (const [path, value] of valuesBelow(folder, parts.slice(0, star < 0 ? parts.length : star))) {
-    if (star >= 0 && !isMeant(parts, path)) continue
+  for (const [path, value] of valuesBelow(folder, parts.slice(0, star < 0 ? parts.length : star), parts, budget)) {
     const record = recordOf(path, value, ttl)
     if (record === undefined) continue
     const { host, port, priority, weight, texts } = record
@@ -59,23 +77,32 @@ export function findSkydns(top: Folder, labels: readonly string[], ttl: number):
   return records.length === 0 && star >= 0 ? undefined : found(records)
 }
 
-/** In the order of their names, so that every server cuts a long answer at the same place. */
-function* valuesBelow(folder: Folder, path: readonly string[]): Generator<readonly [readonly string[], string]> {
-  for (const [name, value] of byName(folder.values)) yield [[...path, name], value]
-  for (const [name, below] of byName(folder.folders)) yield* valuesBelow(below, [...path, name])
-}
-
-function byName<T>(entries: ReadonlyMap<string, T>): readonly (readonly [string, T])[] {
-  return [...entries].sort(([one], [other]) => (one < other ? -1 : 1))
+/**
+ * In the order of their names, so that every server cuts a long answer at the same place.
+ * @param parts Paths have to begin with these, of which some stand for any.
+ */
+function* valuesBelow(
+  folder: SkyFolder,
+  path: readonly string[],
+  parts: readonly string[],
+  budget: ReadBudget | undefined,
+): Generator<readonly [readonly string[], string]> {
+  const part = parts[path.length] ?? '*'
+  const sorted = <T>(entries: ByName<T>): readonly (readonly [string, T])[] => {
+    const taken: [string, T][] = []
+    for (const name of isWildcard(part) ? entries.keys() : [part]) {
+      const entry = entries.get(name)
+      if (budget?.take(typeof entry === 'string' ? entry : undefined) === false) break
+      if (entry !== undefined) taken.push([name, entry])
+    }
+    return taken.sort(([one], [other]) => (one < other ? -1 : 1))
+  }
+  if (path.length + 1 >= parts.length) for (const [name, value] of sorted(folder.values)) yield [[...path, name], value]
+  for (const [name, below] of sorted(folder.folders)) yield* valuesBelow(below, [...path, name], parts, budget)
 }
 
 function isWildcard(part: string): boolean {
   return part === '*' || part === 'any'
-}
-
-/** Whether a path begins with these parts, of which some stand for any. */
-function isMeant(parts: readonly string[], path: readonly string[]): boolean {
-  return parts.every((part, at) => (at < path.length && isWildcard(part)) || part === path[at])
 }
 
 function found(records: readonly SkyRecord[]): Found {

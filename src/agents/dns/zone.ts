@@ -8,8 +8,9 @@
 import { isIP } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { hasZone, isHost } from '../../catalog/names.ts'
-import type { Folder } from '../../client/watch/view-folders.ts'
+import { ReadBudget } from '../../catalog/read-budget.ts'
 import { Addresses, type AddressSources, aliasOf, aliasSet } from './addresses.ts'
+import type { Turns } from './dns-store.ts'
 import { type Endpoint, type Found, NOBODY, UNKNOWN } from './endpoint.ts'
 import type { HiddenSkydns } from './hidden-skydns.ts'
 import { RCODE } from './question.ts'
@@ -18,13 +19,15 @@ import { RecordSet } from './record-set.ts'
 import type { Answer } from './reply.ts'
 import type { ServiceNames } from './services.ts'
 import { isAnyAddress } from './settings.ts'
-import { findSkydns } from './skydns.ts'
+import { findSkydns, type SkyFolder } from './skydns.ts'
 
 /** While a name is asked for, what no watch shows of it is looked at so often. Milliseconds. */
 const LOOK_MS = 5_000
-/** Answers that are kept, and records in them; all are dropped when there are more. */
+/** Answers that are kept, and their memory; all are dropped when there is more. */
 const ANSWERS_MAX = 10_000
-const RECORDS_MAX = 200_000
+const KEPT_BYTES_MAX = 16 * 1024 * 1024
+/** Roughly the memory beside the bytes of an answer, of a set of records, and of what is told beside a record. */
+const OVERHEAD_BYTES = { answer: 600, set: 400, record: 16, extra: 200 } as const
 /** What a record can hold. */
 const DATA_BYTES_MAX = 65_535
 /** The name of this server below each domain, as in SkyDNS. */
@@ -41,7 +44,8 @@ export interface ZoneSettings {
 export interface ZoneSources {
   readonly services: ServiceNames
   /** What stands below `/skydns`. */
-  readonly skydns: () => Folder
+  readonly skydns: () => SkyFolder
+  readonly turns: Turns | undefined
   readonly hiddenSkydns: HiddenSkydns
   /** Store index; undefined: it is not known yet what stands there. */
   readonly index: () => number | undefined
@@ -71,7 +75,7 @@ export class Zone {
   readonly #answers = new Map<string, Kept>()
   /** Of each domain. */
   readonly #soas = new Map<string, { readonly index: number; readonly bytes: Buffer }>()
-  #records = 0
+  #keptBytes = 0
   /** Changes so far. */
   #changes = 0
 
@@ -98,7 +102,7 @@ export class Zone {
     for (const [key, { answer, services }] of this.#answers) {
       if (changed !== undefined && services?.some((name) => changed.has(name)) === false) continue
       this.#answers.delete(key)
-      this.#records -= recordsIn(answer)
+      this.#keptBytes -= bytesOf(answer)
     }
     this.#changes += 1
   }
@@ -133,31 +137,47 @@ export class Zone {
   #keep(key: string, answer: Answer, found: Found | undefined): void {
     // Names that do not exist are without number.
     if (answer.rcode !== RCODE.done) return
-    if (this.#records + recordsIn(answer) > RECORDS_MAX || this.#answers.size >= ANSWERS_MAX) this.forget()
+    const bytes = bytesOf(answer)
+    if (this.#keptBytes + bytes > KEPT_BYTES_MAX || this.#answers.size >= ANSWERS_MAX) this.forget()
     const twin = this.#answers.get(key)
-    this.#records += recordsIn(answer) - (twin === undefined ? 0 : recordsIn(twin.answer))
+    this.#keptBytes += bytes - (twin === undefined ? 0 : bytesOf(twin.answer))
     // An answer without records shows the store's index.
     const services = answer.sets.length === 0 ? undefined : found?.services
     this.#answers.set(key, { answer, services, refresh: found?.refresh, lookAtMs: performance.now() + LOOK_MS })
   }
 
   #find(name: string, domain: string): Found | undefined | Promise<Found | undefined> {
+    const { turns, services } = this.#sources
+    const work = (budget?: ReadBudget): Found | undefined | Promise<Found | undefined> => {
+      // Resolvers would remember that there is nothing, although it may be among what was left out.
+      const checked = (found: Found | undefined): Found | undefined => {
+        const isUnsure = budget?.isSpent === true || (found === undefined && !services.isWhole)
+        return isUnsure && !found?.endpoints.length ? UNKNOWN : found
+      }
+      const found = this.#findWithin(name, domain, budget)
+      return found instanceof Promise ? found.then(checked) : checked(found)
+    }
+    return turns === undefined ? work() : turns.take(work, UNKNOWN)
+  }
+
+  #findWithin(name: string, domain: string, budget?: ReadBudget): Found | undefined | Promise<Found | undefined> {
     const labels = name.split('.')
     const { skydns, hiddenSkydns } = this.#sources
-    const sky = findSkydns(skydns(), labels, this.#settings.ttl)
+    const sky = findSkydns(skydns(), labels, this.#settings.ttl, budget)
     if (sky !== undefined && sky.endpoints.length > 0) return sky
-    const found = this.#findService(name === domain ? [] : name.slice(0, -domain.length - 1).split('.'))
+    const found = this.#findService(name === domain ? [] : name.slice(0, -domain.length - 1).split('.'), budget)
     const orElse = (service: Found | undefined): Found | undefined | Promise<Found | undefined> => {
       // `_tcp` is above services, and may have hidden records of SkyDNS all the same.
-      if (service === NOBODY && name.startsWith('_')) return Promise.resolve(hiddenSkydns.find(labels)).then(orNobody)
-      return service ?? sky ?? (this.#isAboveOwn(name, domain) ? NOBODY : hiddenSkydns.find(labels))
+      if (service === NOBODY && name.startsWith('_'))
+        return Promise.resolve(hiddenSkydns.find(labels, budget)).then(orNobody)
+      return service ?? sky ?? (this.#isAboveOwn(name, domain) ? NOBODY : hiddenSkydns.find(labels, budget))
     }
     return found instanceof Promise ? found.then(orElse) : orElse(found)
   }
 
   /** This server, unless records of SkyDNS name the servers. */
   #server(name: string, ownAddress: string): Found {
-    const sky = findSkydns(this.#sources.skydns(), name.split('.'), this.#settings.ttl)
+    const sky = findSkydns(this.#sources.skydns(), name.split('.'), this.#settings.ttl, new ReadBudget())
     if (sky?.endpoints.some(({ host }) => isIP(host) !== 0) === true) return sky
     return this.#only(isAnyAddress(ownAddress) ? machineAddress(ownAddress) : ownAddress)
   }
@@ -173,7 +193,7 @@ export class Zone {
     return [`${SERVER}.${domain}`, `${datacenter}.${domain}`, ...domains].some((own) => own.endsWith(`.${name}`))
   }
 
-  #findService(labels: readonly string[]): Found | undefined | Promise<Found | undefined> {
+  #findService(labels: readonly string[], budget?: ReadBudget): Found | undefined | Promise<Found | undefined> {
     const place = this.#settings.datacenter.split('.')
     const isPlaced = labels.slice(-place.length).join('.') === this.#settings.datacenter
     const placed = isPlaced ? labels.slice(0, -place.length) : labels
@@ -185,9 +205,9 @@ export class Zone {
       if (rest.length !== 1 || host === undefined) return rest.length === 0 ? NOBODY : undefined
       return this.#only(host)
     }
-    if (kind === 'service') return rest.length === 0 ? NOBODY : this.#sources.services.find(rest)
+    if (kind === 'service') return rest.length === 0 ? NOBODY : this.#sources.services.find(rest, budget)
     // As clients of SkyDNS write it.
-    return isPlaced ? undefined : this.#sources.services.find(placed)
+    return isPlaced ? undefined : this.#sources.services.find(placed, budget)
   }
 
   #answerOf(asked: Asked, found: Found | undefined): Answer | Promise<Answer> {
@@ -266,8 +286,12 @@ export class Zone {
   }
 }
 
-function recordsIn({ sets }: Answer): number {
-  return sets.reduce((sum, { count }) => sum + count, 1)
+function bytesOf({ sets }: Answer): number {
+  const { answer, set, record, extra } = OVERHEAD_BYTES
+  return sets.reduce<number>(
+    (sum, { bytes, count, extras }) => sum + set + bytes + count * record + extras.length * extra,
+    answer,
+  )
 }
 
 function orNobody(found: Found | undefined): Found {

@@ -5,9 +5,9 @@
  */
 
 import { HttpError } from '../routing/errors.ts'
-import type { InstanceFilter } from './filter.ts'
 import type { ListedInstance, ListedService } from './ports.ts'
 import type { ConsulQuery, Filter } from './query.ts'
+import { tagsOf } from './service-tags.ts'
 import { catalogEntry, checkEntry, consulStatus, healthEntry, nodeEntry, nodeName, type Shown } from './shapes.ts'
 
 /** What a listing is made of: the services that were asked for and may be read. */
@@ -15,6 +15,7 @@ export interface Selection {
   readonly services: Iterable<ListedService>
   readonly query: ConsulQuery
   readonly datacenter: string
+  onTagsLeftOut(): void
 }
 
 export interface Listing {
@@ -88,32 +89,15 @@ function* array(
 }
 
 /** As in Consul, a service ends with its last instance. */
-function* serviceTags({ services, query }: Selection): Generator<string, void, void> {
+function* serviceTags({ services, query, onTagsLeftOut }: Selection): Generator<string, void, void> {
   let comma = ''
   yield '{'
   for (const service of services) {
-    const tags = query.filter === undefined ? service.tags : yield* matchingTags(service, query.filter)
-    if (service.instances.length === 0 || tags === undefined) continue
-    yield `${comma}${JSON.stringify(service.name)}:${jsonText(tags, query)}`
-    comma = ','
+    const tags = yield* tagsOf(service, query.filter, onTagsLeftOut)
+    yield tags === undefined ? '' : `${comma}${JSON.stringify(service.name)}:${jsonText(tags, query)}`
+    if (tags !== undefined) comma = ','
   }
   yield '}\n'
-}
-
-/** The tags of the instances that match; undefined if none does. */
-function* matchingTags(
-  { instances }: ListedService,
-  filter: InstanceFilter,
-): Generator<string, string[] | undefined, void> {
-  let tags: Set<string> | undefined
-  for (const listed of instances) {
-    const instance = listed.read()
-    yield ''
-    if (!filter.matches(instance)) continue
-    tags ??= new Set()
-    for (const tag of instance.tags) tags.add(tag)
-  }
-  return tags && [...tags]
 }
 
 export function jsonText(value: unknown, { isPretty }: ConsulQuery): string {

@@ -14,11 +14,12 @@ export interface ListedInstance {
 
 export interface ListedService {
   readonly name: string
+  readonly size: number
   /** In the order of their ids. */
   readonly instances: readonly ListedInstance[]
   readonly counts: Readonly<Record<InstanceStatus, number>>
-  /** Of all its instances, each once. */
-  readonly tags: readonly string[]
+  /** Of all its instances, each once. Undefined: there was no room to keep them, so they have to be read from the instances. */
+  readonly tags: Iterable<string> | undefined
 }
 
 /** @param names The services that have changed. Undefined: any may have, or the rights to read them. */
@@ -38,6 +39,8 @@ export interface CatalogPort {
   service(name: string): ListedService | undefined
   /** Those without an instance too. */
   services(): Iterable<ListedService>
+  /** Warns the operator that an answer has left tags out, or did not fit at all. */
+  onIncomplete(view: 'tags' | 'consul'): void
   /** @returns what ends the listening. */
   listen(listener: CatalogListener): () => void
 }

@@ -59,7 +59,7 @@ const UNCONFIRMED = { status: 500, pairs: [...TEXT_PAIRS, ...UNCONFIRMED_PAIRS],
 
 /** Register it with the prefix `/v1`. */
 export async function consulRoutes(app: FastifyInstance, context: ConsulContext): Promise<void> {
-  const parts = { ...context, bodies: new SharedBodies(context) }
+  const parts = { ...context, bodies: new SharedBodies(context, () => context.catalog.onIncomplete('consul')) }
   const services = new ServiceSubjects(context)
   const read = (request: FastifyRequest, filters: readonly Filter[]): ConsulQuery =>
     readQuery(new URLSearchParams(queryOf(request)), filters, context.datacenter)

@@ -28,6 +28,7 @@ export class ServiceSubjects {
   subjectOf(path: string, listing: Listing, query: ConsulQuery): Subject {
     const { catalog, datacenter, member } = this.#parts
     const { name } = listing
+    const onTagsLeftOut = (): void => catalog.onIncomplete('tags')
     const viewOf = (caller: Caller): View => {
       const reader = readerOf(caller, catalog.directory)
       const isDenied = name !== undefined && !reader.mayRead(name)
@@ -47,7 +48,7 @@ export class ServiceSubjects {
             query.isPretty,
           ]),
           version: `${name === undefined ? catalog.version : ownIndex()} ${member.store.auth.index}`,
-          render: () => listing.render({ services: visible(catalog, name, reader), query, datacenter }),
+          render: () => listing.render({ services: visible(catalog, name, reader), query, datacenter, onTagsLeftOut }),
           headOf: () => JSON_HEAD,
         }),
       }

@@ -67,8 +67,10 @@ export class SharedBodies {
   readonly #bodies = new Map<string, Body>()
   readonly #memory: SharedLimit
   readonly #kept: KeptBodies<RenderedBody>
+  readonly #onRefusal: () => void
 
-  constructor({ slices, limits, share }: RouteContext) {
+  constructor({ slices, limits, share }: RouteContext, onRefusal: () => void) {
+    this.#onRefusal = onRefusal
     this.#memory = share('catalogBytesMax')
     this.#kept = new KeptBodies(limits.keptBytesMax)
     this.#slices = slices
@@ -152,6 +154,7 @@ export class SharedBodies {
 
   #reserve(body: Body, bytes: number): void {
     if (!this.#memory.take(body.owner, bytes)) {
+      this.#onRefusal()
       throw new HttpError(503, 'this member has no memory for the answer now: retry, or ask for less')
     }
     body.reservedBytes += bytes

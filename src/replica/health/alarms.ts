@@ -23,6 +23,8 @@ export type WarningCode =
   | 'MUSTER_LOW_SPACE'
   /** The store comes close to what this member's memory can hold. */
   | 'MUSTER_LOW_MEMORY'
+  /** The catalog, DNS or another view of the keys leaves something out. */
+  | 'MUSTER_VIEW_INCOMPLETE'
   /** Too few members have room, or one has no memory left: what would grow the store is refused. */
   | 'MUSTER_NO_SPACE'
   /** The wall clock of this member is not that of the others. */

@@ -3,10 +3,11 @@
  *
  * Owns: that DNS, which has no login, tells only what guests may read. Rights are looked at anew whenever they change.
  */
-import type { ServiceSource } from '../../agents/dns/service-source.ts'
+import type { ServiceSource } from '../../agents/dns/dns-store.ts'
 import { mayGuest } from '../../auth/access.ts'
 import { AuthRecords } from '../../auth/records.ts'
 import { META_NAME, readInstance } from '../../catalog/layouts/services.ts'
+import type { ReadBudget } from '../../catalog/read-budget.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { MemberCatalog } from './member-catalog.ts'
@@ -16,8 +17,7 @@ export class GuestServices implements ServiceSource {
   readonly #catalog: MemberCatalog
   readonly #store: Pick<StateMachine, 'auth' | 'storeIndex'>
   readonly #records: AuthRecords
-  /** Those of the catalog, whether or not guests may read them. Undefined: it is being built. */
-  #names: Set<string> | undefined
+  #isBuilt = false
 
   constructor(
     catalog: MemberCatalog,
@@ -28,10 +28,11 @@ export class GuestServices implements ServiceSource {
     this.#catalog = catalog
     this.#store = store
     this.#records = new AuthRecords(() => store.auth)
+    let seenReshapes = catalog.reshapes
     const changed = (names?: ReadonlySet<string>): void => {
-      const isKnown = (name: string): boolean => this.#names?.has(name) === (catalog.service(name) !== undefined)
-      const isStructural = names === undefined || ![...names].every(isKnown)
-      if (isStructural) this.#names = new Set(Array.from(catalog.services(), ({ name }) => name))
+      const isStructural = names === undefined || catalog.reshapes !== seenReshapes
+      seenReshapes = catalog.reshapes
+      this.#isBuilt = true
       onChange(isStructural, names)
     }
     signal.addEventListener('abort', catalog.listen(changed), { once: true })
@@ -39,17 +40,18 @@ export class GuestServices implements ServiceSource {
   }
 
   get index(): number | undefined {
-    return this.#names === undefined ? undefined : this.#store.storeIndex
+    return this.#isBuilt ? this.#store.storeIndex : undefined
   }
 
-  names(): Iterable<string> {
-    return [...(this.#names ?? [])].filter((name) => this.#mayList(name))
+  *names(): Generator<string, void, void> {
+    for (const { name } of this.#catalog.services()) if (this.#mayList(name)) yield name
   }
 
-  instances(name: string): readonly ServiceInstance[] {
+  instances(name: string, budget?: ReadBudget): readonly ServiceInstance[] {
     const hasRecords = this.#may(`/${name}/${META_NAME}`)
     const entries = this.#mayList(name) ? (this.#catalog.service(name)?.instances ?? []) : []
     return entries
+      .filter(({ value, record }) => budget?.take(value, record) !== false)
       .flatMap(({ id, value, record }) => readInstance(name, id, value, hasRecords ? record : undefined) ?? [])
       .filter(isRoutable)
       .sort((one, other) => one.priority - other.priority)

@@ -33,11 +33,14 @@ export class KeyIndexes implements KeyIndexesPort {
   readonly #listeners = new Set<() => void>()
   /** Listeners are called in a later turn of the loop, so that a write never waits for them. */
   readonly #toWake = new Set<ReadonlySet<() => void>>()
+  /** The last index of each directory that has changed in this turn. One entry can remove the same directory thousands of times. */
+  readonly #changedDirectories = new Map<string, number>()
 
   readonly #observer: StoreObserver = {
     happened: (event) => this.#happened(event),
     rightsChanged: () => this.#wakeSoon(this.#listeners),
     replaced: () => {
+      this.#changedDirectories.clear()
       for (const range of this.#table.values()) range.index = undefined
       this.#wakeSoon(this.#listeners)
     },
@@ -69,6 +72,7 @@ export class KeyIndexes implements KeyIndexesPort {
 
   /** It is not forgotten until it is released. */
   #take(range: KeyRange): Followed {
+    this.#followDirectories()
     let followed = this.#table.find(range)
     if (followed === undefined) {
       followed = { path: ownString(range.path), isPrefix: range.isPrefix, index: undefined, listeners: new Set() }
@@ -91,10 +95,21 @@ export class KeyIndexes implements KeyIndexesPort {
   #happened(event: Event): void {
     if (!isChange(event)) return
     const { key, dir } = event.node
-    for (const range of [...this.#table.covering(key), ...(dir ? this.#table.below(key) : [])]) {
-      range.index = event.index
-      this.#wakeSoon(range.listeners)
-    }
+    for (const range of this.#table.covering(key)) this.#changed(range, event.index)
+    if (!dir) return
+    if (this.#changedDirectories.size === 0) queueMicrotask(() => this.#followDirectories())
+    this.#changedDirectories.set(key, event.index)
+  }
+
+  #followDirectories(): void {
+    for (const [key, index] of this.#changedDirectories)
+      for (const range of this.#table.below(key)) this.#changed(range, index)
+    this.#changedDirectories.clear()
+  }
+
+  #changed(range: Followed, index: number): void {
+    range.index = Math.max(range.index ?? 0, index)
+    this.#wakeSoon(range.listeners)
   }
 
   #wakeSoon(listeners: ReadonlySet<() => void>): void {

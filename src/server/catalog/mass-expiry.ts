@@ -27,6 +27,8 @@ const LOOKS_PER_MARGIN = 4
 const SLICE_MS = 2
 /** A service that has lost its instances is reported for so long, unless they come back. */
 const REPORTED_MS = 15 * 60_000
+/** Watching a service takes as much memory as watching so many instances. */
+const LEASES_PER_SERVICE = 4
 /** Services that the alarm names. */
 const NAMED_MAX = 5
 
@@ -42,6 +44,9 @@ type Stage = keyof typeof WHAT
 export interface MassExpiryParts extends HoldParts {
   readonly log: Log
   readonly freshness: Pick<Freshness, 'ageMs' | 'wasConfirmed'>
+  /** Instances that may be watched. The services that were registered first have them. */
+  readonly leasesMax: number
+  readonly onIncomplete: () => void
 }
 
 interface Watched {
@@ -83,15 +88,19 @@ export class MassExpiry {
     // A member that catches up after a start lacks the renewals that it missed, and would take every instance for overdue.
     if (!freshness.wasConfirmed) return 0
     const services = new Map<string, Watched>()
+    let leasesLeft = this.#parts.leasesMax
     let busyMs = 0
     let sliceFromMs = performance.now()
     for (const directory of servicesIn(replica.store.tree.find(SERVICES))) {
       const before = this.#services.get(directory.key)
       const renewals = before?.renewals ?? new Renewals()
-      const census = renewals.look(directory, this.#clockMs(), replica.store.history)
-      const isOfInterest = !renewals.isIdle || before?.stage !== undefined || census.spentMarks.length > 0
-      if (isOfInterest)
+      const census = renewals.look(directory, this.#clockMs(), replica.store.history, leasesLeft)
+      const isOfInterest = !renewals.isIdle || before?.stage !== undefined || census?.spentMarks.length !== 0
+      if (census === undefined) this.#parts.onIncomplete()
+      else if (isOfInterest) {
         services.set(directory.key, before?.census === census ? before : { ...before, renewals, census })
+        leasesLeft -= renewals.size + LEASES_PER_SERVICE
+      }
       if (performance.now() - sliceFromMs < SLICE_MS) continue
       busyMs += performance.now() - sliceFromMs
       await nextPass()
@@ -184,9 +193,13 @@ function nameOf(path: string): string {
 }
 
 function* servicesIn(directory: Node | undefined): Generator<Node, void, void> {
-  for (const name of servicesBelow('', directory)) {
-    const service = directory?.children?.get(name) as Node
-    yield service
-    yield* servicesIn(service)
+  // Not by recursion: each service would pass through a generator for every level above it.
+  const found = [directory]
+  for (const parent of found) {
+    for (const name of servicesBelow('', parent)) {
+      const service = parent?.children?.get(name) as Node
+      yield service
+      found.push(service)
+    }
   }
 }

@@ -11,13 +11,24 @@ import type { CatalogListener, CatalogPort } from '../../http/consul/ports.ts'
 import type { Event } from '../../store/events/event.ts'
 import type { StateMachine, StoreObserver } from '../../store/state-machine.ts'
 import type { Node } from '../../store/tree/node.ts'
-import { ServiceEntry } from './service-entry.ts'
-import { concernOf, idsIn, type LastChanges, lastChangesIn, SERVICES, servicesBelow } from './service-keys.ts'
+import { type Room, ServiceEntry } from './service-entry.ts'
+import {
+  concernOf,
+  heartbeatOf,
+  idsIn,
+  type LastChanges,
+  lastChangesIn,
+  SERVICES,
+  servicesBelow,
+} from './service-keys.ts'
 
 /** How long the catalog holds the loop at a time. Milliseconds. */
 const SLICE_MS = 2
 /** It is dropped when nobody has asked or listened for so long, or twice that. Milliseconds. */
 const IDLE_MS = 10 * 60_000
+
+/** A second copy of a value is not worth avoiding up to this length. */
+const COPIED_CHARS_MAX = 32
 
 /** What has to be read again of one service. Bounded by the keys that the store has, or had a moment ago. */
 interface Touched {
@@ -35,9 +46,15 @@ interface Touched {
 
 export class MemberCatalog implements CatalogPort {
   readonly directory = SERVICES
+  /** How often a service may have come or gone. */
+  reshapes = 0
   readonly #store: StateMachine
+  readonly #wholeRoom: Readonly<Room>
+  #room: Room
   readonly #services = new Map<string, ServiceEntry>()
   readonly #touched = new Map<string, Touched>()
+  /** Each touches many services, a step at a time. It belongs to an entry of `#touched`, and ends before that is published. */
+  readonly #sweeps: Generator<void, void, void>[] = []
   readonly #listeners = new Set<CatalogListener>()
   /** Since the listeners were told. Undefined: anything. */
   #changed: Set<string> | undefined = new Set()
@@ -60,8 +77,10 @@ export class MemberCatalog implements CatalogPort {
     replaced: () => this.#readAll(),
   }
 
-  constructor(store: StateMachine) {
+  constructor(store: StateMachine, room: Readonly<Room>) {
     this.#store = store
+    this.#wholeRoom = room
+    this.#room = { ...room }
   }
 
   get index(): number {
@@ -82,6 +101,10 @@ export class MemberCatalog implements CatalogPort {
     return this.#work?.promise ?? Promise.resolve()
   }
 
+  onIncomplete(view: 'tags' | 'consul'): void {
+    this.#wholeRoom.onIncomplete(view)
+  }
+
   indexOf(name: string): number {
     return this.#services.get(name)?.index ?? this.#missingIndex
   }
@@ -93,7 +116,7 @@ export class MemberCatalog implements CatalogPort {
   /** A name with a slash is a directory deeper, and what only stands between is no service. */
   *services(): Generator<ServiceEntry, void, void> {
     for (const service of this.#services.values()) {
-      const directory = service.size > 0 ? undefined : this.#directoryOf(service.name)
+      const directory = service.size > 0 ? undefined : service.directory
       const isBetween = !servicesBelow('', directory).next().done && directory?.children?.has(META_NAME) !== true
       if (!isBetween) yield service
     }
@@ -111,6 +134,8 @@ export class MemberCatalog implements CatalogPort {
     this.#store.observers.delete(this.#observer)
     this.#services.clear()
     this.#touched.clear()
+    this.#sweeps.length = 0
+    this.#room = { ...this.#wholeRoom }
   }
 
   #dropIfIdle(): void {
@@ -124,22 +149,38 @@ export class MemberCatalog implements CatalogPort {
     this.#changed = undefined
     this.#missingIndex = Math.max(this.#missingIndex, past.floor)
     this.#index = Math.max(this.#index, past.floor)
-    for (const name of ['', ...this.#services.keys()]) this.#touch(name, undefined, past.floor)
+    this.#touch('', undefined, past.floor)
+    this.#sweeps.push(this.#touchAll(past.floor))
+  }
+
+  *#touchAll(index: number): Generator<void, void, void> {
+    for (const name of this.#services.keys()) yield this.#touch(name, undefined, index)
   }
 
   #happened(event: Event, removed: Node | undefined): void {
     const concern = concernOf(event)
-    if (concern === undefined) return
+    if (concern === undefined) return this.#relink(event)
     this.#touch(concern.name, concern.id, event.index)
-    const gone = removed?.dir === true ? [removed] : []
+    if (removed?.children?.directories !== undefined) this.#sweeps.push(this.#touchBelow(removed, event.index))
+  }
+
+  *#touchBelow(removed: Node, index: number): Generator<void, void, void> {
+    const gone = [removed]
     // The list grows while it is gone through.
     for (const directory of gone) {
       for (const child of servicesBelow('', directory)) {
         const below = directory.children?.get(child) as Node
-        this.#touch(below.key.slice(SERVICES.length + 1), undefined, event.index)
+        this.#touch(below.key.slice(SERVICES.length + 1), undefined, index)
         gone.push(below)
+        yield
       }
     }
+  }
+
+  /** The tree has an equal string in place of the one that the catalog holds, which would be a second copy. */
+  #relink(event: Event): void {
+    const beat = (event.node.value?.length ?? 0) > COPIED_CHARS_MAX ? heartbeatOf(event) : undefined
+    if (beat?.id !== undefined) this.#services.get(beat.name)?.relink(beat.id, event.node.value as string)
   }
 
   #touch(name: string, id: string | undefined, index: number): void {
@@ -174,9 +215,10 @@ export class MemberCatalog implements CatalogPort {
   *#steps(): Generator<void, void, void> {
     // The map grows while it is gone through.
     for (const [name, touched] of this.#touched) {
-      const service = this.#services.get(name) ?? new ServiceEntry(name, this.#missingIndex)
+      const service = this.#services.get(name) ?? new ServiceEntry(name, this.#missingIndex, this.#room)
       let hasChanged = false
-      while (touched.isWhole || touched.ids.size > 0) {
+      while (touched.isWhole || touched.ids.size > 0 || this.#sweeps.length > 0) {
+        for (const sweep of this.#sweeps.splice(0)) yield* sweep
         if (touched.isWhole) yield* this.#widen(service, touched)
         for (const id of touched.ids) {
           touched.ids.delete(id)
@@ -185,6 +227,7 @@ export class MemberCatalog implements CatalogPort {
         }
       }
       if (this.#touched.delete(name) && name !== '') this.#publish(service, touched, hasChanged)
+      yield
     }
     this.#past = undefined
   }
@@ -212,7 +255,9 @@ export class MemberCatalog implements CatalogPort {
   #publish(service: ServiceEntry, touched: Touched, hasChanged: boolean): void {
     const { name } = service
     const index = Math.max(touched.index, this.#past?.byName.get(name) ?? 0)
-    const isThere = this.#directoryOf(name) !== undefined
+    const directory = this.#directoryOf(name)
+    const isThere = directory !== undefined
+    service.directory = directory
     const isNew = !this.#services.has(name)
     if (hasChanged || touched.isRepeated || this.#past !== undefined) service.index = Math.max(service.index, index)
     else if (isThere !== isNew) return
@@ -221,6 +266,8 @@ export class MemberCatalog implements CatalogPort {
       this.#services.delete(name)
       this.#missingIndex = Math.max(this.#missingIndex, service.index)
     }
+    // Whether one that has others below it is a service depends on its instances.
+    if (isNew || !isThere || !servicesBelow('', directory).next().done) this.reshapes += 1
     this.#index = Math.max(this.#index, service.index)
     this.#changed?.add(name)
   }

@@ -5,6 +5,7 @@
  */
 
 import { META_NAME, readInstance, UNCONFIRMED_SUFFIX } from '../../catalog/layouts/services.ts'
+import { ReadBudget } from '../../catalog/read-budget.ts'
 import { isRoutable, type ServiceInstance } from '../../catalog/record.ts'
 import type { History } from '../../store/events/history.ts'
 import { isHiddenName } from '../../store/tree/children.ts'
@@ -46,6 +47,9 @@ export class Census {
   spentMarks: readonly Node[] = []
 }
 
+/** Of one service. A look goes through all of them in one step. */
+const LEASES_MAX = 50_000
+
 export class Renewals {
   /** By key. Bounded by the keys that the service has, or had within a TTL. */
   readonly #leases = new Map<string, Lease>()
@@ -59,13 +63,27 @@ export class Renewals {
   isIdle = true
   #calm: { readonly proof: Calm; readonly census: Census } | undefined
 
-  look(directory: Node, clockMs: number, history: History): Census {
+  /** Of the present look. */
+  #budget = new ReadBudget()
+
+  get size(): number {
+    return this.#leases.size
+  }
+
+  /** The census is empty until all instances have been read, which may take several looks. Undefined: there are more than `leasesMax`. */
+  look(directory: Node, clockMs: number, history: History, leasesMax: number): Census | undefined {
+    if (countsMore(directory, Math.min(leasesMax, LEASES_MAX))) return undefined
     if (this.#calm !== undefined) {
       const { proof, census } = this.#calm
       if (proof.lasts(directory, clockMs)) return census
       for (const lease of this.#leases.values()) lease.skipTo(proof.earliestDeadlineMs)
     }
+    this.#budget = new ReadBudget()
     const census = this.#count(directory, clockMs, history)
+    if (this.#budget.isSpent) {
+      this.#calm = undefined
+      return new Census()
+    }
     const proof = this.#calmOf(directory, census)
     this.#calm = proof?.lasts(directory, clockMs) === true ? { proof, census } : undefined
     return census
@@ -141,7 +159,9 @@ export class Renewals {
   #read(directory: Node, node: Node): ServiceInstance | undefined {
     const id = idOf(directory, node)
     if (this.#foreign.has(node) || isHiddenName(id) || IN_ORDER.test(id)) return undefined
-    const instance = readInstance('', id, node.value, metaOf(directory, node)?.value)
+    const record = metaOf(directory, node)?.value
+    if (!this.#budget.take(node.value, record)) return undefined
+    const instance = readInstance('', id, node.value, record)
     if (instance === undefined) this.#foreign.add(node)
     return instance
   }
@@ -157,6 +177,14 @@ export class Renewals {
       if (isHeld && lease.deadlineMs <= clockMs) census.givenUp += 1
     }
   }
+}
+
+/** Whether a directory has more keys with a TTL than that. */
+function countsMore({ children }: Node, max: number): boolean {
+  if (children === undefined || children.size <= max) return false
+  let found = 0
+  for (const { deadlineMs } of children.values()) if (deadlineMs !== 0 && ++found > max) return true
+  return false
 }
 
 function count(census: Census, directory: Node, address: Node, lease: Lease, clockMs: number): void {

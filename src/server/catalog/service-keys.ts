@@ -23,9 +23,21 @@ export interface Concern {
 
 /** Undefined: none. A key that is written again as it was is a heartbeat too: the old registrator has no other. */
 export function concernOf(event: Event): Concern | undefined {
-  const { key, dir, value } = event.node
+  const { key } = event.node
   if (!key.startsWith(BELOW)) return key === SERVICES && isRemoval(event) ? { name: '', id: undefined } : undefined
-  if (event.prevNode !== undefined && !isRemoval(event) && event.prevNode.value === value) return undefined
+  return isHeartbeat(event) ? undefined : placeOf(event.node)
+}
+
+/** Undefined: it is no heartbeat of an instance. */
+export function heartbeatOf(event: Event): Concern | undefined {
+  return event.node.key.startsWith(BELOW) && isHeartbeat(event) ? placeOf(event.node) : undefined
+}
+
+function isHeartbeat(event: Event): boolean {
+  return event.prevNode !== undefined && !isRemoval(event) && event.prevNode.value === event.node.value
+}
+
+function placeOf({ key, dir }: Event['node']): Concern | undefined {
   const slash = dir ? key.length : key.lastIndexOf('/')
   const directory = key.slice(0, slash)
   const name = (directory.endsWith(RECORDS) ? directory.slice(0, -RECORDS.length) : directory).slice(BELOW.length)

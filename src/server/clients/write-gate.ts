@@ -13,7 +13,7 @@ import { addedBytes } from '../../store/commands/command-table.ts'
 import { fitsReserve } from '../health/disk-space-rules.ts'
 import type { MemoryWatch } from '../health/memory.ts'
 import type { PeerVitals } from '../health/peer-vitals.ts'
-import { RegistrationReserve } from './registration-reserve.ts'
+import { FullStoreReserve } from './full-store-reserve.ts'
 
 export interface WriteGateParts {
   readonly replica: Pick<Replica, 'write' | 'store'>
@@ -41,7 +41,7 @@ export class WriteGate {
   /** The line. Empty unless a write that was let through waits for its answer. That answer moves the line on. */
   #first: Held | undefined
   #last: Held | undefined
-  readonly #reserve = new RegistrationReserve()
+  readonly #reserve = new FullStoreReserve()
   #heldBytes = 0
   #isMoving = false
 

@@ -15,8 +15,10 @@ import { SpaceWatch } from './disk-space.ts'
 import type { FreshnessListener } from './freshness.ts'
 import { Freshness } from './freshness.ts'
 import { MemoryWatch } from './memory.ts'
+import { leasesMaxOf } from './memory-rules.ts'
 import type { Overload } from './overload.ts'
 import { PeerVitals } from './peer-vitals.ts'
+import { ViewWarning } from './view-warning.ts'
 
 interface Checked {
   readonly replica: Replica
@@ -32,6 +34,7 @@ export class Health {
   readonly vitals: PeerVitals
   readonly freshness: Freshness
   readonly massExpiry: MassExpiry
+  readonly views: ViewWarning
   readonly #overload: Overload
 
   constructor(context: MemberContext, disk: Database, { replica, transport, peerOptions }: Checked) {
@@ -46,7 +49,12 @@ export class Health {
     this.time = new ClusterTime(systemClock, replica.alarms, correctDate)
     this.freshness = new Freshness(replica, systemClock, config.electionTimeoutMs)
     const holdMs = config.holdMassExpiry ? config.holdMassExpiryMs : 0
-    this.massExpiry = new MassExpiry({ replica, log, holdMs, freshness: this.freshness, clock: context.clock })
+    this.views = new ViewWarning(replica.alarms)
+    this.massExpiry = new MassExpiry({
+      ...{ replica, log, holdMs, freshness: this.freshness, clock: context.clock },
+      leasesMax: leasesMaxOf(memoryBytes),
+      onIncomplete: () => this.views.incomplete('massExpiry'),
+    })
     this.consistency = new ConsistencyCheck({ ...withOthers, transport, log, pace })
     this.vitals = new PeerVitals({ ...withOthers, space: this.space, memory: this.memory, time: this.time })
   }
@@ -69,5 +77,6 @@ export class Health {
     this.space.end()
     this.memory.end()
     this.vitals.end()
+    this.views.end()
   }
 }

@@ -10,7 +10,7 @@ const MIB = 1024 * 1024
 
 /** Node.js, the code and LevelDB take this much whatever is stored. */
 const RESERVE_BYTES = 256 * MIB
-/** Of the rest. A member that receives a snapshot holds the store twice, and the last third is for garbage, the log and requests. */
+/** Of the rest. A member that receives a snapshot holds the store twice, and the last third is for the catalog, garbage, the log and requests. */
 const STORE_PART = 1 / 3
 /** Of all memory: a member that has little more than the reserve still holds a small store. */
 const STORE_PART_MIN = 1 / 8
@@ -39,6 +39,11 @@ const LOG_PART = 1 / 32
 const QUEUE_BYTES_MIN = 32 * MIB
 /** Commands that one turn applies. Each directory of a deep key is a node with its whole path: up to 128 times the command. */
 const TURN_PART = 1 / 4096
+
+/** Of all memory: what the catalog keeps beside its entries, which take less than their keys do. */
+const CATALOG_PART = 1 / 64
+/** The two keys of an instance that an agent has registered take at least so much of the store. Watching it for mass expiry takes a third of that. */
+const INSTANCE_BYTES_MIN = 750
 
 /** The size of the store from which it may not grow. */
 export function storeLimitOf(memoryBytes: number): number {
@@ -72,11 +77,17 @@ export function fitsWithSnapshot(storeBytes: number, snapshotBytes: number, memo
   return storeBytes + snapshotBytes <= heldBytesMax
 }
 
+/** Instances that are watched for mass expiry. */
+export function leasesMaxOf(memoryBytes: number): number {
+  return Math.floor(storeLimitOf(memoryBytes) / INSTANCE_BYTES_MIN)
+}
+
 /** What the other holders of memory may take at most, in bytes. Their own bounds apply where those are lower. */
-export function memorySharesOf(memoryBytes: number): Readonly<Record<'queue' | 'log' | 'turn', number>> {
+export function memorySharesOf(memoryBytes: number): Readonly<Record<'queue' | 'log' | 'turn' | 'catalog', number>> {
   return {
     queue: Math.max(Math.floor(memoryBytes * QUEUE_PART), QUEUE_BYTES_MIN),
     log: Math.floor(memoryBytes * LOG_PART),
     turn: Math.ceil(memoryBytes * TURN_PART),
+    catalog: Math.floor(memoryBytes * CATALOG_PART),
   }
 }

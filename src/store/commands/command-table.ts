@@ -22,7 +22,7 @@ import {
   UPDATE,
 } from './encodings.ts'
 import type { Growth } from './growth.ts'
-import { KEY_GROWTH, NO_GROWTH, TRANSACTION_GROWTH } from './growth.ts'
+import { AUTH_GROWTH, KEY_GROWTH, NO_GROWTH, TRANSACTION_GROWTH } from './growth.ts'
 import { Level } from './level.ts'
 
 interface Row<K extends Command['kind']> {
@@ -56,7 +56,7 @@ export const COMMANDS: { readonly [K in Command['kind']]: Row<K> } = {
   expire: { code: 7, level: Level.first, encoding: EXPIRE, growth: NO_GROWTH, isUnfenced: true },
   putMember: { code: 8, level: Level.first, encoding: PUT_MEMBER, growth: NO_GROWTH, isUnfenced: true },
   removeMember: { code: 9, level: Level.first, encoding: REMOVE_MEMBER, growth: NO_GROWTH, isUnfenced: true },
-  auth: { code: 10, level: Level.first, encoding: AUTH, growth: NO_GROWTH, isUnfenced: true },
+  auth: { code: 10, level: Level.first, encoding: AUTH, growth: AUTH_GROWTH, isUnfenced: true },
   advanceIndex: { code: 11, level: Level.first, encoding: ADVANCE_INDEX, growth: NO_GROWTH },
   // Proposed only when every member has agreed to the new level in its handshake.
   raiseLevel: { code: 12, level: Level.first, encoding: RAISE_LEVEL, growth: NO_GROWTH, isUnfenced: true },
@@ -67,7 +67,7 @@ export const COMMANDS: { readonly [K in Command['kind']]: Row<K> } = {
     growth: TRANSACTION_GROWTH,
   },
   skipIndex: { code: 14, level: Level.transactions, encoding: SKIP_INDEX, growth: NO_GROWTH },
-  access: { code: 15, level: Level.access, encoding: packed('access'), growth: NO_GROWTH, isUnfenced: true },
+  access: { code: 15, level: Level.access, encoding: packed('access'), growth: AUTH_GROWTH, isUnfenced: true },
   purge: { code: 16, level: Level.access, encoding: packed('purge'), growth: NO_GROWTH },
   renew: { code: 17, level: Level.access, encoding: RENEW, growth: NO_GROWTH },
 }

@@ -6,10 +6,11 @@
  * others change in between may be judged by what it was. What fails anyway is let through, to fail with the answer that clients know.
  */
 
+import { authPath } from '../tree/auth-table.ts'
 import { directoryBytes, FILE_BYTES, nodeBytes, textBytes } from '../tree/footprint.ts'
 import type { Keyspace } from '../tree/keyspace.ts'
 import { childPath } from '../tree/path.ts'
-import type { KeyCommand, TransactionCommand } from './command.ts'
+import type { AccessCommand, AuthCommand, KeyCommand, TransactionCommand } from './command.ts'
 
 /** Stands for the name that a POST will make. */
 const IN_ORDER_NAME = '0'.repeat(20)
@@ -21,10 +22,24 @@ export interface Growth<C> {
   addedBytes(command: C, tree: Pick<Keyspace, 'walk'>): number
 }
 
-/** Also for users and members: they are small, and have to be looked after when there is no room. */
+/** Also for members: they are small, and have to be looked after when there is no room. */
 export const NO_GROWTH: Growth<unknown> = { grows: () => false, addedBytes: () => 0 }
 
 export const KEY_GROWTH: Growth<KeyCommand> = { grows, addedBytes: addedBy }
+
+/** A full disk keeps enough free for users, roles and tokens. A change that takes away as much as it adds, as a revocation does, always goes on. */
+export const AUTH_GROWTH: Growth<AuthCommand | AccessCommand> = {
+  grows: () => false,
+  addedBytes: ({ puts }, tree) => {
+    let bytes = 0
+    for (const { key, value } of puts) {
+      const path = authPath(key)
+      const { node } = tree.walk(path)
+      bytes += (value === undefined ? 0 : newNodeBytes(path, false, value)) - (node === undefined ? 0 : nodeBytes(node))
+    }
+    return Math.max(0, bytes)
+  },
+}
 
 export const TRANSACTION_GROWTH: Growth<TransactionCommand> = {
   grows: (command, tree) => addedByAll(command, tree) > 0,

@@ -65,11 +65,23 @@ export class AuthTable {
     return this.#tree().find(`${ROOT}/${section}`)?.children?.size ?? 0
   }
 
+  /** The length of all records of a section together. */
+  lengthOf(section: AuthSection): number {
+    let length = 0
+    for (const { value = '' } of this.#tree().find(`${ROOT}/${section}`)?.children?.values() ?? [])
+      length += value.length
+    return length
+  }
+
   /** Says that the subtree changed. Called by the state machine. */
   refresh(): void {
     this.#enabled = this.#tree().find(`${ROOT}/${ENABLED}`)?.value === 'true'
     this.#index = this.#tree().find(`${ROOT}/${CHANGED}`)?.modifiedIndex ?? 0
   }
+}
+
+export function authPath(key: string): string {
+  return `${ROOT}/${key}`
 }
 
 /** Makes the change, all of it, unless the state it was computed from is no longer the present one: then false, and nothing happens. */
@@ -87,7 +99,7 @@ export function putAuth(tree: Keyspace, command: AuthCommand | AccessCommand): b
 
 function write(tree: Keyspace, key: string, value: string | undefined, index: number): void {
   assert(/^(?:enabled|changed|(?:users|roles|tokens)\/[^/]+)$/.test(key), 'an auth command writes records and the flag')
-  const path = `${ROOT}/${key}`
+  const path = authPath(key)
   const cursor = tree.walk(path)
   if (value !== undefined) {
     const created = cursor.node?.createdIndex ?? index

@@ -1,6 +1,7 @@
 /** With users on, names tell what the server's own user may read, and nothing else. */
 
 import { expect, onTestFinished, test } from 'vitest'
+import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { settleDns } from '../../../src/agents/dns/settings.ts'
 import { SILENT } from '../../../src/agents/log.ts'
@@ -23,7 +24,11 @@ test('a user finds the services that it may read; nobody finds none, and is told
     warn: (fields: object, message: string) => warnings.push(`${JSON.stringify(fields)} ${message}`),
   }
   const found = async (client: MusterClient, name: string): Promise<string> => {
-    const server = await DnsServer.open(settleDns({ listen: '127.0.0.1:0' }), client, log)
+    const server = await DnsServer.open(
+      settleDns({ listen: '127.0.0.1:0' }),
+      followedStore(client, '/services', log),
+      log,
+    )
     onTestFinished(() => server.close())
     const resolver = resolverAt(server.addresses[0]?.port ?? 0)
     return eventually('an answer', () =>
@@ -40,7 +45,11 @@ test('what a user may no longer read is forgotten', async () => {
   const { as } = await startWithUsersOn(['/services*'])
   const root = as('root:r')
   await root.set('/services/web/a', '10.0.0.5:80')
-  const server = await DnsServer.open(settleDns({ listen: '127.0.0.1:0' }), as('al:a'), SILENT)
+  const server = await DnsServer.open(
+    settleDns({ listen: '127.0.0.1:0' }),
+    followedStore(as('al:a'), '/services', SILENT),
+    SILENT,
+  )
   onTestFinished(() => server.close())
   const resolver = resolverAt(server.addresses[0]?.port ?? 0)
   const answer = () => resolver.resolve4('web.service.muster').then(String, ({ code }: NodeJS.ErrnoException) => code)

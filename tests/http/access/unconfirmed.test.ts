@@ -1,5 +1,6 @@
 /** A member that lags catches up before it denies a request. One that cannot sends the client to another. */
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { followedStore } from '../../../src/agents/dns/followed-store.ts'
 import { DnsServer } from '../../../src/agents/dns/server.ts'
 import { settleDns } from '../../../src/agents/dns/settings.ts'
 import { SILENT } from '../../../src/agents/log.ts'
@@ -22,7 +23,7 @@ const both = (...patterns) => ({ kv: { read: patterns, write: patterns } })
 async function startMember() {
   const member = new FakeMember().upgraded()
   member.apply({ kind: 'raiseLevel', to: Level.access })
-  const catalog = new MemberCatalog(member.store)
+  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} })
   const http = await startHttp(
     { consul: { catalog, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' }, legacyEndpoints: true },
     member,
@@ -108,7 +109,7 @@ test('DNS starts without a leader, though its user may not read /skydns', async 
   const { follower } = await start()
   const server = await DnsServer.open(
     settleDns({ listen: '127.0.0.1:0' }),
-    clientOf([follower.url], { auth: 'bo:old' }),
+    followedStore(clientOf([follower.url], { auth: 'bo:old' }), '/services', SILENT),
     SILENT,
   )
   onTestFinished(() => server.close())

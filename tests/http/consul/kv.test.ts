@@ -14,7 +14,10 @@ import { command, ttl } from '../../support/store-rig.ts'
 async function rig(keys, limits = {}) {
   const member = new FakeMember().upgraded()
   const http = await startHttp(
-    { consul: { keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' }, limits },
+    {
+      consul: { catalog: { onIncomplete: () => {} }, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' },
+      limits,
+    },
     member,
   )
   onTestFinished(() => http.close())

@@ -3,6 +3,7 @@ import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { covers } from '../../../src/http/consul/key-range.ts'
 import { KeyIndexes } from '../../../src/server/catalog/key-indexes.ts'
+import { RangeTable } from '../../../src/server/catalog/range-table.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { cases } from '../../support/search.ts'
 import { command, ttl } from '../../support/store-rig.ts'
@@ -54,6 +55,21 @@ test('nothing has changed since the index of a range, whether it was followed, f
     }),
     { numRuns: cases(150) },
   )
+})
+
+test('a directory that is removed many times in one turn goes through the ranges below it once', async () => {
+  const member = new FakeMember().upgraded()
+  const indexes = new KeyIndexes(member.store)
+  const listener = vi.fn()
+  indexes.listen([prefix('/a/b')], listener)
+  using below = vi.spyOn(RangeTable.prototype, 'below')
+  for (let count = 0; count < 100; count += 1) {
+    member.apply(command.set('/a/x', '1'))
+    member.apply(command.remove('/a', { dir: true, recursive: true }))
+  }
+  await vi.waitFor(() => expect(listener).toHaveBeenCalledOnce())
+  expect(below).toHaveBeenCalledOnce()
+  expect(indexes.indexOf(prefix('/a/b'))).toBe(member.store.storeIndex)
 })
 
 test('a member that was not asked before tells the same index for a directory, even without the history', () => {

@@ -27,7 +27,7 @@ async function fleet(ids, { holdMs = 100_000, everyS = 10, hasRecords = true } =
     write: (command, done) => done(apply(command)),
   }
   const newWatch = (freshness = { ageMs: 0, wasConfirmed: true }) =>
-    new MassExpiry({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness })
+    new MassExpiry({ replica, holdMs, log: SILENT, clock: { wallMs: Date.now }, freshness, leasesMax: 1e6 })
   const names = (path) => [...(store.tree.find(path)?.children.keys() ?? [])].sort()
   const rig = {
     ...{ apply, set, store, replica, newWatch, watch: newWatch(), renewing: ids, singles: [] },
@@ -317,4 +317,26 @@ test('a large fleet is looked at more seldom, but in time to hold a service with
   expect(await restMs()).toBe(500)
   register('quick', 2, 3)
   expect(await restMs()).toBe(375)
+})
+
+test('a service with more instances than may be watched is left out, with a warning', async () => {
+  const rig = await fleet(FIVE)
+  const onIncomplete = vi.fn()
+  const freshness = { ageMs: 0, wasConfirmed: true }
+  rig.watch = new MassExpiry({ replica: rig.replica, holdMs: 0, log: SILENT, freshness, leasesMax: 4, onIncomplete })
+  rig.renewing = []
+  await rig.pass(20)
+  expect([rig.alarm(), onIncomplete.mock.calls.length]).toEqual([undefined, 20])
+})
+
+test('long records are read in several looks, and nothing is judged before the last', async () => {
+  const rig = await fleet(FIVE, { holdMs: 0 })
+  const text = 'x'.repeat(60_000)
+  const value = renderRecord(makeInstance({ name: 'big', id: '1', host: 'h', port: 80, ttl: 30, since: '2026', text }))
+  for (let n = 0; n < 300; n += 1) rig.set(`/services/big/${n}`, value)
+  await rig.pass(25)
+  rig.watch = rig.newWatch()
+  const overdue = []
+  for (let look = 0; look < 3; look += 1) overdue.push(await rig.watch.look().then(() => rig.watch.totals.overdue))
+  expect(overdue).toEqual([0, 0, 300])
 })

@@ -50,7 +50,7 @@ function isShownAs(truth: ReturnType<typeof truthOf>[number], shown: ServiceInst
 }
 
 function catalogOf(member: FakeMember): MemberCatalog {
-  const catalog = new MemberCatalog(member.store)
+  const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} })
   onTestFinished(() => catalog.drop())
   return catalog
 }
@@ -83,7 +83,9 @@ test('whenever it is built or asked, it shows the keys, and nothing has changed 
             truthOf(member, name).filter((truth, id) => !isShownAs(truth, shown[id])),
             name,
           ).toEqual([])
-          expect(catalog.service(name)?.tags ?? []).toEqual([...new Set(instances.flatMap(({ tags }) => tags))].sort())
+          expect([...(catalog.service(name)?.tags ?? [])].sort()).toEqual(
+            [...new Set(instances.flatMap(({ tags }) => tags))].sort(),
+          )
           for (const index of [catalog.indexOf(name), catalog.index]) {
             expect(index, name).toBeGreaterThanOrEqual(changedAt.get(name) ?? 1)
             expect(index, name).toBeLessThanOrEqual(member.storeIndex)
@@ -143,6 +145,21 @@ test('a snapshot replaces it, and its listeners hear that', async () => {
   expect(Array.from(catalog.services(), ({ name, size }) => [name, size])).toEqual([['new', 3]])
   expect(heard.mock.calls).toEqual([[undefined]])
   expect(catalog.indexOf('new')).toBe(other.storeIndex)
+})
+
+test('neither the delete of many services nor their list goes through the tree for each', async () => {
+  const member = new FakeMember()
+  for (let n = 0; n < 20; n += 1) member.apply(set(`/services/top/s${n}/a/a/1`, 'h:1'))
+  const catalog = catalogOf(member)
+  await catalog.current()
+  const find = vi.spyOn(member.store.tree, 'find')
+  expect([...catalog.services()]).toHaveLength(20)
+  expect(find).not.toHaveBeenCalled()
+  const get = vi.spyOn(member.store.tree.find('/services/top').children, 'get')
+  member.apply(remove('/services/top'))
+  expect(get).not.toHaveBeenCalled()
+  await catalog.current()
+  expect([...catalog.services()]).toEqual([])
 })
 
 test('the store has no observer until somebody asks, and none once nobody does', async () => {

@@ -63,6 +63,19 @@ test('a burst goes on a few writes at a time, and fills the store to within one 
   expect(rig.store.tree.bytes - 1024 * KIB).toBeLessThan(5 * KIB)
 })
 
+test('users count as growth: a full store takes 4 MiB more of them, and every revocation', () => {
+  const { rig, answers, write, burst, answerAll } = gated()
+  const put = (key, value) => {
+    write({ kind: 'auth', prevAuthIndex: rig.store.auth.index, puts: [{ key, value }] })
+    answerAll()
+  }
+  burst(242)
+  answerAll()
+  for (let at = 0; at < 20; at += 1) put(`users/${at}`, 'x'.repeat(250 * KIB))
+  put('users/0', undefined)
+  expect(answers).toEqual({ applied: 242 + 16 + 1, MUSTER_NO_MEMORY: 4 })
+})
+
 test('a delete does not wait behind the line', () => {
   const { waiting, write, burst } = gated()
   burst(100)

@@ -17,7 +17,7 @@ const PLACE = { prefix: '/services', domain: '', exposedPort: 0 }
 const NONE = { passing: 0, warning: 0, critical: 0, draining: 0 }
 
 function countsOf({ store }: FakeMember): ServiceCounts {
-  return new ServiceCounts(new MemberCatalog(store), store.auth)
+  return new ServiceCounts(new MemberCatalog(store, { spareBytes: 2 ** 20, onIncomplete: () => {} }), store.auth)
 }
 
 function put(member: FakeMember, path: string, value: string): void {
@@ -95,7 +95,7 @@ test('a member tells of its version, disk, history, watches and services, whatev
     ...{ clusterId: 'c', version: '1.2.3', store: member.store, directory, data, tls },
     ...{ space: { boundBytes: 1e9, stage: 'low' }, time: { aheadMs: -3_600_000 } },
     ...{ freshness: { ageMs: 0 }, massExpiry: { totals: { overdue: 0, unconfirmed: 0, services: 0 } } },
-    catalog: new MemberCatalog(member.store),
+    catalog: new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} }),
     memory: { memoryBytes: 2e9, limitBytes: 5e8, stage: 'full' },
   })
   const text = await eventually('the size of the disk', async () => {

@@ -44,6 +44,7 @@ export class SimStore extends FakeMember {
   #clockAheadMs = this.elapsedMs
   readonly #massExpiry = new MassExpiry({
     ...{ holdMs: 900_000, log: SILENT, clock: { wallMs: Date.now }, freshness: { ageMs: 0, wasConfirmed: true } },
+    leasesMax: Number.POSITIVE_INFINITY,
     replica: {
       ...{ store: this.store, alarms: new Alarms(SILENT), roleView: { role: 'leader' } },
       clockNowMs: () => this.clockNowMs(),

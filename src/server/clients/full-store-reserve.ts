@@ -1,5 +1,6 @@
 /**
- * The room that a full store keeps for registrations. An instance that fails a check loses its address, and must be able to get it back.
+ * The room that a full store keeps for registrations, and for users, roles and tokens. An instance that fails a check loses its address, and
+ * must be able to get it back. An operator must be able to replace a token.
  *
  * Owns: which writes may use it, and how much is left.
  */
@@ -8,10 +9,12 @@ import type { Command } from '../../store/commands/command.ts'
 
 /** By so much the store may grow after it was found full: some 10,000 addresses. Disk and memory both keep far more free. */
 const RESERVE_BYTES = 2 * 1024 * 1024
+/** Registrations cannot use up the room for access, which reaches twice as far. */
+const ACCESS_RESERVE_BYTES = 2 * RESERVE_BYTES
 /** The layouts whose values are neither addresses nor records. */
 const PROXY_KEYS = /^\/(?:(?:traefik|vulcand)\/backends\/[^/]+\/servers\/|backends\/[^/]+\/port$)/
 
-export class RegistrationReserve {
+export class FullStoreReserve {
   /** The size of the store when it was found full. */
   #fullBytes: number | undefined
   #pendingBytes = 0
@@ -19,8 +22,10 @@ export class RegistrationReserve {
   /** Whether a write that was refused for lack of room may go all the same. If so, `release` is due when it is answered. */
   take(command: Command, bytes: number, storeBytes: number): boolean {
     this.#fullBytes ??= storeBytes
-    if (storeBytes + this.#pendingBytes + bytes > this.#fullBytes + RESERVE_BYTES || !isRegistration(command))
-      return false
+    const isAccess = command.kind === 'auth' || command.kind === 'access'
+    const leftBytes =
+      this.#fullBytes + (isAccess ? ACCESS_RESERVE_BYTES : RESERVE_BYTES) - storeBytes - this.#pendingBytes
+    if (bytes > leftBytes || !(isAccess || isRegistration(command))) return false
     this.#pendingBytes += bytes
     return true
   }

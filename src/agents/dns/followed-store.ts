@@ -1,0 +1,47 @@
+/** The store of `muster dns`: copies of the services and of `/skydns`, which a client keeps current. */
+import type { ClusterClient } from '../../client/cluster-client.ts'
+import type { AgentLog } from '../log.ts'
+import type { StateCache } from '../state-cache.ts'
+import type { DnsStore, SkydnsSource } from './dns-store.ts'
+import { FollowedServices } from './followed-services.ts'
+import { HiddenDirectories } from './hidden.ts'
+import { SKYDNS } from './skydns.ts'
+import { type Changes, Subtree } from './subtree.ts'
+
+/** Directories below `/skydns` that are hidden and were asked for. */
+const HIDDEN_MAX = 1_000
+
+/** @param prefix The directory of the services. */
+export function followedStore(client: ClusterClient, prefix: string, log: AgentLog, cache?: StateCache): DnsStore {
+  const openSkydns = (signal: AbortSignal, onChange: () => void): SkydnsSource => {
+    const hidden = new HiddenDirectories({ client, signal, cache, onChange, keptMax: HIDDEN_MAX })
+    const above = new HiddenDirectories({ client, signal, cache, onChange, keptMax: HIDDEN_MAX, isShallow: true })
+    const changed = (changes: Changes | undefined): void => {
+      // The right to read may be gone.
+      if (changes === undefined) for (const each of [hidden, above]) each.clear()
+      onChange()
+    }
+    const subtree = new Subtree(SKYDNS, { client, log, cache, signal, onChange: changed, isOptional: true })
+    return {
+      hidden,
+      above,
+      done: subtree.done,
+      get top() {
+        return subtree.top
+      },
+      get index() {
+        return subtree.isKnown ? subtree.highestIndex : undefined
+      },
+    }
+  }
+  let hasWarned = false
+  return {
+    openSkydns,
+    openServices: (signal, onChange) => new FollowedServices(prefix, { client, log, cache, signal }, onChange),
+    onTooManyServices: () => {
+      if (!hasWarned)
+        log.warn({ prefix }, 'there are too many services, so some have no names: remove those that are not in use')
+      hasWarned = true
+    },
+  }
+}
