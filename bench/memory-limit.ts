@@ -7,21 +7,22 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import process from 'node:process'
-import { runMemoryTrial, SHAPES } from '../tests/support/memory-trial.ts'
+import { SHAPES } from '../tests/support/key-shapes.ts'
+import { runMemoryTrial } from '../tests/support/memory-trial.ts'
 
 const MIB = 2 ** 20
 const [memory = '1024', ...wanted] = process.argv.slice(2)
 
 console.log(
-  '| Shape | Keys | Store, MiB | Peak while filling | with a snapshot | at a restart |\n|---|---:|---:|---:|---:|---:|',
+  '| Shape | Keys | Store, MiB | Peak while filling | on every route | with a snapshot | at a restart | Lost terms |\n|---|---:|---:|---:|---:|---:|---:|---:|',
 )
 for (const [name, shape] of Object.entries(SHAPES)) {
   if (wanted.length > 0 && !wanted.includes(name)) continue
   const folder = await mkdtemp(join(tmpdir(), 'muster-bench-'))
   try {
-    const { keys, storeBytes, peakBytes } = await runMemoryTrial(folder, Number(memory) * MIB, shape)
-    const sizes = [storeBytes, peakBytes.fill, peakBytes.snapshot, peakBytes.restart]
-    console.log(`| ${[name, keys, ...sizes.map((bytes) => Math.round(bytes / MIB))].join(' | ')} |`)
+    const { keys, storeBytes, peakBytes, lostTerms } = await runMemoryTrial(folder, Number(memory) * MIB, shape)
+    const sizes = [storeBytes, peakBytes.fill, peakBytes.routes, peakBytes.snapshot, peakBytes.restart]
+    console.log(`| ${[name, keys, ...sizes.map((bytes) => Math.round(bytes / MIB)), lostTerms].join(' | ')} |`)
   } finally {
     await rm(folder, { recursive: true, force: true })
   }

@@ -1,50 +1,55 @@
 /**
- * The worst that can happen to the memory of three members: filled from all sides at once, then a snapshot onto a full store, then a restart.
+ * The worst that can happen to the memory of three members: filled from all sides at once, then asked on every route, then a snapshot onto a full
+ * store, then a restart.
  *
  * Owns: the steps and what they measure. A step that fails throws. `tests/e2e/process/memory.test.ts` runs it small, `bench/memory-limit.ts` at full size.
  */
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
-import { finished } from 'node:stream/promises'
 import { Agent, request } from 'undici'
-import { HEAP_PERCENT } from '../../src/platform/supervisor/memory-limit.ts'
 import { memorySharesOf } from '../../src/server/health/memory-rules.ts'
 import { eventually } from './eventually.ts'
+import { visitEveryRoute } from './every-route.ts'
+import { freePort } from './free-port.ts'
+import { AS_ROOT, type Shape, type Write } from './key-shapes.ts'
 import { MemberProcess, planMembers } from './member-process.ts'
 
-const MIB = 2 ** 20
-const WRITERS = 96
 const STEP_MS_MAX = 300_000
 const SAMPLE_MS = 20
 const BALLAST = 'x'.repeat(100_000)
-
-export interface Shape {
-  path(n: number): string
-  readonly value: string
-}
-
-export const SHAPES = {
-  '100 bytes': { path: (n) => `/k/${n}`, value: 'x'.repeat(100) },
-  '100 KB': { path: (n) => `/k/${n}`, value: 'x'.repeat(100_000) },
-  '2 MB': { path: (n) => `/k/${n}`, value: 'x'.repeat(2_000_000) },
-  deep: { path: (n) => `/k/${n}${'/abcdefghijklmno'.repeat(249)}`, value: 'x' },
-} as const satisfies Record<string, Shape>
 
 export interface TrialResult {
   readonly keys: number
   readonly storeBytes: number
   readonly limitBytes: number
   /** The most that any member took in each step, without pages of files, which the system can take back. */
-  readonly peakBytes: Readonly<Record<'fill' | 'snapshot' | 'restart', number>>
+  readonly peakBytes: Readonly<Record<'fill' | 'routes' | 'snapshot' | 'restart', number>>
+  /** Elections that nobody caused by ending the leader. */
+  readonly lostTerms: number
   /** What the members logged. */
   readonly outputs: readonly string[]
 }
 
-/** Members get the heap that they would give themselves with so much memory, and take their limits from that. */
-export async function runMemoryTrial(folder: string, memoryBytes: number, shape: Shape): Promise<TrialResult> {
-  const nodeArgs = [`--max-old-space-size=${Math.ceil((memoryBytes * HEAP_PERCENT) / 100 / MIB)}`]
+/** Members size their heap and their limits for so much memory, as they do in a container. */
+export async function runMemoryTrial(
+  folder: string,
+  memoryBytes: number,
+  shape: Shape,
+  args: readonly string[] = [],
+): Promise<TrialResult> {
   const specs = await planMembers(['m1', 'm2', 'm3'], folder)
-  const trial = new Trial(specs.map((spec) => new MemberProcess({ ...spec, nodeArgs })))
+  const dnsPorts = [await freePort(), await freePort(), await freePort()]
+  const argsOf = (at: number) => [
+    `--listen-dns=127.0.0.1:${dnsPorts[at]}`,
+    '--dns-domain=muster,skydns.local',
+    '--legacy-endpoints',
+    `--memory-limit-bytes=${memoryBytes}`,
+    ...args,
+  ]
+  const trial = new Trial(
+    specs.map((spec, at) => new MemberProcess({ ...spec, args: argsOf(at) })),
+    dnsPorts,
+  )
   const sampling = setInterval(() => trial.sample(), SAMPLE_MS)
   try {
     return await trial.run(memoryBytes, shape)
@@ -60,31 +65,37 @@ export async function runMemoryTrial(folder: string, memoryBytes: number, shape:
 class Trial {
   readonly members: readonly MemberProcess[]
   readonly #agent = new Agent()
+  readonly #dnsPorts: readonly number[]
   #peakBytes = 0
 
-  constructor(members: readonly MemberProcess[]) {
+  constructor(members: readonly MemberProcess[], dnsPorts: readonly number[]) {
+    this.#dnsPorts = dnsPorts
     this.members = members
   }
 
   async run(memoryBytes: number, shape: Shape): Promise<TrialResult> {
-    const [first, , last] = this.members as readonly [MemberProcess, MemberProcess, MemberProcess]
+    const [first] = this.members as readonly [MemberProcess]
     await this.#start()
     await this.#untilWritten(first, '/ballast', BALLAST)
+    const firstTerm = await this.#term()
     const keys = await this.#fill(shape)
+    const fill = this.#takePeak()
+    const leader = await this.#visitLeader()
+    const last = this.members.findLast((member) => member !== leader) as MemberProcess
     const digest = await this.#untilEqual()
-    await this.#list(first)
     const storeBytes = await this.#metric(first, 'muster_store_memory_bytes')
     const limitBytes = await this.#metric(first, 'muster_store_memory_limit_bytes')
-    const fill = this.#takePeak()
+    const routes = this.#takePeak()
 
     await last.kill()
     // More than the log keeps for anybody.
     const writes = Math.ceil((5 * memorySharesOf(memoryBytes).log) / BALLAST.length)
-    for (let count = 0; count < writes; count += 1) await this.#untilWritten(first, '/ballast', BALLAST)
+    for (let count = 0; count < writes; count += 1) await this.#untilWritten(leader, '/ballast', BALLAST)
     await this.#start()
     await eventually('a snapshot', () => last.output.includes('installed a snapshot'), STEP_MS_MAX)
     const before = await this.#untilEqual()
     assert.notEqual(before, digest)
+    let lostTerms = (await this.#term()) - firstTerm
     await Promise.all(this.members.map((member) => member.kill()))
     const snapshot = this.#takePeak()
 
@@ -92,10 +103,14 @@ class Trial {
     await this.#untilEqual()
     assert.equal(await this.#metric(last, 'muster_store_memory_bytes'), storeBytes)
     assert.match(await this.#ask(last, 'PUT', '/v2/keys/more', 'x'), /more memory/)
-    assert.match(await this.#ask(last, 'DELETE', '/v2/keys/k?recursive=true'), /^200 /)
+    const restartedTerm = await this.#term()
+    await this.#visitLeader()
+    for (const top of ['k', 'services', 'skydns'])
+      assert.match(await this.#ask(last, 'DELETE', `/v2/keys/${top}?recursive=true`), /^(200|404) /)
     for (const member of this.members) await this.#untilWritten(member, `/more/${member.name}`, 'x')
-    const peakBytes = { fill, snapshot, restart: this.#takePeak() }
-    return { keys, storeBytes, limitBytes, peakBytes, outputs: this.members.map(({ output }) => output) }
+    lostTerms += (await this.#term()) - restartedTerm
+    const peakBytes = { fill, routes, snapshot, restart: this.#takePeak() }
+    return { keys, storeBytes, limitBytes, peakBytes, lostTerms, outputs: this.members.map(({ output }) => output) }
   }
 
   sample(): void {
@@ -115,27 +130,49 @@ class Trial {
   }
 
   /** Writes until the store is full. Writes that timed out can cause a refusal before that. */
-  async #fill({ path, value }: Shape): Promise<number> {
+  async #fill({ write, first = [], writers }: Shape): Promise<number> {
+    const [one] = this.members as readonly [MemberProcess]
+    for (const series of first)
+      for (let n = 0; n < series.count; n += 1) {
+        const answer = await this.#send(one, series.write(n))
+        if (/^413 /.test(answer)) break
+        assert.match(answer, /^20[01] /)
+      }
     let next = 0
     let stored = 0
-    const write = async (member: MemberProcess): Promise<void> => {
+    const work = async (member: MemberProcess): Promise<void> => {
       for (;;) {
-        const answer = await this.#ask(member, 'PUT', `/v2/keys${path(next++)}?noValueOnSuccess=true`, value)
-        if (answer.startsWith('201 ')) stored += 1
+        const request = write(next++)
+        const answer = await this.#send(member, request)
+        if (/^20[01] /.test(answer)) stored += request.keys ?? 1
         else if (answer.includes('no space')) return
         else assert.match(answer, /^500 /)
       }
     }
     const { members } = this
-    do await Promise.all(Array.from({ length: WRITERS }, (_, at) => write(members[at % 3] as MemberProcess)))
-    while ((await this.#metric(members[0] as MemberProcess, 'muster_memory_stage')) < 2)
+    do await Promise.all(Array.from({ length: writers }, (_, at) => work(members[at % 3] as MemberProcess)))
+    while ((await this.#metric(one, 'muster_memory_stage')) < 2)
     return stored
   }
 
-  async #list({ url }: MemberProcess): Promise<void> {
-    const answer = await request(`${url}/v2/keys/k?recursive=true&sorted=true`, { dispatcher: this.#agent })
-    assert.equal(answer.statusCode, 200)
-    await finished(answer.body.resume())
+  /** The leader, so that a stall would cost a term. */
+  async #visitLeader(): Promise<MemberProcess> {
+    const leads = (member: MemberProcess) => this.#metric(member, 'etcd_server_is_leader')
+    const leader = await eventually('a leader', async () => {
+      const flags = await Promise.all(this.members.map(leads))
+      return this.members[flags.indexOf(1)]
+    })
+    await visitEveryRoute(leader.url, this.#dnsPorts[this.members.indexOf(leader)] as number, this.#agent)
+    return leader
+  }
+
+  async #term(): Promise<number> {
+    const terms = this.members.map(async ({ url }) => {
+      const { headers, body } = await request(`${url}/v2/keys/ballast?quorum=true`, { dispatcher: this.#agent })
+      await body.dump()
+      return Number(headers['x-raft-term'])
+    })
+    return Math.max(...(await Promise.all(terms)))
   }
 
   async #start(): Promise<void> {
@@ -153,8 +190,10 @@ class Trial {
     const digestOf = async (member: MemberProcess): Promise<string | undefined> =>
       /"digest":"([^"]+)"/.exec(await this.#ask(member, 'GET', '/muster/v1/status?digest=true'))?.[1]
     const common = async (): Promise<string | false> => {
-      const [first, ...others] = await Promise.all(this.members.map(digestOf))
-      return first !== undefined && others.every((other) => other === first) && first
+      // One after the other, since the members share the cores of one machine.
+      const digests = new Set<string | undefined>()
+      for (const member of this.members) digests.add(await digestOf(member))
+      return digests.size === 1 && ([...digests][0] ?? false)
     }
     return eventually('equal digests', common, STEP_MS_MAX)
   }
@@ -165,9 +204,14 @@ class Trial {
     return Number(value)
   }
 
-  async #ask({ url }: MemberProcess, method: string, path: string, value?: string): Promise<string> {
-    const form = { body: `value=${value}`, headers: { 'content-type': 'application/x-www-form-urlencoded' } }
-    const answer = await request(url + path, { method, dispatcher: this.#agent, ...(value !== undefined && form) })
+  #ask(member: MemberProcess, method: string, path: string, value?: string): Promise<string> {
+    return this.#send(member, { method, path, body: value === undefined ? undefined : `value=${value}` })
+  }
+
+  async #send({ url }: MemberProcess, { method, path, body }: Write): Promise<string> {
+    const type = body?.startsWith('{') ? 'application/json' : 'application/x-www-form-urlencoded'
+    const headers = { 'content-type': type, authorization: AS_ROOT }
+    const answer = await request(url + path, { method, body, headers, dispatcher: this.#agent })
     return `${answer.statusCode} ${await answer.body.text()}`
   }
 

@@ -2,17 +2,26 @@
 
 import { expect, test } from 'vitest'
 import { startCluster } from '../../support/cluster.ts'
-import { runMemoryTrial, SHAPES } from '../../support/memory-trial.ts'
+import { SHAPES } from '../../support/key-shapes.ts'
+import { runMemoryTrial } from '../../support/memory-trial.ts'
 import { scratchDir } from '../../support/scratch.ts'
 import { sized } from '../../support/search.ts'
 
 const MEMORY_BYTES = 200 * 2 ** 20
 
-test.for(sized<(keyof typeof SHAPES)[]>(['deep'], ['100 KB', 'deep']))(
-  'members that are flooded with keys (%s) warn, refuse, take a snapshot, restart, and go on after a delete',
+test.for(['100 KB', 'deep', 'mixed'].slice(sized(1, 0)))(
+  'members that are flooded with keys (%s) warn, refuse, answer on every route, take a snapshot, restart, and go on after a delete',
   { timeout: 300_000 },
   async (shape) => {
-    const { storeBytes, limitBytes, outputs } = await runMemoryTrial(await scratchDir(), MEMORY_BYTES, SHAPES[shape])
+    // Other tests share the cores. `memory.long.test.ts` has the default timeout.
+    const args = ['--election-timeout=5000']
+    const { storeBytes, limitBytes, lostTerms, outputs } = await runMemoryTrial(
+      await scratchDir(),
+      MEMORY_BYTES,
+      SHAPES[shape],
+      args,
+    )
+    expect(lostTerms).toBe(0)
     expect(storeBytes / limitBytes).toBeGreaterThanOrEqual(1)
     expect(storeBytes / limitBytes).toBeLessThan(1.2)
     for (const output of outputs) expect(output).toMatch(/MUSTER_LOW_MEMORY.*MUSTER_NO_SPACE/s)
