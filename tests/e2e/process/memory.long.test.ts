@@ -1,4 +1,5 @@
 /** The sizing rule at 512 MiB, with the worst keys of each kind. */
+import { availableParallelism } from 'node:os'
 import { expect, test } from 'vitest'
 import { SHAPES } from '../../support/key-shapes.ts'
 import { runMemoryTrial } from '../../support/memory-trial.ts'
@@ -10,7 +11,9 @@ test.for(Object.keys(SHAPES).filter((name) => name !== '2 MB'))(
   'members that are full of %s stay within their memory, and lose no term',
   { timeout: 900_000 },
   async (shape) => {
-    const { peakBytes, lostTerms } = await runMemoryTrial(await scratchDir(), MEMORY_BYTES, SHAPES[shape])
+    // As capacity.md advises for so many directories.
+    const args = shape === 'directories' && availableParallelism() < 4 ? ['--election-timeout=2000'] : []
+    const { peakBytes, lostTerms } = await runMemoryTrial(await scratchDir(), MEMORY_BYTES, SHAPES[shape], args)
     expect(Math.max(...Object.values(peakBytes))).toBeLessThan(MEMORY_BYTES)
     expect(lostTerms).toBe(0)
   },
