@@ -228,11 +228,6 @@ export class StateMachine {
     return this.#tree.changedBytes
   }
 
-  /** The part of that which went. */
-  get removedBytes(): number {
-    return this.#tree.removedBytes
-  }
-
   /** What removed directories held is still being swept. A cut or an image would have to do all of that in one step. */
   get sweeping(): boolean {
     return this.#tree.hasOrphans

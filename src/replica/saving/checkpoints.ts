@@ -111,7 +111,7 @@ export class Checkpoints {
    * Otherwise one short delete would hold up every member until its last checkpoint is written.
    */
   isOverdue(store: StateMachine): boolean {
-    return this.#load(store.unsavedBytes - store.removedBytes) >= OVERDUE
+    return this.#load(store.unsavedBytes - store.tree.removedBytes) >= OVERDUE
   }
 
   #load(nodeBytes: number): number {

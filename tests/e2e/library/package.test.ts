@@ -103,6 +103,7 @@ test('the client loads nothing of the server, and of packages only undici', asyn
     'alarm',
     'coded-error',
     'text-file',
+    'heap-share',
     'host-names',
     'subnet',
   ].map((name) => `platform/${name}.js`)
