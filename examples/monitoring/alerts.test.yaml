@@ -530,9 +530,12 @@ tests:
     interval: 1m
     input_series:
       - series: 'muster_alarm{job="muster", instance="m1", code="MUSTER_VIEW_INCOMPLETE"}'
-        values: "1x20"
+        values: "0x5 1x5"
     alert_rule_test:
-      - eval_time: 1m
+      - eval_time: 4m
+        alertname: MusterViewIncomplete
+        exp_alerts: []
+      - eval_time: 9m
         alertname: MusterViewIncomplete
         exp_alerts:
           - exp_labels: { job: muster, instance: m1, code: MUSTER_VIEW_INCOMPLETE, severity: warning }
