@@ -27,7 +27,11 @@ test('the limits on answers, views and comparisons shrink with the heap', async 
   await fill('/longer', 30, long)
   const file = join(await scratchDir(), 'a.env')
   await writeFile(file, 'A=1\n')
-  const start = (...words) => startChild(NODE, [...SMALL_HEAP, MUSTER, '--endpoints', urls[0], ...words])
+  const start = (...words) => {
+    const child = startChild(NODE, [...SMALL_HEAP, MUSTER, '--endpoints', urls[0], ...words])
+    child.mayFail()
+    return child
+  }
 
   await start('ls', '/longer').untilOutput(/the answer to GET .* is too large/)
   await start('apply', file, '--prefix', '/many', '--dry-run').untilOutput(/below \/many is more than 50000 keys/)

@@ -9,7 +9,7 @@ import { sized } from '../../support/search.ts'
 
 const MEMORY_BYTES = 200 * 2 ** 20
 
-test.for(['100 KB', 'deep', 'mixed'].slice(sized(1, 0)))(
+test.for(['100 KB', 'deep', 'mixed'].slice(sized(2, 0)))(
   'members that are flooded with keys (%s) warn, refuse, answer on every route, take a snapshot, restart, and go on after a delete',
   { timeout: 300_000 },
   async (shape) => {
