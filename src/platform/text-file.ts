@@ -1,7 +1,8 @@
 /**
  * Text as people and their programs save it.
  *
- * Owns: that no file is read whole without a limit, not a pipe or a device either. From bytes to text, whichever encoding the file names itself, and the sentence where it names none that fits. Text that is not
+ * Owns: that no file is read whole without a limit, not a pipe or a device either.
+ * From bytes to text, whichever encoding the file names itself, and the sentence where it names none that fits. Text that is not
  * what its author wrote is never handed on.
  */
 import { closeSync, createReadStream, fstatSync, openSync, readSync } from 'node:fs'

@@ -43,7 +43,7 @@ export class TextBuilder {
     this.#pieces = []
   }
 
-  /** Ends the work. Whoever keeps the text holds it from here on. */
+  /** Frees the text's bytes in the budget. A caller that keeps the text must hold them again. */
   finish(): string {
     this.#budget.freeBytes(CHAR_BYTES * this.#chars)
     const pieces = this.#joined.length === 0 ? this.#pieces : [...this.#joined, ...this.#pieces]
