@@ -8,13 +8,13 @@ import { quoted } from './commands.ts'
 import { eventually } from './eventually.ts'
 import { freePort } from './free-port.ts'
 import { openShell } from './page-shell.ts'
-import { releasedServer } from './release.ts'
+import { releasedProgram } from './release.ts'
 
 const DESCRIPTION = 'muster-cluster/admin/cluster.yaml'
 
-/** A command of an earlier release, for a shell. */
-export async function released(program, version = '1.2.0') {
-  return `${quoted(NODE)} ${quoted((await releasedServer(version)).replace('musterd.ts', `${program}.ts`))}`
+/** A command of a release, for a shell. */
+export async function released(program, commit = undefined) {
+  return quoted(NODE, await releasedProgram(program, commit))
 }
 
 export async function stop(member) {

@@ -1,30 +1,32 @@
-/** The server of an earlier release, from the history of this repository. It runs on today's dependencies. */
+/** The commands of a release, from the history of this repository, on the dependencies of its own lock file. */
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { rename, symlink } from 'node:fs/promises'
+import { rename } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { ROOT } from './child.ts'
 import { scratchDir } from './scratch.ts'
 
-const COMMITS = { '1.0.0': '801d593', '1.1.0': '5aa6529', '1.2.0': '820ee64', '1.3.0': '377f425' } as const
+/** 1.3.0, which members and agents of this checkout work beside. */
+const LAST_RELEASE = '377f4251'
 const run = promisify(execFile)
 
-/** Its `musterd`. Fails in a clone without history. */
-export async function releasedServer(version: keyof typeof COMMITS): Promise<string> {
+/** The entry point of `muster` or `musterd`. Fails in a clone without history. */
+export async function releasedProgram(program: 'muster' | 'musterd', commit = LAST_RELEASE): Promise<string> {
   // One folder for the whole run (before-run.ts removes it), because Node.js finds compiled code by the path of its source.
-  const folder = join(tmpdir(), `release-${version}`)
-  if (!existsSync(folder)) await unpack(COMMITS[version], folder)
-  return join(folder, 'bin', 'musterd.ts')
+  const folder = join(tmpdir(), `release-${commit}`)
+  if (!existsSync(folder)) await install(commit, folder)
+  return join(folder, 'bin', `${program}.ts`)
 }
 
-async function unpack(commit: string, target: string): Promise<void> {
+async function install(commit: string, target: string): Promise<void> {
   const folder = await scratchDir()
   const archive = join(folder, 'sources.tar')
-  await run('git', ['-C', ROOT, 'archive', '--output', archive, commit, 'bin', 'src', 'package.json'])
+  const paths = ['bin', 'src', 'package.json', 'package-lock.json']
+  await run('git', ['-C', ROOT, 'archive', '--output', archive, commit, ...paths])
   await run('tar', ['-C', folder, '-xf', archive])
-  await symlink(join(ROOT, 'node_modules'), join(folder, 'node_modules'))
+  await run('npm', ['ci', '--omit=dev', '--ignore-scripts', '--prefer-offline', '--no-audit'], { cwd: folder })
   await rename(folder, target).catch((error) => {
     // Another worker may have been faster.
     if (!existsSync(target)) throw error

@@ -1,4 +1,4 @@
-/** A running cluster from `muster init` of an earlier release, with TLS and tokens. Each member can change its release. */
+/** A running cluster from `muster init` of the last release, with TLS and tokens. Each member can change its release. */
 import { onTestFailed } from 'vitest'
 import { eventually } from './eventually.ts'
 import { initCluster, released, stop } from './init-cluster.ts'
@@ -7,8 +7,8 @@ import { initCluster, released, stop } from './init-cluster.ts'
 export const NEW = { muster: 'muster', musterd: 'musterd' }
 
 /** @param prepare Runs for each member when the folders are written, before any starts. */
-export async function startReleasedCluster(names = ['a', 'b', 'c'], prepare = undefined, version = '1.2.0') {
-  const old = { muster: await released('muster', version), musterd: await released('musterd', version) }
+export async function startReleasedCluster(names = ['a', 'b', 'c'], prepare = undefined, commit = undefined) {
+  const old = { muster: await released('muster', commit), musterd: await released('musterd', commit) }
   const site = await initCluster(names, old.muster)
   const members = new Map()
   const start = (line) => {

@@ -39,7 +39,7 @@ test('a member that hears nothing of a revocation neither writes nor reads for t
 })
 
 test('a cluster of 1.3.0 with TLS and tokens fails no write while it is upgraded', { timeout: 240_000 }, async () => {
-  const site = await startReleasedCluster(undefined, undefined, '1.3.0')
+  const site = await startReleasedCluster()
   const { old, members, restart, run } = site
   await site.healthy()
   const endWrites = keepWriting(site.connect(), '/writes')

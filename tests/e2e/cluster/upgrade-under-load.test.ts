@@ -1,4 +1,4 @@
-/** A whole system of release 1.2.0 is upgraded one process at a time, while it serves requests, takes writes and rolls out changes. */
+/** A whole system of release 1.3.0 is upgraded one process at a time, while it serves requests, takes writes and rolls out changes. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import process from 'node:process'
@@ -55,18 +55,13 @@ async function startEdge({ old, run, path, read, start }) {
   return { url: `http://${address}`, upgrade }
 }
 
-/** 1.2.0 has no `muster run`. Its manual nests two agents instead. */
-function copyLine(release, name, port) {
-  const muster = `${release.muster} --connection web.json`
+function copyLine({ muster }, name, port) {
   const listing = `web --host 127.0.0.1 --port ${port} --check /health --check-interval 1s --linger 3s`
-  const turns = `--name ${name} --settle 1s`
-  if (release === NEW) return `${muster} run ${listing} ${turns} -- ${APP}`
-  const env = `${muster} env /config/web --group web ${turns} --check http://127.0.0.1:${port}/health`
-  return `${muster} register ${listing} -- ${env} -- ${APP}`
+  return `${muster} --connection web.json run ${listing} --name ${name} --settle 1s -- ${APP}`
 }
 
 test.runIf(isInstalled('nginx'))(
-  'no request fails and no write is lost during the upgrade from 1.2.0, nor when the members go back',
+  'no request fails and no write is lost during the upgrade from 1.3.0, nor when the members go back',
   { timeout: 480_000 },
   async () => {
     const site = await startReleasedCluster()
@@ -85,7 +80,7 @@ test.runIf(isInstalled('nginx'))(
     }
     const deploy = async (name, release) => {
       const { child, port = await freePort() } = copies.get(name) ?? {}
-      // Only the agent: 1.2.0 keeps its program in its own process group.
+      // Only the agent, so that it deregisters before its program stops.
       if (child !== undefined) process.kill(child.pid, 'SIGTERM')
       await child?.exited
       copies.set(name, { port, child: start(copyLine(release, name, port)) })
@@ -111,22 +106,15 @@ test.runIf(isInstalled('nginx'))(
     const watcher = start(`${old.muster} watch /writes --recursive --forever --after-index ${index}`)
     const endWrites = keepWriting(site.connect(), '/writes')
     const [once, retried] = ['once', 'retried'].map((path) => new SteadyLoad(`${edge.url}/${path}`, 1))
-    /** 1.2.0 restarts a program while it is listed, so its turns in a rollout need a proxy that retries. Nothing else may. */
-    const restartingOldCopies = async (change) => {
-      expect(once.failures).toEqual([])
-      await change()
-      await once.next(3)
-      once.failures.length = 0
-    }
 
     const [first, second, leader] = await site.leaderLast()
     await restart(first, { musterd: `${NEW.musterd} --allow-downgrade` })
     await deploy('z', NEW)
-    await restartingOldCopies(() => badChange(NEW, 'eleven'))
+    await badChange(NEW, 'eleven')
     await restart(second, NEW)
     await deploy('x', NEW)
     await badChange(old, 'twelve')
-    await restartingOldCopies(() => goodChange(NEW, 'welcome'))
+    await goodChange(NEW, 'welcome')
     await restart(leader, NEW)
     await edge.upgrade()
     await deploy('y', NEW)

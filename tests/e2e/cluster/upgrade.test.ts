@@ -1,170 +1,143 @@
-/** Members of earlier releases and of this one work in one cluster, which is protected once all are new. */
-
-import { writeFile } from 'node:fs/promises'
-import { expect, test } from 'vitest'
-import { NODE } from '../../support/child.ts'
+/** Each way that docs/upgrade.md gives to this release, with real members of the earlier ones. */
+import { expect, onTestFinished, test } from 'vitest'
+import { MusterClient } from '../../../src/client/client.ts'
+import { sets } from '../../support/changes-rig.ts'
 import { planThree, REJOIN, type Three, wipe } from '../../support/comebacks.ts'
 import { MUSTERD } from '../../support/commands.ts'
 import { eventually } from '../../support/eventually.ts'
-import { releasedServer } from '../../support/release.ts'
-import { startChild } from '../../support/scratch.ts'
+import { keepWriting } from '../../support/keep-writing.ts'
+import { releasedProgram } from '../../support/release.ts'
 
 const NEW = { program: MUSTERD }
+const RELEASE_1_0_0 = '801d593'
+const RELEASE_1_1_0 = '5aa6529'
+const TRANSACTION = { changes: sets({ '/t/a': '1', '/t/b': '1' }) }
+const FENCED = /features of release 2.0.0 are enabled/
 
-test('a cluster of 1.0.0 is upgraded one member at a time, and then survives lost disks', async () => {
-  const { cluster, members, again, start, put, has, listed } = await planThree({
-    program: await releasedServer('1.0.0'),
+function clientOf(...members): MusterClient {
+  const client = new MusterClient({ endpoints: members.map(({ url }) => url), syncMs: 0 })
+  onTestFinished(() => client.close())
+  return client
+}
+
+/** What leaves a cluster of 1.3.0 at each level, with the proof that it is there. */
+const LEVELS = {
+  1: (client) => expect(client.txn(TRANSACTION)).rejects.toThrow('--allow-downgrade'),
+  2: (client) => eventually('a transaction', () => client.txn(TRANSACTION)),
+  3: (client) => eventually('a shared renewal', () => client.renew(['/lease'], { ttl: 600 })),
+}
+
+test.for([1, 2, 3].flatMap((level) => ['first', 'last'].map((order) => [level, order] as const)))(
+  'a cluster of 1.3.0 at level %i fails no write during an upgrade with the leader %s',
+  async ([level, order]) => {
+    const args = level === 1 ? ['--allow-downgrade'] : []
+    const { cluster, members, again, start, listed } = await planThree({
+      program: await releasedProgram('musterd'),
+      args,
+    })
+    await start()
+    const client = clientOf(...members)
+    await client.set('/lease', 'v', { ttl: 600 })
+    await client.set('/gone/key', 'v')
+    await client.delete('/gone/key')
+    await LEVELS[level](client)
+    const before = await listed(members[0])
+    const endWrites = keepWriting(client, '/writes')
+
+    const leader = await cluster.leader()
+    const followers = members.filter((member) => member !== leader)
+    for (const member of order === 'first' ? [leader, ...followers] : [...followers, leader]) {
+      await member.terminate()
+      await again(member, NEW).start()
+      // The first upgraded member enables these, also at those that still run 1.3.0.
+      for (const one of members.map((other) => clientOf(other))) {
+        await one.get('/', { quorum: true })
+        await one.txn(TRANSACTION)
+        expect((await one.renew(['/lease'], { ttl: 600 })).missing).toEqual([])
+      }
+    }
+    await endWrites(3)
+    await cluster.untilEqual()
+    expect(await listed(members[0])).toEqual(before)
+  },
+)
+
+test('a member of either release gets a new seat and a snapshot with history from the other', async () => {
+  const args = [REJOIN, '--snapshot-count', '100']
+  const { cluster, members, again, start } = await planThree({ program: await releasedProgram('musterd'), args })
+  const { client } = cluster
+  const upgraded = again(members[2], NEW)
+  await start()
+  const first = await client.put(upgraded.url, '/past', { value: 'p'.repeat(30_000), ttl: 3600 })
+  for (let batch = 0; batch < 10; batch += 1) {
+    await Promise.all(Array.from({ length: 60 }, (_, at) => client.put(upgraded.url, `/trims/${at}`, { value: 'v' })))
+  }
+  const replace = async (member, changes = {}) => {
+    await wipe(member)
+    const next = again(member, changes)
+    await next.start()
+    await cluster.untilEqual()
+    const past = await client.get(next.url, '/past', { wait: true, waitIndex: first.etcdIndex })
+    expect(past.body?.node?.value).toBe(first.body?.node?.value)
+  }
+  await replace(upgraded)
+  await replace(members[1], NEW)
+  await replace(members[0])
+})
+
+test('--allow-downgrade keeps the way back to 1.3.0 open, also after that member is removed', async () => {
+  const { members, again, start, has } = await planThree()
+  const holding = again(members[1], { args: ['--allow-downgrade'] })
+  await start()
+  await holding.child.untilOutput(/now keeps a downgrade possible/)
+  const client = clientOf(members[0])
+  await client.txn(TRANSACTION)
+  await client.request('PUT', '/v2/auth/users/ann', { body: { user: 'ann', password: 'pw' } })
+  const { member } = await clientOf(holding).status({ endpoint: holding.url })
+  await eventually('the removal', () => client.members.remove(member.id).then(() => true))
+  await holding.child.exited
+
+  await members[2].terminate()
+  const old = again(members[2], { program: await releasedProgram('musterd') })
+  await old.start()
+  expect(await has(old, '/t/a')).toBe(true)
+  await old.terminate()
+  await again(old, NEW).start()
+  expect(members[0].child.stderr).not.toMatch(FENCED)
+  await client.delete('/_muster_allow_downgrade', { recursive: true })
+  await members[0].child.untilOutput(FENCED)
+})
+
+test.for([
+  ['1.0.0', RELEASE_1_0_0],
+  ['1.1.0', RELEASE_1_1_0],
+])('members of %s are refused, and this release starts on their data once all have stopped', async ([, commit]) => {
+  const { cluster, members, again, start, put, has } = await planThree({
+    program: await releasedProgram('musterd', commit),
     args: [REJOIN],
   })
   await start()
-  const ids = (await listed(members[0])).map(({ id }) => id)
-  for (const member of members) {
-    await member.terminate()
-    const upgraded = again(member, NEW)
-    await upgraded.start()
-    await put(upgraded, `/by-${member.name}`)
-    await cluster.untilEqual()
-  }
-  const [a, b, c] = cluster.members as Three
-  expect((await listed(a)).map(({ id }) => id)).toEqual(ids)
+  await put(members[0], '/before')
+  await members[0].terminate()
+  const a = again(members[0], NEW)
+  a.spawn()
+  await a.child.untilOutput(/runs a release before 1.3.0.*stop all members/)
+  await put(members[1], '/meanwhile')
 
+  await Promise.all(members.slice(1).map((member) => member.terminate()))
+  await Promise.all([a.untilReady(), ...members.slice(1).map((member) => again(member, NEW).start())])
+  for (const key of ['/before', '/meanwhile']) expect(await has(a, key), key).toBe(true)
+  await clientOf(a).txn(TRANSACTION)
+
+  // The disks have ids by now, so an emptied one does not count for a majority.
+  const [, b, c] = cluster.members as Three
   await c.terminate()
   await put(a, '/precious')
   await Promise.all([wipe(a), b.kill()])
   a.spawn()
-  await a.child.untilOutput(/waits until it can reach a majority/)
   c.spawn()
   await a.child.untilOutput(/waits to rejoin .*not a majority/)
   b.spawn()
   await Promise.all([a, b, c].map((member) => member.untilReady()))
   for (const member of [a, b, c]) expect(await has(member, '/precious'), member.name).toBe(true)
-
-  await Promise.all([wipe(a), wipe(b), c.kill()])
-  await Promise.all([a.start(), b.start()])
-  c.spawn()
-  await c.child.untilOutput(/holds the data of another cluster/)
-})
-
-test('where one member is new, it and an old one each get a new place from the others', async () => {
-  const { cluster, members, again, start, put, has } = await planThree({
-    program: await releasedServer('1.0.0'),
-    args: [REJOIN],
-  })
-  const [a, b] = members
-  const c = again(members[2], NEW)
-  await start()
-  await put(a, '/k')
-  for (const member of [c, b]) {
-    await wipe(member)
-    await member.start()
-    expect(await has(member, '/k'), member.name).toBe(true)
-  }
-  await cluster.untilEqual()
-})
-
-test('a member of 1.0.0 joins a new cluster, applies what gives disks their seats, is upgraded and goes back', async () => {
-  const { cluster, members, again, start, put, has } = await planThree({ args: [REJOIN] })
-  const [a, b] = members
-  await Promise.all([a.start(), b.start()])
-  const old = again(members[2], { program: await releasedServer('1.0.0') })
-  await start()
-  await put(old, '/k')
-  await wipe(b)
-  await b.start()
-  await cluster.untilEqual()
-  await old.terminate()
-  // Without the flag the cluster, all new by now, would turn transactions on and close the way back.
-  const upgraded = again(old, { ...NEW, args: [REJOIN, '--allow-downgrade'] })
-  await upgraded.start()
-  expect(await has(upgraded, '/k')).toBe(true)
-  await put(upgraded, '/upgraded')
-  await cluster.untilEqual()
-
-  // Its data were migrated. So the way back leads over an empty directory.
-  await upgraded.terminate()
-  const back = again(upgraded, old.spec)
-  back.spawn()
-  await back.child.untilOutput(/its data has format 3, this release knows \d; a newer muster wrote it/)
-  expect((await back.child.exited).code).not.toBe(0)
-  await wipe(back)
-  await back.start()
-  await put(back, '/back')
-  await cluster.untilEqual()
-})
-
-test.for(['new', 'old'] as const)('a member that is %s gets a snapshot with history from the others', async (age) => {
-  const old = { program: await releasedServer('1.0.0') }
-  const [senders, receiver] = age === 'new' ? [old, NEW] : [NEW, old]
-  const { cluster, members, again, start, put } = await planThree({ ...senders, args: ['--snapshot-count', '100'] })
-  const [a] = members
-  const away = again(members[2], receiver)
-  const { client } = cluster
-  await start()
-  await put(a, '/before')
-  await away.terminate()
-  await put(a, '/alone')
-  const first = await client.put(a.url, '/past', { value: 'p'.repeat(30_000), ttl: 3600 })
-  await client.delete(a.url, '/before')
-  for (let batch = 0; batch < 10; batch += 1) {
-    const value = String(batch).repeat(batch % 2 === 0 ? 30_000 : 10)
-    await Promise.all(Array.from({ length: 60 }, (_, at) => client.put(a.url, `/trims/${at}`, { value })))
-  }
-
-  await away.start()
-  await away.child.untilOutput(/installed a snapshot/)
-  await put(away, '/after')
-  await cluster.untilEqual()
-  // What it was sent is on its disk.
-  await away.kill()
-  await away.start()
-  await cluster.untilEqual()
-  const past = await client.get(away.url, '/past', { wait: true, waitIndex: first.etcdIndex })
-  expect(past.body?.node?.value).toBe(first.body?.node?.value)
-  expect(past.body?.node?.modifiedIndex).toBe(first.etcdIndex)
-})
-
-test('a member of 1.1.0 applies a hold, and an agent of 1.1.0 ends it by renewing', async () => {
-  const program = await releasedServer('1.1.0')
-  const { cluster, members, again, start } = await planThree({ args: ['--hold-mass-expiry'] })
-  await Promise.all([members[0].start(), members[1].start()])
-  const old = again(members[2], { program, args: [] })
-  await start()
-  const file = `${cluster.folder}/services.json`
-  await writeFile(file, JSON.stringify({ services: [1, 2, 3].map((port) => ({ name: 'web', host: 'h', port })) }))
-  const words = [program.replace(/d\.ts$/, '.ts'), '--endpoints', old.url, 'register', '--file', file, '--ttl', '9']
-  const agent = startChild(NODE, words, { env: { MUSTER_RUNTIME_DIR: `${cluster.folder}/run` } })
-  const ttls = async () =>
-    (await cluster.client.json(old.url, '/v2/keys/services/web')).node.nodes.map(({ ttl }) =>
-      ttl > 9 ? 'held' : 'usual',
-    )
-  await expect.poll(ttls).toEqual(['usual', 'usual', 'usual'])
-  agent.kill('SIGSTOP')
-  await expect.poll(ttls).toEqual(['held', 'held', 'held'])
-  await cluster.untilEqual()
-  expect(await cluster.client.json(old.url, '/v1/health/service/web?passing')).toHaveLength(3)
-  agent.kill('SIGCONT')
-  await expect.poll(ttls).toEqual(['usual', 'usual', 'usual'])
-})
-
-test('a member of 1.1.0 can come back until the first token, which waits for all members', async () => {
-  const old = { program: await releasedServer('1.1.0') }
-  const { cluster, members, again, start, put } = await planThree()
-  const [a] = members
-  const post = (path, body) => fetch(`${a.url}/muster/v1/${path}`, { method: 'POST', body: JSON.stringify(body) })
-  const addUser = () => post('access', { users: [{ user: 'app', roles: [] }] })
-  const refusal = (pattern) => eventually(`${pattern}`, async () => pattern.test(await (await addUser()).text()))
-  await start()
-  await put(a, '/k')
-  await members[2].terminate()
-  await refusal(/start member ."c.", or remove it/)
-  const c = again(members[2], old)
-  await c.start()
-  await put(c, '/by-old')
-  await refusal(/upgrade member ."c."/)
-  await c.terminate()
-  const upgraded = again(c, NEW)
-  await upgraded.start()
-  await eventually('the change', async () => (await addUser()).ok)
-  expect((await post('tokens', { user: 'app' })).status).toBe(201)
-  await cluster.untilEqual()
 })

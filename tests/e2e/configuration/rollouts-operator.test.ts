@@ -2,11 +2,9 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { searchCleanly } from '../../sim/agents/launch.ts'
 import { clusterOfFile } from '../../support/cluster.ts'
-import { releasedServer } from '../../support/release.ts'
+import { releasedProgram } from '../../support/release.ts'
 import { startRolloutRig } from '../../support/rollout-rig.ts'
-import { SEED, sized } from '../../support/search.ts'
 
 const cluster = clusterOfFile({ members: 1 })
 
@@ -83,12 +81,8 @@ test('a purge gives a group no value that it has not read itself', async () => {
   expect(rig.runs(await rig.env('b'))).toBe('new-secret')
 })
 
-test('beside a copy of 1.2.0, a bad change stops and a good one arrives, and its last good version carries over', async () => {
-  const old = await startRolloutRig(
-    cluster(),
-    'mixed',
-    (await releasedServer('1.2.0')).replace(/musterd\.ts$/, 'muster.ts'),
-  )
+test('beside a copy of 1.3.0, a bad change stops and a good one arrives, and its last good version carries over', async () => {
+  const old = await startRolloutRig(cluster(), 'mixed', await releasedProgram('muster'))
   const rig = await startRolloutRig(cluster(), 'mixed')
   await rig.set('one')
   const copies = [await old.env('b')]
@@ -100,9 +94,4 @@ test('beside a copy of 1.2.0, a bad change stops and a good one arrives, and its
   await rig.until({ updated: 2 })
   expect(await old.apply('fatal', '--revert-on-failure')).toMatch(/stopped at a.*Took back|Took back.*stopped at a/s)
   await expect.poll(() => copies.map(rig.runs)).toEqual(['one fatal one two', 'one two fatal two'])
-})
-
-test(`simulated groups of 1.2.0 are upgraded during the day (from seed ${SEED})`, async () => {
-  const { judged } = await searchCleanly(SEED, sized(20, 500), '--old', join(await releasedServer('1.2.0'), '../..'))
-  expect(judged[1]).toBeGreaterThan(0)
 })

@@ -6,7 +6,7 @@ import { NODE } from '../../support/child.ts'
 import { clusterOfFile, startCluster } from '../../support/cluster.ts'
 import { MUSTER, quoted } from '../../support/commands.ts'
 import { memberArgs, planMembers } from '../../support/member-process.ts'
-import { releasedServer } from '../../support/release.ts'
+import { releasedProgram } from '../../support/release.ts'
 import { startRolloutRig } from '../../support/rollout-rig.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 import { hasTerminals, Terminal } from '../../support/terminal.ts'
@@ -217,8 +217,8 @@ test.skipIf(!hasTerminals())('on a terminal, revert shows the newest change of c
   expect((await rig.client.get('/asked/leader')).value).toBe('a')
 })
 
-test('a member and the tool of 1.1.0 work beside documents and groups', async () => {
-  const program = await releasedServer('1.1.0')
+test('a member and the tool of 1.3.0 work beside documents and groups', async () => {
+  const program = await releasedProgram('musterd')
   const [spec] = await planMembers(['old'], await scratchDir())
   await startChild(NODE, [program, ...memberArgs(spec)]).untilOutput(/^musterd is ready: /m)
   const url = `http://127.0.0.1:${spec.clientPort}`
@@ -234,7 +234,6 @@ test('a member and the tool of 1.1.0 work beside documents and groups', async ()
   const applying = ['apply', 'a.yaml', '--prefix', '/old', '--prune']
   expect(await old(...applying)).toContain('Made 4 changes')
   expect(await rig.muster(...applying, '--dry-run')).toBe('Nothing to change in /old.\nexit 0')
-  expect(await rig.muster(...applying)).toContain('Recorded its lists')
   expect(await old(...applying)).toBe('Nothing to change in /old.\n')
   expect((await rig.client.document('/old')).value).toEqual({ _value: 'one', l: [1, null], 'example.com/scrape': true })
   const copy = await rig.env('a')

@@ -38,7 +38,7 @@ test.for([
   },
 )
 
-test.for(['members', 'agents'])('an upgrade from 1.1.0 in which the %s go first', { timeout: 900_000 }, (first) => {
-  const [members, agents, shared] = Object.keys(UPGRADES).map((name) => [name])
-  return play(new OldSite(), first === 'members' ? [members, agents, shared] : [agents, members, shared])
+test.for(['members', 'agents'])('an upgrade from 1.3.0 in which the %s go first', { timeout: 900_000 }, (first) => {
+  const [members, agents] = Object.keys(UPGRADES).map((name) => [name])
+  return play(new OldSite(), first === 'members' ? [members, agents] : [agents, members])
 })

@@ -6,6 +6,7 @@ import { NEW, startReleasedCluster } from '../../support/released-cluster.ts'
 
 const BLOCKS = commandBlocks('CHANGELOG.md').map(({ commands }) => commands)
 const NAMES = ['a', 'b', 'c']
+const RELEASE_1_2_0 = '820ee64'
 
 /** As the Debian package does when it is installed. */
 async function runAlone({ old, start }, name) {
@@ -22,6 +23,7 @@ test('a split cluster is found and merged, and no key of any part is lost', asyn
   const { old, seats, members, run, refusal, restart, healthy, connect, urlOf } = await startReleasedCluster(
     NAMES,
     runAlone,
+    RELEASE_1_2_0,
   )
   const [count, save, keep, copy] = BLOCKS.map((block) =>
     block.replace(/10\.0\.0\.(\d):2379/g, (_, number) => `127.0.0.1:${seats[number - 1].port}`),
@@ -58,7 +60,7 @@ test('a split cluster is found and merged, and no key of any part is lost', asyn
 })
 
 test('an exposed token is replaced, and its agent goes on renewing', async () => {
-  const { old, admin, run, start, connect } = await startReleasedCluster(['a'])
+  const { old, admin, run, start, connect } = await startReleasedCluster(['a'], undefined, RELEASE_1_2_0)
   await run(`${old.muster} service add shop --out shop.json; cp shop.json exposed.json`)
   const agent = start(`${old.muster} --connection shop.json register shop --id one --host 127.0.0.1 --port 1 --ttl 6`)
   await agent.untilOutput(/announcing/)

@@ -75,7 +75,7 @@ test('a rollout waits while the other copy is drained, and says so', async () =>
   await rig.saw(a, RESTARTED)
 })
 
-test('a worker is not listed, and takes turns with a copy of 1.2.0', async () => {
+test('a worker is not listed, and takes turns with a copy of 1.3.0', async () => {
   const rig = await startRunRig(cluster(), 'worker')
   const old = rig.start(`${await released('muster')} env /config/worker --group worker --settle 1s -- ${WITNESS}`)
   await old.untilOutput(/start/)

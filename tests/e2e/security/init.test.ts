@@ -10,7 +10,6 @@ import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { initCluster, seatOf } from '../../support/init-cluster.ts'
 import { isInstalled } from '../../support/installed.ts'
-import { releasedServer } from '../../support/release.ts'
 import { visit } from '../../support/tls-rig.ts'
 
 const DAY_MS = 86_400_000
@@ -202,17 +201,15 @@ test('the tool picks its login by a rule, and protects what exists', async () =>
   )
 })
 
-test.runIf(isInstalled('etcdctl'))('etcdctl, clients of Consul and the tool of 1.1.0 take a token', async () => {
+test.runIf(isInstalled('etcdctl'))('etcdctl and clients of Consul take a token', async () => {
   const { startMembers, run, seats } = await initCluster(['a'])
   await startMembers()
   const token = (await run('muster service add shop')).trim()
   await run('muster set /config/shop/colour blue; muster set /services/shop/1 10.0.0.1:80')
   const [{ url }, ca] = [seats[0], 'muster-cluster/admin/ca.pem']
-  const old = `${quoted(NODE)} ${(await releasedServer('1.1.0')).replace('musterd.ts', 'muster.ts')}`
-  for (const tool of ['ETCDCTL_API=2 etcdctl', old])
-    expect(await run(`${tool} --endpoints ${url} --ca-file ${ca} -u shop:${token} ls -r /config/shop`)).toBe(
-      '/config/shop/colour\n',
-    )
+  expect(
+    await run(`ETCDCTL_API=2 etcdctl --endpoints ${url} --ca-file ${ca} -u shop:${token} ls -r /config/shop`),
+  ).toBe('/config/shop/colour\n')
   for (const login of [`-H 'X-Consul-Token: ${token}'`, `-H 'Authorization: Bearer ${token}'`, `-G -d token=${token}`])
     expect(await run(`curl -fsS --noproxy '*' --cacert ${ca} ${login} ${url}/v1/catalog/services`)).toContain('"shop"')
 })

@@ -15,7 +15,6 @@ import { NODE } from '../../support/child.ts'
 import { startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
 import { memberArgs } from '../../support/member-process.ts'
-import { releasedServer } from '../../support/release.ts'
 import { scratchDir, startChild } from '../../support/scratch.ts'
 
 const TOKEN = `muster_${'0'.repeat(48)}`
@@ -163,10 +162,6 @@ test('an acknowledged renewal outlives its leader and a restart of all members, 
   }
   await isRenewed()
   await Promise.all(cluster.running.map((member) => member.terminate()))
-  const stopped = cluster.members.find((member) => member !== leader)
-  const old = startChild(NODE, [await releasedServer('1.1.0'), ...memberArgs(stopped.spec)])
-  expect((await old.exited).code).not.toBe(0)
-  expect(old.stderr).toMatch(/has format 4.*a newer muster wrote it/)
   await cluster.start()
   await isRenewed()
 })

@@ -14,16 +14,11 @@ export class Day {
   /** The part of all answers that get lost. */
   lossRate = 0
   serial = 0
-  readonly #commands
+  readonly #muster
 
-  /** @param commands Makes the `muster` of today, and the one of 1.2.0 if the services are to begin with that. */
-  constructor(seed: number, commands: { today; old? }) {
+  constructor(seed: number, muster: (words: readonly string[]) => Promise<void>) {
     this.random = new Prng(seed)
-    this.#commands = commands
-  }
-
-  get isMixed(): boolean {
-    return this.#commands.old !== undefined
+    this.#muster = muster
   }
 
   note(text: string): void {
@@ -34,7 +29,7 @@ export class Day {
     const started = new SimProcess({ world: this, name: `${words[0]}-${++this.serial}`, rights: ROOT, ...parts })
     const run = async (): Promise<void> => {
       this.note(`${started.name}: muster ${words.join(' ')}`)
-      await this.#commands[started.isOld ? 'old' : 'today'](words)
+      await this.#muster(words)
       this.note(`${started.name}: exits with ${started.exitCode}`)
       started.kill()
     }

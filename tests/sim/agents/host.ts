@@ -36,7 +36,6 @@ export class Host {
       agent.isAlive &&
       !agent.isStopping &&
       !agent.isCutOff &&
-      !agent.isOld &&
       program?.isRunning === true &&
       now() > Math.max(program.startedMs, rereadMs) + 2 * NEWS_MS
     )
@@ -80,7 +79,6 @@ export class Host {
     this.agent = world.launch(this.#words(name), {
       name,
       startedMs: now(),
-      isOld: service.isOld && !this.isAlone,
       rights: { read: ['/app', '/services', ...own], write: [`/services/${service.name}/`, ...own] },
       isHealthy: () => this.isHealthy,
       spawn: (env) => {
@@ -107,8 +105,7 @@ export class Host {
       : `--group ${group} --name ${name} --share ${share}% ${settle} --start-timeout 5s ${check}`
     const instance = hasCheck ? `--port 80 --host 10.0.0.1 --id ${this.name} --linger ${LINGER_MS}ms` : ''
     const env = `env ${paths.join(' --prefix ')}`
-    const run =
-      this.isAlone || this.service.isOld ? env : `run ${group} --config ${paths.join(' --config ')} ${instance}`
+    const run = this.isAlone ? env : `run ${group} --config ${paths.join(' --config ')} ${instance}`
     const render = `render --confdir /conf --watch --restart ${settle}`
     return `${{ env, run, render }[command]} ${turns} -- app`.split(/ +/)
   }

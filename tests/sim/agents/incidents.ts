@@ -91,10 +91,7 @@ export const INCIDENTS = {
     await aWhile(world)
     await deploy(world, service, before)
   },
-  upgrade(_world, host) {
-    host.service.isOld = false
-    host.stop()
-  },
+  'agent restart': (_world, host) => host.stop(),
   'scale up': (world, { service }) => world.addHost(service),
   'scale down'(world, host) {
     host.isRetired = world.copies.some((other) => other !== host && other.service === host.service)

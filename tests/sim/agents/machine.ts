@@ -30,7 +30,7 @@ function withLog(_flags, run) {
   return run({ debug: nothing, info: say, warn: say, error: say })
 }
 
-/** The exports that are replaced, by the end of their module's path. They are the same in release 1.2.0. */
+/** The exports that are replaced, by the end of their module's path. */
 const STAND_INS = {
   'wire.ts': { Wire: SimWire },
   'short-wire.ts': { ShortWire: SimWire },
@@ -38,7 +38,6 @@ const STAND_INS = {
   'platform/text-file.ts': { readTextFile: (path) => current().files.get(path) ?? '' },
   'supervisor/systemd-unit.ts': { unitWillSignalAll: () => false, unitHasSignalledAll: () => false },
   'checks/tcp-check.ts': {
-    // Release 1.2.0 takes the reason from `output`.
     checkTcp: async () => ({
       status: current().isHealthy() ? 'passing' : 'critical',
       reason: 'simulated',

@@ -105,11 +105,10 @@ export class Rules {
       host.agent.wasForcedTooEarly ||= values.some((value) => this.#world.revoked.has(value))
     // A fault is noticed only after some failed checks.
     if (now() - host.disturbedMs < 8_000) this.#see(`doubt in ${host.service.name}`)
-    if (host.agent.isOld) return
     const isDown = this.#isDown(host) || this.#isRecent(`${host.agent.name} leaves a release that is down`, NEWS_MS)
     // When no copy works, rule 6 comes first.
     if (isDown && host.program !== undefined) ledger.lift()
-    if (ledger.refusals.length > 0 && !host.agent.isCutOff && !this.#isRecent('old agent') && !this.#isRecent('loss')) {
+    if (ledger.refusals.length > 0 && !host.agent.isCutOff && !this.#isRecent('loss')) {
       const refused = values.find((value) => !had.has(value) && ledger.isRefused(value, now() - NEWS_MS))
       this.#judge(1, refused && `${host.name} got ${refused}, which was refused`)
     }
@@ -122,14 +121,7 @@ export class Rules {
   /** A copy without a group survives a file that kills its program, if that had worked before. */
   ended(host): void {
     const { agent, program } = host
-    if (
-      host.isAlone ||
-      agent.isOld ||
-      agent.isStopping ||
-      host.service.command !== 'render' ||
-      agent.workedWith === undefined
-    )
-      return
+    if (host.isAlone || agent.isStopping || host.service.command !== 'render' || agent.workedWith === undefined) return
     const hasOtherReason =
       host.isSick ||
       this.#isRecent(`fault in ${host.service.name}`) ||
@@ -143,7 +135,6 @@ export class Rules {
     if (lossRate > 0) this.#see('loss')
     for (const host of copies) {
       const { agent, program, service } = host
-      if (agent.isOld) this.#see('old agent')
       if (agent.isCutOff) this.#see(`${agent.name} is cut off`)
       if (agent.isCutOff && this.#ledgerOf(host).hasUnconfirmed) this.#see(`doubt in ${agent.name}`)
       if (host.isHealthy) this.#see(`${service.name} serves`)
@@ -157,8 +148,7 @@ export class Rules {
     }
     const alone = hosts.find(({ isAlone }) => isAlone)
     const peers = copies.filter(({ service, isSick }) => service === alone.service && !isSick)
-    const isFair =
-      peers.length > 0 && !['network', 'broken file', 'old agent'].some((what) => this.#isRecent(what, NEWS_MS))
+    const isFair = peers.length > 0 && !['network', 'broken file'].some((what) => this.#isRecent(what, NEWS_MS))
     const isWorse =
       isFair &&
       alone.isHealthy &&
@@ -176,10 +166,7 @@ export class Rules {
   laggard(): string | undefined {
     const { copies, store } = this.#world
     const isListed = ({ service, name, agent }): boolean =>
-      service.command !== 'run' ||
-      !service.hasCheck ||
-      agent.isOld ||
-      store.files(`/services/${service.name}/${name}`).length > 0
+      service.command !== 'run' || !service.hasCheck || store.files(`/services/${service.name}/${name}`).length > 0
     const late = copies.find((host) => !host.isHealthy || !host.isCurrent() || !isListed(host))
     this.judged[2] += Number(late === undefined)
     return late && `${late.name} does not serve with ${this.#world.stored(late.paths).join(' ')}`
@@ -208,12 +195,7 @@ export class Rules {
   applied({ name, exitCode, output }, values: string[], reverts: boolean): void {
     const { copies } = this.#world
     const atMs = this.#writes.get(values[0])?.atMs
-    if (
-      atMs === undefined ||
-      this.#isRecent('restore', now() - atMs + AFTERMATH_MS) ||
-      this.#isRecent('old agent', now() - atMs + AFTERMATH_MS)
-    )
-      return
+    if (atMs === undefined || this.#isRecent('restore', now() - atMs + AFTERMATH_MS)) return
     const judge = (isWrong, text): void => this.#judge(4, isWrong && `${name} ${text}`)
     const stored = values.filter((value) => this.#world.stored().includes(value))
     const isDisturbed = this.#isRecent('network', now() - atMs + AFTERMATH_MS)
@@ -278,7 +260,7 @@ export class Rules {
       state.failure.reason.includes('lost the store') && this.#lastMs.has(`doubt in ${state.failure.copy}`)
     const isDoubtful =
       hasDiedInDoubt ||
-      [`doubt in ${group}`, 'network', 'old agent'].some((what) => this.#isRecent(what)) ||
+      [`doubt in ${group}`, 'network'].some((what) => this.#isRecent(what)) ||
       target.some((value) => this.#isHarmful(value) && !(news.includes(value) && isBad(value)))
     // If another release has confirmed the bad value, the blame falls on those that came with it.
     const isMisled = news.length > 1 && news.some((value) => isBad(value) && ledger.confirmed.has(value))

@@ -1,4 +1,4 @@
-/** `npm run seeds:agents -- FIRST [COUNT] [--story] [--outages] [--old FOLDER]`: runs seeds, and prints each broken rule. See README.md. */
+/** `npm run seeds:agents -- FIRST [COUNT] [--story] [--outages]`: runs seeds, and prints each broken rule. See README.md. */
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -12,43 +12,38 @@ const { values: flags, positionals } = parseArgs({
     outages: { type: 'boolean' },
     story: { type: 'boolean' },
     bail: { type: 'boolean' },
-    old: { type: 'string' },
   },
 })
 const [first = 1, count = 1] = positionals.map(Number)
 
-async function musterIn(root: string, files: readonly string[]) {
-  const adders = {}
-  for (const file of ['cli/connection', ...files])
-    Object.assign(adders, await import(join(root, 'bin/muster', `${file}.ts`)))
-  return (words: string[]) => {
-    const program = adders.addGlobalOptions(new Command('muster').enablePositionalOptions().exitOverride())
-    adders[`add${words[0].replace(/./, (letter) => letter.toUpperCase())}`](program)
-    return program.parseAsync(['--endpoints', 'http://127.0.0.1:2379', ...words], { from: 'user' })
-  }
-}
-
 takeOverMachine()
 const Day = flags.outages ? (await import('./outages.ts')).Outages : (await import('./world.ts')).World
-const commands = {
-  today: await musterIn(join(import.meta.dirname, '../../..'), [
-    'programs/run',
-    'programs/env',
-    'render/render',
-    'config/apply',
-    'config/rollout',
-    'services/register',
-    'services/discover',
-  ]),
-  old: flags.old && (await musterIn(flags.old, ['render/env', 'render/render'])),
+const adders = {}
+for (const file of [
+  'cli/connection',
+  'programs/run',
+  'programs/env',
+  'render/render',
+  'config/apply',
+  'config/rollout',
+  'services/register',
+  'services/discover',
+])
+  Object.assign(adders, await import(join(import.meta.dirname, '../../../bin/muster', `${file}.ts`)))
+
+function muster(words: string[]) {
+  const program = adders.addGlobalOptions(new Command('muster').enablePositionalOptions().exitOverride())
+  adders[`add${words[0].replace(/./, (letter) => letter.toUpperCase())}`](program)
+  return program.parseAsync(['--endpoints', 'http://127.0.0.1:2379', ...words], { from: 'user' })
 }
+
 // Most errors here are expected, and their stacks would take much of the time.
 if (!flags.story) Error.stackTraceLimit = 0
 let judged = []
 let failed = 0
 let lastRecord = []
 for (let seed = first; seed < first + count && !(flags.bail && failed > 0); seed += 1) {
-  const world = new Day(seed, commands)
+  const world = new Day(seed, muster)
   const crash = await simulate(seed, () => world.run()).catch((error) => `crash: ${error.stack}`)
   const problems = [...world.rules.violations].map(([rule, text]) => `rule ${rule}: ${text}`).concat(crash ?? [])
   // With the commands, because a value from the real machine may reach the store without changing the story.

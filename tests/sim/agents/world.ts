@@ -54,7 +54,6 @@ export class World extends Day {
         failsFast,
         paths: random.pick(RELEASES),
         share: random.pick([25, 25, 50, 100]),
-        isOld: this.isMixed,
       }
     })
     for (const service of this.services)
@@ -76,7 +75,6 @@ export class World extends Day {
       'plain write',
       ...Array.from({ length: 4 }, () => random.pick(Object.keys(INCIDENTS))),
     ]
-    if (this.isMixed) kinds.push('upgrade', 'upgrade')
     const open = []
     for (let left = random.whole(4, 10); left > 0; left -= 1) {
       const kind = random.pick(kinds)
@@ -97,9 +95,6 @@ export class World extends Day {
     this.note('== the faults are over')
     for (const value of this.stored())
       if (isBad(value) || this.revoked.has(value)) this.store.put(keyOf(value), this.newValue(keyOf(value)))
-    // Agents of 1.2.0 keep their own faults, so those that do not get there are upgraded.
-    if (this.isMixed && !(await this.until(() => rules.laggard() === undefined, 120_000)))
-      for (const host of this.copies) if (host.agent.isOld) INCIDENTS.upgrade(this, host)
     for (const endMs = now() + CALM_MS_MAX; now() < endMs; await elapse(2_000)) {
       if ((await this.until(() => rules.laggard() === undefined, 20_000)) && (await rules.askStatus())) return
       for (const host of this.copies) if (host.agent.wasForcedTooEarly && now() > endMs - CALM_MS_MAX / 4) host.stop()
