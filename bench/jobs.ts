@@ -13,7 +13,7 @@ import { rolloutJob } from './rows/rollout.ts'
 import { startJob } from './rows/start.ts'
 import { supervisorJob } from './rows/supervisor.ts'
 import { tokenJob, tokenRestartJob } from './rows/tokens.ts'
-import { authorsJob, transactionJob } from './rows/transactions.ts'
+import { transactionJob } from './rows/transactions.ts'
 import { ttlJob } from './rows/ttl.ts'
 import { watchJob } from './rows/watch.ts'
 
@@ -32,7 +32,6 @@ export const JOBS: readonly (Job | SiteJob)[] = [
   rolloutJob,
   tokenJob,
   tokenRestartJob,
-  authorsJob,
   burstJob,
   catalogJob,
   ...fleetJobs,

@@ -28,7 +28,7 @@ export const ErrorCode = {
   raftInternal: 300,
   leaderElection: 301,
   eventIndexCleared: 401,
-  /** muster's own, and only of `/muster/v1/`. */
+  /** Only from members of 1.3.0, and only under `/muster/v1/`. */
   upgradeRequired: 600,
 } as const
 export type ErrorCode = (typeof ErrorCode)[keyof typeof ErrorCode]

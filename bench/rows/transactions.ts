@@ -1,4 +1,4 @@
-/** What transactions save, and what authors cost: the members' CPU, as a share of that for plain PUTs to a second cluster. */
+/** What transactions save: the members' CPU, as a share of that for plain PUTs to a second cluster. */
 import { MusterClient } from '../../src/entry/client.ts'
 import { Cluster } from '../cluster.ts'
 import type { Contender } from '../contenders.ts'
@@ -49,25 +49,6 @@ export const transactionJob: Job = {
       const [own = NONE, put = NONE, busyPut = NONE] = await cpuOfEach([transactions, ...puts], effort)
       const values = { cpuMicros: own, cpuShare: own / (SETS * put), busyShare: own / (SETS * busyPut) }
       return [{ row: 'txn100', values, errors: [] }]
-    }),
-}
-
-/** The second cluster runs with `--allow-downgrade`, and so keeps no times and authors. */
-export const authorsJob: Job = {
-  rows: [
-    {
-      name: 'authors',
-      title: 'a PUT with time and author',
-      measures: [CPU, shareOf('cpuShare', 'a PUT without', 1.05)],
-    },
-  ],
-  ownCluster: true,
-  isOursOnly: true,
-  run: ({ cluster, workspace, effort }) =>
-    withCluster(withoutAuthors(cluster.contender), workspace, async (other) => {
-      const sides = [cluster, other].map((one) => putsTo(one, workspace, BUSY_CONNECTIONS))
-      const [own = NONE, plain = NONE] = await cpuOfEach(sides, effort)
-      return [{ row: 'authors', values: { cpuMicros: own, cpuShare: own / plain }, errors: [] }]
     }),
 }
 
@@ -125,12 +106,4 @@ async function transact(client: MusterClient, seconds: number): Promise<number> 
   }
   await Promise.all(Array.from({ length: CONNECTIONS }, loop))
   return count
-}
-
-function withoutAuthors(contender: Contender): Contender {
-  const command: Contender['command'] = (options, nodeArgs) => {
-    const { file, args } = contender.command(options, nodeArgs)
-    return { file, args: [...args, '--allow-downgrade'] }
-  }
-  return { ...contender, command }
 }

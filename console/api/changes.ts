@@ -1,5 +1,5 @@
 /**
- * Transactions, the history with its authors, and taking a change back. Only a muster after 1.0.0 has these.
+ * Transactions, the history with its authors, and taking a change back. etcd lacks these.
  *
  * Owns: their shapes, and telling a server that lacks them from one that refuses.
  */

@@ -56,8 +56,7 @@ export interface State {
 /** A member as the one that was asked knows it. Its state is missing when it has never answered, and old when it does not answer now. */
 export interface ClusterMember extends Listed, Partial<State> {
   readonly isLearner: boolean
-  /** `older`: it runs, and its release tells nothing of itself. */
-  readonly answers: 'now' | 'silent' | 'older'
+  readonly answers: 'now' | 'silent'
   /** When it answered last. */
   readonly heardMs: number | null
   /** Why there is no connection to it. */

@@ -22,7 +22,7 @@ export interface KeyEvent {
   readonly action: string
   readonly node: Node
   readonly prevNode?: Node
-  /** The fields from here on come only from a muster after 1.0.0. */
+  /** The fields from here on do not come from etcd. */
   readonly time?: string
   readonly author?: string
   readonly transaction?: { readonly firstIndex: number; readonly lastIndex: number; readonly note?: string }

@@ -355,6 +355,8 @@ tests:
     input_series:
       - series: 'muster_certificate_expiry_timestamp_seconds{job="muster", instance="m1", side="peer"}'
         values: "604800x20"
+      - series: 'muster_certificate_warning_timestamp_seconds{job="muster", instance="m1", side="peer"}'
+        values: "1x20"
     alert_rule_test:
       - eval_time: 15m
         alertname: MusterCertificateExpires
@@ -406,6 +408,8 @@ tests:
     input_series:
       - series: 'muster_certificate_expiry_timestamp_seconds{job="muster", instance="m1", side="peer"}'
         values: "2592000x20"
+      - series: 'muster_certificate_warning_timestamp_seconds{job="muster", instance="m1", side="peer"}'
+        values: "86400x20"
     alert_rule_test:
       - eval_time: 15m
         alertname: MusterCertificateExpires
@@ -600,11 +604,11 @@ tests:
   - name: one member was forgotten by an update
     interval: 1m
     input_series:
-      - series: 'muster_build_info{job="muster", instance="m1", version="1.1.0"}'
+      - series: 'muster_build_info{job="muster", instance="m1", version="2.0.0"}'
         values: "1x90"
-      - series: 'muster_build_info{job="muster", instance="m2", version="1.1.0"}'
+      - series: 'muster_build_info{job="muster", instance="m2", version="2.0.0"}'
         values: "1x90"
-      - series: 'muster_build_info{job="muster", instance="m3", version="1.0.0"}'
+      - series: 'muster_build_info{job="muster", instance="m3", version="1.3.0"}'
         values: "1x90"
     alert_rule_test:
       - eval_time: 61m
@@ -618,11 +622,11 @@ tests:
   - name: an update is under way
     interval: 1m
     input_series:
-      - series: 'muster_build_info{job="muster", instance="m1", version="1.1.0"}'
+      - series: 'muster_build_info{job="muster", instance="m1", version="2.0.0"}'
         values: "1x90"
-      - series: 'muster_build_info{job="muster", instance="m2", version="1.1.0"}'
+      - series: 'muster_build_info{job="muster", instance="m2", version="2.0.0"}'
         values: "1x90"
-      - series: 'muster_build_info{job="muster", instance="m3", version="1.0.0"}'
+      - series: 'muster_build_info{job="muster", instance="m3", version="1.3.0"}'
         values: "1x90"
     alert_rule_test:
       - eval_time: 30m

@@ -140,16 +140,11 @@ groups:
           summary: "Tokens that expire soon: {{ $value }}"
           runbook: docs/monitoring.md#mustertokenexpires
 
-      # Members up to 1.2.0 do not say when to warn, and get 14 days.
       - alert: MusterCertificateExpires
         expr: |
           muster_certificate_expiry_timestamp_seconds{job="muster"}
           and
-          (
-            muster_certificate_warning_timestamp_seconds{job="muster"}
-            or
-            muster_certificate_expiry_timestamp_seconds{job="muster"} - 14 * 24 * 3600
-          ) < time()
+          muster_certificate_warning_timestamp_seconds{job="muster"} < time()
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -19,7 +19,7 @@ export async function* checkTokens(source: Source): AsyncGenerator<Finding> {
     yield { unchecked: `${own === undefined ? 'tokens' : 'other tokens'} (only root may list them)` }
     return
   }
-  // Releases without this route have no tokens.
+  // etcd has neither this route nor tokens.
   const { tokens = [] } = (await source.json<{ tokens: readonly TokenJson[] }>('/muster/v1/tokens', 404)) ?? {}
   const due: TokenJson[] = []
   const usersWithSuccessor = new Set<string>()

@@ -25,7 +25,7 @@ export interface PeerPort {
   readonly isPeerPortOpen?: boolean
 }
 
-/** Makes a PUT of a user fail instead of changing one that exists, or creating one that does not. Older servers ignore them. */
+/** Makes a PUT of a user fail instead of changing one that exists, or creating one that does not. etcd ignores them. */
 export const CREATE_ONLY = '?prevExist=false'
 export const UPDATE_ONLY = '?prevExist=true'
 

@@ -44,10 +44,7 @@ export function instanceId(text: string, rules: NameRules = {}): string {
   return checked('instance id', text, rules)
 }
 
-/**
- * A name in lower case, with `-` for what is not of `a-z 0-9 . _ -`: for trees that have no other names, and as releases up to 0.1.0
- * wrote all of them.
- */
+/** A name in lower case, with `-` for what is not of `a-z 0-9 . _ -`: for trees that have no other names. */
 export function tidyName(text: string): string {
   return text.toLowerCase().replace(/[^a-z0-9._-]/g, '-')
 }

@@ -159,7 +159,7 @@ export function parseRecord(name: string, id: string, text: string): ServiceInst
   }
 }
 
-/** Left out where they are empty, so that the record of a healthy instance is what release 1.0.0 wrote. */
+/** Left out where they are empty, which keeps the record of a healthy instance short. */
 function whyOf({ reason, check }: FieldsOf): Pick<ServiceInstance, 'reason' | 'check'> {
   return {
     ...(typeof reason === 'string' && reason !== '' ? { reason: textOf(reason.slice(0, REASON_CHARS_MAX)) } : {}),

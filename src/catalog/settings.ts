@@ -33,8 +33,6 @@ export interface RegistrationSettings {
   readonly refreshMs: number
   /** Time between comparisons with the store. Milliseconds. */
   readonly resyncMs: number
-  /** Where an earlier release registered the same, if it was elsewhere. */
-  readonly legacyLayout?: Partial<Pick<RegistrationSettings, 'layouts' | 'prefix'>>
 }
 
 export interface AnnounceSettings extends RegistrationSettings {

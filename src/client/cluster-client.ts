@@ -128,7 +128,6 @@ export class ClusterClient extends Keys {
    * @param to the least that it shall be. @returns where it stands. @throws ApiError 404 on etcd; ClientError.
    */
   async advanceIndex(to: number, options: CallOptions & { readonly keepsHistory?: boolean } = {}): Promise<number> {
-    // By another name, which 1.0.0 refuses: it would pass over a further field, and clear its history.
     const ask = { ...options, ...encodeJson(options.keepsHistory === true ? { skipTo: to } : { to }), repeatable: true }
     const answer = await this.#http.ask({
       ...ask,

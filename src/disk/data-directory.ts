@@ -23,10 +23,10 @@ import { type CheckedFiles, CURRENT, checkFiles, namesIn, type Place } from './l
 import { systemFiles } from './system-files.ts'
 import { MARK_FILE, readMark } from './wal/sync-mark.ts'
 
-/** History: 1, rows in LevelDB. 2, with checksums, behind a ring. 3, a log of our own, and LevelDB as its checkpoint. */
-const FORMAT_VERSION = 3
-/** The same with rows of deadlines (`checkpoint/deadlines.ts`). Data get this number with the first of them, so 1.1.0 opens them until then. */
-const FORMAT_VERSION_MAX = 4
+/** 1: rows in LevelDB. 2: with checksums, behind a ring. 3: a log of our own, and LevelDB as its checkpoint. 4: with rows of deadlines. */
+const FORMAT_VERSION = 4
+/** Data from this format on are read as they are, and only get the new number. */
+const FORMAT_WITH_STORAGE = 3
 export const FORMAT_KEY: Buffer = Buffer.from('f')
 
 const FORMAT_VALUE = Buffer.from([0, 0, 0, FORMAT_VERSION])
@@ -70,7 +70,7 @@ export async function lockDirectory(directory: string, makeStore: MakeStore): Pr
   }
 }
 
-/** Undefined: `db` has to be made anew, since it is damaged or still has its old rows. The storage does not depend on it. */
+/** Undefined: `db` has to be made anew, since it is damaged, or still has its old rows or its old number. The storage does not depend on it. */
 async function openCurrent(place: Place): Promise<LevelDb | undefined> {
   const checked = await look(place, true).catch((error: unknown) => {
     if (!isDamage(error)) throw error
@@ -78,14 +78,15 @@ async function openCurrent(place: Place): Promise<LevelDb | undefined> {
   if (checked === undefined || checked.isNew || checked.mendings.length > 0) return undefined
   const found = await survey(place)
   const version = versionOf(place, found)
-  if (version !== undefined && version < FORMAT_VERSION) {
+  if (version !== undefined && version < FORMAT_WITH_STORAGE) {
     throw new StoreError(
       'MUSTER_DATA_DIR_UNUSABLE',
       `cannot open the data in "${place.directory}": ${FOLDER} holds data of format ${version}, and ${STORE_FOLDER} holds others. An old copy ` +
         'was put over newer data, or an older muster has run here. Put one complete copy into an empty directory',
     )
   }
-  return found.rowCount === 1 ? keptIf(place, false, (db) => db.has(FORMAT_KEY)) : undefined
+  const isCurrent = version === FORMAT_VERSION && found.rowCount === 1
+  return isCurrent ? keptIf(place, false, (db) => db.has(FORMAT_KEY)) : undefined
 }
 
 /** As `openCurrent`, where there is no storage yet. */
@@ -118,7 +119,7 @@ async function convert(place: Place, makeStore: MakeStore): Promise<boolean> {
   const found = await survey(place)
   const version = versionOf(place, found)
   if (version === undefined) return false
-  if (version < FORMAT_VERSION) {
+  if (version < FORMAT_WITH_STORAGE) {
     await build(
       place,
       () => makeStore(UNFINISHED, { ...found, place, version }),
@@ -155,7 +156,7 @@ async function finish({ directory, folder }: Place): Promise<void> {
 
 /** Unless the row of the format says that it counts. */
 async function discardUnfinished(place: Place): Promise<void> {
-  if ((versionOf(place, await survey(place)) ?? 0) >= FORMAT_VERSION) return
+  if ((versionOf(place, await survey(place)) ?? 0) >= FORMAT_WITH_STORAGE) return
   await rm(join(place.directory, UNFINISHED), { recursive: true, force: true })
 }
 
@@ -194,21 +195,11 @@ function versionOf({ directory }: Place, { headRows, rowCount }: Survey): number
     return undefined
   }
   const version = format.length === 4 ? format.readUInt32BE() : Number.NaN
-  if (version >= 1 && version <= FORMAT_VERSION_MAX) return version
+  if (version >= 1 && version <= FORMAT_VERSION) return version
   throw new StoreError(
     'MUSTER_DATA_FORMAT_NEWER',
-    `cannot read "${directory}": its data has format ${version}, this release knows ${FORMAT_VERSION_MAX}; a newer muster wrote it`,
+    `cannot read "${directory}": its data has format ${version}, this release knows ${FORMAT_VERSION}; a newer muster wrote it`,
   )
-}
-
-/** Has older releases refuse the directory from now on. @param db what `lockDirectory` returned. @throws StoreError */
-export async function raiseFormat(directory: string, db: LevelDb): Promise<void> {
-  const value = Buffer.from([0, 0, 0, FORMAT_VERSION_MAX])
-  try {
-    if ((await db.get(FORMAT_KEY))?.equals(value) !== true) await db.put(FORMAT_KEY, value, { sync: true })
-  } catch (error) {
-    throw openFailed(directory, error)
-  }
 }
 
 function putFormat(db: LevelDb): Promise<void> {

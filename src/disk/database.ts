@@ -14,7 +14,7 @@ import type { Log } from '../replica/ports.ts'
 import { folderOf } from './checkpoint/head.ts'
 import type { ReadOptions } from './checkpoint/read.ts'
 import { Spread } from './checkpoint/spread.ts'
-import { lockDirectory, raiseFormat, STORE_FOLDER } from './data-directory.ts'
+import { lockDirectory, STORE_FOLDER } from './data-directory.ts'
 import { isDamage, openFailed } from './errors.ts'
 import type { OldDatabase } from './formats/migration.ts'
 import type { LevelDb } from './leveldb/level-table.ts'
@@ -58,7 +58,7 @@ export class Database extends Storage {
 
   private constructor(parts: StorageParts, recovered: RecoveredLog, home: Home, lock: LevelDb) {
     const pause = (): Promise<void> => this.#spread.pause()
-    super({ ...parts, pause, raiseFormat: () => this.#raiseFormat() }, recovered)
+    super({ ...parts, pause }, recovered)
     this.hold = home.hold
     this.#home = home
     this.#lock = lock
@@ -151,18 +151,6 @@ export class Database extends Storage {
       await super.close()
     } finally {
       await this.#lock.close()
-    }
-  }
-
-  /** Waits out a hold, since `takeBack` closes the lock. An error here would end the process, whose memory may have the last copy. */
-  async #raiseFormat(): Promise<void> {
-    for (;;) {
-      await this.hold.waiting
-      try {
-        return await raiseFormat(this.#home.directory, this.#lock)
-      } catch (error) {
-        if (this.hold.waiting === undefined) throw error
-      }
     }
   }
 }

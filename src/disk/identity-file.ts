@@ -93,7 +93,7 @@ export class IdentityFile {
     const version = `${store.members.version} ${founding} ${storeIndex}`
     if (version === this.#version) return
     this.#version = version
-    const note = { clusterId, memberId: self, founding, members: store.members.list(), isLeaving: false, storeIndex }
+    const note = { clusterId, memberId: self, founding, members: store.members.list(), storeIndex }
     this.#writing = this.#writing
       .then(async () => {
         const before = await readNote(directory)

@@ -116,8 +116,6 @@ export class Storage implements Disk, HistoryReader {
     this.#clean()
     // The first write may need the room.
     await this.#jobs
-    // If the lock's database was damaged and rebuilt, it says format 3 again.
-    if (saved?.head.deadlines !== undefined) await this.#parts.raiseFormat?.()
     return saved && { raft: saved.raft, store: saved.store }
   }
 

@@ -166,19 +166,6 @@ export interface SavedState {
   readonly bytes: AsyncIterable<Buffer>
 }
 
-/** Undefined: the level is reached. */
-export type LevelAnswer = Refusal | { readonly members: readonly HoldingBack[] } | undefined
-
-/** A member that has not agreed to a level. */
-export interface HoldingBack {
-  readonly id: string
-  readonly name: string
-  /** False: nobody knows whether it would. */
-  readonly isConnected: boolean
-  /** It was removed while it ran with `--allow-downgrade`. */
-  readonly isRemoved?: true
-}
-
 /** How old the data of a member may be. */
 export interface FreshnessView {
   /** It has all that was acknowledged so many milliseconds ago. */
@@ -196,7 +183,7 @@ export interface ConsensusPort {
    * @param fence If the command does not pass it, the outcome is error 110 and nothing has changed.
    */
   write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence?: Fence): void
-  /** Begins TTLs anew, in an entry that other requests may share. It needs `reachAccessLevel` first. */
+  /** Begins TTLs anew, in an entry that other requests may share. */
   renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void
   /** Calls `done` once the store may be read linearizably (undefined), or with what got in the way. */
   quorumRead(done: (refusal: Refusal | undefined) => void): void
@@ -221,14 +208,10 @@ export interface MemberPort {
   clockNowMs(): number
   /** Wall time, for `expiration`. Milliseconds. */
   wallNowMs(): number
-  /** Undefined: transactions may be written. Otherwise the members that are in the way; empty if it is only a matter of moments. */
-  holdingBack(): readonly HoldingBack[] | undefined
   /** The random id of the cluster's founding, if it has one. */
   readonly founding?: string | undefined
   /** Random ids of the members' data directories, by member id. */
   readonly disks?: Readonly<Record<string, string>>
-  /** Has the cluster enable the commands `access`, `purge` and `renew`, if it has not yet. */
-  reachAccessLevel(done: (answer: LevelAnswer) => void): void
   /** The events below a store index that this member still has, newest first. Read them to the end, or leave the loop. */
   readPast(index: number): AsyncIterable<readonly Event[]>
   readonly freshness: FreshnessView

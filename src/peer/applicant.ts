@@ -1,7 +1,7 @@
 /**
  * What a member that waits to found a cluster shows at its peer port.
  *
- * Owns: the answer, on both sides. It is a 503 with a header, so older releases and proxies take it for a member that is not there yet.
+ * Owns: the answer, on both sides. It is a 503 with a header, so proxies take it for a member that is not there yet.
  * Nothing that is asked changes anything. Leaves to others: what it means (`replica/admission/charter.ts`).
  */
 

@@ -2,22 +2,16 @@
  * Comparing data over the peer port: what is asked and answered, and the routes that answer.
  *
  * Owns: the shapes on the wire, the check of everything received. Leaves to others: digests, and what a difference means
- * (`server/health/consistency-check.ts`); asking (`comparison-client.ts`).
+ * (`server/health/consistency-check.ts`); asking (`client.ts`).
  *
  * `GET …/digest?index=N` is answered when the tree at that index is digested, which may take a while; who hangs up wants it no
- * more. `POST …/verdict` tells what a comparison came to. Every answer of a port that knows these routes has a header that says so:
- * one that does not know them would log each request as a stranger's.
+ * more. `POST …/verdict` tells what a comparison came to. A digest that covers something else needs another path.
  */
 import type { FastifyInstance } from 'fastify'
 import { type MemberId, memberId } from '../raft/types.ts'
-import { checkGreeting, type Membership, type Refusal, refusalBody } from './handshake.ts'
-import type { PeerIdentity } from './options.ts'
 
 export const DIGEST_PATH = '/muster/v1/peer/digest'
 export const VERDICT_PATH = '/muster/v1/peer/verdict'
-export const COMPARISON_HEADER = 'muster-comparison'
-/** Another one when a digest covers something else: digests of two kinds cannot be compared. */
-export const COMPARISON_KIND = '1'
 
 const VERDICT_BYTES_MAX = 64 * 1024
 const SUMS_MAX = 1024
@@ -49,45 +43,18 @@ export interface ComparisonPort {
   judged(verdict: Verdict): void
 }
 
-const STRANGER: Refusal = {
-  status: 403,
-  code: 'MUSTER_PEER_UNKNOWN',
-  message: 'data are compared with members only, and this one is not known here yet',
-}
-
-/** Registers the routes, and the header on every answer of `app`. */
-export function serveComparisons(
-  app: FastifyInstance,
-  port: ComparisonPort,
-  identity: PeerIdentity,
-  membership: Membership,
-): void {
-  app.addHook('onRequest', async (_request, reply) => void reply.header(COMPARISON_HEADER, COMPARISON_KIND))
-  app.register(async (routes) => {
-    routes.addContentTypeParser(
-      'application/json',
-      { parseAs: 'string', bodyLimit: VERDICT_BYTES_MAX },
-      (_, body, done) => done(null, body),
-    )
-    routes.addHook('onRequest', async (request, reply) => {
-      const greeting = checkGreeting(request.headers, identity, membership)
-      const refusal = 'from' in greeting ? greeting.guestUrls && STRANGER : greeting
-      reply.header('content-type', 'application/json')
-      if (refusal !== undefined) return reply.code(refusal.status).send(refusalBody(refusal))
-    })
-    // Mostly somebody who has hung up. It is no news: whoever gets no answer passes this member over.
-    routes.setErrorHandler((_error, _request, reply) => reply.code(400).send('{}'))
-    routes.get(DIGEST_PATH, async (request, reply) => {
-      const index = Number((request.query as Record<string, unknown>).index)
-      const gone = new AbortController()
-      reply.raw.once('close', () => gone.abort())
-      const answer = await port.digestAt(checkIndex(index), gone.signal)
-      return JSON.stringify(typeof answer === 'string' ? { missed: answer } : answer)
-    })
-    routes.post(VERDICT_PATH, { bodyLimit: VERDICT_BYTES_MAX }, async (request) => {
-      port.judged(parseVerdict(String(request.body)))
-      return '{}'
-    })
+export function serveComparisons(routes: FastifyInstance, port: ComparisonPort): void {
+  routes.addContentTypeParser('application/json', { parseAs: 'string' }, (_, body, done) => done(null, body))
+  routes.get(DIGEST_PATH, async (request, reply) => {
+    const index = Number((request.query as Record<string, unknown>).index)
+    const gone = new AbortController()
+    reply.raw.once('close', () => gone.abort())
+    const answer = await port.digestAt(checkIndex(index), gone.signal)
+    return JSON.stringify(typeof answer === 'string' ? { missed: answer } : answer)
+  })
+  routes.post(VERDICT_PATH, { bodyLimit: VERDICT_BYTES_MAX }, async (request) => {
+    port.judged(parseVerdict(String(request.body)))
+    return '{}'
   })
 }
 

@@ -9,9 +9,10 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { Ballot, PledgeOn } from '../replica/admission/paxos.ts'
-import { openClient } from './dial.ts'
+import type { ClusterListing } from '../replica/admission/seeker.ts'
+import { callPeer } from './call.ts'
 import { PeerError } from './errors.ts'
-import { CLUSTER_HEADER, LISTING_BYTES_MAX, type Listing, listingBody, readListing } from './listing.ts'
+import { CLUSTER_HEADER, listingBody, readListing } from './listing.ts'
 import type { ListedMember, PeerTls } from './options.ts'
 import { WaitingPort } from './waiting-port.ts'
 
@@ -51,7 +52,7 @@ export interface FoundingRequest {
 
 /** A member that has gone on as a muster already. */
 export interface RunningMember {
-  readonly listing: Listing
+  readonly listing: ClusterListing
   readonly appliedIndex: number
 }
 
@@ -107,22 +108,16 @@ export async function askFounding(
   tls: PeerTls | undefined,
   timeoutMs: number,
 ): Promise<Standing | RunningMember> {
-  const client = openClient(url, tls, LISTING_BYTES_MAX)
-  try {
-    const { statusCode, headers, body } = await client.request({
-      path: FOUNDING_PATH,
-      method: request === undefined ? 'GET' : 'POST',
-      headers: request === undefined ? {} : headersOf(request),
-      signal: AbortSignal.timeout(timeoutMs),
-    })
-    const text = await body.text()
-    if (statusCode !== 200) throw new PeerError('MUSTER_PEER_UNREACHABLE', `${url} is served by an etcd, or not ready`)
-    const applied = headers[APPLIED_HEADER]
-    if (applied === undefined) return parseStanding(text)
-    return { listing: readListing(url, headers, text), appliedIndex: count(Number(applied)) }
-  } finally {
-    await client.destroy().catch(() => {})
-  }
+  const { status, headers, text } = await callPeer(url, tls, {
+    path: FOUNDING_PATH,
+    method: request === undefined ? 'GET' : 'POST',
+    headers: request === undefined ? {} : headersOf(request),
+    signal: AbortSignal.timeout(timeoutMs),
+  })
+  if (status !== 200) throw new PeerError('MUSTER_PEER_UNREACHABLE', `${url} is served by an etcd, or not ready`)
+  const applied = headers[APPLIED_HEADER]
+  if (applied === undefined) return parseStanding(text)
+  return { listing: readListing(url, headers, text), appliedIndex: count(Number(applied)) }
 }
 
 function headersOf({ ballot, choice }: FoundingRequest): Record<string, string> {

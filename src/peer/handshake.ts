@@ -3,11 +3,8 @@
  *
  * Owns: header names, protocol versions, the comparison, the JSON of a refusal. Leaves to others: sockets and membership.
  *
- * Protocol versions:
- * - 1: frames of `codec.ts` as first released.
- * - 2: the same frames. Entries and snapshots may be of level 2 (`store/commands/level.ts`), and a cluster of that level speaks nothing older.
- * - 3: likewise for level 3.
- * - 4: likewise for level 4.
+ * Protocol versions match the levels of a cluster (`store/commands/level.ts`), and all have the frames of `codec.ts`. A member offers none
+ * below its cluster's level.
  */
 import type { IncomingHttpHeaders } from 'node:http'
 import type { MemberId } from '../raft/types.ts'
@@ -15,9 +12,10 @@ import { memberId } from '../raft/types.ts'
 import type { RosterData } from '../replica/membership/roster.ts'
 import type { PeerErrorCode } from './errors.ts'
 import type { PeerIdentity } from './options.ts'
-import { parseRoster, ROSTER_HEADER, rosterHeaders } from './roster-header.ts'
+import { parseRoster, ROSTER_HEADER } from './roster-header.ts'
 
-/** The newest protocol version that this build speaks. */
+/** The protocol versions that this build speaks. */
+const PROTOCOL_OLDEST = 3
 const PROTOCOL_NEWEST = 4
 
 /** Paths of the peer listener and the name of the upgraded protocol. */
@@ -41,9 +39,11 @@ const HEADER = {
 /** Where the sender is to be reached: URLs with commas between. Not everybody sends it. */
 const URLS_HEADER = 'muster-peer-urls'
 const URLS_LENGTH_MAX = 2000
-/** In a consent: the highest level that its sender agrees to. 1.0.0 does not send it. */
+/** In a consent: the highest level that its sender agrees to. */
 const LEVEL_HEADER = 'muster-level'
-const LEVEL_FIRST = 1
+
+const TOO_OLD =
+  'that member runs a release before 1.3.0. Upgrade it to 1.3.0 first, or stop all members and start this release on their data'
 
 /** Why a handshake failed; the JSON body of the answer. */
 export interface Refusal {
@@ -69,10 +69,10 @@ export interface Greeting {
 export interface Membership {
   isMember(id: MemberId): boolean
   isRemoved(id: MemberId): boolean
-  /** Why nothing of `from` may count. @param roster undefined: its release has none. */
-  objectionTo?(from: MemberId, roster: RosterData | undefined): Refusal | undefined
+  /** Why nothing of `from` may count. */
+  objectionTo?(from: MemberId, roster: RosterData): Refusal | undefined
   /** A handshake of `from` was accepted. Called before anything that came with it is read. */
-  greeted?(from: MemberId, roster: RosterData | undefined, peerUrls: readonly string[]): void
+  greeted?(from: MemberId, roster: RosterData, peerUrls: readonly string[]): void
 }
 
 /** The headers with which `identity` asks to reach `to`. */
@@ -81,7 +81,7 @@ export function greetingHeaders(identity: PeerIdentity, to: MemberId): Record<st
   const urls = [...peerUrls, ...movedTo].join(',')
   return {
     ...(urls === '' || urls.length > URLS_LENGTH_MAX ? {} : { [URLS_HEADER]: urls }),
-    ...rosterHeaders(roster),
+    [ROSTER_HEADER]: JSON.stringify(roster),
     [HEADER.protocol]: `${oldestProtocol(identity)}-${PROTOCOL_NEWEST}`,
     [HEADER.cluster]: identity.clusterId,
     [HEADER.from]: identity.memberId,
@@ -97,14 +97,13 @@ export function consentHeaders(identity: PeerIdentity, greeting: Greeting): Reco
     [HEADER.protocol]: `${greeting.protocol}-${greeting.protocol}`,
     [HEADER.cluster]: identity.clusterId,
     [HEADER.from]: identity.memberId,
-    [LEVEL_HEADER]: String(identity.levels?.agreed ?? LEVEL_FIRST),
+    [LEVEL_HEADER]: String(identity.levels.agreed),
   }
 }
 
 /** The highest level that the sender of a consent agrees to. */
 export function agreedLevelIn(headers: IncomingHttpHeaders): number {
-  const level = Number(headers[LEVEL_HEADER])
-  return Number.isSafeInteger(level) && level > LEVEL_FIRST ? level : LEVEL_FIRST
+  return Number(headers[LEVEL_HEADER]) || 0
 }
 
 /** The acceptor's side: compares a stranger's headers with what we are. */
@@ -120,9 +119,10 @@ export function checkGreeting(
   for (const name of Object.values(HEADER)) {
     if (text(name) === undefined) return bad(name, undefined)
   }
-  const protocol = commonProtocol(text(HEADER.protocol) as string, identity)
+  const protocol = commonProtocol(text(HEADER.protocol))
   if (protocol === undefined) return bad(HEADER.protocol, text(HEADER.protocol))
-  if (protocol === 0) {
+  if (protocol > 0 && protocol < PROTOCOL_OLDEST) return { status: 409, code: 'MUSTER_PEER_PROTOCOL', message: TOO_OLD }
+  if (protocol < oldestProtocol(identity)) {
     const ours = `${oldestProtocol(identity)}-${PROTOCOL_NEWEST}`
     const { message, ...refusal } = refuse(409, 'MUSTER_PEER_PROTOCOL', 'protocol version', ours, text(HEADER.protocol))
     return { ...refusal, message: `${message}; upgrade the member with the lower one` }
@@ -139,7 +139,7 @@ export function checkGreeting(
     return refuse(409, 'MUSTER_PEER_WRONG_MEMBER', 'own member id', identity.memberId, from)
   }
   const roster = parseRoster(text(ROSTER_HEADER))
-  if (roster === undefined && ROSTER_HEADER in headers) return bad(ROSTER_HEADER, text(ROSTER_HEADER))
+  if (roster === undefined) return bad(ROSTER_HEADER, text(ROSTER_HEADER))
   // Before all that the list says: a member of another founding must not be told that it was removed.
   const objection = membership.objectionTo?.(from, roster)
   if (objection !== undefined) return objection
@@ -176,10 +176,15 @@ export function checkGreeting(
   return { from, protocol, guestUrls }
 }
 
+/** Of a request that `checkGreeting` has accepted. */
+export function senderOf(headers: IncomingHttpHeaders): MemberId {
+  return memberId(String(headers[HEADER.from]))
+}
+
 /** The dialler's side: checks that the one who consents is the member that we meant. Undefined when it is. */
 export function checkConsent(headers: IncomingHttpHeaders, identity: PeerIdentity, to: MemberId): Refusal | undefined {
   const protocol = headers[HEADER.protocol]
-  if (typeof protocol !== 'string' || !commonProtocol(protocol, identity)) return bad(HEADER.protocol, String(protocol))
+  if ((commonProtocol(protocol) ?? 0) < oldestProtocol(identity)) return bad(HEADER.protocol, String(protocol))
   if (headers[HEADER.cluster] !== identity.clusterId) {
     return refuse(409, 'MUSTER_PEER_CLUSTER', 'cluster id', identity.clusterId, String(headers[HEADER.cluster]))
   }
@@ -227,18 +232,14 @@ export function parseRefusal(status: number, body: string): Refusal {
 }
 
 function oldestProtocol({ levels }: PeerIdentity): number {
-  return levels?.inUse ?? LEVEL_FIRST
+  return Math.max(levels.inUse, PROTOCOL_OLDEST)
 }
 
-/** The newest common version, 0 when there is none, undefined when the header makes no sense. */
-function commonProtocol(header: string, identity: PeerIdentity): number | undefined {
-  const match = /^(\d{1,6})-(\d{1,6})$/.exec(header)
-  if (match === null) return undefined
-  const oldest = Number(match[1])
-  const newest = Number(match[2])
-  if (oldest > newest || oldest < 1) return undefined
-  const common = Math.min(newest, PROTOCOL_NEWEST)
-  return common < Math.max(oldest, oldestProtocol(identity)) ? 0 : common
+/** The newest version in the header's range that is not beyond ours. 0: all are beyond. Undefined: it is no range. */
+function commonProtocol(header: IncomingHttpHeaders[string]): number | undefined {
+  const [, oldest, newest] = /^([1-9]\d{0,5})-(\d{1,6})$/.exec(String(header))?.map(Number) ?? []
+  if (oldest === undefined || newest === undefined || oldest > newest) return undefined
+  return oldest > PROTOCOL_NEWEST ? 0 : Math.min(newest, PROTOCOL_NEWEST)
 }
 
 function parseId(text: string): MemberId | undefined {

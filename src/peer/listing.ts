@@ -6,30 +6,18 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http'
-import type { Client } from 'undici'
 import { hostNames, LookupPending } from '../platform/host-names.ts'
 import { memberId } from '../raft/types.ts'
-import type { Answer } from '../replica/admission/seeker.ts'
-import type { RosterData } from '../replica/membership/roster.ts'
+import type { Answer, ClusterListing } from '../replica/admission/seeker.ts'
 import { APPLICANT_HEADER, parseApplicant } from './applicant.ts'
-import { connectError, openClient } from './dial.ts'
+import { callPeer } from './call.ts'
+import { connectError } from './dial.ts'
 import { PeerError } from './errors.ts'
 import type { ListedMember, PeerTls } from './options.ts'
 import { parseRoster, ROSTER_HEADER } from './roster-header.ts'
 
-/** A cluster as one of its members lists it. */
-export interface Listing {
-  readonly clusterId: string
-  readonly members: readonly ListedMember[]
-  /** Missing: that member runs an older release. */
-  readonly roster?: RosterData
-}
-
 /** Names the cluster in an answer that lists its members. */
 export const CLUSTER_HEADER = 'x-etcd-cluster-id'
-
-/** Longest answer read, bytes: some 20,000 members. */
-export const LISTING_BYTES_MAX = 4 * 1024 * 1024
 
 /** Asks at `url`, and ends within `timeoutMs` once its name is known, or when `over` does. Never rejects. */
 export async function lookAt(
@@ -38,36 +26,28 @@ export async function lookAt(
   timeoutMs: number,
   over?: AbortSignal,
 ): Promise<Answer> {
-  let client: Client | undefined
   try {
     await hostNames.prepare(url, timeoutMs)
-    client = openClient(url, tls, LISTING_BYTES_MAX)
-    over?.throwIfAborted()
     const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(over === undefined ? [] : [over])])
-    // A request that still connects does not hear its signal.
-    signal.addEventListener('abort', () => void client?.destroy(new Error('it did not answer in time')).catch(() => {}))
-    const { statusCode, headers, body } = await client.request({ path: '/members', method: 'GET' })
-    const text = await body.text()
-    if (statusCode === 200) return { url, listing: readListing(url, headers, text) }
+    const { status, headers, text } = await callPeer(url, tls, { method: 'GET', path: '/members', signal })
+    if (status === 200) return { url, listing: readListing(url, headers, text) }
     if (APPLICANT_HEADER in headers) return { url, applicant: parseApplicant(String(headers[APPLICANT_HEADER])) }
-    return { url, silence: `${url} answered with status ${statusCode}, and no list of members` }
+    return { url, silence: `${url} answered with status ${status}, and no list of members` }
   } catch (error) {
     const silence = (error instanceof PeerError ? error : connectError(url, error as Error, tls)).message
     return { url, silence, ...(error instanceof LookupPending && { isUnasked: true }) }
-  } finally {
-    await client?.destroy().catch(() => {})
   }
 }
 
 /** The same for whoever needs a list. Rejects when there is none. */
-export async function fetchListing(url: string, tls: PeerTls | undefined, timeoutMs: number): Promise<Listing> {
+export async function fetchListing(url: string, tls: PeerTls | undefined, timeoutMs: number): Promise<ClusterListing> {
   const answer = await lookAt(url, tls, timeoutMs)
   if ('listing' in answer) return answer.listing
   throw new PeerError('MUSTER_PEER_UNREACHABLE', 'silence' in answer ? answer.silence : `${url} has no cluster yet`)
 }
 
 /** Reads an answer of `url` that holds a list. Throws when it makes no sense. */
-export function readListing(url: string, headers: IncomingHttpHeaders, text: string): Listing {
+export function readListing(url: string, headers: IncomingHttpHeaders, text: string): ClusterListing {
   const clusterId = headers[CLUSTER_HEADER]
   const roster = parseRoster(headers[ROSTER_HEADER])
   if (roster === undefined && ROSTER_HEADER in headers) throw new TypeError(`cannot use header "${ROSTER_HEADER}"`)

@@ -22,10 +22,10 @@ export interface PeerIdentity {
   readonly peerUrls?: readonly string[]
   /** Where we are, if the list of members says something else. Read for each handshake. */
   readonly movedTo?: readonly string[]
-  /** Read for each handshake. Without it we pass for a member of an older release. */
-  readonly roster?: RosterData
-  /** The level of the cluster (`store/commands/level.ts`), and the highest that we agree to. Read for each handshake. Missing: both are the first. */
-  readonly levels?: { readonly inUse: number; readonly agreed: number }
+  /** Read for each handshake. */
+  readonly roster: RosterData
+  /** The level of the cluster (`store/commands/level.ts`), and the highest that we agree to. Read for each handshake. */
+  readonly levels: { readonly inUse: number; readonly agreed: number }
 }
 
 /** Every bound of the peer layer. */

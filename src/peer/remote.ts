@@ -93,13 +93,8 @@ export class Remote {
     return this.#urls[this.#urlAt] as string
   }
 
-  /** The highest level of the cluster that it agrees to; undefined while our stream to it does not stand. */
-  get agreedLevel(): number | undefined {
-    return this.#stream === undefined ? undefined : this.#agreedLevel
-  }
-
-  /** The same as of its last handshake, also while it is disconnected. 0: it has not been reached since this process started. */
-  get lastAgreedLevel(): number {
+  /** The highest level of the cluster that it agreed to in its last handshake. 0: it has not been reached since this process started. */
+  get agreedLevel(): number {
     return this.#agreedLevel
   }
 

@@ -9,14 +9,9 @@
  */
 import type { FastifyInstance } from 'fastify'
 import { type MemberId, memberId } from '../raft/types.ts'
-import { checkGreeting, type Membership, type Refusal, refusalBody } from './handshake.ts'
-import type { PeerIdentity } from './options.ts'
 
 export const REPORT_PATH = '/muster/v1/peer/report'
 export const HAND_OVER_PATH = '/muster/v1/peer/hand-over'
-export const REPORT_HEADER = 'muster-report'
-/** Another one when an old member would misread the answer. */
-export const REPORT_KIND = '1'
 
 /** Samples of each metric in one answer: an hour, and some room. */
 const SAMPLES_MAX = 1024
@@ -74,9 +69,9 @@ export interface MemberReport {
   readonly diskBytes: number | null
   readonly diskFreeBytes: number | null
   readonly alarms: readonly { readonly code: string; readonly text: string; readonly isWarning?: boolean }[]
-  /** Why it does not serve clients yet. Null: it does. Missing: its release does not say. */
+  /** Why it does not serve clients yet. Null: it does. Missing: it runs 1.3.0. */
   readonly starting?: string | null
-  /** A network reaches its peer port without a certificate, and its options do not accept that. Missing: its release does not say. */
+  /** A network reaches its peer port without a certificate, and its options do not accept that. Missing: it runs 1.3.0. */
   readonly isPeerPortOpen?: boolean
   /** On a leader: how much of the log each other member has. */
   readonly followers: readonly { readonly id: MemberId; readonly matchIndex: number }[]
@@ -93,35 +88,12 @@ export interface ReportPort {
   handOver(): Promise<MemberId | undefined>
 }
 
-const STRANGER: Refusal = {
-  status: 403,
-  code: 'MUSTER_PEER_UNKNOWN',
-  message: 'reports are for members only, and this one is not known here yet',
-}
-
-/** Registers the routes, and the header on every answer of `app`. */
-export function serveReports(
-  app: FastifyInstance,
-  port: ReportPort,
-  identity: PeerIdentity,
-  membership: Membership,
-): void {
-  app.addHook('onRequest', async (_request, reply) => void reply.header(REPORT_HEADER, REPORT_KIND))
-  app.register(async (routes) => {
-    routes.addHook('onRequest', async (request, reply) => {
-      const greeting = checkGreeting(request.headers, identity, membership)
-      const refusal = 'from' in greeting ? greeting.guestUrls && STRANGER : greeting
-      reply.header('content-type', 'application/json')
-      if (refusal !== undefined) return reply.code(refusal.status).send(refusalBody(refusal))
-    })
-    // Whoever asked has hung up, or shows this member as one that does not answer.
-    routes.setErrorHandler((_error, _request, reply) => reply.code(500).send('{}'))
-    routes.get(REPORT_PATH, async (request) => {
-      const since = Number((request.query as Record<string, unknown>).since)
-      return JSON.stringify(await port.report(Number.isFinite(since) ? since : Number.POSITIVE_INFINITY))
-    })
-    routes.post(HAND_OVER_PATH, async () => JSON.stringify({ leader: (await port.handOver()) ?? null }))
+export function serveReports(routes: FastifyInstance, port: ReportPort): void {
+  routes.get(REPORT_PATH, async (request) => {
+    const since = Number((request.query as Record<string, unknown>).since)
+    return JSON.stringify(await port.report(Number.isFinite(since) ? since : Number.POSITIVE_INFINITY))
   })
+  routes.post(HAND_OVER_PATH, async () => JSON.stringify({ leader: (await port.handOver()) ?? null }))
 }
 
 /** @throws TypeError when this is no report. */

@@ -1,15 +1,11 @@
 /**
  * A roster in the head of a request or an answer.
  *
- * Owns: the header, which holds JSON, and the check of what is received. Releases without rosters neither send nor read it.
+ * Owns: the header, which holds JSON, and the check of what is received.
  */
 import type { RosterData } from '../replica/membership/roster.ts'
 
 export const ROSTER_HEADER = 'muster-roster'
-
-export function rosterHeaders(roster: RosterData | undefined): Record<string, string> {
-  return roster === undefined ? {} : { [ROSTER_HEADER]: JSON.stringify(roster) }
-}
 
 /** Undefined when the header is missing or makes no sense. */
 export function parseRoster(header: string | readonly string[] | undefined): RosterData | undefined {

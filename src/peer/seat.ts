@@ -7,7 +7,7 @@
 import type { FastifyInstance } from 'fastify'
 import { memberId } from '../raft/types.ts'
 import type { SeatAnswer, SeatWish } from '../replica/admission/seeker.ts'
-import { openClient } from './dial.ts'
+import { callPeer } from './call.ts'
 import { parseRefusal, parseUrls, type Refusal, refusalBody } from './handshake.ts'
 import type { PeerIdentity, PeerTls } from './options.ts'
 import { checkId } from './roster-header.ts'
@@ -54,19 +54,11 @@ export async function askForSeat(
   tls: PeerTls | undefined,
   signal: AbortSignal,
 ): Promise<SeatAnswer> {
-  const client = openClient(url, tls)
-  try {
-    const headers = { [WISH_HEADER]: JSON.stringify(wish) }
-    const { statusCode, body } = await client.request({ path: SEAT_PATH, method: 'POST', headers, signal })
-    const text = await body.text()
-    if (statusCode === 200) return { kind: 'done' }
-    const { code, message } = parseRefusal(statusCode, text)
-    return code === 'MUSTER_PEER_REMOVED'
-      ? { kind: 'removed' }
-      : { kind: 'notNow', reason: `${url} refused: ${message}` }
-  } finally {
-    await client.destroy().catch(() => {})
-  }
+  const headers = { [WISH_HEADER]: JSON.stringify(wish) }
+  const { status, text } = await callPeer(url, tls, { method: 'POST', path: SEAT_PATH, headers, signal })
+  if (status === 200) return { kind: 'done' }
+  const { code, message } = parseRefusal(status, text)
+  return code === 'MUSTER_PEER_REMOVED' ? { kind: 'removed' } : { kind: 'notNow', reason: `${url} refused: ${message}` }
 }
 
 function parseWish(header: unknown): SeatWish | undefined {

@@ -1,5 +1,5 @@
 /**
- * The peer listener: upgrades streams, takes snapshots, hears members that lost their data, shows `/members` and `/version`, refuses
+ * The peer listener: upgrades streams, takes snapshots, shows `/members` and `/version`, refuses
  * everything else.
  *
  * Owns: the sockets that others opened. Leaves to others: the comparison of a handshake (`handshake.ts`), one stream
@@ -33,10 +33,8 @@ import {
 } from './handshake.ts'
 import { CLUSTER_HEADER, listingBody } from './listing.ts'
 import type { ListedMember, PeerOptions, SnapshotSink } from './options.ts'
-import type { RejoinWish } from './rejoin.ts'
-import { PLACE_HEADER, REJOIN_PATH, type RejoinAnswer, readWish } from './rejoin.ts'
 import { type ReportPort, serveReports } from './report.ts'
-import { rosterHeaders } from './roster-header.ts'
+import { ROSTER_HEADER } from './roster-header.ts'
 import { serveSeats } from './seat.ts'
 import { listenersFor } from './shared-port.ts'
 import { SnapshotReceiver } from './snapshot-receive.ts'
@@ -56,8 +54,6 @@ export interface PeerServerOptions extends PeerOptions, Membership {
   appliedIndex(): number
   /** Gives a seat to a disk that has none. Never rejects. */
   seat?(wish: SeatWish): Promise<SeatAnswer>
-  /** The same for a member of an older release whose data are damaged. Never rejects. */
-  rejoin(wish: RejoinWish): Promise<RejoinAnswer>
   /** Body of GET `/version`, JSON text. */
   version(): string
 }
@@ -72,6 +68,15 @@ const TOO_MANY_GUESTS: Refusal = {
   code: 'MUSTER_PEER_UNKNOWN',
   message: 'there are too many members here already of which nothing is known',
 }
+
+const NOT_A_MEMBER: Refusal = {
+  status: 403,
+  code: 'MUSTER_PEER_UNKNOWN',
+  message: 'this is for members only, and the caller is not known here yet',
+}
+
+/** A member of 1.3.0 calls for reports, vitals and digests only where `/version` has these headers. */
+const CAPABILITIES = { 'muster-report': '1', 'muster-comparison': '1' }
 
 export interface PeerServerParts extends PeerServerOptions {
   /** Without it this member tells others nothing of itself. */
@@ -197,7 +202,7 @@ export class PeerServer {
     app.removeAllContentTypeParsers()
     app.addContentTypeParser(SNAPSHOT_TYPE, (_request, payload, done) => done(null, payload))
     app.get('/members', (_request, reply) => {
-      reply.header(CLUSTER_HEADER, identity.clusterId).headers(rosterHeaders(identity.roster))
+      reply.header(CLUSTER_HEADER, identity.clusterId).header(ROSTER_HEADER, JSON.stringify(identity.roster))
       reply.header('content-type', 'application/json')
       return reply.send(listingBody(this.#options.members()))
     })
@@ -206,18 +211,8 @@ export class PeerServer {
       reply.header(CLUSTER_HEADER, identity.clusterId).header(APPLIED_HEADER, this.#options.appliedIndex())
       return reply.header('content-type', 'application/json').send(listingBody(this.#options.members()))
     })
-    app.post(REJOIN_PATH, async (request, reply) => {
-      const answer = await this.#onRejoin(request.raw)
-      reply.header('content-type', 'application/json')
-      if ('place' in answer) {
-        reply.header(CLUSTER_HEADER, identity.clusterId)
-        return reply.header(PLACE_HEADER, answer.place).send(listingBody(this.#options.members()))
-      }
-      this.#logRefusal(request.raw, answer)
-      return reply.code(answer.status).send(refusalBody(answer))
-    })
     app.get('/version', (_request, reply) => {
-      reply.header('content-type', 'application/json')
+      reply.header('content-type', 'application/json').headers(CAPABILITIES)
       return reply.send(Buffer.from(this.#options.version()))
     })
     app.post(SNAPSHOT_PATH, async (request, reply) => {
@@ -230,9 +225,19 @@ export class PeerServer {
     })
     const { comparisons, reports, vitals, seat } = this.#options
     if (seat !== undefined) serveSeats(app, seat, identity)
-    if (comparisons !== undefined) serveComparisons(app, comparisons, identity, this.#options)
-    if (reports !== undefined) serveReports(app, reports, identity, this.#options)
-    if (vitals !== undefined) serveVitals(app, vitals, identity, this.#options)
+    app.register(async (routes) => {
+      routes.addHook('onRequest', async (request, reply) => {
+        const greeting = checkGreeting(request.headers, identity, this.#options)
+        const refusal = 'from' in greeting ? greeting.guestUrls && NOT_A_MEMBER : greeting
+        reply.header('content-type', 'application/json')
+        if (refusal !== undefined) return reply.code(refusal.status).send(refusalBody(refusal))
+      })
+      // Mostly the caller has hung up. Otherwise it treats this member as one that does not answer.
+      routes.setErrorHandler((_error, _request, reply) => reply.code(400).send('{}'))
+      if (comparisons !== undefined) serveComparisons(routes, comparisons)
+      if (reports !== undefined) serveReports(routes, reports)
+      if (vitals !== undefined) serveVitals(routes, vitals)
+    })
     app.setNotFoundHandler((request, reply) => this.#notFound(request.raw, reply))
     app.setErrorHandler((_error, request, reply) => this.#notFound(request.raw, reply))
     return app
@@ -265,11 +270,6 @@ export class PeerServer {
     if (!('from' in greeting)) return greeting
     const header = request.headers[SNAPSHOT_MESSAGE_HEADER]
     return this.#snapshots.receive(greeting.from, typeof header === 'string' ? header : undefined, request)
-  }
-
-  async #onRejoin(request: IncomingMessage): Promise<RejoinAnswer> {
-    const wish = readWish(request.headers, this.#options.identity)
-    return 'memberId' in wish ? this.#options.rejoin(wish) : wish
   }
 
   #onUpgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {

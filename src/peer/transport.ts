@@ -126,10 +126,9 @@ export class PeerTransport implements Transport {
     this.#remotesChanged = listener
   }
 
-  /** See `Remote.agreedLevel` and `Remote.lastAgreedLevel`. */
-  agreedLevelOf(id: MemberId, orLastKnown = false): number | undefined {
-    const remote = this.#remotes.get(id)
-    return orLastKnown ? remote?.lastAgreedLevel : remote?.agreedLevel
+  /** See `Remote.agreedLevel`. */
+  agreedLevelOf(id: MemberId): number {
+    return this.#remotes.get(id)?.agreedLevel ?? 0
   }
 
   status(): readonly RemoteStatus[] {

@@ -1,16 +1,17 @@
 /**
  * What members keep telling each other while they run: how much room each has for its data, and what time it is there.
  *
- * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`report-client.ts`), when, and
+ * Owns: the shape on the wire, the check of everything received, the route that answers. Leaves to others: asking (`client.ts`), when, and
  * what follows from it (`server/health/peer-vitals.ts`).
  *
  * `POST …/vitals?room=STAGE&wallMs=MS&storeLimit=BYTES&limitedBy=disk&allowance=small` tells a member's own and is answered with the other's.
- * Release 1.0.0 neither tells `storeLimit` nor reads it. It refuses a stage that it does not know, so `room` stands for disk and memory alike.
+ * `room` stands for disk and memory alike.
  */
+
+import { stringify } from 'node:querystring'
 import type { FastifyInstance } from 'fastify'
 import type { MemberId } from '../raft/types.ts'
-import { checkGreeting, type Membership, type Refusal, refusalBody } from './handshake.ts'
-import type { PeerIdentity } from './options.ts'
+import { senderOf } from './handshake.ts'
 
 const VITALS_PATH = '/muster/v1/peer/vitals'
 
@@ -29,11 +30,11 @@ export interface Vitals {
   readonly room: RoomStage
   /** Wall time, milliseconds since 1970. */
   readonly wallMs: number
-  /** Bytes of store that its memory and the size of its disk are enough for. Missing: its release does not tell. */
+  /** Bytes of store that its memory and the size of its disk are enough for. */
   readonly storeLimit?: number
   /** Missing: by memory. */
   readonly limitedBy?: 'disk'
-  /** Missing: all. Releases up to 1.3.0 neither send nor read it. */
+  /** Missing: all. 1.3.0 neither sends nor reads it. */
   readonly allowance?: Allowance
 }
 
@@ -43,59 +44,34 @@ export interface VitalsPort {
   exchange(from: MemberId, vitals: Vitals): Vitals
 }
 
-const STRANGER: Refusal = {
-  status: 403,
-  code: 'MUSTER_PEER_UNKNOWN',
-  message: 'members tell this to members only, and this one is not known here yet',
-}
-const NONSENSE: Refusal = {
-  status: 400,
-  code: 'MUSTER_PEER_BAD_MESSAGE',
-  message: 'want room and wallMs in the query',
-}
-
-/** Registers the route. */
-export function serveVitals(
-  app: FastifyInstance,
-  port: VitalsPort,
-  identity: PeerIdentity,
-  membership: Membership,
-): void {
-  app.post(VITALS_PATH, (request, reply) => {
-    const greeting = checkGreeting(request.headers, identity, membership)
-    const told = request.query as Readonly<Record<string, unknown>>
-    const vitals = vitalsOf({ ...told, wallMs: Number(told['wallMs']), storeLimit: Number(told['storeLimit']) })
-    reply.header('content-type', 'application/json')
-    const refusal = !('from' in greeting) ? greeting : greeting.guestUrls ? STRANGER : undefined
-    if (refusal !== undefined) return reply.code(refusal.status).send(refusalBody(refusal))
-    if (vitals === undefined) return reply.code(NONSENSE.status).send(refusalBody(NONSENSE))
-    return reply.send(JSON.stringify(port.exchange((greeting as { readonly from: MemberId }).from, vitals)))
+export function serveVitals(routes: FastifyInstance, port: VitalsPort): void {
+  routes.post(VITALS_PATH, async ({ headers, query }) => {
+    const fields = query as Readonly<Record<string, unknown>>
+    const vitals = vitalsOf({ ...fields, wallMs: Number(fields['wallMs']), storeLimit: Number(fields['storeLimit']) })
+    return JSON.stringify(port.exchange(senderOf(headers), vitals))
   })
 }
 
 /** Where a member tells `vitals`. */
-export function vitalsPath({ room, wallMs, storeLimit, limitedBy, allowance }: Vitals): string {
-  const limit = storeLimit === undefined ? '' : `&storeLimit=${storeLimit}`
-  const cause = limitedBy === undefined ? '' : `&limitedBy=${limitedBy}`
-  const allowed = allowance === undefined ? '' : `&allowance=${allowance}`
-  return `${VITALS_PATH}?room=${room}&wallMs=${wallMs}${limit}${cause}${allowed}`
+export function vitalsPath(vitals: Vitals): string {
+  return `${VITALS_PATH}?${stringify({ ...vitals })}`
 }
 
-/** @throws TypeError when this is no answer. */
+/** @throws TypeError when these are no vitals. */
 export function parseVitals(text: string): Vitals {
-  const vitals = vitalsOf(JSON.parse(text) as Readonly<Record<string, unknown>>)
-  if (vitals === undefined) throw new TypeError('these are no vitals')
-  return vitals
+  return vitalsOf(JSON.parse(text) as Readonly<Record<string, unknown>>)
 }
 
-function vitalsOf(fields: Readonly<Record<string, unknown>>): Vitals | undefined {
-  const { room, wallMs, storeLimit, limitedBy } = fields
+function vitalsOf(fields: Readonly<Record<string, unknown>>): Vitals {
+  const { wallMs, storeLimit, limitedBy } = fields
   const allowance = ALLOWANCES.find((name) => name === fields['allowance'])
-  const stage = ROOM_STAGES.find((name) => name === room)
-  if (stage === undefined || typeof wallMs !== 'number' || !Number.isFinite(wallMs)) return undefined
+  const room = ROOM_STAGES.find((name) => name === fields['room'])
+  if (room === undefined || typeof wallMs !== 'number' || !Number.isFinite(wallMs)) {
+    throw new TypeError('vitals have room and wallMs')
+  }
   const isLimit = typeof storeLimit === 'number' && Number.isSafeInteger(storeLimit) && storeLimit > 0
   return {
-    room: stage,
+    room,
     wallMs,
     ...(isLimit && { storeLimit }),
     ...(limitedBy === 'disk' && { limitedBy }),

@@ -18,7 +18,7 @@ export function packageFolder(): string {
   return findPackageFolder() ?? '.'
 }
 
-/** For example `0.1.0`; `unknown` when the package's description was not shipped with it. */
+/** For example `2.0.0`; `unknown` when the package's description was not shipped with it. */
 export function packageVersion(): string {
   const path = join(packageFolder(), 'package.json')
   if (!existsSync(path)) return 'unknown'

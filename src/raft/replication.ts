@@ -26,7 +26,7 @@ export function sendAppends(state: RaftState): void {
   state.owesCommit = false
   const cut: Cut = { from: 0, entries: NO_ENTRIES, bytes: 0 }
   const { contradiction } = state
-  // What it holds is committed, and may be the only copy. One of a release that does not refuse would end for our entries.
+  // What it holds is committed, and may be the only copy.
   const spared =
     contradiction?.kind === 'lacking' && contradiction.term === state.term ? contradiction.member : undefined
   for (const follower of state.followers) if (follower.id !== spared) replicate(state, follower, cut)

@@ -41,7 +41,7 @@ export interface Facts {
   readonly logStart?: SnapshotMeta
   /** The number of the saved state that counts (`Staging.finish`). */
   readonly generation?: number
-  /** Missing until this disk has a seat, and in data that came from etcd or from a release before 1.1.0. */
+  /** Missing until this disk has a seat, and in data that came from etcd or from format 1 or 2. */
   readonly roster?: RosterData
   /** Kept while it has no seat (`admission/`). */
   readonly application?: object

@@ -29,7 +29,7 @@ export function hashOf(text: string): string {
   return createHash('sha256').update(text).digest('hex').slice(0, ID_CHARS)
 }
 
-/** @param count Of parts, for members with a small `--max-value-bytes`. Copies of 1.2.0 read only a version in one part. */
+/** @param count Of parts, for members with a small `--max-value-bytes`. */
 export function savingOf(directory: string, { id, text }: Settings, count = 1): readonly Write[] {
   const parts = count === 1 ? [text] : (text.match(new RegExp(`.{1,${Math.ceil(text.length / count)}}`, 'gsu')) ?? [])
   return parts.map((value, at) => ({ action: 'set', key: partKey(directory, id, at), value, ttl: KEPT_SECONDS }))
@@ -46,11 +46,6 @@ export function settingsIn(stored: ReadonlyMap<string, string>, directory: strin
     if (hash.update(part).copy().digest('hex').slice(0, ID_CHARS) === id)
       return { id, text, values: new Map(JSON.parse(text)) }
   }
-}
-
-/** Whether the first part of that version is there, but not all others. A lead of 1.2.0 deletes those, because it does not know them. */
-export function lacksParts(stored: ReadonlyMap<string, string>, directory: string, id: string): boolean {
-  return stored.has(partKey(directory, id, 0)) && settingsIn(stored, directory, id) === undefined
 }
 
 function partKey(directory: string, id: string, at: number): string {

@@ -1,7 +1,7 @@
 /**
  * What a group has confirmed and refused, key by key.
  *
- * It is derived from the lanes, also from those whose copies are gone or run 1.2.0. So there is no second record that could disagree.
+ * It is derived from the lanes, also from those whose copies are gone. So there is no second record that could disagree.
  */
 import { isWithin, rewritten } from '../document/node.ts'
 import { decodeShape, encodeShape, isShapeKey, shapeAt, shapeKey } from '../document/shape.ts'

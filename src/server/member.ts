@@ -57,7 +57,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   const telemetry: Telemetry = new Telemetry(context, { port: () => port, http: () => http })
   const later = { health: () => health, removal: () => removal, scrub: () => scrub }
   const replication: Replication = buildReplication(context, data, telemetry, later, ended)
-  const { replica, driver, transport, handshakes, agreedLevel } = replication
+  const { replica, driver, transport, handshakes } = replication
   const health = new Health(context, disk, replication)
   const scrub: Scrub = new Scrub({ disk, driver, replica, log })
   const port = buildMemberPort(context, replication, health, telemetry.metrics)
@@ -85,7 +85,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     onIncomplete: () => health.views.incomplete('dns'),
   })
   const upkeep = new Upkeep(context, replica, data.fit)
-  const serving = new Serving(context, { replica, transport, port, http, dns, loading, agreedLevel, upkeep })
+  const serving = new Serving(context, { replica, transport, port, http, dns, loading, upkeep })
   const removal = new Removal({
     replica,
     log,

@@ -14,7 +14,6 @@ const NOTE: ClusterNote = {
   clusterId: 'cafe',
   memberId: memberId('a1'),
   members: [{ id: 'a1', name: 'a', peerURLs: ['http://127.0.0.1:1'], clientURLs: [] }],
-  isLeaving: true,
 }
 
 test('a note is read as it was written; with any byte changed it is unreadable', async () => {

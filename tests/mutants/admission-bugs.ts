@@ -11,8 +11,8 @@ const BUGS: readonly Bug[] = [
   {
     name: 'the id of a disk is computed from flags, so an emptied member votes again',
     file: ENROLL,
-    find: 'newApplication(directory, ports.randomId())',
-    put: "newApplication(directory, Buffer.from(flags.name).toString('hex'))",
+    find: '{ disk: ports.randomId() }',
+    put: "{ disk: Buffer.from(flags.name).toString('hex') }",
     risks: 'data',
   },
   {
@@ -25,8 +25,8 @@ const BUGS: readonly Bug[] = [
   {
     name: 'a survivor follows the members of another founding',
     file: ROSTER,
-    find: 'if (theirs === undefined) return undefined',
-    put: 'if (theirs === undefined || theirs.founding !== this.#data.founding) return undefined',
+    find: "if (!isSameFounding(ours, theirs)) return 'founding'",
+    put: 'if (theirs.founding !== ours.founding) return undefined',
     risks: 'data',
   },
   {

@@ -1,6 +1,7 @@
 /** What earlier releases wrote is read, whole: by a member that starts on it, and again when it starts once more. */
 import { cp, readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { ClassicLevel } from 'classic-level'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { startServer } from '../../src/entry/server.ts'
 import { useRealHashes } from '../support/hashes.ts'
@@ -33,6 +34,8 @@ describe.each(FORMATS)('%s', (format) => {
       }
       await server.stop()
     }
+    await using lock = new ClassicLevel(join(dataDir, 'db'), { valueEncoding: 'hex' })
+    expect(await lock.get('f')).toBe('00000004')
   })
 })
 

@@ -12,11 +12,12 @@ import {
 } from '../../src/peer/handshake.ts'
 import type { PeerIdentity } from '../../src/peer/options.ts'
 import { memberId } from '../../src/raft/types.ts'
+import { identityOf } from '../support/peer-members.ts'
 import { cases } from '../support/search.ts'
 
 const a = memberId('a')
 const b = memberId('b')
-const alice: PeerIdentity = { clusterId: 'c1', memberId: a, heartbeatMs: 100, electionMs: 1_000 }
+const alice = identityOf('a')
 const bob: PeerIdentity = { ...alice, memberId: b }
 const everybody = { isMember: () => true, isRemoved: () => false }
 const fromAlice = greetingHeaders(alice, b)
@@ -45,7 +46,7 @@ describe('greeting', () => {
       'MUSTER_PEER_SETTINGS',
       ['election-timeout', '1000 ms', '5000 ms'],
     ],
-    ['a later protocol', { 'muster-protocol': '5-6' }, 409, 'MUSTER_PEER_PROTOCOL', ['protocol version', '1-4', '5-6']],
+    ['a later protocol', { 'muster-protocol': '5-6' }, 409, 'MUSTER_PEER_PROTOCOL', ['protocol version', '3-4', '5-6']],
     ['a protocol of no sense', { 'muster-protocol': 'x' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol', 'x']],
     ['a protocol upside down', { 'muster-protocol': '3-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
     ['a protocol zero', { 'muster-protocol': '0-1' }, 400, 'MUSTER_PEER_BAD_HANDSHAKE', ['muster-protocol']],
@@ -82,15 +83,22 @@ describe('greeting', () => {
     expect(checkGreeting({ ...fromAlice, 'muster-protocol': '1-9' }, bob, everybody)).toMatchObject({ protocol: 4 })
   })
 
-  test('a member of 1.0.0 is welcome until the cluster has transactions', () => {
-    const old = { ...fromAlice, 'muster-protocol': '1-1' }
-    const at = (inUse: number) => checkGreeting(old, { ...bob, levels: { inUse, agreed: 2 } }, everybody)
-    expect(at(1)).toMatchObject({ protocol: 1 })
-    expect(at(2)).toMatchObject({ status: 409, code: 'MUSTER_PEER_PROTOCOL' })
+  test('a member of 1.3.0 is welcome until the cluster has fences', () => {
+    const released = { ...fromAlice, 'muster-protocol': '1-3' }
+    const at = (inUse: number) => checkGreeting(released, { ...bob, levels: { inUse, agreed: 4 } }, everybody)
+    expect([at(1), at(3)]).toMatchObject([{ protocol: 3 }, { protocol: 3 }])
+    expect(at(4)).toMatchObject({ status: 409, code: 'MUSTER_PEER_PROTOCOL' })
+  })
+
+  test.each(['1-1', '2-2'])('a member that speaks only the protocols %s is refused with the upgrade step', (range) => {
+    expect(checkGreeting({ ...fromAlice, 'muster-protocol': range }, bob, everybody)).toMatchObject({
+      code: 'MUSTER_PEER_PROTOCOL',
+      message: expect.stringMatching(/Upgrade it to 1.3.0 first, or stop all members/),
+    })
   })
 
   test('headers at random are refused with a status of 400 to 499, never more', () => {
-    const header = fc.oneof(fc.constantFrom('', '1-1', 'c1', 'a', 'b', '100', '1000'), fc.string())
+    const header = fc.oneof(fc.constantFrom('', '3-4', 'c1', 'a', 'b', '100', '1000'), fc.string())
     fc.assert(
       fc.property(fc.dictionary(fc.constantFrom(...Object.keys(fromAlice)), header), (headers) => {
         const answer = checkGreeting(headers, bob, everybody)
@@ -105,7 +113,7 @@ describe('greeting', () => {
 })
 
 describe('consent', () => {
-  const consent = consentHeaders(bob, { from: a, protocol: 1, guestUrls: undefined })
+  const consent = consentHeaders(bob, { from: a, protocol: 4, guestUrls: undefined })
 
   test('the member that we meant is believed', () => {
     expect(checkConsent(consent, alice, b)).toBeUndefined()

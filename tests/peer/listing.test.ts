@@ -25,6 +25,7 @@ test('a member of ours tells its cluster and its members', async () => {
   closers.push(() => member.close())
   expect(await fetchListing(member.url, undefined, 5000)).toEqual({
     clusterId: 'c1',
+    roster: member.identity.roster,
     members: [
       {
         id: 'ffffffffffffff01',

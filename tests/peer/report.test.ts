@@ -1,7 +1,7 @@
 /** Members tell each other how they are: over real sockets, to members only, and whatever is answered. */
 import { expect, onTestFinished, test } from 'vitest'
-import { parseReport, REPORT_HEADER, REPORT_KIND } from '../../src/peer/report.ts'
-import { ReportClient } from '../../src/peer/report-client.ts'
+import { PeerClient } from '../../src/peer/client.ts'
+import { parseReport } from '../../src/peer/report.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
 import { REPORT, reportingMember, serverThat } from '../support/reporting-member.ts'
@@ -20,9 +20,9 @@ async function reporting(isMember = true) {
   return { asked, ...(await reportingMember('b', port, () => isMember)) }
 }
 
-function askerOf(...urls: readonly string[]): ReportClient {
+function askerOf(...urls: readonly string[]): PeerClient {
   const { identity } = new TestMember({ id: 'a' })
-  const member = new ReportClient({ id: memberId('b'), urls, identity, tls: undefined })
+  const member = new PeerClient(memberId('b'), urls, { identity, tls: undefined })
   onTestFinished(() => member.close())
   return member
 }
@@ -33,7 +33,7 @@ test('a member hears what another one tells of itself, again and again', async (
   expect(await member.report(17, 2_000)).toEqual(REPORT)
   expect(await member.report(Number.POSITIVE_INFINITY, 2_000)).toEqual(REPORT)
   expect(asked).toEqual([17, Number.POSITIVE_INFINITY])
-  expect(await member.handOver(2_000)).toEqual({ leader: 'c' })
+  expect(await member.handOver(2_000)).toBe('c')
 })
 
 test.each([null, 'waiting'])('a report keeps the start reason %s, and which alarms are warnings', (starting) => {
@@ -44,28 +44,19 @@ test.each([null, 'waiting'])('a report keeps the start reason %s, and which alar
 test('strangers are told nothing, and change nothing', async () => {
   const { asked, url } = await reporting(false)
   const member = askerOf(url)
-  expect(await member.report(0, 2_000)).toBe('silent')
-  expect(await member.handOver(2_000)).toBe('silent')
+  expect(await member.report(0, 2_000)).toBeUndefined()
+  expect(await member.handOver(2_000)).toBeUndefined()
   const plain = await fetch(`${url}/muster/v1/peer/report`)
   expect(plain.status).toBe(400)
   expect(asked).toEqual([])
 })
 
-test('a member that does not know the question is not asked it, and logs nothing', async () => {
-  const old = await new TestMember({ id: 'b' }).listen()
-  onTestFinished(() => old.close())
-  expect(await askerOf(old.url).report(0, 2_000)).toBe('older')
-  expect(old.log.lines).toEqual([])
-})
-
 test('the next URL counts when somebody else is at the first', async () => {
   const other = await serverThat((_request, response) => response.writeHead(404).end())
   const { url } = await reporting()
-  expect(await askerOf(other).report(0, 2_000)).toBe('silent')
+  expect(await askerOf(other).report(0, 2_000)).toBeUndefined()
   expect(await askerOf(other, url).report(0, 2_000)).toEqual(REPORT)
 })
-
-const head = { [REPORT_HEADER]: REPORT_KIND }
 
 test.each([
   ['nothing', ''],
@@ -79,19 +70,19 @@ test.each([
     'too many samples',
     JSON.stringify({ ...REPORT, figures: { ...REPORT.figures, values: { reads: new Array(2_000).fill(1) } } }),
   ],
-  ['more than anybody reads', `{"role":"${'x'.repeat(600_000)}"}`],
+  ['more than anybody reads', `{"role":"${'x'.repeat(5_000_000)}"}`],
 ])('a member that answers %s has not answered', async (_, body) => {
-  const url = await serverThat((_request, response) => response.writeHead(200, head).end(body))
-  expect(await askerOf(url).report(0, 2_000)).toBe('silent')
+  const url = await serverThat((_request, response) => response.end(body))
+  expect(await askerOf(url).report(0, 2_000)).toBeUndefined()
 })
 
 test('a member that never answers is waited for no longer than was said, and is asked anew', async () => {
   let isStuck = true
-  const url = await serverThat((request, response) => {
-    if (request.url === '/version' || !isStuck) response.writeHead(200, head).end(JSON.stringify(REPORT))
+  const url = await serverThat((_request, response) => {
+    if (!isStuck) response.end(JSON.stringify(REPORT))
   })
   const member = askerOf(url)
-  expect(await member.report(0, 100)).toBe('silent')
+  expect(await member.report(0, 100)).toBeUndefined()
   isStuck = false
   expect(await member.report(0, 2_000)).toEqual(REPORT)
 })
@@ -100,5 +91,5 @@ test('gives up on a connection that is never established', async () => {
   // The TLS handshake hangs, as the TCP handshake does with a machine that is gone.
   const blackHole = await new TcpProxy(() => 0).listen()
   onTestFinished(() => blackHole.close())
-  expect(await askerOf(`https://127.0.0.1:${blackHole.port}`).report(0, 100)).toBe('silent')
+  expect(await askerOf(`https://127.0.0.1:${blackHole.port}`).report(0, 100)).toBeUndefined()
 })

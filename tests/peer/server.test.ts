@@ -7,7 +7,15 @@ import { FrameEncoder } from '../../src/peer/codec.ts'
 import { greetingHeaders } from '../../src/peer/handshake.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { eventually } from '../support/eventually.ts'
-import { append, entry, heartbeat, NO_TIMEOUTS, TestMember, type TestMemberOptions } from '../support/peer-members.ts'
+import {
+  append,
+  entry,
+  heartbeat,
+  identityOf,
+  NO_TIMEOUTS,
+  TestMember,
+  type TestMemberOptions,
+} from '../support/peer-members.ts'
 
 const closers: (() => Promise<unknown>)[] = []
 afterEach(async () => {
@@ -167,29 +175,8 @@ describe('a stranger', () => {
   })
 
   test.each([
-    [
-      'another path',
-      upgradeRequest(
-        greetingHeaders(
-          { clusterId: 'c1', memberId: memberId('b'), heartbeatMs: 100, electionMs: 1_000 },
-          memberId('a'),
-        ),
-        '/members',
-      ),
-      404,
-    ],
-    [
-      'another verb',
-      upgradeRequest(
-        greetingHeaders(
-          { clusterId: 'c1', memberId: memberId('b'), heartbeatMs: 100, electionMs: 1_000 },
-          memberId('a'),
-        ),
-        undefined,
-        'PUT',
-      ),
-      404,
-    ],
+    ['another path', upgradeRequest(greetingHeaders(identityOf('b'), memberId('a')), '/members'), 404],
+    ['another verb', upgradeRequest(greetingHeaders(identityOf('b'), memberId('a')), undefined, 'PUT'), 404],
     ['no handshake', upgradeRequest({}), 400],
   ])('that asks for an upgrade with %s is refused', async (_what, request, status) => {
     const a = await member({ id: 'a' })
@@ -211,7 +198,7 @@ describe('a stranger', () => {
   test('that resets its connection at any moment harms nothing', async () => {
     const { a, fine } = await pair()
     const request = upgradeRequest(
-      greetingHeaders({ clusterId: 'c2', memberId: memberId('e'), heartbeatMs: 1, electionMs: 1 }, memberId('a')),
+      greetingHeaders({ ...identityOf('e'), clusterId: 'c2', heartbeatMs: 1, electionMs: 1 }, memberId('a')),
     )
     for (const text of ['', 'GET ', request.slice(0, -2), request, upgradeRequest({}, '/x')]) {
       const stranger = new Stranger(a)
@@ -225,7 +212,7 @@ describe('a stranger', () => {
 })
 
 describe('a stream', () => {
-  const identity = { clusterId: 'c1', memberId: memberId('b'), heartbeatMs: 100, electionMs: 1_000 }
+  const identity = identityOf('b')
   const greeting = upgradeRequest(greetingHeaders(identity, memberId('a')))
 
   function frames(...contents: readonly Uint8Array[]): Buffer {

@@ -11,6 +11,7 @@ import {
   chunkSource,
   collectingSink,
   heartbeat,
+  identityOf,
   installSnapshot,
   NO_TIMEOUTS,
   TestMember,
@@ -364,10 +365,7 @@ async function post(to: TestMember, headers: Record<string, string>): Promise<Re
 }
 
 describe('a snapshot from a stranger', () => {
-  const greeting = greetingHeaders(
-    { clusterId: 'c1', memberId: memberId('a'), heartbeatMs: 100, electionMs: 1_000 },
-    memberId('b'),
-  )
+  const greeting = greetingHeaders(identityOf('a'), memberId('b'))
 
   test.each([
     ['another cluster', { 'muster-cluster-id': 'c2' }, 409, 'MUSTER_PEER_CLUSTER'],

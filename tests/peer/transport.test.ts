@@ -179,7 +179,7 @@ describe('dialling', () => {
         socket.on('error', () => {}).on('end', () => socket.destroy())
         socket.resume()
         socket.write(
-          'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: muster-raft\r\nmuster-protocol: 1-1\r\n' +
+          'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: muster-raft\r\nmuster-protocol: 4-4\r\n' +
             'muster-cluster-id: c1\r\nmuster-from: d\r\n\r\n',
         )
       })

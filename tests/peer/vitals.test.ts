@@ -1,6 +1,6 @@
 /** Members tell each other of their room and their clocks: both sides by one question, members only. */
 import { expect, onTestFinished, test } from 'vitest'
-import { ReportClient } from '../../src/peer/report-client.ts'
+import { PeerClient } from '../../src/peer/client.ts'
 import type { Vitals } from '../../src/peer/vitals.ts'
 import { memberId } from '../../src/raft/types.ts'
 import { TestMember } from '../support/peer-members.ts'
@@ -9,9 +9,9 @@ import { REPORT, reportingMember, serverThat } from '../support/reporting-member
 const REPORTS = { report: async () => REPORT, handOver: async () => undefined }
 const OWN: Vitals = { room: 'low', wallMs: 1_700_000_000_000.5 }
 
-function askerOf(url: string): ReportClient {
+function askerOf(url: string): PeerClient {
   const { identity } = new TestMember({ id: 'a' })
-  const member = new ReportClient({ id: memberId('b'), urls: [url], identity, tls: undefined })
+  const member = new PeerClient(memberId('b'), [url], { identity, tls: undefined })
   onTestFinished(() => member.close())
   return member
 }
@@ -45,17 +45,14 @@ test('an allowance is passed on, and an unknown one is left out', async () => {
 
 test('strangers and nonsense change nothing', async () => {
   const { heard, url } = await telling(false)
-  expect(await askerOf(url).exchange(OWN, 2_000)).toBe('silent')
+  expect(await askerOf(url).exchange(OWN, 2_000)).toBeUndefined()
   const member = await telling(true)
-  expect(await askerOf(member.url).exchange({ room: 'huge' as 'low', wallMs: 1 }, 2_000)).toBe('silent')
-  expect(await askerOf(member.url).exchange({ room: 'low', wallMs: Number.NaN }, 2_000)).toBe('silent')
+  expect(await askerOf(member.url).exchange({ room: 'huge' as 'low', wallMs: 1 }, 2_000)).toBeUndefined()
+  expect(await askerOf(member.url).exchange({ room: 'low', wallMs: 'noon' }, 2_000)).toBeUndefined()
   expect([heard, member.heard]).toEqual([[], []])
 })
 
-test('an answer that makes no sense is none, and a member of an older release is told from one that is silent', async () => {
-  const odd = await serverThat((_request, response) => response.setHeader('muster-report', '1').end('{"room":"odd"}'))
-  expect(await askerOf(odd).exchange(OWN, 2_000)).toBe('silent')
-  const old = await new TestMember({ id: 'b' }).listen()
-  onTestFinished(() => old.close())
-  expect(await askerOf(old.url).exchange(OWN, 2_000)).toBe('older')
+test('an answer that makes no sense is none', async () => {
+  const odd = await serverThat((_request, response) => response.end('{"room":"odd"}'))
+  expect(await askerOf(odd).exchange(OWN, 2_000)).toBeUndefined()
 })

@@ -1,4 +1,4 @@
-/** A simulated agent that renews several keys and directories with one entry. It raises the level first, as a member does for it. */
+/** A simulated agent that renews several keys and directories with one entry. */
 import { Level } from '../../src/store/commands/level.ts'
 import { type ClientOdds, DIRS, EXPIRATION_FROM_MS, TTL_KEYS } from './clients.ts'
 import type { World } from './world.ts'
@@ -16,7 +16,6 @@ export function startRenewer(world: World, odds: ClientOdds): { stop(): void } {
       if (isStopped) return
       const member = random.pick(world.members)
       const level = (member.isUp ? member.replica?.store.level : undefined) ?? Level.first
-      if (level === Level.transactions) world.ask(member, { kind: 'raiseLevel', to: Level.access })
       if (level === Level.access) world.ask(member, { kind: 'renew', renewals: [renewal(), renewal()] })
       think()
     })

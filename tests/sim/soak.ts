@@ -4,7 +4,7 @@
  * Owns: the two halves of a run and the report of a failed one.
  */
 
-import { LEVEL_MAX } from '../../src/store/commands/level.ts'
+import { LEVEL_BASE, LEVEL_MAX } from '../../src/store/commands/level.ts'
 import { SimBanker } from './bankers.ts'
 import { SimClient } from './clients.ts'
 import { asFailure, report } from './failure.ts'
@@ -102,6 +102,14 @@ interface Workload {
   readonly revokes: boolean
 }
 
+/** As a member does before it serves. */
+function raiseToBase(world: World, untilMs: number): void {
+  const running = world.members.filter(({ isUp, replica }) => isUp && replica !== undefined)
+  if (world.nowMs >= untilMs || running.some(({ replica }) => replica.store.level >= LEVEL_BASE)) return
+  for (const member of running) world.ask(member, { kind: 'raiseLevel', to: LEVEL_BASE })
+  world.timeline.in(200, () => raiseToBase(world, untilMs))
+}
+
 async function runPlan(world: World, plan: Plan, { isUpgraded, renews, revokes }: Workload): Promise<RunReport> {
   const clients = Array.from({ length: plan.clients }, (_, i) => new SimClient(world, `c${i + 1}`, plan.client))
   const bankers = isUpgraded ? [new SimBanker(world, plan.client), new SimBanker(world, plan.client)] : []
@@ -110,6 +118,7 @@ async function runPlan(world: World, plan: Plan, { isUpgraded, renews, revokes }
   if (isUpgraded) {
     world.timeline.in(world.random.wait(plan.faultMs / 8), () => {
       world.agreedLevel = LEVEL_MAX
+      raiseToBase(world, plan.faultMs)
     })
   }
   const watchers = Array.from({ length: plan.watchers }, (_, i) => new SimWatcher(world, `w${i + 1}`, plan.watcher))

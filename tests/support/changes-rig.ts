@@ -12,7 +12,7 @@ export const sets = (values: Readonly<Record<string, string>>): TxnChange[] =>
   Object.entries(values).map(([key, value]) => ({ action: 'set', key, value }))
 
 /** It ends with the test. */
-export async function startChanges(options: Partial<HttpServerOptions> = {}, member = new FakeMember().upgraded()) {
+export async function startChanges(options: Partial<HttpServerOptions> = {}, member = new FakeMember()) {
   const http = await startHttp(options, member)
   onTestFinished(() => http.close())
   const url = `http://127.0.0.1:${http.port}`

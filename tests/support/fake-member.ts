@@ -7,8 +7,6 @@ import type {
   AlarmView,
   ConsensusPort,
   FollowerStats,
-  HoldingBack,
-  LevelAnswer,
   MemberPort,
   PeerTraffic,
   RaftView,
@@ -19,7 +17,7 @@ import type {
 } from '../../src/http/ports.ts'
 import type { Command } from '../../src/store/commands/command.ts'
 import { UNCONDITIONAL } from '../../src/store/commands/fence.ts'
-import { Level } from '../../src/store/commands/level.ts'
+import { LEVEL_BASE } from '../../src/store/commands/level.ts'
 import type { Event } from '../../src/store/events/event.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import { StateMachine } from '../../src/store/state-machine.ts'
@@ -68,6 +66,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
         clientUrls: ['http://127.0.0.1:2379'],
       },
     ])
+    this.store.apply({ index: this.#raftIndex, term: TERM, stampMs: 0 }, { kind: 'raiseLevel', to: LEVEL_BASE })
   }
 
   get raftIndex(): number {
@@ -91,8 +90,7 @@ export class FakeMember implements MemberPort, ConsensusPort {
   }
 
   write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence = UNCONDITIONAL): void {
-    const isSigned = author !== undefined && this.holdingBack() === undefined
-    const signed = isSigned ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command
+    const signed = author !== undefined ? { ...command, by: { timeMs: this.wallNowMs(), author } } : command
     this.#soon(() => {
       if (this.refusal !== undefined) done(refusalOf(this.refusal))
       else done(this.apply({ ...signed, fence }) as WriteAnswer)
@@ -105,22 +103,6 @@ export class FakeMember implements MemberPort, ConsensusPort {
       else if (answer.fenced.has(0)) done(this.store.tree.fail(ErrorCode.unauthorized, ''))
       else done({ ok: true, index: answer.event.index, found: answer.found })
     })
-  }
-
-  /** From now on it has transactions and authors. */
-  upgraded(): this {
-    this.apply({ kind: 'raiseLevel', to: Level.transactions })
-    return this
-  }
-
-  holdingBack(): readonly HoldingBack[] | undefined {
-    return this.store.level >= Level.transactions ? undefined : [{ id: 'b2', name: 'n2', isConnected: true }]
-  }
-
-  reachAccessLevel(done: (answer: LevelAnswer) => void): void {
-    const members = this.holdingBack()
-    if (members === undefined && this.store.level < Level.access) this.apply({ kind: 'raiseLevel', to: Level.access })
-    done(members && { members })
   }
 
   /** It never saves, so all its events are in memory. */

@@ -10,7 +10,7 @@ import {
   type SnapshotSink,
   type SnapshotSource,
 } from '../../src/peer/options.ts'
-import { PeerServer, type PeerServerOptions } from '../../src/peer/server.ts'
+import { PeerServer } from '../../src/peer/server.ts'
 import { PeerTransport } from '../../src/peer/transport.ts'
 import type { InstallSnapshot, Message, Propose } from '../../src/raft/message.ts'
 import type { Entry, MemberId } from '../../src/raft/types.ts'
@@ -86,8 +86,6 @@ export interface TestMemberOptions {
   readonly comparisons?: ComparisonPort
   readonly isMember?: (id: MemberId) => boolean
   readonly isRemoved?: (id: MemberId) => boolean
-  /** Gives places to members that lost their data. */
-  readonly rejoin?: PeerServerOptions['rejoin']
   /** Makes https of every URL. */
   readonly tls?: PeerTls
   /** Called with each batch as it arrives. */
@@ -116,8 +114,8 @@ export class TestMember {
     this.id = memberId(options.id)
     this.#protocol = options.tls === undefined ? 'http' : 'https'
     this.identity = {
+      ...identityOf(options.id),
       clusterId: options.clusterId ?? 'c1',
-      memberId: this.id,
       heartbeatMs: options.heartbeatMs ?? 100,
       electionMs: options.electionMs ?? 1_000,
       ...(options.peerUrls === undefined ? {} : { peerUrls: options.peerUrls }),
@@ -161,7 +159,6 @@ export class TestMember {
         { id: this.id, name: `n${this.id}`, peerURLs: [this.url], clientURLs: ['http://127.0.0.1:2379'] },
       ],
       appliedIndex: () => 0,
-      rejoin: options.rejoin ?? (async () => ({ place: memberId('1') })),
       version: () => '{"etcdserver":"2.3.8","etcdcluster":"2.3.0"}',
     })
   }
@@ -273,5 +270,17 @@ export function installSnapshot(from: string, to: string, index: number): Instal
       stampMs: 5,
       membership: { voters: [memberId(from), memberId(to)], learners: [] },
     },
+  }
+}
+
+export function identityOf(id: string): PeerIdentity {
+  const roster = { founding: 'f1', disks: {}, hadOlder: false }
+  return {
+    clusterId: 'c1',
+    memberId: memberId(id),
+    heartbeatMs: 100,
+    electionMs: 1_000,
+    roster,
+    levels: { inUse: 3, agreed: 4 },
   }
 }

@@ -10,10 +10,12 @@ import { scratchDir } from './scratch.ts'
 
 /** 1.3.0, which members and agents of this checkout work beside. */
 const LAST_RELEASE = '377f4251'
+/** For tests of what the changelog and docs/upgrade.md say about these. */
+export const OLD_RELEASES = { '1.0.0': '801d593', '1.1.0': '5aa6529', '1.2.0': '820ee64' } as const
 const run = promisify(execFile)
 
 /** The entry point of `muster` or `musterd`. Fails in a clone without history. */
-export async function releasedProgram(program: 'muster' | 'musterd', commit = LAST_RELEASE): Promise<string> {
+export async function releasedProgram(program: 'muster' | 'musterd', commit: string = LAST_RELEASE): Promise<string> {
   // One folder for the whole run (before-run.ts removes it), because Node.js finds compiled code by the path of its source.
   const folder = join(tmpdir(), `release-${commit}`)
   if (!existsSync(folder)) await install(commit, folder)

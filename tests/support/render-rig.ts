@@ -70,7 +70,7 @@ export interface RenderRigOptions {
 }
 
 export async function startRenderRig(options: RenderRigOptions = {}): Promise<RenderRig> {
-  const http = await startHttp({}, new FakeMember(options.storeOptions).upgraded())
+  const http = await startHttp({}, new FakeMember(options.storeOptions))
   onTestFinished(() => http.close())
   const dead = await deadPort()
   let isAway = false

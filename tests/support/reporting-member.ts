@@ -39,7 +39,6 @@ export async function reportingMember(
     events: { receive() {}, unreachable() {}, connected() {}, gone() {}, snapshotSent() {} },
     ...{ transport: peer.transport, snapshotSink: collectingSink().sink, reports, ...(vitals && { vitals }) },
     ...{ isMember, isRemoved: () => false, members: () => [], appliedIndex: () => 0, version: () => '{}' },
-    rejoin: async () => ({ place: memberId('1') }),
   })
   const close = async (): Promise<void> => {
     await Promise.all([server.close(), peer.close()])

@@ -228,7 +228,7 @@ async function saveOnce(
 
 export function sentenceOf(error: Error): string {
   if (error instanceof ApiError && error.status === 404) {
-    return 'this server gives no snapshots: it is an etcd, or an older muster. muster export writes its keys'
+    return 'this server gives no snapshots: it is an etcd. muster export writes its keys'
   }
   if (error instanceof ApiError && error.status === 401)
     return `${error.message}. To get a login for backups: muster token add backup --role muster:backup --out backup.json`

@@ -14,7 +14,5 @@ export function renderClients({ members }: ClusterReport, withBusiest: boolean):
     })
   })
   if (rows.length > 0) return `\n${columns([HEADS, ...rows])}`
-  return withBusiest
-    ? '\nNo member lists its clients: log in as root. etcd, and muster up to 1.1.0, do not count them.\n'
-    : ''
+  return withBusiest ? '\nNo member lists its clients: log in as root. etcd does not count them.\n' : ''
 }

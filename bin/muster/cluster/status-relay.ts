@@ -25,7 +25,7 @@ export interface Relayed {
   readonly id: string
   readonly reporter: string
   readonly status: Status
-  /** Why it does not serve clients yet. Null: it does. Undefined: its release does not say. */
+  /** Why it does not serve clients yet. Null: it does. Undefined: it runs 1.3.0. */
   readonly starting: string | null | undefined
   readonly healthy: boolean
   readonly lag: number

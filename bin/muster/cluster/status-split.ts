@@ -22,7 +22,7 @@ export function splitAlarms(seen: readonly Status[]): readonly string[] {
 
 function areApart(one: Status, other: Status): boolean {
   const differ = (a = '', b = ''): boolean => a !== '' && b !== '' && a !== b
-  // Releases up to 1.2.0 do not tell their founding. There two names under one member id give it away.
+  // Clusters that came from etcd have no founding id. Two names under one member id still give them away.
   const isImpostor = one.member.id === other.member.id && differ(one.member.name, other.member.name)
   return isImpostor || differ(one.clusterId, other.clusterId) || differ(one.founding, other.founding)
 }

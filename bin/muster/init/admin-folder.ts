@@ -24,7 +24,7 @@ import { ADMIN, clientUrlOf, type Options, type Seat } from './seats.ts'
 export const CONNECTION_FILE = 'connection.json'
 export const RECORD_FILE = 'cluster.json'
 
-/** Release 1.2.0 wrote the first three fields, and no description. */
+/** The oldest folders have only the first three fields, and no description. */
 export interface ClusterRecord {
   readonly clusterToken: string
   readonly rootTokenHash: string
@@ -110,7 +110,7 @@ export class AdminFolder {
     })
     if (record.options !== undefined || existsSync(join(directory, ADMIN, DESCRIPTION_FILE)))
       return new AdminFolder(directory, record)
-    // Under 1.2.0 its operator may have opened the cluster to guests on purpose.
+    // A folder without a description is migrated. Its operator may have opened the cluster to guests on purpose.
     return new AdminFolder(
       directory,
       record,

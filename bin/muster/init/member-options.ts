@@ -77,7 +77,7 @@ export async function updateOptions(
 
 function writtenFor({ record }: AdminFolder, { name }: Seat): Options {
   const seat = record.seats.find((one) => one.name === name)
-  // Release 1.2.0 kept no record of them.
+  // The oldest folders have no record of them.
   return (
     record.options?.[name] ?? (seat === undefined ? {} : { ...addressesOf(seat, '0.0.0.0', false), ...TLS_AND_LOGIN })
   )

@@ -136,7 +136,7 @@ async function report(
     if (isDone(instance)) return print(`${printable(id)}: ${instance?.status ?? 'not listed'}`)
   }
   throw new Error(
-    `${sofar}, but the agent of "${id}" has not followed. It may be down, of release 1.0.0, or without the right to read the service`,
+    `${sofar}, but the agent of "${id}" has not followed. It may be down, or without the right to read the service`,
   )
 }
 

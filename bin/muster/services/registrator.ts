@@ -54,8 +54,6 @@ interface RegistratorFlags extends AgentFlags, EngineFlags {
   readonly file?: string
 }
 
-const PREFIX_BEFORE = '/services'
-
 const HELP = `
 REGISTRY is etcd://HOST:PORT,HOST:PORT/PREFIX, etcds://… for TLS, or skydns2://HOST:PORT/DOMAIN. Without a PREFIX,
 services are stored at the root. Instead of REGISTRY you can give --endpoints, --prefix and --layout.
@@ -134,7 +132,7 @@ async function run(registryText: string | undefined, given: RegistratorFlags, lo
   const { notes: changed, ...times } = safeTtls(given, RESYNC_S_DEFAULT)
   const notes = [...changed]
   const flags = { ...given, ...times, deregisterOnExit: given.deregisterOnExit === true }
-  const settings = { ...announcingOf(flags, placeOf(registry)), legacyLayout: formerPlaceOf(registry, flags) }
+  const settings = announcingOf(flags, placeOf(registry))
   const engine = engineOf(flags)
   const rules = rulesOf(flags)
   if (rules.ip !== (flags.ip ?? ''))
@@ -159,17 +157,6 @@ async function run(registryText: string | undefined, given: RegistratorFlags, lo
 function placeOf(registry: Registry | undefined): Parameters<typeof announcingOf>[1] {
   if (registry === undefined) return {}
   return { layouts: [registry.layout], prefix: registry.prefix, domain: registry.domain }
-}
-
-/** Where releases up to 0.1.0 announced for the same registry. */
-function formerPlaceOf(
-  registry: Registry | undefined,
-  flags: RegistratorFlags,
-): NonNullable<AnnounceSettings['legacyLayout']> {
-  return {
-    ...(registry?.prefix === '/' && flags.prefix === undefined ? { prefix: PREFIX_BEFORE } : {}),
-    ...(registry?.layout === 'skydns2-plain' && flags.layout === undefined ? { layouts: ['skydns2' as const] } : {}),
-  }
 }
 
 /** The registry's servers count before variables, and explicit options before both. */

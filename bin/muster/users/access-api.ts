@@ -39,7 +39,7 @@ export async function ask<T>(
 export function bodyOf<T>({ status, text, endpoint, denial }: RawAnswer, method: string): T {
   if (status < 300) return JSON.parse(text || '{}') as T
   if (status === 404 && !text.startsWith('{'))
-    throw new RangeError(`${endpoint} cannot do this: it needs a muster after release 1.1.0`)
+    throw new RangeError(`${endpoint} cannot do this: it is no member of muster, or a proxy lets only /v2 through`)
   throw errorOf({ status, text, denial, index: 0, reads: method === 'GET', earlier: undefined })
 }
 

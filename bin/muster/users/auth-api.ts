@@ -50,7 +50,7 @@ export class AuthApi implements AuthClient {
     return error instanceof RequestRefused ? error.httpStatus : undefined
   }
 
-  /** Changes a user that exists. @throws CommandFailed, also when an older server has created it instead. */
+  /** Changes a user that exists. @throws CommandFailed, also when etcd has created it instead. */
   async changeUser(name: string, body: object): Promise<void> {
     const target = pathUrl('auth', 'users', name) + UPDATE_ONLY
     const made = `User ${name} was not there, and the server has made it`

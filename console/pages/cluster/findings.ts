@@ -72,12 +72,6 @@ function* majority(report: ClusterReport): Generator<Finding> {
 
 function* silence(member: ClusterMember): Generator<Finding> {
   const { answers, name, heardMs, problem, version, peerURLs } = member
-  if (answers === 'older') {
-    yield {
-      kind: 'look',
-      text: `${nameOf(member)} runs an older release that reports no status. Upgrade it.`,
-    }
-  }
   if (answers !== 'silent') return
   if (name === '' && version === undefined) {
     yield { kind: 'look', text: `The member at ${list(peerURLs)} was added and has not started yet. Start it.` }

@@ -69,7 +69,7 @@ export function MemberTable({ report, offer }: MemberTableProps) {
                 <Name member={member} report={report} />
               </th>
               <td class="role">
-                <Role member={member} report={report} />
+                <Role member={member} />
               </td>
               {COLUMNS.map(({ title, cell }) => (
                 <td key={title} class="number" data-title={title}>
@@ -120,11 +120,10 @@ function Name({ member, report }: { readonly member: ClusterMember; readonly rep
   )
 }
 
-function Role({ member, report }: { readonly member: ClusterMember; readonly report: ClusterReport }) {
-  const { answers, isLearner, role, id, name } = member
+function Role({ member }: { readonly member: ClusterMember }) {
+  const { answers, isLearner, role, name } = member
   if (answers === 'silent' && name === '') return <span class="tag look">not started</span>
   if (answers === 'silent') return <span class="tag health bad">unreachable</span>
-  if (answers === 'older') return <span class="tag">{id === report.leader ? 'leader' : 'older release'}</span>
   if (isLearner) return <span class="tag look">learner</span>
   if (role === 'leader') return <span class="tag good">leader</span>
   return role === 'follower' ? <span class="tag">follower</span> : <span class="tag look">candidate</span>

@@ -61,7 +61,7 @@ export function Drain({ prefix, instance }: DrainProps) {
           <p role="status">
             {status === 'draining'
               ? 'It stays drained until you put it back, even if its agent restarts.'
-              : 'Drain requested; waiting for the agent. Agents of release 1.0.0 ignore it.'}
+              : 'Drain requested; waiting for the agent.'}
           </p>
           <button
             type="button"

@@ -18,7 +18,7 @@ const TOGETHER_MS = 100
 /** Reading all records takes a hundredth of the time at most, and comes no sooner than this. Milliseconds. */
 const RECORDS_MS_MIN = 5_000
 const RECORDS_SHARE = 100
-/** An agent of 1.0.0 that takes an address out writes its status into the record right after. Milliseconds. */
+/** Without transactions, an agent writes its status into the record right after it removes the address. Milliseconds. */
 const RECORD_MS = 100
 
 export class Feed {

@@ -74,7 +74,7 @@ export async function makeUser(of: Cluster, user: string, password: string, role
     password,
     ...(hasRoles ? { roles } : {}),
   })
-  // Without roles, etcd and older members cannot tell a new user from a new password.
+  // Without roles, etcd cannot tell a new user from a new password.
   if (!hasRoles && response.status !== MADE)
     throw new Error(`Somebody else has just created ${user}. That user now has this password.`)
 }

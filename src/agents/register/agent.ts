@@ -121,11 +121,6 @@ export class Agent {
     return this.#wanted.has(key)
   }
 
-  /** Whether a key is kept up for who knows an instance from an earlier release. */
-  keeps(path: string): boolean {
-    return [...this.#live.values()].some((announcement) => announcement.keeps(path))
-  }
-
   /** What is known of all instances, whether or not the store can be asked. */
   get status(): readonly AnnouncementStatus[] {
     return [...this.#live.values()].map(({ status }) => status)

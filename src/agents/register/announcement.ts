@@ -13,7 +13,6 @@ import type { CheckResult } from './checks/check.ts'
 import { Checker } from './checks/checker.ts'
 import { checkName } from './checks/reason.ts'
 import type { AgentContext } from './context.ts'
-import { LegacyKeys } from './legacy-keys.ts'
 import type { StoreState } from './ports.ts'
 import { wasHealthyBefore } from './previous-registration.ts'
 import { Registration } from './registration.ts'
@@ -45,7 +44,6 @@ export type StatusOverride = Pick<ServiceInstance, 'status' | 'reason' | 'check'
 export class Announcement {
   readonly #around: AgentContext
   #registration: Registration
-  readonly #legacyKeys: LegacyKeys | undefined
   #storedDrain: StoredDrain
   #service: Service
   /** The service's, or its fallback id. */
@@ -88,8 +86,6 @@ export class Announcement {
     const collision = { looksFirst: service.replacesOtherAddress !== true, move: () => this.#useFallbackId() }
     this.#registration = new Registration(around, service.fallbackId === undefined ? undefined : collision)
     this.#storedDrain = new StoredDrain(service.instance, around, () => this.#update())
-    // Who registers once leaves nothing that could be taken back.
-    this.#legacyKeys = around.looksFirst === true ? undefined : LegacyKeys.of(service, around)
     if (around.takesOver === true && around.looksFirst !== true && service.check?.initialStatus === 'critical') {
       this.#looking = this.#takeOver()
       return
@@ -121,11 +117,6 @@ export class Announcement {
       agreedSecondsAgo: agreedMsAgo === undefined ? null : Math.floor(agreedMsAgo / 1000),
       error: error?.message ?? '',
     }
-  }
-
-  /** Whether a key is kept up for who knows the instance from an earlier release. */
-  keeps(path: string): boolean {
-    return this.#legacyKeys?.keeps(path) === true
   }
 
   /** Resolves when the store holds what is the case now. Rejects when closed before. */
@@ -232,7 +223,6 @@ export class Announcement {
       this.#registration.close(deregister, timeoutMs),
       this.#checker?.close(),
       this.#storedDrain.close(),
-      this.#legacyKeys?.close(deregister, timeoutMs),
     ])
     if (hasYielded) return done
     const instance = this.#instance
@@ -272,10 +262,7 @@ export class Announcement {
     this.#isTakingOver = true
     const { store, storeGate, settings } = this.#around
     const { instance, exposedPort } = this.#service
-    const keys = [
-      ...keysOf(instance, settings.layouts, { ...settings, exposedPort }),
-      ...(this.#legacyKeys?.keys ?? []),
-    ]
+    const keys = keysOf(instance, settings.layouts, { ...settings, exposedPort })
     const wasHealthy = await storeGate
       .run(() => wasHealthyBefore(store, instance, keys, this.#over.signal))
       .catch(() => undefined)
@@ -343,7 +330,6 @@ export class Announcement {
     if (text === this.#told) return
     this.#told = text
     this.#registration.want(wanted, exposedPort)
-    this.#legacyKeys?.want(wanted, exposedPort)
     this.#around.onStatus?.()
   }
 

@@ -7,7 +7,7 @@
 
 import { hostname } from 'node:os'
 import { RegisterError } from '../../catalog/errors.ts'
-import { formatAddress, instanceId, parseAddress, serviceName, tidyName } from '../../catalog/names.ts'
+import { formatAddress, instanceId, parseAddress, serviceName } from '../../catalog/names.ts'
 import { makeInstance, type ServiceInstance } from '../../catalog/record.ts'
 import type { AgentLog } from '../log.ts'
 import { type Check, type CheckOptions, checkOptionsOf, settleCheck } from './checks/check.ts'
@@ -44,8 +44,6 @@ export interface ServiceOptions {
   readonly initialStatus?: 'passing' | 'critical'
   /** Name and id may be whatever makes a key; see `NameRules`. */
   readonly asWritten?: boolean
-  /** The name from which releases up to 0.1.0 made theirs, where it was another one. */
-  readonly formerName?: string
 }
 
 /** A description with everything settled. Two that are equal as JSON are the same. */
@@ -61,8 +59,6 @@ export interface Service {
   readonly checkedElsewhere: boolean
   /** Until something is known of its health. */
   readonly initialStatus: 'passing' | 'critical'
-  /** Name and id under which releases up to 0.1.0 registered it. */
-  readonly legacyNames: Pick<ServiceInstance, 'name' | 'id'>
   /** Where the host is this machine's address: how it was chosen, and the check as it was described. */
   readonly follows?: AddressChoice & { readonly check: CheckOptions | undefined }
 }
@@ -87,10 +83,8 @@ export function settleService(options: ServiceOptions, ttl: number, hostName = h
   const host = whole?.host ?? options.host?.replace(/^\[(.*)\]$/, '$1') ?? ownAddress(options)
   const { proto = 'tcp', tags = [], attrs = {}, agent = '', weight, priority, text } = options
   // A name with slashes makes directories; one of an id would hide the instance from who lists its service.
-  const idOf = (name: string): string =>
-    `${ttl === 0 ? host : hostName}:${name.replaceAll('/', '-')}:${ttl === 0 ? (whole?.port ?? port) : port}${proto === 'udp' ? ':udp' : ''}`
-  const id = instanceId(options.id ?? idOf(name), options)
-  const formerName = tidyName(options.formerName ?? options.name)
+  const defaultId = `${ttl === 0 ? host : hostName}:${name.replaceAll('/', '-')}:${ttl === 0 ? (whole?.port ?? port) : port}${proto === 'udp' ? ':udp' : ''}`
+  const id = instanceId(options.id ?? defaultId, options)
   const instance = makeInstance({
     ...{ name, id, host, port: whole?.port ?? port, proto, tags, attrs, ttl, agent },
     ...(weight === undefined ? {} : { weight }),
@@ -108,7 +102,6 @@ export function settleService(options: ServiceOptions, ttl: number, hostName = h
     check: settled,
     checkedElsewhere,
     initialStatus: settled?.initialStatus ?? (checkedElsewhere ? (options.initialStatus ?? 'critical') : 'passing'),
-    legacyNames: { name: formerName, id: options.id ?? idOf(formerName) },
     ...(options.host === undefined
       ? { follows: { interface: options.interface, subnet: options.subnet, check: checkOptions } }
       : {}),

@@ -282,9 +282,7 @@ function withDistinctIds(services: readonly Service[]): readonly Service[] {
     const first = byKey.get(keyOfInstance(given.instance))
     const collides =
       id !== undefined && first !== undefined && formatAddress(first.instance) !== formatAddress(given.instance)
-    const service = collides
-      ? { ...rest, instance: { ...rest.instance, id }, legacyNames: { ...rest.legacyNames, id } }
-      : given
+    const service = collides ? { ...rest, instance: { ...rest.instance, id } } : given
     const key = keyOfInstance(service.instance)
     if (byKey.has(key)) throw new Error(`"${key}" is listed twice: give one of them another id`)
     byKey.set(key, service)

@@ -102,7 +102,6 @@ function serviceAt(
   const checkedElsewhere = check === undefined && (hasHealthcheck || asksForCheck(metadata))
   return {
     name: `${given || imageName(image)}${suffix}`,
-    formerName: `${given || imageName(image.split('@')[0] ?? '')}${suffix}`,
     id: id === '' ? `${rules.hostName}:${containerName}:${exposed}${proto === 'udp' ? ':udp' : ''}` : id,
     ...{ ...own, proto, exposedPort: exposed, agent: rules.hostName, attrs: Object.fromEntries(attrs) },
     tags: [...splitTags(tags), ...splitTags(rules.tags), ...(proto === 'udp' ? ['udp'] : [])],

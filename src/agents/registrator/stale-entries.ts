@@ -56,7 +56,7 @@ export async function removeStale(options: StaleOptions, signal: AbortSignal): P
     const service = directory.slice(root.length + 1)
     for (const [id, entry] of entries) {
       const path = `${directory}/${id}`
-      if (agent.has(`${service}/${id}`) || agent.keeps(path) || !isRegistrators(service, id, entry, hostName)) continue
+      if (agent.has(`${service}/${id}`) || !isRegistrators(service, id, entry, hostName)) continue
       if (entry.value !== undefined) await store.removeIf(path, entry.value, signal)
       if (entry.meta !== undefined) await store.removeIf(`${directory}/${META_NAME}/${id}`, entry.meta, signal)
       log.info({ service, id }, 'removed a stale entry')

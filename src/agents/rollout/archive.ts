@@ -3,7 +3,7 @@ import { isNothingThere, type Keys } from '../../client/keys/keys.ts'
 import type { NodeJson } from '../../client/keys/node.ts'
 import { refusalIn, versionsOf } from '../../rollout/decide.ts'
 import { keysOf, type Lane, lanesIn, ROLLOUTS, type Version } from '../../rollout/records.ts'
-import { lacksParts, type Settings, settingsIn } from '../../rollout/settings.ts'
+import { type Settings, settingsIn } from '../../rollout/settings.ts'
 import { type Changes, changesBetween, type Verdicts } from '../../rollout/verdicts.ts'
 
 /** Remembers at most three versions of each lane. Its methods throw ClientError. */
@@ -25,8 +25,6 @@ export class Archive {
     const { directory, state: { round = 0 } = {} } = lane
     if (this.#lanes.get(directory)?.round !== round) {
       const stored = await readValues(this.#client, directory, this.#signal)
-      // Not cached, because a lead may restore the missing parts within this round.
-      if (versionsOf(lane).some((one) => lacksParts(stored, directory, one))) return settingsIn(stored, directory, id)
       const versions = new Map(versionsOf(lane).map((one) => [one, settingsIn(stored, directory, one)]))
       this.#lanes.set(directory, { round, versions })
     }

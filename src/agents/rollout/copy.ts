@@ -24,7 +24,7 @@ import { Trials } from './trials.ts'
 
 /** For removing its keys at the end. Otherwise they expire, and a turn that does so stops the rollout. */
 const LEAVE_MS_MAX = { plain: 1_000, withTurn: 5_000 } as const
-/** Ids of 1.2.0 lack it. Those copies know fewer rules, so they lead only where no other can. */
+/** A copy of 1.3.0 takes the lead from any id without it. */
 const ID_PREFIX = '2-'
 /** The first program of a lane waits so long for its version to be recorded, so that a pipeline finds whatever runs. */
 const FOUNDING_MS_MAX = 5_000
@@ -162,9 +162,8 @@ export class Copy {
     }
     await this.#lead?.close()
     this.#lead = undefined
-    if (lead?.startsWith(ID_PREFIX) === true || program.newest() === undefined || this.#first === undefined) return
-    const instead = lead ? { prevValue: lead } : { prevExist: lead !== undefined }
-    const change = { action: 'set', key: this.#keys.lead, value: this.#id, ttl, ...instead } as const
+    if (lead || program.newest() === undefined || this.#first === undefined) return
+    const change = { action: 'set', key: this.#keys.lead, value: this.#id, ttl, prevExist: lead !== undefined } as const
     await client.txn({ changes: [change] }, { signal: this.#over.signal })
   }
 }

@@ -93,7 +93,7 @@ export class LaneLoop {
     if (error instanceof TxnError || (error instanceof ClientError && error.retriable && !(error instanceof ApiError)))
       return
     let problem = reasonOf(error)
-    if (error instanceof NoStreams) problem = '--group needs muster 1.1.0 or newer on all members'
+    if (error instanceof NoStreams) problem = '--group needs the /muster/v1 API, which these endpoints do not serve'
     if (error instanceof ApiError && error.status === 401)
       problem = `the user has to read and write ${rightsFor(group)}`
     if (problem !== this.#problem) log.error({ group }, `cannot take part in the group: ${problem}`)

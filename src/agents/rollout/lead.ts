@@ -32,7 +32,7 @@ import {
   type State,
   type Version,
 } from '../../rollout/records.ts'
-import { lacksParts, type Settings, savingOf } from '../../rollout/settings.ts'
+import { type Settings, savingOf } from '../../rollout/settings.ts'
 import {
   type Changes,
   changesBetween,
@@ -252,7 +252,6 @@ export class Lead {
     const sweep = [state.round, ...needed].join()
     if (!isDue && sweep === this.#swept) return
     const stored = await readValues(client, this.#directory, signal)
-    await this.#repair(lane, stored)
     const own = [...stored.keys()].map(
       (key): TxnChange =>
         needed.some((one) => key.startsWith(one))
@@ -263,14 +262,5 @@ export class Lead {
     if (changes.length + own.length > 0) await client.txn({ conditions, changes: [...changes, ...own] }, { signal })
     this.#swept = sweep
     if (isDue) this.#renewAtMs = performance.now() + RENEW_MS
-  }
-
-  /** Saves a version again if it has lost parts and this copy has it. A version with no part left is not restored: it may have been purged. */
-  async #repair(lane: Lane, stored: ReadonlyMap<string, string>): Promise<void> {
-    const known = [this.#good(), this.#options.program.newest()?.settings]
-    const damaged = versionsOf(lane)
-      .filter((id) => lacksParts(stored, this.#directory, id))
-      .flatMap((id) => known.find((settings) => settings?.id === id) ?? [])
-    if (damaged.length > 0) await this.#save(damaged, asSeen(lane, []))
   }
 }

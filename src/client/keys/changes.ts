@@ -163,13 +163,7 @@ function bodyOf<Body>(answer: Answer): Body {
   }
   const error = errorOf(answer)
   if (error.code === 0 && error.status === 404) {
-    throw new ApiError(
-      404,
-      0,
-      `${answer.endpoint} has no transactions and no history; these need muster 1.1.0 or newer`,
-      '',
-      0,
-    )
+    throw new ApiError(404, 0, `${answer.endpoint} has no transactions and no history; these need muster`, '', 0)
   }
   const position = body?.['position']
   if (typeof position !== 'number' || !error.definite) throw error

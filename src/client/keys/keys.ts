@@ -156,7 +156,7 @@ export class Keys {
   }
 
   /**
-   * Begins the TTLs of up to 10,000 keys anew, with one request; wakes no watcher. muster 1.2.0 and later.
+   * Begins the TTLs of up to 10,000 keys anew, with one request; wakes no watcher. Not on etcd.
    * @throws ApiError with status 404 on other servers, and 409 while a member is older; ClientError.
    */
   renew(paths: readonly string[], options: CallOptions & { readonly ttl: number }): Promise<Renewed> {

@@ -40,13 +40,7 @@ export async function renew(
     isUrgent: true,
   })
   if (answer.status === 404)
-    throw new ApiError(
-      404,
-      0,
-      `${answer.endpoint} cannot renew many keys at once; that needs muster 1.2.0 or newer`,
-      '',
-      0,
-    )
+    throw new ApiError(404, 0, `${answer.endpoint} cannot renew many keys at once; that needs muster`, '', 0)
   if (answer.status !== 200) throw errorOf(answer)
   const { index, checksums, failed } = parseJson(answer) as Partial<Renewed>
   if (index === undefined || checksums?.length !== paths.length || !Array.isArray(failed))

@@ -137,7 +137,7 @@ async function open(http: Http, target: string, signal: AbortSignal): Promise<Op
   try {
     answer = await http.open({ method: 'GET', target, signal, bodyTimeoutMs: 0, waits: true })
   } catch (error) {
-    // Not in the words of the keys API: etcd, an older muster, or a proxy that lets only /v2 through.
+    // Not in the words of the keys API: etcd, or a proxy that lets only /v2 through.
     if (!(error instanceof ApiError && error.code === 0 && error.status < 500) || PASSING.has(error.status)) throw error
     if (error.status === 414 || error.status === 431) throw new NoStreams(true)
     http.streams.tried(false)

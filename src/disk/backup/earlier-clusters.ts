@@ -21,7 +21,7 @@ export interface EarlierCluster {
 export function earlierClusters(snapshots: readonly NamedHead[]): readonly EarlierCluster[] {
   const formers: EarlierCluster[] = []
   let last: NamedHead | undefined
-  /** The last one of this cluster that names its founding. Members of older releases name none. */
+  /** The last one of this cluster that names its founding. The oldest snapshots name none. */
   let founded: NamedHead | undefined
   for (const next of snapshots) {
     const why = last && (discontinuity(last.head, next.head) ?? (founded && discontinuity(founded.head, next.head)))

@@ -22,7 +22,7 @@ export interface SnapshotHead {
   readonly version: string
   readonly clusterId: string
   /**
-   * Random, and another one each time a cluster is founded, also under the same id. Missing in snapshots of 1.0.0, and of clusters that
+   * Random, and another one each time a cluster is founded, also under the same id. Missing in snapshots of data in format 2, and of clusters that
    * have no founding yet.
    */
   readonly founding?: string

@@ -33,8 +33,6 @@ export interface GenerationParts {
   readonly files: Files
   /** Lets others have the loop. */
   readonly pause: () => Promise<void>
-  /** Marks the data as one that older releases cannot read. Called before rows of deadlines are written, and when a start finds some. */
-  readonly raiseFormat?: () => Promise<void>
 }
 
 export class Generation {
@@ -180,8 +178,7 @@ export class Generation {
   }
 
   async #writeDeadlines(table: Table, timed: Timed): Promise<DeadlineCounts> {
-    const { pause, raiseFormat } = this.#parts
-    await raiseFormat?.()
+    const { pause } = this.#parts
     const batch = { put: (key: Buffer) => void this.#put(table, key), del: (key: Buffer) => table.del(key), pause }
     return writeDeadlines(writer, timed, this.#deadlines ?? NO_DEADLINES, batch)
   }

@@ -36,7 +36,7 @@ export interface Remains {
   readonly events: readonly Event[]
   /** In order, and maybe with holes. */
   readonly entries: readonly Entry[]
-  /** By the indexes of entries, also of lost ones. Releases up to 1.1.0 noted none. */
+  /** By the indexes of entries, also of lost ones. Logs of format 3 may have none. */
   readonly steps: ReadonlyMap<number, Step>
   readonly facts: Pick<Facts, 'identity' | 'hardState' | 'isRefounded'>
   /** Blocks, records and rows that are not what was written, as far as they can be counted. */

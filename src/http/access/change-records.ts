@@ -1,18 +1,17 @@
 /**
  * A change of users, roles or tokens on behalf of a request.
  *
- * Owns: that its maker has the right at the moment in which it is decided, the audit log, and the level that it needs. Leaves to others:
+ * Owns: that its maker has the right at the moment in which it is decided, and the audit log. Leaves to others:
  * deciding and writing (`auth/`).
  */
 
 import type { FastifyRequest } from 'fastify'
 import type { AccessChangeJson } from '../../api.ts'
-import { DOWNGRADE_HOLDS } from '../../api.ts'
 import type { ChangeRequest, Ended } from '../../auth/administration.ts'
 import { type Change, type Decision, type Refused, refuse } from '../../auth/decision.ts'
 import { differencesOf } from '../../auth/differences.ts'
 import { causeOf } from '../keys/reply.ts'
-import type { HoldingBack, LevelAnswer, MemberPort, Refusal } from '../ports.ts'
+import type { Refusal } from '../ports.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { HttpError, Rejection } from '../routing/errors.ts'
 import { type Denial, type Permit, rejectionOf } from './permit.ts'
@@ -53,29 +52,4 @@ export function demandChange(end: Change | Refused | 'failed'): void {
 export async function demandQuorumRead(permit: Permit): Promise<void> {
   const refusal = await new Promise<Refusal | Denial | undefined>((done) => permit.quorumRead(done))
   if (refusal !== undefined) throw 'denied' in refusal ? rejectionOf(refusal) : new HttpError(500, causeOf(refusal))
-}
-
-/** Has the cluster enable tokens, declared access and purges. @throws HttpError */
-export async function demandAccessLevel(member: MemberPort): Promise<void> {
-  const answer = await new Promise<LevelAnswer>((done) => member.reachAccessLevel(done))
-  if (answer === undefined) return
-  if ('condition' in answer) throw new HttpError(500, causeOf(answer))
-  throw new HttpError(409, stepsToAccessLevel(answer.members))
-}
-
-/** What the operator has to do about the members that are in the way. */
-export function stepsToAccessLevel(members: readonly HoldingBack[]): string {
-  return `this is enabled once every member supports it: ${members.map(stepFor).join('; ')}`
-}
-
-export function stepForRemoved(id: string): string {
-  return `member ${id} was removed while it ran with --allow-downgrade. To give up downgrades, run: muster rm ${DOWNGRADE_HOLDS}/${id}`
-}
-
-function stepFor({ id, name, isConnected, isRemoved }: HoldingBack): string {
-  if (isRemoved) return stepForRemoved(id)
-  const member = name === '' ? `member ${id}` : `member "${name}"`
-  return isConnected
-    ? `upgrade ${member} to release 1.2.0 or newer, and run it without --allow-downgrade`
-    : `start ${member}, or remove it`
 }

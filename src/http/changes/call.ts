@@ -10,7 +10,6 @@ import { ErrorCode } from '../../api.ts'
 import type { Command, Renewal } from '../../store/commands/command.ts'
 import type { Failure, Outcome } from '../../store/commands/outcome.ts'
 import { cleanPath } from '../../store/tree/path.ts'
-import { stepsToAccessLevel } from '../access/change-records.ts'
 import type { Denial, Permit } from '../access/permit.ts'
 import { Rights } from '../access/rights.ts'
 import { exceededKeyLimit } from '../keys/key-limits.ts'
@@ -18,7 +17,7 @@ import { type Pieces, sendPieces } from '../keys/pieces.ts'
 import { invalidField, overloaded, Refused, unauthorized } from '../keys/refused.ts'
 import { causeOf, successPairs } from '../keys/reply.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { LevelAnswer, MemberPort, Refusal, RenewAnswer, Renewed, WriteAnswer } from '../ports.ts'
+import type { MemberPort, Refusal, RenewAnswer, Renewed, WriteAnswer } from '../ports.ts'
 import { send } from '../response/send.ts'
 import type { RouteContext } from '../routing/context.ts'
 import { stream } from '../routing/reply.ts'
@@ -53,13 +52,10 @@ export abstract class ClusterCall {
     return answer
   }
 
-  /** The cluster enables renewals with the first. @throws Refused */
+  /** @throws Refused */
   async renew(renewal: Renewal): Promise<Renewed> {
-    const answer = await this.#inFlight<RenewAnswer | Denial | NonNullable<LevelAnswer>>((done) =>
-      this.member.reachAccessLevel((obstacle) => (obstacle ? done(obstacle) : this.permit.renew(renewal, done))),
-    )
+    const answer = await this.#inFlight<RenewAnswer | Denial>((done) => this.permit.renew(renewal, done))
     this.decided()
-    if ('members' in answer) throw new Refused(ErrorCode.upgradeRequired, stepsToAccessLevel(answer.members))
     if (!answer.ok) throw refusedFor(answer)
     return answer
   }

@@ -50,7 +50,7 @@ export async function touchedLists(change: PastChange, tree: Tree, past: Past): 
     for (const shape of [tree.find(key), oldShapes.get(key), stories.get(key)?.before])
       visit(decode(shape?.value), path)
   }
-  // `muster apply` of release 1.1.0 writes no shape, nor does that of a user who may not.
+  // `muster apply` writes no shape for a user who may not, and stored documents may be older than shapes.
   for (const path of isTransaction ? touched : []) if (!described.has(path) && isNumbered(path, tree)) lists.add(path)
   return [...lists].filter((list) => !upFrom(list).some((path) => path !== list && lists.has(path)))
 }

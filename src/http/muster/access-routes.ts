@@ -13,7 +13,7 @@ import { differencesOf } from '../../auth/differences.ts'
 import type { Token } from '../../auth/records.ts'
 import { hashOf, idOf, newToken } from '../../auth/token-text.ts'
 import { decideTokenAdd, decideTokenRevoke } from '../../auth/tokens.ts'
-import { changeRecords, demandAccessLevel, demandChange, demandQuorumRead } from '../access/change-records.ts'
+import { changeRecords, demandChange, demandQuorumRead } from '../access/change-records.ts'
 import { SharedLimit } from '../clients/shared-limit.ts'
 import { jsonTime } from '../keys/json.ts'
 import type { RouteContext } from '../routing/context.ts'
@@ -57,7 +57,6 @@ export async function accessRoutes(app: FastifyInstance, context: RouteContext):
       throw new HttpError(503, 'too many changes of access are waiting: try again shortly')
     const turn = last.then(async () => {
       if (request.socket.destroyed) throw new HttpError(408, 'the client has gone')
-      await demandAccessLevel(member)
       demandChange(await changeRecords(context, request, { decide, isLarge: true }))
     })
     last = turn.catch(() => {})

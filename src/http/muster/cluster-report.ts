@@ -8,20 +8,16 @@ import { HttpError } from '../routing/errors.ts'
 import { closedObject, errorResponses, responseOf } from '../routing/schema.ts'
 import { rootCommand } from './root-command.ts'
 
-/** What came of a hand-over. `moved`: somebody else leads already. `older`: the leader's release cannot be asked. */
+/** What came of a hand-over. `moved`: somebody else leads already. */
 export type HandOverAnswer =
   | { readonly ok: true; readonly leader: string }
-  | { readonly ok: false; readonly reason: 'noLeader' | 'moved' | 'nobody' | 'silent' | 'older' }
+  | { readonly ok: false; readonly reason: 'noLeader' | 'moved' | 'nobody' | 'silent' }
 
 const REFUSALS = {
   noLeader: [503, 'there is no leader now, so none can hand over'],
   moved: [409, 'another member leads now'],
   nobody: [409, 'no other member could take over: at least one that votes has to be connected and up to date'],
   silent: [503, 'the leader did not answer: check which member is the leader before you retry'],
-  older: [
-    501,
-    'the leader runs a release that cannot transfer leadership on request: stop it gracefully, and another member takes over',
-  ],
 } as const
 
 export interface ClusterPort {

@@ -3,7 +3,7 @@
 import type { FastifyInstance } from 'fastify'
 import { ROLLOUTS, VALUES } from '../../rollout/records.ts'
 import { cleanPath } from '../../store/tree/path.ts'
-import { demandAccessLevel, demandQuorumRead } from '../access/change-records.ts'
+import { demandQuorumRead } from '../access/change-records.ts'
 import { type Denial, rejectionOf } from '../access/permit.ts'
 import { causeOf } from '../keys/reply.ts'
 import type { WriteAnswer } from '../ports.ts'
@@ -32,7 +32,6 @@ export async function purgeRoutes(app: FastifyInstance, context: RouteContext): 
   app.post<{ Body: { key: string } }>('/muster/v1/purge', { schema, config }, async (request) => {
     const { permit } = request
     const key = cleanPath(request.body.key)
-    await demandAccessLevel(member)
     await demandQuorumRead(permit)
     const rollouts = await purgeRollouts(context, permit, key)
     const purge = (path: string) =>

@@ -45,9 +45,6 @@ export async function storeIndexRoutes(app: FastifyInstance, { member }: RouteCo
     const to = body.to ?? body.skipTo
     if (typeof to !== 'number') throw new HttpError(400, WANTED)
     const kind = to === body.to ? 'advanceIndex' : 'skipIndex'
-    if (kind === 'skipIndex' && member.holdingBack() !== undefined) {
-      throw new HttpError(409, 'skipTo needs every member to run release 1.1.0 or newer')
-    }
     const answer = await new Promise<WriteAnswer | Denial>((done) => permit.write({ kind, to }, done, false))
     if ('denied' in answer) throw rejectionOf(answer)
     if (!answer.ok) return replyWith(reply, refusedAnswer(member, answer))

@@ -5,7 +5,7 @@
  * a roster names it, and silence is never taken for a first start. Leaves to others: acting on it (`seek.ts`).
  */
 import type { MemberId } from '../../raft/types.ts'
-import { isSameFounding, loneRoster, type RosterData, UNNAMED } from '../membership/roster.ts'
+import { isSameFounding, type RosterData } from '../membership/roster.ts'
 import { type Applicant, deliberate } from './charter.ts'
 import { misfit, NOBODY_ANSWERS, type Refusal, removed, restoredAlone, taken } from './refusals.ts'
 import { type Answer, type Application, type ClusterListing, type SeatWish, type Seeker, sameUrls } from './seeker.ts'
@@ -18,10 +18,9 @@ export interface Seated {
   readonly listing: ClusterListing | undefined
 }
 
-/** A wish, and the member that is asked. One that runs an older release knows only `replace`, by another request. */
+/** A wish, and the member that is asked. */
 export interface Request {
   readonly url: string
-  readonly isOlder: boolean
   readonly wish: SeatWish
 }
 
@@ -142,20 +141,9 @@ function amongRunning(seeker: Seeker, application: Application, sightings: reado
   const open = sightings.filter(({ seat }) => seat !== undefined && !isTaken(seat.id))
   const misfits = open.map(({ listing }) => (seeker.state === 'existing' ? misfit(seeker, listing) : undefined))
   const free = open.filter((_, at) => misfits[at] === undefined)
-
-  // Older members cannot give a seat to a disk, and may be needed for the majority that could.
-  const older = sightings.filter(({ listing }) => listing.roster === undefined)
-  const isUnnamed = sightings.every(({ listing }) => (listing.roster?.founding ?? UNNAMED) === UNNAMED)
-  const [first] = free
-  if (first?.seat !== undefined && older.length > 0 && isUnnamed) {
-    const { seat, listing } = first
-    return { kind: 'begin', memberId: seat.id, roster: loneRoster(UNNAMED, seat.id, disk), listing }
-  }
-
-  const asked = older.length === sightings.length ? older : sightings.filter((one) => !older.includes(one))
   const isRetry = !seeker.mayRejoin && mayRetry(seeker, application, sightings)
   const renewal = isRetry ? 'retry' : 'replace'
-  const requests = asked.flatMap((sighting) => {
+  const requests = sightings.flatMap((sighting) => {
     const kind = free.includes(sighting) ? 'claim' : open.includes(sighting) ? undefined : renewal
     return kind === undefined ? [] : requestOf(kind, sighting, seeker, application)
   })
@@ -164,17 +152,21 @@ function amongRunning(seeker: Seeker, application: Application, sightings: reado
     const refusal = misfits.findLast((one) => one !== undefined) ?? withoutSeat(seeker, sightings, isTaken)
     if (refusal !== undefined) return refusal
   }
-  if (!seeker.mayRejoin && !isRetry) return claims.length > 0 ? { kind: 'ask', requests: claims } : LAGGING
-  return { kind: 'ask', requests: [...claims, ...requests.filter((request) => !claims.includes(request))] }
+  const asked = seeker.mayRejoin || isRetry ? requests : claims
+  if (asked.length === 0) return { kind: 'wait', reasons: sightings.map(whyNoSeat) }
+  return { kind: 'ask', requests: [...claims, ...asked.filter((request) => !claims.includes(request))] }
 }
 
-const LAGGING: Decision = { kind: 'wait', reasons: ['the members that answer have not heard of this one yet'] }
+function whyNoSeat({ url, listing }: Sighting): string {
+  if (listing.roster !== undefined) return 'the members that answer have not heard of this one yet'
+  return `${url} cannot admit a member: it runs etcd or a release before 1.3.0, or is still taking over from etcd`
+}
 
 /** Whether another disk has had that seat. Who has once said so is right, however far it lags. */
 function wasTaken(id: MemberId, seeker: Seeker, { replaces }: Application, sightings: readonly Sighting[]): boolean {
   const hadData = seeker.state === 'lost' || seeker.state === 'damaged'
   if (id === replaces || (hadData && id === seeker.identity?.memberId)) return true
-  // Older releases keep no roster. There a member is known by its client URLs, which it publishes when it first serves.
+  // Data from etcd or from before rosters name no disk. There the client URLs show it, which a member publishes when it first serves.
   return sightings.some(
     ({ listing: { members, roster } }) =>
       roster?.disks[id] !== undefined || members.some((member) => member.id === id && member.clientURLs.length > 0),
@@ -213,19 +205,10 @@ function requestOf(
   const { clusterId, roster } = listing
   // A roster names a disk that is in no list when its replacement was cut short.
   const memberId = seat?.id ?? idOfDisk(roster, disk) ?? replaces ?? seeker.identity?.memberId
-  if (memberId === undefined) return []
-  const isOlder = roster === undefined
-  const wish = {
-    kind: seeker.state === 'damaged' && !isOlder ? 'confirm' : kind,
-    ...{
-      clusterId,
-      founding: roster?.founding ?? UNNAMED,
-      memberId,
-      disk,
-      peerUrls: seat?.peerURLs ?? seeker.peerUrls,
-    },
-  }
-  return [{ url, isOlder, wish }]
+  if (memberId === undefined || roster === undefined) return []
+  const peerUrls = seat?.peerURLs ?? seeker.peerUrls
+  const wish = { clusterId, founding: roster.founding, memberId, disk, peerUrls }
+  return [{ url, wish: { kind: seeker.state === 'damaged' ? 'confirm' : kind, ...wish } }]
 }
 
 function idOfDisk(roster: RosterData | undefined, disk: string): MemberId | undefined {

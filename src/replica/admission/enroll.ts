@@ -31,10 +31,8 @@ export interface StartFlags {
 export interface Past extends Identity {
   /** Everybody, this member included. */
   readonly members: readonly MemberJson[]
-  /** Missing in what older releases have noted. */
+  /** Missing in notes of format 2. */
   readonly founding?: string
-  /** It has asked older members for a new place, and may have got one. */
-  readonly isLeaving: boolean
 }
 
 /** What a data directory holds, if it has no seat. */
@@ -70,11 +68,6 @@ export function seekerOf(flags: StartFlags, directory: Unseated): Seeker {
   return { ...known, state: 'restored', initialCluster: founders, mayRejoin: false }
 }
 
-export function newApplication(directory: Unseated, disk: string): Application {
-  const past = 'past' in directory ? directory.past : undefined
-  return past?.isLeaving === true ? { disk, replaces: past.memberId } : { disk }
-}
-
 /** A member that has its seat. */
 export interface Enrolled extends MemberState {
   readonly kind: 'enrolled'
@@ -97,7 +90,7 @@ export async function enroll(
   const seeker = seekerOf(flags, directory)
   const { token, initialCluster, isDiscovered } = flags
   const application = {
-    ...(applicationOf(disk) ?? newApplication(directory, ports.randomId())),
+    ...(applicationOf(disk) ?? { disk: ports.randomId() }),
     ...(isDiscovered && { discovered: { token, initialCluster } }),
   }
   const found = await seek(seeker, application, (next) => disk.write({ facts: { application: next } }, true), ports)

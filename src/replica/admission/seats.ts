@@ -22,7 +22,7 @@ export interface SeatParts {
 }
 
 /** A change that was not made, and why. */
-export class NotNow extends Error {}
+class NotNow extends Error {}
 
 /** Changes nothing where the running members are not a majority. */
 export async function giveSeat(parts: SeatParts, wish: SeatWish): Promise<SeatAnswer> {
@@ -57,7 +57,7 @@ async function grant(parts: SeatParts, wish: SeatWish): Promise<'done' | 'remove
     return 'done'
   }
   if (kind === 'retry' && members.get(id)?.clientURLs.length !== 0) return 'done'
-  checkAbsent(parts, id, peerUrls)
+  if (parts.isConnected(id)) throw new NotNow(`member ${id} runs at ${peerUrls.join(', ')}, and is healthy`)
   if (kind === 'confirm') return 'done'
   parts.log.warn({ member: id, peerUrls }, 'a member lost its data and asks to rejoin: its old id is removed')
   await change(parts, { kind: 'remove', id, forDisk: disk })
@@ -65,13 +65,8 @@ async function grant(parts: SeatParts, wish: SeatWish): Promise<'done' | 'remove
   return 'done'
 }
 
-/** @throws NotNow when the member that is to be replaced runs. */
-export function checkAbsent(parts: SeatParts, id: MemberId, peerUrls: readonly string[]): void {
-  if (parts.isConnected(id)) throw new NotNow(`member ${id} runs at ${peerUrls.join(', ')}, and is healthy`)
-}
-
 /** Resolves when this member has applied all that was committed before. Rejects with NotNow. */
-export function caughtUp({ replica }: SeatParts): Promise<void> {
+function caughtUp({ replica }: SeatParts): Promise<void> {
   return new Promise((done, failed) => {
     replica.quorumRead((refused) => {
       if (refused === undefined) done()
@@ -81,7 +76,7 @@ export function caughtUp({ replica }: SeatParts): Promise<void> {
 }
 
 /** Resolves when this member has applied the change. Rejects with NotNow. */
-export function change({ replica }: SeatParts, request: MemberRequest): Promise<void> {
+function change({ replica }: SeatParts, request: MemberRequest): Promise<void> {
   return new Promise((done, failed) => {
     replica.changeMembers(request, (answer) => {
       if (answer.ok) done()

@@ -13,8 +13,8 @@ import type { Answer, Application, SeatAnswer, Seeker } from './seeker.ts'
 export interface SeekPorts {
   /** What each of these peer URLs says of itself. Never rejects. */
   look(urls: readonly string[]): Promise<readonly Answer[]>
-  /** Never rejects. @param isAgain this member may have asked for the same before. */
-  request(request: Request, isAgain: boolean): Promise<SeatAnswer>
+  /** Never rejects. */
+  request(request: Request): Promise<SeatAnswer>
   /** From now on others that look at this member see `applicant`, or nobody. */
   show(applicant: Applicant | undefined): Promise<void>
   pause(ms: number): Promise<void>
@@ -75,12 +75,11 @@ export async function seek(
     const reasons: string[] = []
     for (const request of decision.requests) {
       const { kind, memberId } = request.wish
-      const isAgain = application.replaces === memberId
-      if (kind === 'replace' && !isAgain && isListed(request, answers)) {
+      if (kind === 'replace' && application.replaces !== memberId && isListed(request, answers)) {
         ports.log.warn({ member: memberId }, 'its data are gone: this member asks to rejoin the cluster')
         await save({ ...application, replaces: memberId })
       }
-      const answer = await ask(request, isAgain, ports)
+      const answer = await ask(request, ports)
       if (answer.kind === 'removed') return removed(request.url)
       if (answer.kind === 'done' && kind === 'confirm') return { kind: 'confirmed' }
       if (answer.kind !== 'notNow') break
@@ -99,13 +98,13 @@ function isListed({ url, wish }: Request, answers: readonly Answer[]): boolean {
 }
 
 /** This process serves no cluster yet, so whoever does so at its URLs is another one, and must not be replaced. */
-async function ask(request: Request, isAgain: boolean, ports: SeekPorts): Promise<SeatAnswer> {
+async function ask(request: Request, ports: SeekPorts): Promise<SeatAnswer> {
   const { kind, clusterId, peerUrls } = request.wish
   const twins = kind === 'claim' ? [] : await ports.look(peerUrls)
   if (twins.some((twin) => 'listing' in twin && twin.listing.clusterId === clusterId)) {
     return { kind: 'notNow', reason: 'another process runs as this member, at its peer URLs: stop one of the two' }
   }
-  return ports.request(request, isAgain)
+  return ports.request(request)
 }
 
 /** Pauses, and says why whenever that is news. */

@@ -42,7 +42,7 @@ export interface Application {
   readonly disk: string
   /** Its part in founding the cluster of that id. */
   readonly pledged?: { readonly clusterId: string; readonly pledge: Pledge }
-  /** It has asked to have this id replaced. Members without rosters take its word for that. */
+  /** It has asked to have this id replaced. */
   readonly replaces?: MemberId
   /** It has learned that the cluster of this id was founded before, and never helps to found it again. */
   readonly knownCluster?: string
@@ -54,7 +54,7 @@ export interface Application {
 export interface ClusterListing {
   readonly clusterId: string
   readonly members: readonly (MemberJson & { readonly id: MemberId })[]
-  /** Missing: that member runs an older release. */
+  /** Missing: it comes from etcd, or from a member that is still taking over from etcd. */
   readonly roster?: RosterData
 }
 

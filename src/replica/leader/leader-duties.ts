@@ -22,14 +22,14 @@ export class LeaderDuties {
 
   constructor(parts: LeaderDutiesParts) {
     this.#parts = parts
-    this.#raiser = new LevelRaiser(parts.agreedLevel ?? (() => undefined))
+    this.#raiser = new LevelRaiser(parts.agreedLevel ?? (() => 0))
   }
 
   propose(membership: Membership): void {
     const { raft, store, clock, requests, expirer } = this.#parts
     const raise = this.#raiser.due(store, membership, raft.term)
     if (raise !== undefined && raft.propose([requests.proposal(raise)]) === 'accepted') {
-      this.#raiser.proposed(raise, raft.term)
+      this.#raiser.proposed(raft.term)
     }
     const expiry = expirer.due(nextExpiryMs(store), raft.clockMs, raft.term)
     if (expiry === undefined) return

@@ -5,7 +5,7 @@
  * next tick. A learner has caught up when it reaches, within an election timeout, what was committed at that timeout's
  * beginning (thesis, 4.2.1): then the next round would be shorter still. In an idle cluster one that died has reached that too, so it must
  * also answer heartbeats: a vote given to a dead member may cost the majority. And it must have made its client URLs known: they
- * show that its ports are open, and by them older releases tell a member whose disk was lost from one that never ran.
+ * show that its ports are open, and they distinguish a member whose disk was lost from one that never ran.
  */
 import type { Raft, RaftStatus } from '../../raft/raft.ts'
 import type { Index, MemberId, Proposal } from '../../raft/types.ts'

@@ -59,8 +59,7 @@ export const LEARNERS_MAX = 16
 
 /**
  * The bytes of a change, as they stand in the log: JSON of `[version, kind, id, peerUrls, seenIndex, disk]`, the last two only where
- * needed. Releases without rosters stop at a kind that they do not know, and pass over further fields. So a claim is written as an
- * `add` with a disk: they refuse it, since the id exists, and hold the same list as everybody else.
+ * needed. A claim is written as an `add` with a disk.
  */
 export function encodeMemberChange(change: MemberChange): Uint8Array {
   const disk = change.kind === 'claim' ? change.disk : change.kind === 'remove' ? change.forDisk : undefined

@@ -171,7 +171,7 @@ export class Members {
     if (change.kind === 'remove' && change.forDisk !== undefined) {
       this.roster.bind(successorId(change.id, change.forDisk), change.forDisk)
     }
-    // A member that has served under an older release has had a disk, though no roster names it.
+    // A member that has served has had a disk, though the rosters of data from etcd or of format 2 may not name it.
     if (change.kind === 'claim' && this.#parts.store.members.get(change.id)?.clientURLs.length === 0) {
       this.roster.bind(change.id, change.disk)
     }

@@ -13,7 +13,7 @@ export interface RosterData {
   readonly founding: string
   /** Random ids of data directories, by member id. An entry never changes. */
   readonly disks: Readonly<Record<string, string>>
-  /** Members of a release without rosters have taken part. After their upgrade they do not know the founding, and are told. */
+  /** Only in stored rosters: members without rosters have taken part. Their data do not name the founding, and learn it in a handshake. */
   readonly hadOlder: boolean
   /** The cluster was made of one member's data, by `--force-new-cluster` or a salvage. */
   readonly isForced?: true
@@ -70,9 +70,7 @@ export class Roster {
     return this.#data
   }
 
-  /** @param theirs undefined: `from` runs a release without rosters, and nothing can be checked. */
-  objectionTo(from: MemberId, theirs: RosterData | undefined): Objection | undefined {
-    if (theirs === undefined) return undefined
+  objectionTo(from: MemberId, theirs: RosterData): Objection | undefined {
     const ours = this.#data
     if (!isSameFounding(ours, theirs)) return 'founding'
     const differs = (id: MemberId): boolean =>
@@ -82,13 +80,13 @@ export class Roster {
   }
 
   /** Takes over what a member knows against which there is no objection. So a snapshot never comes without the disks of its members. */
-  learn(theirs: RosterData | undefined): void {
+  learn(theirs: RosterData): void {
     const ours = this.#data
-    const founding = ours.founding === UNNAMED ? (theirs?.founding ?? UNNAMED) : ours.founding
-    const hadOlder = founding !== UNNAMED && (ours.hadOlder || theirs === undefined || theirs.hadOlder)
+    const founding = ours.founding === UNNAMED ? theirs.founding : ours.founding
+    const hadOlder = founding !== UNNAMED && (ours.hadOlder || theirs.hadOlder)
     if (founding !== ours.founding || hadOlder !== ours.hadOlder) this.#data = { ...ours, founding, hadOlder }
-    for (const [id, disk] of Object.entries(theirs?.disks ?? {})) this.bind(id, disk)
-    for (const id of theirs?.rolledBack ?? []) this.noteRolledBack(id)
+    for (const [id, disk] of Object.entries(theirs.disks)) this.bind(id, disk)
+    for (const id of theirs.rolledBack ?? []) this.noteRolledBack(id)
   }
 
   isRolledBack(id: string): boolean {

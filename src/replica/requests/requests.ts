@@ -11,7 +11,6 @@ import { EntryKind, type MemberId, type Proposal } from '../../raft/types.ts'
 import type { Command } from '../../store/commands/command.ts'
 import { encodeCommand } from '../../store/commands/command-codec.ts'
 import { COMMANDS, growsStore } from '../../store/commands/command-table.ts'
-import { Level } from '../../store/commands/level.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { ChangeProposer, MemberAnswer, MemberChanges } from '../membership/member-changes.ts'
 import { encodeMemberChange, type MemberRequest } from '../membership/member-entry.ts'
@@ -86,12 +85,11 @@ export class Requests {
     return false
   }
 
-  /** The next proposal of this member: `command`, numbered. Its byline and its fence are left out until every member can read them. */
+  /** The next proposal of this member: `command`, numbered. Its fence is left out until every member can read it. */
   proposal(command: Command): Proposal {
     const { level } = this.#parts.store
     assert(level >= COMMANDS[command.kind].level, 'a command is proposed only when every member knows it')
-    const known = level >= Level.transactions || command.by === undefined ? command : { ...command, by: undefined }
-    return this.#number(EntryKind.command, encodeCommand(known, level))
+    return this.#number(EntryKind.command, encodeCommand(command, level))
   }
 
   /** Makes changes of the membership, and proposals of them. */

@@ -12,14 +12,14 @@ import { WriteGate } from './write-gate.ts'
 
 export function buildMemberPort(
   { config, log, clock, clusterId, usage, version, overload }: MemberContext,
-  { replica, settings, driver, transport, agreedLevel }: Replication,
+  { replica, settings, driver, transport }: Replication,
   { memory, vitals, time, freshness }: Health,
   metrics: Metrics,
 ): EndingMemberPort {
   const { name, strictReconfigCheck: isStrict } = config
   const { requestBytesMax: heldBytesMax, requestMsMax: waitMsMax } = settings
   return memberPort({
-    ...{ replica, transport, clock, clusterId, name, time, freshness, overload, agreedLevel, data: usage },
+    ...{ replica, transport, clock, clusterId, name, time, freshness, overload, data: usage },
     readPast: (index) => driver.readPast(index),
     metricsText: (mayRead) => metrics.text(mayRead),
     writes: new WriteGate({ replica, memory, vitals, clock, heldBytesMax, waitMsMax }),

@@ -10,8 +10,6 @@ import type {
   AlarmView,
   ConsensusPort,
   FollowerStats,
-  HoldingBack,
-  LevelAnswer,
   MemberChangesPort,
   MemberPort,
   PeerTraffic,
@@ -25,12 +23,9 @@ import type {
 } from '../../http/ports.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { Role } from '../../raft/types.ts'
-import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Command, Fence, Renewal } from '../../store/commands/command.ts'
-import { Level } from '../../store/commands/level.ts'
-import { holdingBack, reachAccessLevel } from '../cluster/level-on-demand.ts'
 import type { ClusterTime } from '../health/cluster-time.ts'
 import type { Freshness } from '../health/freshness.ts'
 import type { Overload } from '../health/overload.ts'
@@ -66,7 +61,6 @@ export interface MemberPortOptions {
   readonly data: DiskUsage
   readonly openSavedState: () => Promise<SavedState>
   readonly readPast: MemberPort['readPast']
-  readonly agreedLevel: AgreedLevel
   readonly freshness: Freshness
 }
 
@@ -97,7 +91,6 @@ class ReplicaPort implements EndingMemberPort {
   readonly #transport: MemberPortOptions['transport']
   readonly #traffic: TrafficMeter
   readonly #data: DiskUsage
-  readonly #agreedLevel: AgreedLevel
   readonly openSavedState: () => Promise<SavedState>
   readonly readPast: MemberPort['readPast']
 
@@ -118,7 +111,6 @@ class ReplicaPort implements EndingMemberPort {
     this.#data = options.data
     this.openSavedState = options.openSavedState
     this.readPast = options.readPast
-    this.#agreedLevel = options.agreedLevel
     this.#traffic = new TrafficMeter(options.transport.counters.total, () => options.clock.monotonicMs())
   }
 
@@ -171,18 +163,6 @@ class ReplicaPort implements EndingMemberPort {
 
   get disks(): Readonly<Record<string, string>> {
     return this.#replica.members.roster.data.disks
-  }
-
-  holdingBack(): readonly HoldingBack[] | undefined {
-    if (this.#replica.store.level >= Level.transactions) return undefined
-    return holdingBack(
-      { replica: this.#replica, agreedLevel: this.#agreedLevel, clusterId: this.clusterId },
-      Level.transactions,
-    )
-  }
-
-  reachAccessLevel(done: (answer: LevelAnswer) => void): void {
-    reachAccessLevel({ replica: this.#replica, agreedLevel: this.#agreedLevel, clusterId: this.clusterId }, done)
   }
 
   quorumRead(done: (refusal: Refusal | undefined) => void): void {

@@ -5,9 +5,9 @@
  * a member that does not answer, and the way of a hand-over to the leader. Leaves to others: what a member tells of itself (`member-report.ts`).
  */
 import type { ClusterPort, HandOverAnswer } from '../../http/muster/cluster-report.ts'
+import { type PeerClient, PeerClients } from '../../peer/client.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
 import type { MemberReport, ReportPort } from '../../peer/report.ts'
-import { ReportClient, type Silence } from '../../peer/report-client.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -34,13 +34,6 @@ export interface ClusterViewParts {
   readonly answerMsMax?: number
 }
 
-/** A member, and what it said last. */
-interface Known {
-  readonly line: ReportClient
-  readonly urls: string
-  last?: { readonly report: MemberReport; readonly atMs: number }
-}
-
 interface Round {
   readonly sinceMs: number
   readonly found: Promise<object>
@@ -52,7 +45,9 @@ interface Round {
 
 export class ClusterView implements ClusterPort {
   readonly #parts: ClusterViewParts
-  readonly #known = new Map<MemberId, Known>()
+  readonly #peers: PeerClients
+  /** The last report of each other member. */
+  readonly #last = new Map<MemberId, { readonly report: MemberReport; readonly atMs: number }>()
   /** The latest to have begun. */
   #round: Round | undefined
   /** What those who wait for the next one want. */
@@ -61,6 +56,7 @@ export class ClusterView implements ClusterPort {
 
   constructor(parts: ClusterViewParts) {
     this.#parts = parts
+    this.#peers = new PeerClients(parts)
   }
 
   look(sinceMs: number): Promise<object> {
@@ -83,15 +79,13 @@ export class ClusterView implements ClusterPort {
     if (leader === undefined) return { ok: false, reason: 'noLeader' }
     if (from !== undefined && from !== leader) return { ok: false, reason: 'moved' }
     if (leader === replica.id) return successionOf((await own.handOver()) ?? null)
-    this.#meet()
-    const answer = await this.#known.get(leader)?.line.handOver(HAND_OVER_MS_MAX)
-    if (answer === undefined || typeof answer === 'string') return { ok: false, reason: answer ?? 'silent' }
-    return successionOf(answer.leader)
+    const successor = await this.#clients().get(leader)?.handOver(HAND_OVER_MS_MAX)
+    return successor === undefined ? { ok: false, reason: 'silent' } : successionOf(successor)
   }
 
   end(): void {
     clearTimeout(this.#idle)
-    for (const { line } of this.#known.values()) void line.close()
+    this.#peers.close()
   }
 
   #begin(): Promise<object> {
@@ -117,26 +111,27 @@ export class ClusterView implements ClusterPort {
 
   async #ask(sinceMs: number): Promise<object> {
     const { replica, own, identity, answerMsMax = ANSWER_MS_MAX } = this.#parts
-    this.#meet()
-    const asked = [...this.#known].map(async ([id, known]) => {
-      const report = await known.line.report(sinceMs, answerMsMax)
-      if (typeof report !== 'string') known.last = { report, atMs: Date.now() }
+    const clients = this.#clients()
+    for (const id of this.#last.keys()) if (!clients.has(id)) this.#last.delete(id)
+    const asked = [...clients].map(async ([id, client]) => {
+      const report = await client.report(sinceMs, answerMsMax)
+      if (report !== undefined) this.#last.set(id, { report, atMs: Date.now() })
       return [id, report] as const
     })
-    const answers = new Map<MemberId, MemberReport | Silence>(await Promise.all(asked))
+    const answers = new Map(await Promise.all(asked))
     answers.set(replica.id, await own.report(sinceMs))
     return this.#tell(identity, answers)
   }
 
   #tell(
     { clusterId, heartbeatMs, electionMs }: PeerIdentity,
-    answers: ReadonlyMap<MemberId, MemberReport | Silence>,
+    answers: ReadonlyMap<MemberId, MemberReport | undefined>,
   ): object {
     const { replica, transport } = this.#parts
     const { learners } = replica.members.membership
     const { leader } = replica.roleView
-    const leading = leader === undefined ? undefined : reportIn(answers, leader)
-    const view = leading ?? reportIn(answers, replica.id)
+    const leading = leader === undefined ? undefined : answers.get(leader)
+    const view = leading ?? answers.get(replica.id)
     const failures = new Map(transport.status().map(({ id, lastFailure }) => [id, lastFailure?.message]))
     return {
       clusterId,
@@ -149,15 +144,15 @@ export class ClusterView implements ClusterPort {
       electionMs,
       members: replica.store.members.list().map((member) => {
         const id = member.id as MemberId
-        const answer = answers.get(id) ?? 'silent'
-        const isHere = typeof answer !== 'string'
-        const last = this.#known.get(id)?.last
-        const { figures, followers, ...state } = (isHere ? answer : last?.report) ?? {}
+        const answer = answers.get(id)
+        const isHere = answer !== undefined
+        const last = this.#last.get(id)
+        const { figures, followers, ...state } = answer ?? last?.report ?? {}
         const matchIndex = leading?.followers.find((follower) => follower.id === id)?.matchIndex
         return {
           ...member,
           isLearner: learners.includes(id),
-          answers: isHere ? 'now' : answer,
+          answers: isHere ? 'now' : 'silent',
           /** When what follows was true. */
           heardMs: isHere ? Date.now() : (last?.atMs ?? null),
           ...(isHere ? {} : { problem: failures.get(id) ?? null }),
@@ -169,29 +164,12 @@ export class ClusterView implements ClusterPort {
     }
   }
 
-  /** Has a connection to everybody else who gets the log, to be opened when they are asked. */
-  #meet(): void {
-    const { replica, identity, tls } = this.#parts
-    const remotes = replica.members.remotes()
-    for (const [id, { line, urls }] of this.#known) {
-      if (remotes.get(id)?.join() === urls) continue
-      void line.close()
-      this.#known.delete(id)
-    }
-    for (const [id, urls] of remotes) {
-      if (this.#known.has(id)) continue
-      this.#known.set(id, { line: new ReportClient({ id, urls, identity, tls }), urls: urls.join() })
-    }
+  /** Their connections close when they have not been used for a while. */
+  #clients(): ReadonlyMap<MemberId, PeerClient> {
     clearTimeout(this.#idle)
-    this.#idle = setTimeout(() => {
-      for (const { line } of this.#known.values()) void line.close()
-    }, IDLE_MS).unref()
+    this.#idle = setTimeout(() => this.#peers.close(), IDLE_MS).unref()
+    return this.#peers.of(this.#parts.replica.members.remotes())
   }
-}
-
-function reportIn(answers: ReadonlyMap<MemberId, MemberReport | Silence>, id: MemberId): MemberReport | undefined {
-  const answer = answers.get(id)
-  return typeof answer === 'string' ? undefined : answer
 }
 
 /** Entries that the leader has and a member lacks. Null: unknown. A leader counts from 0 for a member that it has not reached yet. */

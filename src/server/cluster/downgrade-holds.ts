@@ -1,7 +1,7 @@
 /**
- * `--allow-downgrade` as a key, so that it outlasts the removal of its member. A downgrade removes each member in turn.
+ * `--allow-downgrade` as a key, so that it outlasts the removal of its member.
  *
- * It is an ordinary hidden key, which older releases replicate. Its value is the cluster's id, so it holds nothing in a copy or after a restore.
+ * It is an ordinary hidden key. Its value is the cluster's id, so it holds nothing in a copy or after a restore.
  */
 import { DOWNGRADE_HOLDS } from '../../api.ts'
 import type { KeyCommand } from '../../store/commands/command.ts'
@@ -11,12 +11,10 @@ import type { Config } from '../config/config.ts'
 
 type Store = Pick<StateMachine, 'tree' | 'level' | 'members'>
 
-/** The ids of members that were removed while they ran with the option. The others speak for themselves in their handshakes. */
-export function removedHolders({ tree, members }: Store, clusterId: string): readonly string[] {
-  return [...(tree.find(DOWNGRADE_HOLDS)?.children?.values() ?? [])]
-    .filter(({ value }) => value === clusterId)
-    .map(({ key }) => key.slice(DOWNGRADE_HOLDS.length + 1))
-    .filter((id) => members.isRemoved(id))
+/** Whether a member was removed while it ran with the option. The others send their level in their handshakes. */
+export function hasRemovedHolder({ tree, members }: Store, clusterId: string): boolean {
+  const holds = [...(tree.find(DOWNGRADE_HOLDS)?.children?.values() ?? [])]
+  return holds.some(({ key, value }) => value === clusterId && members.isRemoved(key.slice(DOWNGRADE_HOLDS.length + 1)))
 }
 
 /** The write that makes this member's key agree with its option, if one is needed. */

@@ -12,7 +12,7 @@ import type { Identity } from '../../replica/disk.ts'
 import type { Objection, RosterData } from '../../replica/membership/roster.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { LEVEL_MAX, Level } from '../../store/commands/level.ts'
+import { LEVEL_BASE, LEVEL_MAX } from '../../store/commands/level.ts'
 import type { Config } from '../config/config.ts'
 import { OPTIONS } from '../config/options.ts'
 
@@ -74,7 +74,7 @@ export class Handshakes {
     clearTimeout(this.#warning)
   }
 
-  readonly objectionTo = (from: MemberId, roster: RosterData | undefined): Refusal | undefined => {
+  readonly objectionTo = (from: MemberId, roster: RosterData): Refusal | undefined => {
     const { members, store, alarms } = this.#replica()
     const objection = members.roster.objectionTo(from, roster)
     if (objection === undefined) return undefined
@@ -96,7 +96,7 @@ export class Handshakes {
     return { status: 409, code: 'MUSTER_PEER_DISK', message: `member ${id} is known with another data directory` }
   }
 
-  readonly greeted = (from: MemberId, roster: RosterData | undefined, peerUrls: readonly string[]): void => {
+  readonly greeted = (from: MemberId, roster: RosterData, peerUrls: readonly string[]): void => {
     const replica = this.#replica()
     const { members } = replica
     members.roster.learn(roster)
@@ -108,7 +108,7 @@ export class Handshakes {
 
 /** The highest level of the cluster that this member agrees to. */
 export function agreedLevelOf({ allowDowngrade }: Config): number {
-  return allowDowngrade ? Level.first : LEVEL_MAX
+  return allowDowngrade ? LEVEL_BASE : LEVEL_MAX
 }
 
 function explain(objection: Objection, other: string): string {

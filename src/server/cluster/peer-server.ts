@@ -4,10 +4,8 @@ import type { MemberId } from '../../raft/types.ts'
 import { memberId } from '../../raft/types.ts'
 import { giveSeat } from '../../replica/admission/seats.ts'
 import { StoreError } from '../../store/errors.ts'
-import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
 import type { Health } from '../health/health.ts'
-import { replace } from '../recovery/rejoin.ts'
 import type { MemberReporter } from './member-report.ts'
 import type { Replication } from './replication.ts'
 
@@ -52,7 +50,6 @@ export function buildPeerServer(
     objectionTo: handshakes.objectionTo,
     greeted: handshakes.greeted,
     seat: (wish) => giveSeat({ replica, isConnected, log }, wish),
-    rejoin: (wish) => replace({ replica, isConnected, clock: systemClock, log }, wish),
     version: () => JSON.stringify({ etcdserver: '2.3.8', etcdcluster: '2.3.0' }),
   })
   return server

@@ -9,7 +9,7 @@ import { Driver } from '../../replica/driver.ts'
 import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { ReplicaSettings } from '../../replica/parts.ts'
 import { Replica } from '../../replica/replica.ts'
-import { Level } from '../../store/commands/level.ts'
+import { LEVEL_BASE } from '../../store/commands/level.ts'
 import { StoreError } from '../../store/errors.ts'
 import { systemClock } from '../clock.ts'
 import type { MemberContext } from '../context.ts'
@@ -19,7 +19,7 @@ import type { Telemetry } from '../metrics/telemetry.ts'
 import { timedDisk } from '../metrics/timed-disk.ts'
 import type { MemberData } from '../start/open-data.ts'
 import { replicaSettings, tickMsOf } from '../start/settings.ts'
-import { removedHolders } from './downgrade-holds.ts'
+import { hasRemovedHolder } from './downgrade-holds.ts'
 import { agreedLevelOf, Handshakes } from './handshakes.ts'
 import type { Removal } from './removal.ts'
 
@@ -31,7 +31,6 @@ export interface Replication {
   readonly handshakes: Handshakes
   /** The peer listener has to use the same. */
   readonly peerOptions: PeerOptions
-  readonly agreedLevel: AgreedLevel
 }
 
 /** Parts that are built after this one. They are asked for only while the member runs. */
@@ -85,9 +84,9 @@ export function buildReplication(
     reached: (other, url) => replica.members.reachedAt(other, url),
   })
   const settings = replicaSettings(config, id, diskBytes, memoryBytes)
-  const agreedLevel: AgreedLevel = (member, orLastKnown) => {
-    if (member !== id) return transport.agreedLevelOf(member, orLastKnown)
-    return removedHolders(replica.store, clusterId).length > 0 ? Level.first : agreedLevelOf(config)
+  const agreedLevel: AgreedLevel = (member) => {
+    if (member !== id) return transport.agreedLevelOf(member)
+    return hasRemovedHolder(replica.store, clusterId) ? LEVEL_BASE : agreedLevelOf(config)
   }
   const replica: Replica = new Replica({
     settings,
@@ -112,5 +111,5 @@ export function buildReplication(
         else onFatal(new StoreError('MUSTER_DATA_DAMAGED', `${ROLLED_BACK}. Start it with --damaged-data=rejoin`))
       }),
   })
-  return { replica, settings, driver, transport, handshakes, peerOptions, agreedLevel }
+  return { replica, settings, driver, transport, handshakes, peerOptions }
 }

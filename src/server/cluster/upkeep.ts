@@ -1,7 +1,7 @@
 /** What a serving member keeps in line with its options: its peer URLs in the list, `--allow-downgrade`, and the alarms about its folder. */
 import { sameUrls } from '../../replica/admission/seeker.ts'
 import type { Replica } from '../../replica/replica.ts'
-import { firstReleaseOf, Level } from '../../store/commands/level.ts'
+import { firstReleaseOf, LEVEL_BASE } from '../../store/commands/level.ts'
 import { noteFounded } from '../config/member-folder.ts'
 import { OPTIONS } from '../config/options.ts'
 import type { MemberContext } from '../context.ts'
@@ -19,7 +19,7 @@ export class Upkeep {
   #isWriting = false
   /** Only once: an operator may update the list before the member moves again. */
   #mayMove: boolean
-  /** The last that the log knows of. Every new cluster enables transactions, which is not worth a line. */
+  /** The last that the log knows of. The base level ends no way back, so it gets no line. */
   #level: number
 
   constructor(context: MemberContext, replica: Replica, fit: Fit) {
@@ -28,7 +28,7 @@ export class Upkeep {
     this.#fit = fit
     // The listed URL of a split member is what gives it away.
     this.#mayMove = context.config.updatePeerUrls && fit === 'fits'
-    this.#level = replica.store.appliedIndex > 1 ? replica.store.level : Level.transactions
+    this.#level = Math.max(replica.store.level, LEVEL_BASE)
   }
 
   /** Call when the member has caught up, before it serves. */

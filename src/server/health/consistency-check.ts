@@ -8,8 +8,8 @@
  * each member takes references to its tree in the moment in which it has applied that one.
  */
 import { setTimeout as wait } from 'node:timers/promises'
+import { PeerClient } from '../../peer/client.ts'
 import type { ComparisonPort, Missed, TreeDigest, Verdict } from '../../peer/comparison.ts'
-import { ComparisonClient } from '../../peer/comparison-client.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
 import type { MemberId } from '../../raft/types.ts'
@@ -155,9 +155,10 @@ export class ConsistencyCheck implements ComparisonPort {
   async #compare(): Promise<void> {
     const { replica, clock, log } = this.#parts
     const present = this.#present()
-    const reached = await this.#reach(present)
+    const remotes = replica.members.remotes()
+    const peers = present.map((id) => new PeerClient(id, remotes.get(id) ?? [], this.#parts))
     try {
-      const answers = await this.#ask(reached)
+      const answers = await this.#ask(peers)
       for (const id of present) this.#comparedMs.set(id, clock.monotonicMs())
       if (answers === undefined) return
       const { index, own, others } = answers
@@ -174,23 +175,14 @@ export class ConsistencyCheck implements ComparisonPort {
       if (counting === verdict) this.#logPartings(answers)
       this.#verdict = counting
       this.#tellOperator(true)
-      await Promise.allSettled(reached.map((member) => member.tell(counting)))
+      await Promise.all(peers.map((peer) => peer.sendVerdict(counting)))
     } finally {
-      await Promise.all(reached.map((member) => member.close()))
+      for (const peer of peers) peer.close()
     }
   }
 
-  async #reach(ids: readonly MemberId[]): Promise<readonly ComparisonClient[]> {
-    const { replica, identity, tls } = this.#parts
-    const remotes = replica.members.remotes()
-    const reached = await Promise.all(
-      ids.map((id) => ComparisonClient.reach({ id, urls: remotes.get(id) ?? [], identity, tls })),
-    )
-    return reached.filter((member) => member !== undefined)
-  }
-
   /** Undefined: no index was met by this member and all others that answer. */
-  async #ask(members: readonly ComparisonClient[]): Promise<Answers | undefined> {
+  async #ask(members: readonly PeerClient[]): Promise<Answers | undefined> {
     for (let attempt = 0; attempt < TRIES; attempt += 1) {
       const leadMs = LEAD_MS * 2 ** attempt
       const answers = await this.#askAt(await this.#comingIndex(leadMs), leadMs, members)
@@ -211,7 +203,7 @@ export class ConsistencyCheck implements ComparisonPort {
   }
 
   /** Undefined: somebody had passed the index already, or the log did not come to it. Nobody goes on hashing then. */
-  async #askAt(index: number, leadMs: number, members: readonly ComparisonClient[]): Promise<Answers | undefined> {
+  async #askAt(index: number, leadMs: number, members: readonly PeerClient[]): Promise<Answers | undefined> {
     const { clock, log, pace } = this.#parts
     const over = new AbortController()
     const signal = AbortSignal.any([over.signal, this.#ended.signal])

@@ -29,7 +29,7 @@ const WITH_SNAPSHOT_MAX = 2 * (1 + EXCESS_MAX)
 const PENDING_MAX = 1 / 16
 /** A transaction is held so many times: rehearsed, made, and on its way into a checkpoint. */
 const WRITE_COPIES = 3
-/** Of all memory: a member may always hold so much. Release 1.0.0 could, and a member must keep up after an upgrade. */
+/** Of all memory: a member may always hold so much. Data from before the limits may be that large, and have to load. */
 const HELD_PART_MIN = 1 / 2
 
 /** Of all memory: each queue of writes, and the log, which may grow to four times its part. */

@@ -6,8 +6,9 @@
  *
  * Each member decides for its own clients. Whoever runs short tells the others at once, so that all refuse within a moment.
  */
+
+import { type PeerClient, PeerClients } from '../../peer/client.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
-import { ReportClient } from '../../peer/report-client.ts'
 import { type Allowance, ROOM_STAGES, type RoomStage, type Vitals, type VitalsPort } from '../../peer/vitals.ts'
 import type { Message } from '../../raft/message.ts'
 import type { MemberId, Proposal } from '../../raft/types.ts'
@@ -58,19 +59,13 @@ export interface PeerVitalsParts {
   readonly tls: PeerTls | undefined
 }
 
-interface Neighbour {
-  readonly line: ReportClient
-  readonly urls: string
-}
-
 interface Heard extends Omit<Vitals, 'wallMs'> {
   readonly atMs: number
 }
 
 export class PeerVitals implements VitalsPort {
   readonly #parts: PeerVitalsParts
-  readonly #lines = new Map<MemberId, Neighbour>()
-  /** `older`: its release does not tell, and is taken for one with room. */
+  readonly #peers: PeerClients
   readonly #heard = new Map<MemberId, Heard>()
   readonly #beganMs = performance.now()
   #timer: NodeJS.Timeout | undefined
@@ -82,6 +77,7 @@ export class PeerVitals implements VitalsPort {
 
   constructor(parts: PeerVitalsParts) {
     this.#parts = parts
+    this.#peers = new PeerClients(parts)
   }
 
   /** Whether the members have room for a larger store. */
@@ -118,7 +114,7 @@ export class PeerVitals implements VitalsPort {
     const dropsEntries = this.isAside || isPilingUp
     if (!dropsEntries && !space.isShort) return messages
     return messages.filter((message) => {
-      // The sender may not have heard of the shortage yet, or run a release that does not know allowances.
+      // The sender may not have heard of the shortage yet, or run 1.3.0, which has no allowances.
       if (message.kind === 'propose') return this.#takes(message.proposals, space.allowance === 'deletes')
       if (message.kind !== 'append' || message.entries.length === 0) return true
       if (dropsEntries) return false
@@ -149,7 +145,7 @@ export class PeerVitals implements VitalsPort {
   end(): void {
     this.#hasEnded = true
     clearTimeout(this.#timer)
-    for (const { line } of this.#lines.values()) void line.close()
+    this.#peers.close()
   }
 
   exchange(from: MemberId, vitals: Vitals): Vitals {
@@ -168,8 +164,10 @@ export class PeerVitals implements VitalsPort {
     this.#isAsking = true
     this.#isWanted = false
     clearTimeout(this.#timer)
-    this.#meet()
-    await Promise.all([...this.#lines].map(([id, { line }]) => this.#askOne(id, line)))
+    const peers = this.#peers.of(this.#parts.replica.members.remotes())
+    for (const id of this.#heard.keys()) if (!peers.has(id)) this.#heard.delete(id)
+    this.#parts.time.keep(new Set(peers.keys()))
+    await Promise.all([...peers].map(([id, peer]) => this.#askOne(id, peer)))
     this.#isAsking = false
     if (this.#hasEnded) return
     this.#judge()
@@ -178,11 +176,10 @@ export class PeerVitals implements VitalsPort {
     this.#timer = setTimeout(() => void this.ask(), restMs).unref()
   }
 
-  async #askOne(id: MemberId, line: ReportClient): Promise<void> {
+  async #askOne(id: MemberId, peer: PeerClient): Promise<void> {
     const askedMs = performance.now()
-    const answer = await line.exchange(this.#own(), ANSWER_MS_MAX)
-    if (answer === 'older') this.#hear(id, { room: 'ample' })
-    if (typeof answer === 'string') return
+    const answer = await peer.exchange(this.#own(), ANSWER_MS_MAX)
+    if (answer === undefined) return
     this.#hear(id, answer)
     const tookMs = performance.now() - askedMs
     if (tookMs <= CLOCK_ROUND_TRIP_MS_MAX) this.#parts.time.note(id, answer.wallMs + tookMs / 2)
@@ -234,22 +231,5 @@ export class PeerVitals implements VitalsPort {
     else if (this.#hasSpace && !memory.isFull) replica.alarms.clear('MUSTER_NO_SPACE')
     else
       replica.alarms.warn('MUSTER_NO_SPACE', !memory.isFull ? NO_ROOM : memory.isLimitedByDisk ? SMALL_DISK : NO_MEMORY)
-  }
-
-  /** Has a line to everybody else who gets the log. */
-  #meet(): void {
-    const { replica, identity, tls, time } = this.#parts
-    const remotes = replica.members.remotes()
-    for (const [id, { line, urls }] of this.#lines) {
-      if (remotes.get(id)?.join() === urls) continue
-      void line.close()
-      this.#lines.delete(id)
-    }
-    for (const id of this.#heard.keys()) if (!remotes.has(id)) this.#heard.delete(id)
-    time.keep(new Set(remotes.keys()))
-    for (const [id, urls] of remotes) {
-      if (this.#lines.has(id)) continue
-      this.#lines.set(id, { line: new ReportClient({ id, urls, identity, tls }), urls: urls.join() })
-    }
   }
 }

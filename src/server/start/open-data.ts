@@ -14,13 +14,12 @@ import { mkdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { Database } from '../../disk/database.ts'
 import { holdsEtcd } from '../../disk/etcd/etcd-folder.ts'
-import { type ClusterNote, readNote, writeNote } from '../../disk/identity-file.ts'
+import { type ClusterNote, readNote } from '../../disk/identity-file.ts'
 import { setUnusedAside } from '../../disk/unused-data.ts'
 import { existingPartOf, roomOf } from '../../disk/usage.ts'
 import type { PeerTls } from '../../peer/options.ts'
-import { newApplication, seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
+import { seekerOf, type Unseated } from '../../replica/admission/enroll.ts'
 import { seek } from '../../replica/admission/seek.ts'
-import type { Application } from '../../replica/admission/seeker.ts'
 import type { Log } from '../../replica/ports.ts'
 import { isForced } from '../../replica/start/force-new-cluster.ts'
 import { StoreError } from '../../store/errors.ts'
@@ -101,7 +100,7 @@ export async function openData(
     }
     if (config.damagedData !== 'rejoin' || !isOfSeveral) throw stopped(loss, directory, isOfSeveral)
     log.warn({ reason }, 'the data are damaged: this member asks to rejoin the cluster')
-    await untilReplaceable(directory, past, await parts())
+    await untilReplaceable(past, await parts())
     const aside = await quarantine(directory, systemClock.wallMs())
     log.warn({ aside }, 'the damaged files were set aside. They may be deleted once this member serves again')
     return open(lost)
@@ -109,15 +108,11 @@ export async function openData(
 }
 
 /** Damaged data stay where they are until a majority of their own cluster has answered: they may be the best copy that is left. */
-async function untilReplaceable(directory: string, past: ClusterNote | undefined, parts: SearchParts): Promise<void> {
+async function untilReplaceable(past: ClusterNote | undefined, parts: SearchParts): Promise<void> {
   const damaged: Unseated = { holds: 'damaged', past }
   const search = new SeatSearch(parts)
-  // Members of older releases replace it as soon as they are asked, and the next start has to know.
-  const keep = async ({ replaces }: Application): Promise<void> => {
-    if (past !== undefined && replaces !== undefined) await writeNote(directory, { ...past, isLeaving: true })
-  }
   const seeker = seekerOf(startFlags(parts.config), damaged)
-  const found = await seek(seeker, newApplication(damaged, search.randomId()), keep, search)
+  const found = await seek(seeker, { disk: search.randomId() }, async () => {}, search)
   if (found.kind === 'refuse') throw new MemberError(found.code, found.sentence)
 }
 

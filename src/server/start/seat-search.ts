@@ -1,16 +1,14 @@
 /**
  * The search for a seat, on the true network.
  *
- * Owns: the ports of `replica/admission/seek.ts`: timeouts, the peer port of a founder that waits, asking members of older releases. Leaves to
+ * Owns: the ports of `replica/admission/seek.ts`: timeouts, and the peer port of a founder that waits. Leaves to
  * `replica/admission/` every decision.
  */
 import { randomBytes } from 'node:crypto'
 import { setTimeout as wait } from 'node:timers/promises'
 import { sendApplicant } from '../../peer/applicant.ts'
-import { PeerError } from '../../peer/errors.ts'
 import { lookAt } from '../../peer/listing.ts'
 import type { PeerTls } from '../../peer/options.ts'
-import { askForPlace } from '../../peer/rejoin.ts'
 import { askForSeat } from '../../peer/seat.ts'
 import { WaitingPort } from '../../peer/waiting-port.ts'
 import type { Applicant } from '../../replica/admission/charter.ts'
@@ -90,21 +88,12 @@ export class SeatSearch implements SeekPorts {
     return answers
   }
 
-  async request({ url, isOlder, wish }: Request, isAgain: boolean): Promise<SeatAnswer> {
-    const { tls, config } = this.#parts
-    try {
-      if (!isOlder) return await askForSeat(url, wish, tls, this.#or(AbortSignal.timeout(SEAT_MS_MAX)))
-      const { clusterId, memberId, peerUrls } = wish
-      if (await askForPlace(url, { clusterId, memberId, isAgain }, tls, SEAT_MS_MAX)) return { kind: 'done' }
-      const commands = `muster member remove ${memberId}, then: muster member add ${config.name} ${peerUrls.join(',')}`
-      return {
-        kind: 'notNow',
-        reason: `the others run an older muster, which cannot rejoin a member automatically; run: ${commands}`,
-      }
-    } catch (error) {
-      if (error instanceof PeerError && error.code === 'MUSTER_PEER_REMOVED') return { kind: 'removed' }
-      return { kind: 'notNow', reason: error instanceof Error ? error.message : String(error) }
-    }
+  request({ url, wish }: Request): Promise<SeatAnswer> {
+    const signal = this.#or(AbortSignal.timeout(SEAT_MS_MAX))
+    return askForSeat(url, wish, this.#parts.tls, signal).catch((error: Error) => ({
+      kind: 'notNow',
+      reason: error.message,
+    }))
   }
 
   async show(applicant: Applicant | undefined): Promise<void> {

@@ -7,17 +7,16 @@
 import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
-import type { AgreedLevel } from '../../replica/leader/level-raiser.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { MemberDns } from '../clients/dns.ts'
 import type { Removal } from '../cluster/removal.ts'
 import type { Upkeep } from '../cluster/upkeep.ts'
 import type { MemberContext } from '../context.ts'
 import { onceCaughtUp, onceVoting, votes } from './catch-up.ts'
-import { firstLogin } from './first-login.ts'
 import { listenForClients } from './listen.ts'
 import type { Loading } from './loading.ts'
 import { tellShare } from './open-files.ts'
+import { prepareCluster } from './prepare-cluster.ts'
 import { publishUntilKnown } from './publish.ts'
 import { unpackInSlices } from './unpacking.ts'
 
@@ -29,7 +28,6 @@ interface ServingParts {
   readonly dns: MemberDns
   readonly loading: Loading
   readonly upkeep: Upkeep
-  readonly agreedLevel: AgreedLevel
 }
 
 export class Serving {
@@ -46,7 +44,7 @@ export class Serving {
 
   /** @returns `Member.ready`. */
   async begin(removal: Pick<Removal, 'removed'>): Promise<void> {
-    const { id, clusterId, log, config } = this.#context
+    const { id, log, config } = this.#context
     const { replica, transport, port, http, loading } = this.#parts
     await new Promise<void>((done) => {
       if (replica.store.members.isRemoved(id)) {
@@ -59,7 +57,7 @@ export class Serving {
         done(serving)
         return serving
       }
-      const prepare = firstLogin({ ...this.#parts, clusterId }, config, log)
+      const prepare = (prepared: (isPrepared: boolean) => void): void => prepareCluster(replica, config, log, prepared)
       this.#catchingUp = onceCaughtUp(replica, log, caughtUp, () => loading.strand(port, http, transport), prepare)
     })
     await this.#published.promise

@@ -20,11 +20,11 @@ import {
   type RunningMember,
   type Standing,
 } from '../../peer/founding.ts'
-import type { Listing } from '../../peer/listing.ts'
 import type { ListedMember, PeerTls } from '../../peer/options.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import { bind, isMajority } from '../../replica/admission/paxos.ts'
 import { removed, taken } from '../../replica/admission/refusals.ts'
+import type { ClusterListing } from '../../replica/admission/seeker.ts'
 import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
@@ -55,7 +55,7 @@ export interface FoundingParts extends Pick<SearchParts, 'onWait'> {
  * @returns The cluster in which its place is; undefined when it is the founder.
  * @throws MemberError or TakeoverError when it has no place there.
  */
-export async function placeOf(parts: FoundingParts): Promise<Listing | undefined> {
+export async function placeOf(parts: FoundingParts): Promise<ClusterListing | undefined> {
   const { config, tls, log } = parts
   const founding = new Founding(parts, (await readPledge(config.dataDir)) as Pledge | undefined)
   const server = new FoundingServer(founding, tls)
@@ -86,7 +86,7 @@ export async function placeOf(parts: FoundingParts): Promise<Listing | undefined
   }
 }
 
-type Round = 'founder' | { readonly listing: Listing } | { readonly waitsFor: readonly string[] }
+type Round = 'founder' | { readonly listing: ClusterListing } | { readonly waitsFor: readonly string[] }
 
 class Founding {
   readonly members: readonly ListedMember[]
@@ -194,7 +194,7 @@ class Founding {
 }
 
 /** @throws MemberError */
-function checkPlace(listing: Listing, self: MemberId): void {
+function checkPlace(listing: ClusterListing, self: MemberId): void {
   const listed = listing.members.find(({ id }) => id === self)
   if (listed?.clientURLs.length === 0) return
   const { code, sentence } = listed === undefined ? removed() : taken(self)

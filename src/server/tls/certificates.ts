@@ -65,7 +65,7 @@ export function filesOf(role: TlsRole, settings: TlsConfig): readonly TlsFile[] 
   return files.filter(({ path }) => path !== '')
 }
 
-/** Folders of release 1.2.0 lack it. */
+/** The oldest folders of `muster init` lack it. */
 function folderFileOf(role: TlsRole, { folder }: TlsConfig): TlsFile {
   const name = role === 'client' ? FolderFile.ca : FolderFile.peerRules
   return { flag: '--config-file', path: folder === undefined ? '' : join(folder, name) }

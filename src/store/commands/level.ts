@@ -2,7 +2,7 @@
  * Which commands the log of this cluster may hold.
  *
  * Owns: `0/level`, and what each level brings. Leaves to others: when it is raised (`replica/leader/level-raiser.ts`,
- * `server/cluster/level-on-demand.ts`), and keeping out members that do not know it (`peer/handshake.ts`).
+ * `server/start/prepare-cluster.ts`), and keeping out members that do not know it (`peer/handshake.ts`).
  *
  * A member exits on a command that it does not know. So a release's new commands are proposed only once the level says that every member
  * knows them. The level never falls.
@@ -11,29 +11,24 @@ import type { Keyspace } from '../tree/keyspace.ts'
 import { makeFile } from '../tree/node.ts'
 
 export const Level = {
-  /** What 1.0.0 knows. */
   first: 1,
   /** Transactions, and the time and author of a write. A directory notes when something was taken out of it. */
   transactions: 2,
-  /** Tokens, many changes of users and roles at once, purges, and shared renewals. It is raised at their first use, so 1.1.0 can come back until then. */
+  /** Tokens, many changes of users and roles at once, purges, and shared renewals. */
   access: 3,
   /** Writes carry a fence (`fence.ts`). It is raised once the cluster has a user or a role, so a cluster without any can go back to 1.3.0. */
   fences: 4,
 } as const
 
+/** What 1.3.0 knows, and so every member that the handshake accepts. Lower levels remain in stored logs, and in clusters that 1.3.0 runs alone. */
+export const LEVEL_BASE: number = Level.access
 /** The highest that this release knows. */
 export const LEVEL_MAX: number = Math.max(...Object.values(Level))
 
-const FIRST_RELEASES: Readonly<Record<(typeof Level)[keyof typeof Level], string>> = {
-  1: '1.0.0',
-  2: '1.1.0',
-  3: '1.2.0',
-  4: '2.0.0',
-}
-
-/** The oldest release that can run a cluster of this level. Undefined: one after ours. */
+/** The oldest supported release that can run a cluster of this level. Undefined: one after ours. */
 export function firstReleaseOf(level: number): string | undefined {
-  return FIRST_RELEASES[level as keyof typeof FIRST_RELEASES]
+  if (level > LEVEL_MAX) return undefined
+  return level === Level.fences ? '2.0.0' : '1.3.0'
 }
 
 const PATH = '0/level'

@@ -3,7 +3,7 @@
  *
  * Owns: the encoding and the key. Leaves to others: events in memory (history.ts), how many go into a row (event-blocks.ts).
  *
- * Version 2 has annexes (annex.ts). A row without any is written as version 1, which is all that 1.0.0 reads.
+ * Version 2 has annexes (annex.ts). A row without any is written as version 1.
  */
 import assert from 'node:assert'
 import { ByteReader, type ByteWriter, f64At } from '../bytes.ts'

@@ -49,7 +49,7 @@ export class Rebuilder {
   /**
    * Takes a row, and keeps nothing of its bytes.
    *
-   * @returns false for an orphan: release 1.0.0 sends and keeps the rows of a removed directory until it has swept them.
+   * @returns false for an orphan: data and snapshots of format 2 may still have the rows of a removed directory.
    * @throws StoreError MUSTER_DATA_DAMAGED or MUSTER_DATA_FORMAT_NEWER.
    */
   add(key: Buffer, value: Buffer): boolean {

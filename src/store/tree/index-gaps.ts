@@ -2,7 +2,7 @@
  * Store indexes that a recovery has skipped, because the lost part of the cluster may have used them.
  *
  * Owns: `0/gaps`. A watcher that asks for such an index has seen changes that no longer exist, and has to read again. One that asks for an
- * earlier index has missed nothing. Older releases carry the node along without reading it.
+ * earlier index has missed nothing.
  */
 import type { Keyspace } from './keyspace.ts'
 import { makeFile } from './node.ts'

@@ -85,7 +85,7 @@ export class KeyWrites {
   }
 
   #touch(event: Event): void {
-    // Below this level a member of 1.0.0 may be among us, whose tree has to be equal to ours.
+    // Entries below this level have to give the tree that they gave when they were first applied.
     if (this.#level < Level.transactions) return
     if (isRemoval(event)) this.#tree.touch(parentPath(event.node.key), event.index)
     else if (event.node.dir && event.action === 'update') this.#tree.touch(event.node.key, event.index)

@@ -5,13 +5,14 @@ import { Agent } from '../../../src/agents/register/agent.ts'
 import { clientStore } from '../../../src/agents/register/client-store.ts'
 import { settleService } from '../../../src/agents/register/service.ts'
 import { MusterClient } from '../../../src/client/client.ts'
+import { ApiError } from '../../../src/client/errors.ts'
 import { eventually, NEVER_MS } from '../../support/eventually.ts'
 import { startHttp } from '../../support/http-member.ts'
 
 async function start(count, layouts = ['registrator']) {
   const http = await startHttp()
   onTestFinished(() => http.close())
-  const member = http.member.upgraded()
+  const member = http.member
   const targets = []
   const hooks = { request: ({ target }) => target.match(/renew$|members/) || targets.push(target) }
   const client = new MusterClient({ endpoints: [`http://127.0.0.1:${http.port}`], hooks })
@@ -39,7 +40,7 @@ async function start(count, layouts = ['registrator']) {
     member.expire()
     expect(all()).not.toEqual(before)
   }
-  return { agent, store, member, targets, all, before, expire }
+  return { agent, client, store, member, targets, all, before, expire }
 }
 
 test('40 instances take one request', async () => {
@@ -84,10 +85,9 @@ test('an instance that leaves during its recovery stays away', async () => {
   await expect.poll(() => all().filter((line) => line.includes('/i0'))).toEqual([])
 })
 
-test('a member without transactions gets the keys one by one', async () => {
-  const { member, all, before, expire } = await start(2)
-  member.reachAccessLevel = (done) => done()
-  member.holdingBack = () => [{ id: 'b2', name: 'n2', isConnected: true }]
+test('a server without transactions gets the keys one by one', async () => {
+  const { client, all, before, expire } = await start(2)
+  vi.spyOn(client, 'txn').mockRejectedValue(new ApiError(404, 0, 'etcd has no transactions', '', 0))
   expire()
   await expect.poll(all).toEqual(before)
 })

@@ -1,13 +1,9 @@
 /** What a lead leaves in the store. */
 import { expect, onTestFinished, test } from 'vitest'
-import { Archive, readLanes } from '../../../src/agents/rollout/archive.ts'
 import { Lead } from '../../../src/agents/rollout/lead.ts'
 import { keysOf, ROLLOUTS } from '../../../src/rollout/records.ts'
 import { settingsOf } from '../../../src/rollout/settings.ts'
-import { FakeMember } from '../../support/fake-member.ts'
-import { startHttp } from '../../support/http-member.ts'
-import { patientClientOf } from '../../support/odd-server.ts'
-import { LogBook, startRenderRig } from '../../support/render-rig.ts'
+import { startRenderRig } from '../../support/render-rig.ts'
 
 const LANE = `${ROLLOUTS}/web/lane`
 const version = (value, index) => ({ index, settings: settingsOf(new Map([['/app', [['/app/value', value]]]])) })
@@ -35,46 +31,6 @@ test('the values of a change leave the store though it was taken back between tw
   lead.poke()
   await expect.poll(async () => JSON.parse((await client.get(state)).value).target.index).toBe(3)
   await expect.poll(stored).toEqual([good])
-})
-
-test.for([
-  ['saves a split version again if only its first part is left', /\.\d+$/, true],
-  ["repairs its copy's last good version, though the keys have changed since", /\.\d+$/, true, version('later', 2)],
-  ['does not bring back a version that is gone whole, as after a purge', /./, false],
-])('a new lead %s', async ([, lost, isBack, later]) => {
-  const http = await startHttp({ limits: { valueBytesMax: 1_000 } }, new FakeMember().upgraded())
-  onTestFinished(() => http.close())
-  const client = patientClientOf([`http://127.0.0.1:${http.port}`])
-  const { values } = keysOf(LANE)
-  const now = version('x'.repeat(1_500), 1)
-  const options = {
-    client,
-    log: new LogBook(),
-    name: 'a',
-    paths: ['/app'],
-    live: [],
-    share: 1,
-    ttlSeconds: 15,
-  }
-  const leadUntilSwept = async (newest = now) => {
-    await client.set(values('left-over'), 'shows when the sweep is done')
-    // A later change has not settled yet, so it begins no round.
-    const program = { settled: () => (newest === now ? now : undefined), newest: () => newest }
-    const lead = new Lead({ ...options, program }, LANE, () => (newest === now ? undefined : now.settings))
-    onTestFinished(() => lead.close())
-    await expect.poll(() => client.peek(values('left-over'))).toBeUndefined()
-    await lead.close()
-  }
-  // One archive for both reads, since a miss that it remembered would hide the repair.
-  const archive = new Archive(client, new AbortController().signal)
-  const archived = async () => archive.settings((await readLanes(client, 'web'))[0], now.settings.id)
-
-  await leadUntilSwept()
-  for (const { key } of (await client.get(values(''))).node.nodes) if (lost.test(key)) await client.delete(key)
-  expect(await archived()).toBeUndefined()
-  await leadUntilSwept(later)
-  expect(await archived()).toEqual(isBack ? now.settings : undefined)
-  expect((await client.peek(values(now.settings.id))) !== undefined).toBe(isBack)
 })
 
 /** A lead whose copy reads three keys. A version is their values in one line. */

@@ -1,9 +1,9 @@
 /** Renewed deadlines in a checkpoint: they come back exactly, cost little, and stay bounded. */
-import { mkdir, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import fc from 'fast-check'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { mergeRemains } from '../../../src/disk/salvage/merge.ts'
 import { readRemains } from '../../../src/disk/salvage/remains.ts'
@@ -119,39 +119,4 @@ test('a directory with them still has format 4 after the database of that number
   await (await DiskRig.on(await Database.open(directory))).disk.close()
   await using db = new ClassicLevel(join(directory, 'db'), { valueEncoding: 'hex' })
   expect(await db.get('f')).toBe('00000004')
-})
-
-test('a checkpoint with them waits while a deleted directory is being taken back', async () => {
-  const directory = await scratchDir()
-  const disk = await Database.open(directory)
-  onTestFinished(() => disk.close())
-  const { rig, paths } = await withKeys(disk, 10)
-  await rig.do(command.renew(paths, 5000))
-  const lock = join(directory, 'db/LOCK')
-  await rm(lock)
-  await mkdir(lock)
-  disk.hold.allow()
-  disk.hold.begin()
-  await expect(disk.takeBack()).rejects.toThrow()
-  const failure = rig.save().catch((error) => error)
-  await rm(lock, { recursive: true })
-  await disk.takeBack()
-  disk.hold.end()
-  expect(await failure).toBeUndefined()
-})
-
-test('it raises the format again if a hold has interrupted that', async () => {
-  const disk = await Database.open(await scratchDir())
-  onTestFinished(() => disk.close())
-  const { rig, paths } = await withKeys(disk, 10)
-  await rig.do(command.renew(paths, 5000))
-  disk.hold.allow()
-  const put = vi.spyOn(ClassicLevel.prototype, 'put').mockImplementationOnce(async () => {
-    disk.hold.begin()
-    setImmediate(() => disk.hold.end())
-    throw new Error('Database is not open')
-  })
-  onTestFinished(() => put.mockRestore())
-  await rig.save()
-  expect(put.mock.calls.map(([key, value]) => `${key} ${value.at(-1)}`)).toEqual(['f 4', 'f 4'])
 })

@@ -133,11 +133,11 @@ describe.each(['format-1/alone', 'format-2/of-three'])('%s', (fixture) => {
       for (const name of gone) await rm(join(crash, 'db', name))
       crashes.push(crash)
     }
-    expect(await formatOf(switched)).toBe(3)
+    expect(await formatOf(switched)).toBe(4)
     for (const [step, crash] of crashes.entries()) {
       expect((await found(crash)) === expected, `step ${step}`).toBe(true)
       const rows = await inLevel(crash, (db) => db.values().all())
-      expect([rows, has(crash, 'store.new')], `step ${step}`).toEqual([[Buffer.from([0, 0, 0, 3])], false])
+      expect([rows, has(crash, 'store.new')], `step ${step}`).toEqual([[Buffer.from([0, 0, 0, 4])], false])
     }
   })
 })

@@ -6,11 +6,9 @@ import { planThree, REJOIN, type Three, wipe } from '../../support/comebacks.ts'
 import { MUSTERD } from '../../support/commands.ts'
 import { eventually } from '../../support/eventually.ts'
 import { keepWriting } from '../../support/keep-writing.ts'
-import { releasedProgram } from '../../support/release.ts'
+import { OLD_RELEASES, releasedProgram } from '../../support/release.ts'
 
 const NEW = { program: MUSTERD }
-const RELEASE_1_0_0 = '801d593'
-const RELEASE_1_1_0 = '5aa6529'
 const TRANSACTION = { changes: sets({ '/t/a': '1', '/t/b': '1' }) }
 const FENCED = /features of release 2.0.0 are enabled/
 
@@ -108,36 +106,36 @@ test('--allow-downgrade keeps the way back to 1.3.0 open, also after that member
   await members[0].child.untilOutput(FENCED)
 })
 
-test.for([
-  ['1.0.0', RELEASE_1_0_0],
-  ['1.1.0', RELEASE_1_1_0],
-])('members of %s are refused, and this release starts on their data once all have stopped', async ([, commit]) => {
-  const { cluster, members, again, start, put, has } = await planThree({
-    program: await releasedProgram('musterd', commit),
-    args: [REJOIN],
-  })
-  await start()
-  await put(members[0], '/before')
-  await members[0].terminate()
-  const a = again(members[0], NEW)
-  a.spawn()
-  await a.child.untilOutput(/runs a release before 1.3.0.*stop all members/)
-  await put(members[1], '/meanwhile')
+test.for(['1.0.0', '1.1.0'])(
+  'members of %s are refused, and this release starts on their data once all have stopped',
+  async (version) => {
+    const { cluster, members, again, start, put, has } = await planThree({
+      program: await releasedProgram('musterd', OLD_RELEASES[version]),
+      args: [REJOIN],
+    })
+    await start()
+    await put(members[0], '/before')
+    await members[0].terminate()
+    const a = again(members[0], NEW)
+    a.spawn()
+    await a.child.untilOutput(/runs a release before 1.3.0.*stop all members/)
+    await put(members[1], '/meanwhile')
 
-  await Promise.all(members.slice(1).map((member) => member.terminate()))
-  await Promise.all([a.untilReady(), ...members.slice(1).map((member) => again(member, NEW).start())])
-  for (const key of ['/before', '/meanwhile']) expect(await has(a, key), key).toBe(true)
-  await clientOf(a).txn(TRANSACTION)
+    await Promise.all(members.slice(1).map((member) => member.terminate()))
+    await Promise.all([a.untilReady(), ...members.slice(1).map((member) => again(member, NEW).start())])
+    for (const key of ['/before', '/meanwhile']) expect(await has(a, key), key).toBe(true)
+    await clientOf(a).txn(TRANSACTION)
 
-  // The disks have ids by now, so an emptied one does not count for a majority.
-  const [, b, c] = cluster.members as Three
-  await c.terminate()
-  await put(a, '/precious')
-  await Promise.all([wipe(a), b.kill()])
-  a.spawn()
-  c.spawn()
-  await a.child.untilOutput(/waits to rejoin .*not a majority/)
-  b.spawn()
-  await Promise.all([a, b, c].map((member) => member.untilReady()))
-  for (const member of [a, b, c]) expect(await has(member, '/precious'), member.name).toBe(true)
-})
+    // The disks have ids by now, so an emptied one does not count for a majority.
+    const [, b, c] = cluster.members as Three
+    await c.terminate()
+    await put(a, '/precious')
+    await Promise.all([wipe(a), b.kill()])
+    a.spawn()
+    c.spawn()
+    await a.child.untilOutput(/waits to rejoin .*not a majority/)
+    b.spawn()
+    await Promise.all([a, b, c].map((member) => member.untilReady()))
+    for (const member of [a, b, c]) expect(await has(member, '/precious'), member.name).toBe(true)
+  },
+)

@@ -1,12 +1,12 @@
 /** The steps that the changelog gives to users of 1.2.0 work on real members of that release. */
 import { expect, test } from 'vitest'
-import { seatOf, stop } from '../../support/init-cluster.ts'
+import { initCluster, released, seatOf, stop } from '../../support/init-cluster.ts'
 import { commandBlocks } from '../../support/page-blocks.ts'
+import { OLD_RELEASES } from '../../support/release.ts'
 import { NEW, startReleasedCluster } from '../../support/released-cluster.ts'
 
 const BLOCKS = commandBlocks('CHANGELOG.md').map(({ commands }) => commands)
 const NAMES = ['a', 'b', 'c']
-const RELEASE_1_2_0 = '820ee64'
 
 /** As the Debian package does when it is installed. */
 async function runAlone({ old, start }, name) {
@@ -23,7 +23,7 @@ test('a split cluster is found and merged, and no key of any part is lost', asyn
   const { old, seats, members, run, refusal, restart, healthy, connect, urlOf } = await startReleasedCluster(
     NAMES,
     runAlone,
-    RELEASE_1_2_0,
+    OLD_RELEASES['1.2.0'],
   )
   const [count, save, keep, copy] = BLOCKS.map((block) =>
     block.replace(/10\.0\.0\.(\d):2379/g, (_, number) => `127.0.0.1:${seats[number - 1].port}`),
@@ -41,6 +41,7 @@ test('a split cluster is found and merged, and no key of any part is lost', asyn
   expect(await refusal('muster status')).toContain('are different clusters')
 
   for (const name of NAMES) await restart(name, NEW)
+  expect(await refusal('muster status')).toMatch(/are different clusters.*shares no keys or locks/)
   expect(await run(save)).toMatch(/^< .*of a.*^> .*of b/ms)
   await Promise.all([...members.values()].map(stop))
   await run(
@@ -60,7 +61,7 @@ test('a split cluster is found and merged, and no key of any part is lost', asyn
 })
 
 test('an exposed token is replaced, and its agent goes on renewing', async () => {
-  const { old, admin, run, start, connect } = await startReleasedCluster(['a'], undefined, RELEASE_1_2_0)
+  const { old, admin, run, start, connect } = await startReleasedCluster(['a'], undefined, OLD_RELEASES['1.2.0'])
   await run(`${old.muster} service add shop --out shop.json; cp shop.json exposed.json`)
   const agent = start(`${old.muster} --connection shop.json register shop --id one --host 127.0.0.1 --port 1 --ttl 6`)
   await agent.untilOutput(/announcing/)
@@ -68,4 +69,16 @@ test('an exposed token is replaced, and its agent goes on renewing', async () =>
   await expect(connect('exposed.json').get('/services')).rejects.toMatchObject({ status: 401 })
   const { index } = await admin.get('/')
   await expect.poll(async () => (await admin.get('/services/shop/one')).node.modifiedIndex).toBeGreaterThan(index)
+})
+
+test('a cluster of 1.2.0 keeps its edited options and its guests, and says that it is open', async () => {
+  const { run, read, refusal, startMembers } = await initCluster(['a'], await released('muster', OLD_RELEASES['1.2.0']))
+  const file = 'muster-cluster/a/musterd.yaml'
+  await run(`sed -i 's/hold-mass-expiry: true/hold-mass-expiry: false # ours/; $a max-watchers: 77' ${file}`)
+  const [member] = await startMembers()
+  await run('muster auth disable; muster init')
+  expect(read(file)).toMatch(/hold-mass-expiry: false # ours\n.*max-watchers: 77\n/s)
+  await stop(member)
+  await startMembers()
+  expect(await refusal('muster status')).toContain('guests have all keys')
 })

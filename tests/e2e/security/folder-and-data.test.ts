@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { initCluster, released, seatOf, stop } from '../../support/init-cluster.ts'
+import { initCluster, seatOf, stop } from '../../support/init-cluster.ts'
 
 const READY = /^musterd is ready/m
 
@@ -32,31 +32,6 @@ test('an empty lone member gives way, and one with a key is neither started nor 
   expect(await refusal('musterd --config-file muster-cluster/c --data-dir muster-cluster/a/data')).toContain(
     'MUSTER_FOLDER_MISMATCH',
   )
-})
-
-test('members that 1.2.0 has split are reported, still start, and become one by the manual', async () => {
-  const site = await initCluster(['a', 'b'], await released('muster'))
-  const { run, start, refusal, startMembers, healthy, seats } = site
-  const old = []
-  for (const { name, url } of seats) {
-    await loneData(site, `muster-cluster/${name}/data`)
-    old.push(start(`exec ${await released('musterd')} --config-file muster-cluster/${name}`))
-    await old.at(-1).untilOutput(READY)
-    await run(
-      `muster --no-sync --endpoints ${url} set /${name}/k 1; muster snapshot save --no-sync --endpoints ${url} ${name}.snap`,
-    )
-  }
-  expect(await refusal('muster status')).toContain('are different clusters')
-  await Promise.all(old.map(stop))
-  const members = await startMembers()
-  expect(await refusal('muster status')).toMatch(/are different clusters.*shares no keys or locks/)
-  await Promise.all(members.map(stop))
-  await run(
-    'muster init; for m in a b; do mv muster-cluster/$m/data $m; muster snapshot restore a.snap --config-file muster-cluster/$m; done',
-  )
-  await startMembers()
-  await healthy()
-  expect(await run('muster import b.snap --prefix /b >&2; muster ls --sort --quorum /')).toBe('/a\n/b\n')
 })
 
 test('a cluster that grew from one is founded once, and restored as one with the present token', async () => {
@@ -110,16 +85,4 @@ test.for([
   expect(await refusal('muster auth disable')).toContain('--enforce-login')
   await expect(connect(undefined, { auth: undefined }).get('/k')).rejects.toMatchObject({ status: 401 })
   expect(await run('muster get /k')).toBe('v\n')
-})
-
-test('a cluster of 1.2.0 keeps its edited options and its guests, and says that it is open', async () => {
-  const { run, read, refusal, startMembers } = await initCluster(['a'], await released('muster'))
-  const file = 'muster-cluster/a/musterd.yaml'
-  await run(`sed -i 's/hold-mass-expiry: true/hold-mass-expiry: false # ours/; $a max-watchers: 77' ${file}`)
-  const [member] = await startMembers()
-  await run('muster auth disable; muster init')
-  expect(read(file)).toMatch(/hold-mass-expiry: false # ours\n.*max-watchers: 77\n/s)
-  await stop(member)
-  await startMembers()
-  expect(await refusal('muster status')).toContain('guests have all keys')
 })

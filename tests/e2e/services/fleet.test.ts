@@ -11,11 +11,9 @@ import { SimulatedAgent } from '../../../bench/fleet/agent.ts'
 import { MusterClient } from '../../../src/entry/client.ts'
 import { startMuster } from '../../support/agent-process.ts'
 import { TestAuthority } from '../../support/certificates.ts'
-import { NODE } from '../../support/child.ts'
 import { startCluster } from '../../support/cluster.ts'
 import { eventually } from '../../support/eventually.ts'
-import { memberArgs } from '../../support/member-process.ts'
-import { scratchDir, startChild } from '../../support/scratch.ts'
+import { scratchDir } from '../../support/scratch.ts'
 
 const TOKEN = `muster_${'0'.repeat(48)}`
 

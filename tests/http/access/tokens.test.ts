@@ -8,7 +8,6 @@ import { TOKENS_MAX } from '../../../src/auth/tokens.ts'
 import { AUDIT_LIMITS, Audit } from '../../../src/http/access/audit.ts'
 import { Level } from '../../../src/store/commands/level.ts'
 import { startChanges } from '../../support/changes-rig.ts'
-import { FakeMember } from '../../support/fake-member.ts'
 import { command } from '../../support/store-rig.ts'
 
 const basic = (login) => `Basic ${btoa(login)}`
@@ -191,21 +190,6 @@ test('people change their own password, but not with a token', async () => {
   expect([await status(basic('app:old')), await status(basic('app:new')), await status(`Bearer ${token}`)]).toEqual([
     401, 200, 200,
   ])
-})
-
-test('while a member holds the level back, tokens are refused with what to do, and a dry run works', async () => {
-  const { post } = await startChanges({}, new FakeMember())
-  const users = [{ user: 'a', roles: [] }]
-  expect((await post('access', { users, dryRun: true })).status).toBe(200)
-  for (const [name, body] of [
-    ['access', { users }],
-    ['tokens', { user: 'a' }],
-    ['purge', { key: '/a' }],
-  ])
-    expect(await post(name, body)).toEqual({
-      status: 409,
-      body: { message: expect.stringContaining('upgrade member "n2"') },
-    })
 })
 
 test('the audit log says who did what from where, and holds no secret', async () => {

@@ -21,7 +21,7 @@ const basic = (login) => `Basic ${btoa(login)}`
 const both = (...patterns) => ({ kv: { read: patterns, write: patterns } })
 
 async function startMember() {
-  const member = new FakeMember().upgraded()
+  const member = new FakeMember()
   member.apply({ kind: 'raiseLevel', to: Level.access })
   const catalog = new MemberCatalog(member.store, { spareBytes: 2 ** 20, onIncomplete: () => {} })
   const http = await startHttp(

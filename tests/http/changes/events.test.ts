@@ -55,7 +55,7 @@ test('a quiet stream shows that it lives, and moves on with the store', async ()
 })
 
 test('lost history, a wrong query and too many streams are refused; a client that leaves frees its place', async () => {
-  const member = new FakeMember({ history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: 2 } }).upgraded()
+  const member = new FakeMember({ history: { ...HISTORY_LIMITS_DEFAULT, eventsMax: 2 } })
   const { client, url, http } = await startChanges({ limits: { watchersMax: 1 } }, member)
   await client.txn(generation(1, ['/a'], 5))
   const codeOf = async (query: string) =>

@@ -3,7 +3,6 @@ import zlib, { crc32 } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { replaceBuiltin } from '../../support/builtins.ts'
 import { startChanges } from '../../support/changes-rig.ts'
-import { FakeMember } from '../../support/fake-member.ts'
 import { startWithUsersOn } from '../../support/users-on.ts'
 
 let onChecksum = (_value) => {}
@@ -69,14 +68,6 @@ test('a key that may not be written is not renewed, tells nothing, and does not 
   expect((await root.get('/secret')).node.ttl).toBeLessThanOrEqual(50)
   await expect(al.renew(['/secret'], { ttl: 1 })).rejects.toMatchObject({ status: 401, code: 110 })
   await expect(member.as('al:wrong').renew(['/app/a'], { ttl: 1 })).rejects.toMatchObject({ status: 401 })
-})
-
-test('while a member is older, it is refused with what to do', async () => {
-  const { post } = await startChanges({}, new FakeMember())
-  expect(await post('renew', { keys: ['/a'], ttl: 5 })).toMatchObject({
-    status: 409,
-    body: { cause: expect.stringContaining('once every member supports it') },
-  })
 })
 
 test.for([

@@ -2,7 +2,6 @@
 import { expect, test } from 'vitest'
 import { TxnError } from '../../../src/client/keys/changes.ts'
 import { sets, startChanges } from '../../support/changes-rig.ts'
-import { FakeMember } from '../../support/fake-member.ts'
 
 const SET = { action: 'set', key: '/a', value: '1' }
 const MADE_AND_REMOVED = [
@@ -170,14 +169,6 @@ test('no key reaches what the cluster notes itself', async () => {
   })
   await client.request('POST', '/muster/v1/txn', { body: JSON.parse(text) })
   expect(Object.keys(stored()).sort()).toEqual(['/0', '/0/auth', '/0/auth/enabled', '/0/level'])
-})
-
-test('while a member is old, the answer says which to upgrade', async () => {
-  const { post } = await startChanges({}, new FakeMember())
-  expect(await post('txn', { changes: [SET] })).toMatchObject({
-    status: 409,
-    body: { errorCode: 600, cause: expect.stringContaining('upgrade member "n2"') },
-  })
 })
 
 test('a page of another site cannot send one', async () => {

@@ -12,7 +12,7 @@ import { startHttp } from '../../support/http-member.ts'
 import { command, ttl } from '../../support/store-rig.ts'
 
 async function rig(keys, limits = {}) {
-  const member = new FakeMember().upgraded()
+  const member = new FakeMember()
   const http = await startHttp(
     {
       consul: { catalog: { onIncomplete: () => {} }, keyIndexes: new KeyIndexes(member.store), datacenter: 'dc1' },

@@ -32,7 +32,6 @@ test.for(['tcp', 'tls'] as const)(
     const random = new Prng(SEED)
     // The control renders every listing anew.
     const sides = [await startBothWays(transport), await startBothWays(transport, { limits: { keptBytesMax: 0 } })]
-    for (const { member } of sides) member.upgraded()
     let connections = []
     for (let round = 0; round < ROUNDS; round++) {
       if (connections.length === 0) connections = await Promise.all(sides.map((side) => side.connect()))

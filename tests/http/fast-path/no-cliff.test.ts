@@ -15,7 +15,6 @@ describe.for(['tcp', 'tls'] as const)('over %s', (transport) => {
   async function start(limits = {}) {
     const ways = await startBothWays(transport, { limits: { slowLookMs: 3_600_000, ...limits } })
     const set = (path, value = 'v') => ways.member.apply({ kind: 'set', path, value, dir: false, refresh: false })
-    ways.member.upgraded()
     set('/services/web/a')
     const watchers = (count) => eventually(`${count} watchers`, () => ways.server.watchers === count)
     return { ...ways, set, watchers, connection: await ways.connect() }

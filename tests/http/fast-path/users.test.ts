@@ -46,7 +46,6 @@ function change({ member }: BothWays, ...puts: AuthPut[]): void {
 
 async function startWithUsers(transport: Transport): Promise<BothWays> {
   const ways = await startBothWays(transport)
-  ways.member.upgraded()
   change(
     ways,
     putUser({ user: 'root', hash: hashOf('pw'), roles: ['root'] }),

@@ -9,12 +9,11 @@ import { pick } from '../../support/both-ways.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { cases, SEED } from '../../support/search.ts'
 
-test.for([false, true])(`through writes, renewals and time, from seed ${SEED} on (upgraded: %s)`, (isUpgraded) => {
+test(`through writes, renewals and time, from seed ${SEED} on`, () => {
   const random = new Prng(SEED)
-  const member = isUpgraded ? new FakeMember().upgraded() : new FakeMember()
-  member.reachAccessLevel(() => {})
+  const member = new FakeMember()
   const listings = new TinyListings(1_000_000)
-  const kinds = ['set', 'set', 'update', 'update', 'delete', ...(isUpgraded ? ['renew'] : [])]
+  const kinds = ['set', 'set', 'update', 'update', 'delete', 'renew']
   for (let step = 0; step < cases(3000); step++) {
     const path = pick(random, ['/a', '/d', '/d/a', '/d/b', '/d/_h', '/d/e', '/d/e/a'])
     const dir = /[de]$/.test(path)

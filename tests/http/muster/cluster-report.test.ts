@@ -55,7 +55,6 @@ test.each([
   ['moved', 409],
   ['nobody', 409],
   ['silent', 503],
-  ['older', 501],
 ] as const)('why it was not handed over is told: %s', async (reason, status) => {
   answer = { ok: false, reason }
   const { body, ...rest } = await post('{}')

@@ -10,7 +10,7 @@ const CLUSTER = ['a', 'b', 'c'].map((name) => ({ name, peerUrls: [`http://${name
 const idOf = (name: string) => initialIdentity(CLUSTER, name, 't').memberId
 const { clusterId, memberId: A } = initialIdentity(CLUSTER, 'a', 't')
 const OURS = 'd1'
-const PAST: Past = { clusterId, memberId: A, founding: 'f1', members: [], isLeaving: false }
+const PAST: Past = { clusterId, memberId: A, founding: 'f1', members: [] }
 
 const entry = (name: string, hasServed = true, id = idOf(name)) => {
   return { id, name, peerURLs: [`http://${name}`], clientURLs: hasServed ? [`http://${name}:1`] : [] }
@@ -23,7 +23,10 @@ const running = (members: ClusterListing['members'], disks = {}, more = {}, url 
   url,
   listing: { clusterId, members, roster: { founding: 'f1', disks, hadOlder: false }, ...more },
 })
-const older = (members: ClusterListing['members']): Answer => ({ url: 'http://c', listing: { clusterId, members } })
+const rosterless = (members: ClusterListing['members']): Answer => ({
+  url: 'http://c',
+  listing: { clusterId, members },
+})
 const SILENT: Answer = { url: 'http://c', silence: 'nobody listens at http://c' }
 
 function decided(
@@ -91,7 +94,7 @@ describe('an empty founder', () => {
 
   test.each([
     ['has seen it serve', running(SERVED)],
-    ['runs an older release and has seen it serve', older(SERVED)],
+    ['runs an rosterless release and has seen it serve', rosterless(SERVED)],
     ['belongs to a restored cluster', running([entry('a', true, memberId('7')), ...OTHERS], {}, { clusterId: 'c2' })],
   ])('is refused if one member %s, though another lags', (_, knowing) => {
     const lagging = 'listing' in knowing && knowing.listing.clusterId === clusterId ? [running(FREE)] : []
@@ -109,9 +112,12 @@ describe('an empty founder', () => {
     expect(decided([running(OTHERS)])).toMatchObject(refuses('MUSTER_MEMBER_REMOVED'))
   })
 
-  test('begins beside older members without a claim, since they could grant none', () => {
-    expect(decided([older(FREE)])).toMatchObject({ kind: 'begin', roster: { founding: '' } })
-    expect(decided([older(FREE), running(FREE)])).toMatchObject(asks('claim', A, { isOlder: false }))
+  test('waits beside a member without a roster, which cannot grant a claim', () => {
+    expect(decided([rosterless(FREE)])).toMatchObject({
+      kind: 'wait',
+      reasons: [expect.stringContaining('cannot admit')],
+    })
+    expect(decided([rosterless(FREE), running(FREE)])).toMatchObject(asks('claim'))
   })
 })
 
@@ -151,7 +157,7 @@ describe('a member that has had data', () => {
 
   test('never takes its old id again, and founds nothing', () => {
     expect(decided([running(FREE)], REJOIN, lost)).toMatchObject(asks('replace'))
-    expect(decided([older(FREE)], REJOIN, lost)).toMatchObject(asks('replace', A, { isOlder: true }))
+    expect(decided([rosterless(FREE)], REJOIN, lost)).toMatchObject({ kind: 'wait' })
     expect(decided([], { ...REJOIN, initialCluster: CLUSTER.slice(0, 1) }, lost)).toMatchObject({ kind: 'wait' })
   })
 

@@ -6,33 +6,23 @@ import { LevelRaiser } from '../../../src/replica/leader/level-raiser.ts'
 const MEMBERS = { voters: [memberId('a'), memberId('b')], learners: [memberId('c')] }
 const storeAt = (level: number, authIndex = 0) => ({ level, auth: { index: authIndex } })
 
-test.for([
-  [{ a: 2, b: 2, c: 2 }, 2],
-  [{ a: 2, b: 3, c: 3 }, 2],
-  [{ a: 2, b: 1, c: 2 }, undefined],
-  [{ a: 2, b: 2, c: 1 }, undefined],
-  [{ a: 2, c: 2 }, undefined],
-] as const)('members that agree to %j raise it to %s', ([levels, to]) => {
-  const raiser = new LevelRaiser((id) => (levels as Record<string, number>)[id])
-  expect(raiser.due(storeAt(1), MEMBERS, 5)?.to).toBe(to)
-})
-
 test('it is proposed once in a term, and not when it is in use', () => {
-  const raiser = new LevelRaiser(() => 2)
-  raiser.proposed({ kind: 'raiseLevel', to: 2 }, 5)
+  const raiser = new LevelRaiser(() => 4)
+  raiser.proposed(5)
   expect([
-    raiser.due(storeAt(1), MEMBERS, 5),
-    raiser.due(storeAt(1), MEMBERS, 6)?.to,
-    raiser.due(storeAt(2), MEMBERS, 7),
-  ]).toEqual([undefined, 2, undefined])
+    raiser.due(storeAt(3, 7), MEMBERS, 5),
+    raiser.due(storeAt(3, 7), MEMBERS, 6)?.to,
+    raiser.due(storeAt(4, 7), MEMBERS, 7),
+  ]).toEqual([undefined, 4, undefined])
 })
 
 test.for([
   ['every member agrees', { a: 4, b: 4, c: 4 }, 7, 4],
   ['there are no users or roles', { a: 4, b: 4, c: 4 }, 0, undefined],
   ['a member runs 1.3.0', { a: 4, b: 3, c: 4 }, 7, undefined],
+  ['a learner runs 1.3.0', { a: 4, b: 4, c: 3 }, 7, undefined],
   ['a member was never reached', { a: 4, c: 4 }, 7, undefined],
 ] as const)('fences go by the last handshakes, also of disconnected members: %s', ([, levels, authIndex, to]) => {
-  const raiser = new LevelRaiser((id, orLastKnown) => (orLastKnown ? levels[id] : undefined))
+  const raiser = new LevelRaiser((id) => levels[id] ?? 0)
   expect(raiser.due(storeAt(3, authIndex), MEMBERS, 5)?.to).toBe(to)
 })

@@ -20,7 +20,6 @@ test.each([
   [data(UNNAMED, { b: '2' }), 'founding'],
   [data('f1', { b: '9' }), 'theirDisk'],
   [data('f1', { a: '9', b: '2' }), 'ourDisk'],
-  [undefined, undefined],
 ])('against %j the objection is %s', (theirs, objection) => {
   expect(rosterOf('f1').objectionTo(B, theirs)).toBe(objection)
 })
@@ -28,7 +27,7 @@ test.each([
 test('upgraded data take the founding of a cluster that has had older members, and of no other', () => {
   const [named, upgraded] = [rosterOf('f1'), rosterOf(UNNAMED)]
   expect(upgraded.objectionTo(B, named.data)).toBe('founding')
-  named.learn(undefined)
+  named.learn({ ...named.data, hadOlder: true })
   expect([named.objectionTo(B, upgraded.data), upgraded.objectionTo(B, named.data)]).toEqual([undefined, undefined])
   upgraded.learn(named.data)
   expect(upgraded.takeUnsaved()).toEqual(named.data)

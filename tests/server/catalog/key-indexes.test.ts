@@ -38,7 +38,7 @@ test('nothing has changed since the index of a range, whether it was followed, f
       const valuesOf = (range) => JSON.stringify(KEYS.map((key) => covers(range, key) && store.tree.find(key)?.value))
       const changedAfter = RANGES.map(() => -1)
       for (const [step, [write, isForgotten]] of all.entries()) {
-        if (step === upgradeAt) member.upgraded()
+        if (step === upgradeAt) member
         const [before, index] = [RANGES.map(valuesOf), store.storeIndex]
         member.apply(write)
         member.elapsedMs += 1000
@@ -58,7 +58,7 @@ test('nothing has changed since the index of a range, whether it was followed, f
 })
 
 test('a directory that is removed many times in one turn goes through the ranges below it once', async () => {
-  const member = new FakeMember().upgraded()
+  const member = new FakeMember()
   const indexes = new KeyIndexes(member.store)
   const listener = vi.fn()
   indexes.listen([prefix('/a/b')], listener)
@@ -73,7 +73,7 @@ test('a directory that is removed many times in one turn goes through the ranges
 })
 
 test('a member that was not asked before tells the same index for a directory, even without the history', () => {
-  const member = new FakeMember().upgraded()
+  const member = new FakeMember()
   for (const key of ['a', 'db/b']) member.apply(command.set(`/config/shop/${key}`, '1'))
   member.apply(command.remove('/config/shop/db/b'))
   const index = member.storeIndex
@@ -95,7 +95,7 @@ test('beyond its bound it forgets the oldest ranges, but none that is waited for
 })
 
 test('a snapshot wakes listeners, and moves only the indexes of what it changes', async () => {
-  const [member, leader] = [new FakeMember().upgraded(), new FakeMember().upgraded()]
+  const [member, leader] = [new FakeMember(), new FakeMember()]
   for (const each of [member, leader]) for (const key of ['/same/a', '/gone/a']) each.apply(command.set(key))
   leader.apply(command.remove('/gone', { dir: true, recursive: true }))
   forgetHistory(leader)

@@ -49,14 +49,14 @@ const port = { report: async () => REPORT, handOver: async () => c }
 
 test('each member is told of, with how far it is behind the leader', async () => {
   const { url } = await reportingMember('b', port)
-  const old = await new TestMember({ id: 'c' }).listen()
-  onTestFinished(() => old.close())
-  const told = (await viewOf({ b: url, c: old.url }).look(0)) as Told
+  const mute = await new TestMember({ id: 'c' }).listen()
+  onTestFinished(() => mute.close())
+  const told = (await viewOf({ b: url, c: mute.url }).look(0)) as Told
   expect(told).toMatchObject({ leader: 'b', leaderSinceMs: 5, heartbeatMs: 100, electionMs: 1_000 })
   expect(told.members).toMatchObject([
     { id: 'a', name: 'ma', answers: 'now', role: 'follower', behind: 2, isLearner: false, figures: OWN.figures },
     { id: 'b', answers: 'now', role: 'leader', behind: 0, alarms: REPORT.alarms },
-    { id: 'c', answers: 'older', isLearner: true, behind: null, heardMs: null },
+    { id: 'c', answers: 'silent', isLearner: true, behind: null, heardMs: null },
   ])
 })
 
@@ -126,7 +126,7 @@ test('a hand-over is asked of the leader, and says what came of it', async () =>
   expect(await view.handOver(undefined)).toEqual({ ok: true, leader: 'c' })
   expect(await view.handOver('c')).toEqual({ ok: false, reason: 'moved' })
   expect(await viewOf({ b: url }, { rounds: 0, leads: true }).handOver('a')).toEqual({ ok: false, reason: 'nobody' })
-  const old = await new TestMember({ id: 'b' }).listen()
-  onTestFinished(() => old.close())
-  expect(await viewOf({ b: old.url }).handOver('b')).toEqual({ ok: false, reason: 'older' })
+  const mute = await new TestMember({ id: 'b' }).listen()
+  onTestFinished(() => mute.close())
+  expect(await viewOf({ b: mute.url }).handOver('b')).toEqual({ ok: false, reason: 'silent' })
 })

@@ -108,8 +108,7 @@ test('when a member has passed the index, all are asked for a later one', async 
 const digest: TreeDigest = { index: 1, digest: '0'.repeat(64), spacing: 1, sums: [] }
 const judged = (): void => {}
 
-test.each<[string, ComparisonPort | null]>([
-  ['knows nothing of comparisons', null],
+test.each<[string, ComparisonPort]>([
   ['answers for another index', { digestAt: async () => digest, judged }],
   ['answers nonsense', { digestAt: async (index) => ({ ...digest, index, digest: 'equal' }), judged }],
   [

@@ -1,4 +1,4 @@
-/** The search for a seat on real sockets: members of older releases, members that hang, and what a founder shows while it waits. */
+/** The search for a seat on real sockets: a second process at its URLs, members that hang, and what a founder shows while it waits. */
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
@@ -10,7 +10,7 @@ import { SeatSearch, startFlags } from '../../../src/server/start/seat-search.ts
 import { eventually } from '../../support/eventually.ts'
 import { freePort } from '../../support/free-port.ts'
 import { MemoryFiles } from '../../support/memory-files.ts'
-import { RecordedLog, TestMember } from '../../support/peer-members.ts'
+import { identityOf, RecordedLog, TestMember } from '../../support/peer-members.ts'
 
 const OLD = memberId('c3')
 
@@ -35,61 +35,35 @@ async function seeker(peer: number, otherUrl: string) {
     over.abort()
     return search.close()
   })
-  const past = { clusterId: 'c1', memberId: OLD, members: [], isLeaving: false }
+  const past = { clusterId: 'c1', memberId: OLD, members: [] }
   const rejoin = () => enroll(disk, startFlags(config), { holds: 'lost', past }, {}, search)
   const found = () => enroll(disk, startFlags(config), { holds: 'nothing' }, {}, search)
   return { log, disk, over, search, rejoin, found }
 }
 
-/** A member of an older release that lists `c`, and answers wishes for a new place with `status`. */
-async function olderCluster(status: number) {
+/** A member that lists `c`, and says that it was removed when it requests a seat. */
+async function removingCluster() {
   const peer = await freePort()
   const own = { id: 0xc3, name: 'c', peerURLs: [`http://127.0.0.1:${peer}`], clientURLs: ['http://c'] }
-  const agains: unknown[] = []
+  const wishes: unknown[] = []
   const url = await serve(({ url: path, headers }, response) => {
-    response.setHeader('x-etcd-cluster-id', 'c1')
+    response.setHeader('x-etcd-cluster-id', 'c1').setHeader('muster-roster', JSON.stringify(identityOf('a').roster))
     if (path === '/members') return response.end(JSON.stringify([own]))
-    agains.push(headers['muster-again'])
-    const code = status === 410 ? 'MUSTER_PEER_REMOVED' : 'MUSTER_PEER_REJOIN_REFUSED'
-    return response.writeHead(status).end(JSON.stringify({ code, message: 'no' }))
+    wishes.push(headers['muster-wish'])
+    return response.writeHead(410).end(JSON.stringify({ code: 'MUSTER_PEER_REMOVED', message: 'no' }))
   })
-  const replace = () => Object.assign(own, { id: 0xd4, clientURLs: [] })
-  return { peer, agains, replace, ...(await seeker(peer, url)) }
+  return { peer, wishes, ...(await seeker(peer, url)) }
 }
 
-test('an older member is told that this one may have asked before, also by its next start', async () => {
-  const { rejoin, agains, disk, replace } = await olderCluster(503)
-  const asking = rejoin()
-  await eventually('two wishes', () => agains.length >= 2)
-  expect(agains.slice(0, 2)).toEqual(['false', 'true'])
-  expect(applicationOf(disk)).toMatchObject({ replaces: OLD })
-  replace()
-  expect(await asking).toMatchObject({ raft: { identity: { memberId: 'd4' } } })
-  expect(applicationOf(disk)).toBeUndefined()
-})
-
-test('one that an older member calls removed ends', async () => {
-  expect(await (await olderCluster(410)).rejoin()).toMatchObject({ code: 'MUSTER_MEMBER_REMOVED' })
-})
-
-test('members of 0.1.0 give no place: the commands are named, and the place made by them is taken', async () => {
-  const { rejoin, log, peer, replace } = await olderCluster(404)
-  const asking = rejoin()
-  const commands = `muster member remove ${OLD}, then: muster member add c http://127.0.0.1:${peer}`
-  await eventually('the commands', () => log.matching('warn', commands).length > 0)
-  replace()
-  expect(await asking).toMatchObject({ raft: { identity: { memberId: 'd4' } } })
-})
-
 test('a member that answers at the URLs of this one is left alone until it is gone', async () => {
-  const { rejoin, log, peer, agains } = await olderCluster(410)
+  const { rejoin, log, peer, wishes } = await removingCluster()
   const twin = await new TestMember({ id: OLD }).listen(peer)
   const asking = rejoin()
   await eventually('the reason', () => log.matching('warn', 'another process runs as this member').length > 0)
-  expect(agains).toEqual([])
+  expect(wishes).toEqual([])
   await twin.close()
-  await asking
-  expect(agains).toHaveLength(1)
+  expect(await asking).toMatchObject({ code: 'MUSTER_MEMBER_REMOVED' })
+  expect(wishes).toHaveLength(1)
 })
 
 test('one that hangs counts as silent where another has answered, and so does one that talks nonsense', async () => {

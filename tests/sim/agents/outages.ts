@@ -68,7 +68,6 @@ export class Outages extends Day {
 
   async run(): Promise<void> {
     const { random, rules } = this
-    this.store.upgraded()
     const names = ['web', 'db', 'mail'].slice(0, random.whole(1, 3))
     this.machines = Array.from({ length: random.whole(2, 5) }, (_, at) => {
       return new Machine(

@@ -165,7 +165,7 @@ export class Rules {
   /** Why the store has not reached everybody yet. */
   laggard(): string | undefined {
     const { copies, store } = this.#world
-    const isListed = ({ service, name, agent }): boolean =>
+    const isListed = ({ service, name }): boolean =>
       service.command !== 'run' || !service.hasCheck || store.files(`/services/${service.name}/${name}`).length > 0
     const late = copies.find((host) => !host.isHealthy || !host.isCurrent() || !isListed(host))
     this.judged[2] += Number(late === undefined)

@@ -40,7 +40,7 @@ export class World extends Day {
 
   async #morning(): Promise<void> {
     const { random } = this
-    this.store.upgraded().onEvents = (events, author) => this.rules.written(events, author)
+    this.store.onEvents = (events, author) => this.rules.written(events, author)
     for (const key of KEYS) if (key !== '/app/db/pool') this.store.put(key, this.newValue(key))
     this.store.put('/services/api/1', '10.0.0.9:80')
     this.services = (random.chance(0.25) ? ['web', 'jobs'] : ['web']).map((name) => {

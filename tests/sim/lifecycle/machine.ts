@@ -7,7 +7,7 @@
 import type { Storage } from '../../../src/disk/storage.ts'
 import { isMember } from '../../../src/raft/membership.ts'
 import type { Applicant } from '../../../src/replica/admission/charter.ts'
-import { enroll, newApplication, type Past, type StartFlags, seekerOf } from '../../../src/replica/admission/enroll.ts'
+import { enroll, type Past, type StartFlags, seekerOf } from '../../../src/replica/admission/enroll.ts'
 import { type SeekPorts, seek } from '../../../src/replica/admission/seek.ts'
 import type { Answer, SeatAnswer } from '../../../src/replica/admission/seeker.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
@@ -113,12 +113,7 @@ export class Machine {
     if (this.isDamaged) {
       if (!flags.mayRejoin) return 'its data are damaged'
       const damaged = { holds: 'damaged', past } as const
-      const found = await seek(
-        seekerOf(flags, damaged),
-        newApplication(damaged, ports.randomId()),
-        async () => {},
-        ports,
-      )
+      const found = await seek(seekerOf(flags, damaged), { disk: ports.randomId() }, async () => {}, ports)
       if (found.kind === 'refuse') return found.code
       this.isDamaged = false
       hadData = true

@@ -122,7 +122,6 @@ export class Running {
       ...this.#greetings.identity,
       founding: this.founding,
       members: store.members.list(),
-      isLeaving: false,
     }
     if (!members.isServed(id)) machine.exit('it was removed')
     const isGreeting = ++this.#rounds % GREET_EVERY === 0

@@ -68,7 +68,7 @@ export const CLUSTER_ROWS = {
     placeholder: 'BOOL',
     fallback: 'false',
     scope: 'member',
-    help: 'Keep a downgrade possible after an upgrade. While any member runs with this, the cluster enables no feature that older releases lack. Features that are already in use stay enabled. See upgrade.md.',
+    help: 'Keep a downgrade to 1.3.0 possible. While any member runs with this, the cluster enables no feature that 1.3.0 lacks. Features that are already in use stay enabled. See upgrade.md.',
   },
   updatePeerUrls: {
     flag: 'update-peer-urls',

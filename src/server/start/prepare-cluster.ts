@@ -1,0 +1,38 @@
+/**
+ * What a cluster needs before a member serves its first request. Every member tries, and all but the first find it done.
+ *
+ * - The base level (`store/commands/level.ts`), so that no route has to check whether its command is enabled.
+ * - With `--initial-root-token-hash`, authentication in a new cluster. With `--enforce-login` too, in any cluster that is open to guests.
+ */
+
+import { decideSecuring, isOpenToGuests } from '../../auth/flag.ts'
+import { AuthRecords } from '../../auth/records.ts'
+import type { Log } from '../../replica/ports.ts'
+import type { Replica } from '../../replica/replica.ts'
+import { LEVEL_BASE } from '../../store/commands/level.ts'
+import type { Config } from '../config/config.ts'
+
+/** One attempt, for a member that is caught up. @param done Gets whether clients may be served. */
+export function prepareCluster(
+  replica: Pick<Replica, 'store' | 'write'>,
+  config: Config,
+  log: Log,
+  done: (isPrepared: boolean) => void,
+): void {
+  const { initialRootTokenHash: hash, enforceLogin } = config
+  const records = new AuthRecords(() => replica.store.auth)
+  const isSecured = (): boolean => hash === '' || (enforceLogin ? !isOpenToGuests(records) : records.index > 0)
+  if (replica.store.level < LEVEL_BASE) {
+    replica.write({ kind: 'raiseLevel', to: LEVEL_BASE }, ({ ok }) =>
+      ok ? prepareCluster(replica, config, log, done) : done(false),
+    )
+  } else if (isSecured()) {
+    done(true)
+  } else {
+    const puts = decideSecuring(records, { hash, sinceMs: 0 }, Date.now())
+    replica.write({ kind: 'access', prevAuthIndex: records.index, puts }, ({ ok }) => {
+      if (ok) log.info({}, 'authentication is enabled: root has a token, and guests have no rights')
+      done(isSecured())
+    })
+  }
+}
