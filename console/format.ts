@@ -2,6 +2,7 @@
 
 const NUMBER = new Intl.NumberFormat('en', { maximumSignificantDigits: 3 })
 const WHOLE = new Intl.NumberFormat('en', { maximumFractionDigits: 0 })
+const LIST = new Intl.ListFormat('en-GB')
 const BYTE_UNITS = ['B', 'KB', 'MB', 'GB', 'TB', 'PB']
 const UNITS = [
   ['d', 86_400],
@@ -60,5 +61,5 @@ export function duration(seconds: number): string {
 
 /** `a`, `a and b`, `a, b and c`. */
 export function list(items: readonly string[]): string {
-  return items.length < 2 ? items.join() : `${items.slice(0, -1).join(', ')} and ${items.at(-1)}`
+  return LIST.format(items)
 }

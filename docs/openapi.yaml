@@ -756,8 +756,6 @@ paths:
           $ref: "#/components/responses/Refusal"
         "415":
           $ref: "#/components/responses/Refusal"
-        "501":
-          $ref: "#/components/responses/Refusal"
         "503":
           $ref: "#/components/responses/Refusal"
   /muster/v1/clients:
@@ -2113,7 +2111,7 @@ components:
         peerURLs: { $ref: "#/components/schemas/Names" }
         clientURLs: { $ref: "#/components/schemas/Names" }
         isLearner: { type: boolean }
-        answers: { type: string, enum: [now, silent, older] }
+        answers: { type: string, enum: [now, silent] }
         heardMs: { type: [number, "null"] }
         problem: { type: [string, "null"], description: Why it does not answer. }
         behind: { type: [integer, "null"], description: Entries of the leader's log that it lacks. }

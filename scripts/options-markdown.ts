@@ -36,11 +36,11 @@ export function renderOptionsPage(): string {
 }
 
 function renderOption(option: Option): string {
-  const { flag, placeholder, unit, min, max, choices, scope, help } = option
+  const { flag, placeholder, unit, min, max, choices, isClusterWide, help } = option
   const lines = [`### \`--${flag} ${placeholder}\``, '', help, '', `- Default: ${shownDefault(option)}`]
   if (choices !== undefined) lines.push(`- One of: ${choices.join(', ')}`)
   if (min !== undefined && max !== undefined) lines.push(`- Range: ${min} to ${max} ${unit ?? ''}`.trimEnd())
-  if (scope === 'cluster') lines.push('- Must be the same on all members: they refuse a member with another value')
+  if (isClusterWide) lines.push('- Must be the same on all members: they refuse a member with another value')
   return `${lines.join('\n')}\n`
 }
 

@@ -1,7 +1,7 @@
 /**
  * Registered services that say every few seconds that they live: how many heartbeats a cluster takes, as instances grow.
  *
- * A heartbeat is a refresh of a key with a TTL, as scripts and older agents send it. Instances that send one every 10 s need a tenth of
+ * A heartbeat is a refresh of a key with a TTL, as scripts send it. Instances that send one every 10 s need a tenth of
  * their number a second.
  */
 import { Cluster } from '../cluster.ts'

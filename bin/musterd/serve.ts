@@ -4,8 +4,10 @@
  * Owns: the process: its arguments, standard streams, signals and exit status. Leaves to others: whether this Node.js is fit for it
  * (`../musterd.ts`).
  */
+
 import { openSync } from 'node:fs'
 import process from 'node:process'
+import { messageOf } from '../../src/platform/coded-error.ts'
 import type { ProcessLog } from '../../src/platform/log.ts'
 import { printable, printableStack } from '../../src/platform/printable.ts'
 import type { ServiceManager } from '../../src/platform/supervisor/systemd-notify.ts'
@@ -140,10 +142,6 @@ async function say(sentence: string, why: { readonly code: string } | { readonly
   if (config.logFormat === 'json') process.stderr.write(await fatalJson(sentence, why))
   else if ('code' in why) process.stderr.write(`musterd: ${printable(sentence)} (${why.code})\n`)
   else process.stderr.write(`musterd: ${printableStack((why.err as Error | undefined)?.stack ?? sentence)}\n`)
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }
 
 async function fatalJson(sentence: string, fields: object = {}): Promise<string> {

@@ -37,9 +37,7 @@ export interface Listed {
 /** What a member says of itself. */
 export interface State {
   readonly role: 'leader' | 'follower' | 'candidate' | 'preCandidate'
-  readonly leader: string | null
   readonly term: number
-  readonly raftIndex: number
   readonly storeIndex: number
   readonly version: string
   readonly startMs: number

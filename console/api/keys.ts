@@ -3,6 +3,7 @@
  *
  * Owns: the shapes of the v2 API as pages use them. Leaves to others: errors and logins (`http.ts`).
  */
+import { pause } from '../../src/platform/backoff.ts'
 import { ApiError, type Ask, askJson, type Cluster, open } from './http.ts'
 
 /** A key, or a directory with what was asked for of its children. */
@@ -224,16 +225,6 @@ async function* lines(response: Response): AsyncGenerator<string> {
     rest = parts.pop() ?? ''
     for (const part of parts) if (part !== '') yield part
   }
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((done) => {
-    const timer = setTimeout(done, ms)
-    signal.addEventListener('abort', () => {
-      clearTimeout(timer)
-      done()
-    })
-  })
 }
 
 export type { Ask }

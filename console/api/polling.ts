@@ -3,6 +3,7 @@
  *
  * Owns: the pauses between questions. A tab in the background asks nothing.
  */
+import { pause } from '../../src/platform/backoff.ts'
 
 /** Between an answer and the next question. */
 const PAUSE_MS = 1500
@@ -33,17 +34,5 @@ function untilVisible(signal: AbortSignal): Promise<void> {
     }
     document.addEventListener('visibilitychange', settle, { signal: end.signal })
     signal.addEventListener('abort', settle, { signal: end.signal })
-  })
-}
-
-function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((done) => {
-    const settle = (): void => {
-      clearTimeout(timer)
-      signal.removeEventListener('abort', settle)
-      done()
-    }
-    const timer = setTimeout(settle, ms)
-    signal.addEventListener('abort', settle)
   })
 }

@@ -4,11 +4,12 @@
  * Owns: the dialog, who waits for it, and finding out whether a login is right. An etcd has no question for that, and answers a
  * wrong password as it answers a missing right: there a login is right when it opens anything, the users or a path.
  */
+
 import { signal, useSignal } from '@preact/signals'
 import { ApiError, type Cluster, loginOf, open, userIn } from '../api/http.ts'
 import { keyPath } from '../api/keys.ts'
 import { cluster, clusters, logIn, page } from '../state.ts'
-import { Dialog } from './dialog.tsx'
+import { closeDialog, Dialog, DialogButtons } from './dialog.tsx'
 import { Notice } from './notice.tsx'
 
 interface Waiting {
@@ -71,7 +72,7 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
       const verdict = await judge(cluster.value, login, path)
       if (verdict === 'right') {
         logIn(login)
-        close(form)
+        closeDialog(form)
         return
       }
       problem.value = SENTENCES[verdict === 'refused' && path !== '' ? 'refused there' : verdict]
@@ -107,22 +108,10 @@ export function LoginDialog({ onClose }: { readonly onClose: () => void }) {
             <span class="quiet">For a user with limited access: the password is checked against this path.</span>
           </label>
         )}
-        <div class="buttons">
-          <button type="button" onClick={({ currentTarget }) => close(currentTarget)}>
-            Cancel
-          </button>
-          <button type="submit" class="main" disabled={isBusy.value}>
-            Log in
-          </button>
-        </div>
+        <DialogButtons disabled={isBusy.value}>Log in</DialogButtons>
       </form>
     </Dialog>
   )
-}
-
-/** By the browser, which then gives the focus back to where it was. */
-function close(within: Element): void {
-  within.closest('dialog')?.close()
 }
 
 const SENTENCES = {

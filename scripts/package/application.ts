@@ -21,7 +21,9 @@ export function addApplication(folder: string, arch: Architecture): void {
   }
   // Native parts come prebuilt, so those of another kind of machine are had as easily.
   const platform = ['--os=linux', `--cpu=${arch}`, '--libc=glibc']
-  run('npm', ['ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--no-fund', ...platform], app)
+  // TypeScript is an optional peer of valibot, and would be installed too.
+  const packages = ['--omit=dev', '--legacy-peer-deps']
+  run('npm', ['ci', ...packages, '--ignore-scripts', '--no-audit', '--no-fund', ...platform], app)
   for (const name of ['package-lock.json', '.npmrc', 'node_modules/.package-lock.json']) rmSync(join(app, name))
   trim(app, arch)
   addCommands(join(folder, 'bin'))

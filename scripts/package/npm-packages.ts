@@ -23,7 +23,6 @@ interface LockEntry {
   readonly integrity?: string
   readonly dependencies?: Readonly<Record<string, string>>
   readonly optionalDependencies?: Readonly<Record<string, string>>
-  readonly peerDependencies?: Readonly<Record<string, string>>
 }
 
 function readLock(): Readonly<Record<string, LockEntry>> {
@@ -60,7 +59,7 @@ export function withDependencies(names: readonly string[], installed: string): r
     if (path === undefined || found.has(path) || !existsSync(join(installed, path))) continue
     const { version, license = 'NOASSERTION', integrity = '', ...needs } = lock[path] as LockEntry
     found.set(path, { name: next.name, path, version, license, integrity })
-    const needed = { ...needs.dependencies, ...needs.optionalDependencies, ...needs.peerDependencies }
+    const needed = { ...needs.dependencies, ...needs.optionalDependencies }
     open.push(...Object.keys(needed).map((name) => ({ name, from: path })))
   }
   return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1))

@@ -1,11 +1,8 @@
 /** The log of an agent, as a port: the command gives it pino's, and a program may give its own. */
+import type { Log } from '../platform/logger.ts'
 
 /** Where an agent tells what it does. As pino's loggers. */
-export interface AgentLog {
-  debug(fields: object, message: string): void
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-}
+export type AgentLog = Omit<Log, 'error'>
 
 /** Tells nobody. */
 export const SILENT: AgentLog = { debug() {}, info() {}, warn() {} }

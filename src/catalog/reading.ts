@@ -4,6 +4,7 @@
  * Owns: the requests for one service and for all of them. Leaves to others: what the keys mean (`instance-list.ts`), following them
  * (`discover.ts`).
  */
+import pMap from 'p-map'
 import { ApiError } from '../client/errors.ts'
 import { isNothingThere, type Keys } from '../client/keys/keys.ts'
 import { idIn, instancesIn, type LookOptions, type ServicePlace, topOf, type Values } from './instance-list.ts'
@@ -59,22 +60,19 @@ export async function readAllServices(
   }
   let names = (await read(top)).directories
   while (names.length > 0) {
-    const left = names.values()
     const deeper: string[] = []
-    const work = async (): Promise<void> => {
-      for (const name of left) {
-        const place = placeAt(top, name, look)
-        const { values, directories } = await read(place.directory)
-        const records = place.records === undefined ? undefined : await read(place.records)
-        const instances = instancesIn(place, values, records?.values ?? new Map())
-        // What only stands between the top and a name with a slash is no service, and neither is a directory of other keys.
-        const isEmpty = values.size === 0 && directories.length === 0
-        const isLeft = look.tags === undefined && (isEmpty || records?.isThere === true)
-        if (instances.length > 0 || isLeft) found.push([name, instances])
-        for (const below of directories) deeper.push(`${name}/${below}`)
-      }
+    const readService = async (name: string): Promise<void> => {
+      const place = placeAt(top, name, look)
+      const { values, directories } = await read(place.directory)
+      const records = place.records === undefined ? undefined : await read(place.records)
+      const instances = instancesIn(place, values, records?.values ?? new Map())
+      // What only stands between the top and a name with a slash is no service, and neither is a directory of other keys.
+      const isEmpty = values.size === 0 && directories.length === 0
+      const isLeft = look.tags === undefined && (isEmpty || records?.isThere === true)
+      if (instances.length > 0 || isLeft) found.push([name, instances])
+      for (const below of directories) deeper.push(`${name}/${below}`)
     }
-    await Promise.all(Array.from({ length: READS_AT_ONCE }, work))
+    await pMap(names, readService, { concurrency: READS_AT_ONCE })
     names = deeper
   }
   return { services: new Map(found.sort(([one], [other]) => (one < other ? -1 : 1))), isStale }

@@ -6,6 +6,7 @@
 
 import type { Duplex } from 'node:stream'
 import { TIMER_MS_MAX } from '../platform/alarm.ts'
+import type { Log } from '../platform/logger.ts'
 import type { ConnectionGuard } from './failover/own-cluster.ts'
 import { readConnection } from './transport/connection-file.ts'
 import { type ClientLogin, type ClientTls, Credentials } from './transport/credentials.ts'
@@ -40,10 +41,7 @@ export interface Retry {
 }
 
 /** What pino and `console` have. */
-export interface ClientLogger {
-  debug(fields: object, message: string): void
-  warn(fields: object, message: string): void
-}
+export type ClientLogger = Pick<Log, 'debug' | 'warn'>
 
 /** One request that was sent, and what came of it. */
 export interface RequestSeen {

@@ -4,13 +4,14 @@
  * Owns: putting it together, its sizes, its pace, and taking a deleted directory back. Leaves to others: the directory and its lock
  * (`data-directory.ts`), everything else (`storage.ts`).
  */
+
 import { randomInt } from 'node:crypto'
 import { mkdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { setImmediate as nextPass, setTimeout as wait } from 'node:timers/promises'
+import type { Log } from '../platform/logger.ts'
 import { syncFolder } from '../platform/sync-folder.ts'
 import type { Checkpoint, Facts, LogWrite } from '../replica/disk.ts'
-import type { Log } from '../replica/ports.ts'
 import { folderOf } from './checkpoint/head.ts'
 import type { ReadOptions } from './checkpoint/read.ts'
 import { Spread } from './checkpoint/spread.ts'

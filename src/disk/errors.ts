@@ -4,7 +4,9 @@
  * Owns: telling damage from other troubles with files and LevelDB, and the sentences. Leaves to others: finding damage, and what to do about
  * it, which depends on the other members.
  */
+
 import { relative } from 'node:path'
+import { messageOf } from '../platform/coded-error.ts'
 import { type Damage, StoreError } from '../store/errors.ts'
 
 /** What damage to tables, or to the list of files, may cost. */
@@ -54,7 +56,11 @@ export function fileUnreadable(directory: string, file: string, error: unknown):
   if (code === 'EACCES' || code === 'EPERM') return forbidden(directory, `${directory}/${file}`, error)
   if (isOfProcess(error)) return unusable(directory, error)
   const what =
-    code === 'ENOENT' ? 'it is missing' : code === 'EISDIR' ? 'it is a folder' : `it cannot be read: ${reason(error)}`
+    code === 'ENOENT'
+      ? 'it is missing'
+      : code === 'EISDIR'
+        ? 'it is a folder'
+        : `it cannot be read: ${messageOf(error)}`
   return dataDamaged(directory, { file, what, missing: ANY_KEY }, error)
 }
 
@@ -70,7 +76,7 @@ export function openFailed(directory: string, error: unknown): StoreError {
     )
   }
   const { code, path } = inner as NodeJS.ErrnoException
-  const [, levelPath, , words] = FILE_TROUBLE.exec(reason(inner)) ?? []
+  const [, levelPath, , words] = FILE_TROUBLE.exec(messageOf(inner)) ?? []
   const isForbidden = code === 'EACCES' || words === 'Permission denied'
   if (isForbidden) return forbidden(directory, path ?? levelPath ?? directory, error)
   return damageIn(directory, error) ?? unusable(directory, error)
@@ -81,7 +87,7 @@ export function diskFailed(directory: string, what: string, error: unknown): Sto
   if (error instanceof StoreError) return error
   const damage = damageIn(directory, error)
   if (damage !== undefined) return damage
-  return new StoreError('MUSTER_DISK_FAILED', `cannot ${what} the data directory: ${reason(innermost(error))}`, {
+  return new StoreError('MUSTER_DISK_FAILED', `cannot ${what} the data directory: ${messageOf(innermost(error))}`, {
     cause: error,
   })
 }
@@ -94,12 +100,14 @@ export function isLocked(error: unknown): boolean {
 
 /** Whether a file or folder was not there, in the words of Node.js or of LevelDB. */
 export function isMissing(error: unknown): boolean {
-  return /no such file or directory|not a directory|does not exist \(create_if_missing/i.test(reason(innermost(error)))
+  return /no such file or directory|not a directory|does not exist \(create_if_missing/i.test(
+    messageOf(innermost(error)),
+  )
 }
 
 /** The same for a full disk, or a user's quota. */
 export function isDiskFull(error: unknown): boolean {
-  return /no space left|quota exceeded/i.test(`${reason(error)} ${reason(innermost(error))}`)
+  return /no space left|quota exceeded/i.test(`${messageOf(error)} ${messageOf(innermost(error))}`)
 }
 
 /** Whether a file could not be read for a reason that says nothing of the data. */
@@ -110,7 +118,7 @@ export function isOfProcess(error: unknown): boolean {
 function unusable(directory: string, error: unknown): StoreError {
   return new StoreError(
     'MUSTER_DATA_DIR_UNUSABLE',
-    `cannot open the data in "${directory}": ${reason(innermost(error))}`,
+    `cannot open the data in "${directory}": ${messageOf(innermost(error))}`,
     { cause: error },
   )
 }
@@ -128,7 +136,7 @@ function forbidden(directory: string, path: string, error: unknown): StoreError 
 /** What LevelDB said, if it says that data are damaged or gone. */
 function damageIn(directory: string, error: unknown): StoreError | undefined {
   const inner = innermost(error)
-  const said = reason(inner)
+  const said = messageOf(inner)
   const [, path = '', name = '', words = ''] = FILE_TROUBLE.exec(said) ?? []
   const what = DAMAGE[words]
   if (what !== undefined && HOLDS_DATA.test(name)) {
@@ -141,8 +149,4 @@ function damageIn(directory: string, error: unknown): StoreError | undefined {
 /** What LevelDB itself said, where its library has wrapped that. */
 function innermost(error: unknown): unknown {
   return error instanceof Error && error.cause instanceof Error ? error.cause : error
-}
-
-function reason(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

@@ -9,11 +9,11 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
+import type { Log } from '../platform/logger.ts'
 import { replaceFile } from '../platform/replace-file.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { Past } from '../replica/admission/enroll.ts'
 import type { Roster } from '../replica/membership/roster.ts'
-import type { Log } from '../replica/ports.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 
 export const NOTE_FILE = 'cluster.json'

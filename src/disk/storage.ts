@@ -7,9 +7,10 @@
  *
  * Writes to the log go at once. Everything else is done in the background, one job after the other.
  */
+
 import assert from 'node:assert'
+import type { Log } from '../platform/logger.ts'
 import type { Checkpoint, Disk, Facts, HeldHistory, LogWrite, MemberState, Staging } from '../replica/disk.ts'
-import type { Log } from '../replica/ports.ts'
 import { StoreError } from '../store/errors.ts'
 import type { Event } from '../store/events/event.ts'
 import type { StoreOptions } from '../store/options.ts'

@@ -24,7 +24,6 @@ interface ValueOfKind extends Record<OptionKind, unknown> {
   readonly switch: boolean
   readonly list: string | readonly string[]
   readonly urls: string | readonly string[]
-  readonly origins: string | readonly string[]
 }
 
 /** Said in another way to `startServer`, or without a meaning there. */

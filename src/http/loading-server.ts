@@ -7,14 +7,15 @@
  * Keys are refused as during an election (500 with 301), which libraries for etcd take for something that passes: the Go client goes on with
  * the next member, Patroni tries again. Each connection ends with its answer, so that nobody stays with a member that does not serve.
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { ERRORS, ErrorCode } from '../api.ts'
+import type { Log } from '../platform/logger.ts'
 import { onlyHosts } from './access/host-whitelist.ts'
 import { metricsOnly } from './access/metrics-only.ts'
 import { Listeners, type MakeSecureServer } from './connections/listeners.ts'
 import { VERSION } from './etcd/health.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
-import type { HttpLog } from './ports.ts'
 import { sendEarly } from './response/send.ts'
 
 /** How far a member is that does not serve yet. */
@@ -37,7 +38,7 @@ export interface Stranded {
 }
 
 export interface LoadingServerOptions {
-  readonly log: HttpLog
+  readonly log: Log
   readonly limits: Partial<HttpLimits>
   readonly hostWhitelist: readonly string[]
   readonly ownNames?: readonly string[]

@@ -7,7 +7,6 @@
 
 import type { MemberJson, StoreStatsJson } from '../api.ts'
 import type { AuthSource } from '../auth/ports.ts'
-import type { Durations } from '../platform/metrics.ts'
 import type { Command, Fence, Renewal } from '../store/commands/command.ts'
 import type { Failure, Outcome } from '../store/commands/outcome.ts'
 import type { Event } from '../store/events/event.ts'
@@ -116,8 +115,6 @@ export interface PeerTraffic {
   readonly receivedBytes: number
   /** Messages that were dropped on their way to it. */
   readonly droppedMessages: number
-  /** From here to it and back. */
-  readonly roundTrips: Durations
 }
 
 /** What came of a change of the members. `failed`: it was not made as far as is known, and `why` tells the client what to do. */
@@ -243,12 +240,4 @@ export interface MemberPort {
   openSavedState(): Promise<SavedState>
   /** Metrics in Prometheus text form. @param mayRead The directories that the asker may read beside those of guests. */
   metricsText(mayRead?: (directory: string) => boolean): Promise<string>
-}
-
-/** A log of structured lines; pino fits. */
-export interface HttpLog {
-  debug(fields: object, message: string): void
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-  error(fields: object, message: string): void
 }

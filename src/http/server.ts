@@ -6,6 +6,7 @@
 
 import type { Duplex } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
+import type { Log } from '../platform/logger.ts'
 import { type Metrics, RequestMeter } from '../platform/metrics.ts'
 import { Audit } from './access/audit.ts'
 import { Cors, type CorsOption } from './access/cors.ts'
@@ -24,7 +25,7 @@ import { LargeWork } from './keys/large-work.ts'
 import { Slices } from './keys/slices.ts'
 import { HTTP_LIMITS, type HttpLimits } from './limits.ts'
 import type { LoadingServer } from './loading-server.ts'
-import type { ConsensusPort, HttpLog, MemberPort } from './ports.ts'
+import type { ConsensusPort, MemberPort } from './ports.ts'
 import type { OptionalResources } from './routing/app.ts'
 import { buildApp } from './routing/app.ts'
 import type { RouteContext } from './routing/context.ts'
@@ -32,9 +33,9 @@ import { type Listener, requestListener } from './routing/request-listener.ts'
 
 export interface HttpServerOptions extends OptionalResources {
   readonly member: MemberPort & ConsensusPort
-  readonly log: HttpLog
+  readonly log: Log
   /** Default: `log`. */
-  readonly auditLog?: HttpLog
+  readonly auditLog?: Log
   /** Whether routes that tell of the member need a login too. */
   readonly requireLogin?: boolean
   /** Authentication cannot be disabled through this member. */

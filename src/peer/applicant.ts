@@ -6,12 +6,19 @@
  */
 
 import type { ServerResponse } from 'node:http'
-import { memberId } from '../raft/types.ts'
+import * as v from 'valibot'
+import { parseWith } from '../platform/schema.ts'
 import type { Applicant } from '../replica/admission/charter.ts'
-import type { Ballot } from '../replica/admission/paxos.ts'
-import { checkId, checkRoster } from './roster-header.ts'
+import { ID, MEMBER_ID, pledgeSchema, ROSTER } from './schemas.ts'
 
 export const APPLICANT_HEADER = 'muster-applicant'
+
+const APPLICANT = v.object({
+  clusterId: ID,
+  memberId: MEMBER_ID,
+  disk: ID,
+  pledge: pledgeSchema(ID, { charter: ROSTER }),
+})
 
 export function sendApplicant(response: ServerResponse, applicant: Applicant): void {
   response.writeHead(503, { [APPLICANT_HEADER]: JSON.stringify(applicant), 'content-type': 'application/json' })
@@ -20,20 +27,5 @@ export function sendApplicant(response: ServerResponse, applicant: Applicant): v
 
 /** Throws when the header makes no sense. */
 export function parseApplicant(header: string): Applicant {
-  const { clusterId, memberId: id, disk, pledge } = JSON.parse(header) as Applicant
-  const { promised, accepted } = pledge
-  return {
-    clusterId: checkId(clusterId),
-    memberId: memberId(checkId(id)),
-    disk: checkId(disk),
-    pledge: {
-      ...(promised && { promised: checkBallot(promised) }),
-      ...(accepted && { accepted: { ballot: checkBallot(accepted.ballot), charter: checkRoster(accepted.charter) } }),
-    },
-  }
-}
-
-function checkBallot({ round, by }: Ballot): Ballot {
-  if (!Number.isSafeInteger(round) || round < 1) throw new TypeError('a round is a whole number from 1 on')
-  return { round, by: checkId(by) }
+  return parseWith(APPLICANT, JSON.parse(header))
 }

@@ -7,14 +7,19 @@
  * `GET …/digest?index=N` is answered when the tree at that index is digested, which may take a while; who hangs up wants it no
  * more. `POST …/verdict` tells what a comparison came to. A digest that covers something else needs another path.
  */
+
 import type { FastifyInstance } from 'fastify'
-import { type MemberId, memberId } from '../raft/types.ts'
+import * as v from 'valibot'
+import { COUNT, parseWith } from '../platform/schema.ts'
+import type { MemberId } from '../raft/types.ts'
+import { MEMBER_ID } from './schemas.ts'
 
 export const DIGEST_PATH = '/muster/v1/peer/digest'
 export const VERDICT_PATH = '/muster/v1/peer/verdict'
 
 const VERDICT_BYTES_MAX = 64 * 1024
 const SUMS_MAX = 1024
+const VERDICT = v.object({ index: COUNT, groups: v.array(v.array(MEMBER_ID)) })
 
 /** What a member holds at one index of the log. */
 export interface TreeDigest {
@@ -49,41 +54,29 @@ export function serveComparisons(routes: FastifyInstance, port: ComparisonPort):
     const index = Number((request.query as Record<string, unknown>).index)
     const gone = new AbortController()
     reply.raw.once('close', () => gone.abort())
-    const answer = await port.digestAt(checkIndex(index), gone.signal)
+    const answer = await port.digestAt(parseWith(COUNT, index), gone.signal)
     return JSON.stringify(typeof answer === 'string' ? { missed: answer } : answer)
   })
   routes.post(VERDICT_PATH, { bodyLimit: VERDICT_BYTES_MAX }, async (request) => {
-    port.judged(parseVerdict(String(request.body)))
+    port.judged(parseWith(VERDICT, JSON.parse(String(request.body))))
     return '{}'
   })
 }
 
-/** @throws TypeError when this is no answer to a question about `index`. */
+/** Throws when this is no response about `index`. */
 export function parseDigest(text: string, index: number): TreeDigest | Missed {
-  const answer = JSON.parse(text) as Partial<TreeDigest> & { readonly missed?: unknown }
-  if (answer.missed === 'passed' || answer.missed === 'behind') return answer.missed
-  const { digest, spacing, sums } = answer
-  const isWhole =
-    answer.index === index &&
-    typeof digest === 'string' &&
-    /^[0-9a-f]{64}$/.test(digest) &&
-    Number.isSafeInteger(spacing) &&
-    Number.isInteger(Math.log2(spacing as number)) &&
-    Array.isArray(sums) &&
-    sums.length <= SUMS_MAX &&
-    sums.every(Number.isSafeInteger)
-  if (!isWhole) throw new TypeError('this is no digest of that index')
-  return { index, digest, spacing: spacing as number, sums }
-}
-
-/** @throws TypeError when it is none. */
-function parseVerdict(text: string): Verdict {
-  const { index, groups } = JSON.parse(text) as { readonly index?: unknown; readonly groups?: unknown }
-  if (!Array.isArray(groups) || !groups.every(Array.isArray)) throw new TypeError('a verdict has groups of members')
-  return { index: checkIndex(index), groups: groups.map((group: unknown[]) => group.map((id) => memberId(String(id)))) }
-}
-
-function checkIndex(index: unknown): number {
-  if (!Number.isSafeInteger(index) || (index as number) < 0) throw new TypeError('an index is a whole number')
-  return index as number
+  const digest = v.object({
+    index: v.literal(index),
+    digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
+    spacing: v.pipe(
+      COUNT,
+      v.check((spacing) => Number.isInteger(Math.log2(spacing))),
+    ),
+    sums: v.pipe(v.array(v.pipe(v.number(), v.safeInteger())), v.maxLength(SUMS_MAX)),
+  })
+  const response = parseWith(
+    v.union([v.object({ missed: v.picklist(['passed', 'behind']) }), digest]),
+    JSON.parse(text),
+  )
+  return 'missed' in response ? response.missed : response
 }

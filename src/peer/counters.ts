@@ -1,8 +1,9 @@
 /**
- * What went over the wire, per remote and in total, as plain numbers.
+ * What went over the wire, per remote and in total.
  *
  * Owns: the records. Leaves to others: rendering them (`platform/metrics.ts`, `/v2/stats`).
  */
+import { exponentialBuckets, Histogram } from 'prom-client'
 import type { MemberId } from '../raft/types.ts'
 
 /** Counts since the process started. Mutable: `remote.ts` and `server.ts` add to it. */
@@ -20,6 +21,14 @@ export interface TrafficCounters {
 /** The records of all remotes. */
 export class PeerCounters {
   readonly total: TrafficCounters = noTraffic()
+  /** By the label `To`. One is measured each second while a stream stands. */
+  readonly roundTrips = new Histogram({
+    name: 'etcd_network_peer_round_trip_time_seconds',
+    help: 'Round-trip time to another member.',
+    labelNames: ['To'],
+    buckets: exponentialBuckets(0.0001, 2, 16),
+    registers: [],
+  })
   readonly #byId = new Map<MemberId, TrafficCounters>()
 
   /** The record of `id`, made when missing. For members and guests only, until they are forgotten: nothing else bounds the map. */
@@ -35,11 +44,12 @@ export class PeerCounters {
   /** Forgets one remote. */
   forget(id: MemberId): void {
     this.#byId.delete(id)
+    this.roundTrips.remove(id)
   }
 
   /** Forgets remotes that are members no more. */
   keepOnly(ids: { has(id: MemberId): boolean }): void {
-    for (const id of this.#byId.keys()) if (!ids.has(id)) this.#byId.delete(id)
+    for (const id of this.#byId.keys()) if (!ids.has(id)) this.forget(id)
   }
 }
 

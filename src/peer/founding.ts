@@ -7,6 +7,8 @@
  */
 
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from 'node:http'
+import * as v from 'valibot'
+import { COUNT, parseWith } from '../platform/schema.ts'
 import { type MemberId, memberId } from '../raft/types.ts'
 import type { Ballot, PledgeOn } from '../replica/admission/paxos.ts'
 import type { ClusterListing } from '../replica/admission/seeker.ts'
@@ -14,6 +16,7 @@ import { callPeer } from './call.ts'
 import { PeerError } from './errors.ts'
 import { CLUSTER_HEADER, listingBody, readListing } from './listing.ts'
 import type { ListedMember, PeerTls } from './options.ts'
+import { MEMBER_ID, pledgeSchema } from './schemas.ts'
 import { WaitingPort } from './waiting-port.ts'
 
 export const FOUNDING_PATH = '/muster/v1/peer/founding'
@@ -32,17 +35,18 @@ export interface Choice {
 export type Pledge = PledgeOn<Choice, MemberId>
 
 /** A member that has the data of an etcd. */
-export interface Standing {
-  readonly clusterId: string
-  readonly memberId: MemberId
-  readonly voters: readonly MemberId[]
+const STANDING = v.object({
+  clusterId: v.string(),
+  memberId: MEMBER_ID,
+  voters: v.pipe(v.array(MEMBER_ID), v.readonly()),
   /** Of the last entry of its log. */
-  readonly term: number
-  readonly index: number
+  term: COUNT,
+  index: COUNT,
   /** Up to here it knew that a majority has the log. */
-  readonly commitIndex: number
-  readonly pledge: Pledge
-}
+  commitIndex: COUNT,
+  pledge: pledgeSchema(MEMBER_ID, { founder: MEMBER_ID, index: COUNT }),
+})
+export type Standing = Readonly<v.InferOutput<typeof STANDING>>
 
 /** Without a choice it asks for a promise, with one for consent. */
 export interface FoundingRequest {
@@ -66,39 +70,29 @@ export interface WaitingMember {
 }
 
 /** The peer port of a member that waits for the others. */
-export class FoundingServer {
-  readonly #member: WaitingMember
-  readonly #port: WaitingPort
+export function foundingPort(member: WaitingMember, tls: PeerTls | undefined): WaitingPort {
+  return new WaitingPort((request, response) => void respond(member, request, response), tls)
+}
 
-  constructor(member: WaitingMember, tls: PeerTls | undefined) {
-    this.#member = member
-    this.#port = new WaitingPort((request, response) => void this.#answer(request, response), tls)
-  }
-
-  listen(...urls: readonly URL[]): Promise<void> {
-    return this.#port.listen(...urls)
-  }
-
-  close(): Promise<void> {
-    return this.#port.close()
-  }
-
-  async #answer({ url, method, headers }: IncomingMessage, response: ServerResponse): Promise<void> {
-    const { members, standing } = this.#member
-    const { clusterId } = standing()
-    response.setHeader(CLUSTER_HEADER, clusterId)
-    response.setHeader('content-type', 'application/json')
-    // Who asks for this has no data, and learns here that the cluster has some.
-    if (url === '/members' && method === 'GET') response.end(listingBody(members))
-    else if (url === FOUNDING_PATH && method === 'GET') response.end(JSON.stringify(standing()))
-    else if (url === FOUNDING_PATH && method === 'POST') {
-      try {
-        response.end(JSON.stringify(await this.#member.hear(readRequest(headers))))
-      } catch (error) {
-        response.writeHead(400).end(JSON.stringify({ message: error instanceof Error ? error.message : '' }))
-      }
-    } else response.writeHead(404).end('{"message":"this member has not begun yet"}')
-  }
+async function respond(
+  member: WaitingMember,
+  { url, method, headers }: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const { members, standing } = member
+  const { clusterId } = standing()
+  response.setHeader(CLUSTER_HEADER, clusterId)
+  response.setHeader('content-type', 'application/json')
+  // Who asks for this has no data, and learns here that the cluster has some.
+  if (url === '/members' && method === 'GET') response.end(listingBody(members))
+  else if (url === FOUNDING_PATH && method === 'GET') response.end(JSON.stringify(standing()))
+  else if (url === FOUNDING_PATH && method === 'POST') {
+    try {
+      response.end(JSON.stringify(await member.hear(readRequest(headers))))
+    } catch (error) {
+      response.writeHead(400).end(JSON.stringify({ message: error instanceof Error ? error.message : '' }))
+    }
+  } else response.writeHead(404).end('{"message":"this member has not begun yet"}')
 }
 
 /** Asks the member at `url` where it stands, or for what `request` says. Rejects when there is no answer, or none that makes sense. */
@@ -116,8 +110,8 @@ export async function askFounding(
   })
   if (status !== 200) throw new PeerError('MUSTER_PEER_UNREACHABLE', `${url} is served by an etcd, or not ready`)
   const applied = headers[APPLIED_HEADER]
-  if (applied === undefined) return parseStanding(text)
-  return { listing: readListing(url, headers, text), appliedIndex: count(Number(applied)) }
+  if (applied === undefined) return parseWith(STANDING, JSON.parse(text))
+  return { listing: readListing(url, headers, text), appliedIndex: parseWith(COUNT, Number(applied)) }
 }
 
 function headersOf({ ballot, choice }: FoundingRequest): Record<string, string> {
@@ -125,7 +119,7 @@ function headersOf({ ballot, choice }: FoundingRequest): Record<string, string> 
   return choice === undefined ? asked : { ...asked, [CHOICE_HEADER]: `${choice.index} ${choice.founder}` }
 }
 
-/** @throws TypeError */
+/** Throws when the headers are invalid. */
 function readRequest({ [BALLOT_HEADER]: ballot, [CHOICE_HEADER]: choice }: IncomingHttpHeaders): FoundingRequest {
   const [round, by] = readPair(ballot)
   if (choice === undefined) return { ballot: { round, by } }
@@ -135,36 +129,5 @@ function readRequest({ [BALLOT_HEADER]: ballot, [CHOICE_HEADER]: choice }: Incom
 
 function readPair(header: string | readonly string[] | undefined): readonly [number, MemberId] {
   const [number, id] = String(header).split(' ')
-  return [count(Number(number)), memberId(String(id))]
-}
-
-/** @throws TypeError when it is none. */
-function parseStanding(text: string): Standing {
-  const { clusterId, memberId: id, voters, term, index, commitIndex, pledge } = JSON.parse(text) as Standing
-  const { promised, accepted } = pledge
-  return {
-    clusterId: String(clusterId),
-    memberId: memberId(String(id)),
-    voters: voters.map((voter) => memberId(String(voter))),
-    term: count(term),
-    index: count(index),
-    commitIndex: count(commitIndex),
-    pledge: {
-      ...(promised === undefined ? {} : { promised: checkBallot(promised) }),
-      ...(accepted === undefined ? {} : { accepted: checkAccepted(accepted) }),
-    },
-  }
-}
-
-function checkBallot({ round, by }: Ballot<MemberId>): Ballot<MemberId> {
-  return { round: count(round), by: memberId(String(by)) }
-}
-
-function checkAccepted({ ballot, founder, index }: NonNullable<Pledge['accepted']>): NonNullable<Pledge['accepted']> {
-  return { ballot: checkBallot(ballot), founder: memberId(String(founder)), index: count(index) }
-}
-
-function count(value: number): number {
-  if (!Number.isSafeInteger(value) || value < 0) throw new TypeError('a term, index or round is a whole number')
-  return value
+  return [parseWith(COUNT, Number(number)), memberId(String(id))]
 }

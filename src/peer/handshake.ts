@@ -7,12 +7,14 @@
  * below its cluster's level.
  */
 import type { IncomingHttpHeaders } from 'node:http'
+import * as v from 'valibot'
+import { tryParseJson } from '../platform/schema.ts'
 import type { MemberId } from '../raft/types.ts'
 import { memberId } from '../raft/types.ts'
 import type { RosterData } from '../replica/membership/roster.ts'
 import type { PeerErrorCode } from './errors.ts'
 import type { PeerIdentity } from './options.ts'
-import { parseRoster, ROSTER_HEADER } from './roster-header.ts'
+import { MEMBER_ID, ROSTER, ROSTER_HEADER } from './schemas.ts'
 
 /** The protocol versions that this build speaks. */
 const PROTOCOL_OLDEST = 3
@@ -133,12 +135,12 @@ export function checkGreeting(
   if (text(HEADER.to) !== identity.memberId) {
     return refuse(409, 'MUSTER_PEER_WRONG_MEMBER', 'member id', identity.memberId, text(HEADER.to))
   }
-  const from = parseId(text(HEADER.from) as string)
-  if (from === undefined) return bad(HEADER.from, text(HEADER.from))
+  const { success: isId, output: from } = v.safeParse(MEMBER_ID, text(HEADER.from))
+  if (!isId) return bad(HEADER.from, text(HEADER.from))
   if (from === identity.memberId) {
     return refuse(409, 'MUSTER_PEER_WRONG_MEMBER', 'own member id', identity.memberId, from)
   }
-  const roster = parseRoster(text(ROSTER_HEADER))
+  const roster = tryParseJson(ROSTER, text(ROSTER_HEADER))
   if (roster === undefined) return bad(ROSTER_HEADER, text(ROSTER_HEADER))
   // Before all that the list says: a member of another founding must not be told that it was removed.
   const objection = membership.objectionTo?.(from, roster)
@@ -194,7 +196,7 @@ export function checkConsent(headers: IncomingHttpHeaders, identity: PeerIdentit
   return undefined
 }
 
-const CODES: ReadonlySet<string> = new Set<PeerErrorCode>([
+const CODE = v.picklist([
   'MUSTER_PEER_BAD_HANDSHAKE',
   'MUSTER_PEER_PROTOCOL',
   'MUSTER_PEER_CLUSTER',
@@ -216,14 +218,8 @@ export function refusalBody(refusal: Refusal): string {
 
 /** Reads an answer that is no consent. What is no refusal of ours becomes `MUSTER_PEER_UNREACHABLE`. */
 export function parseRefusal(status: number, body: string): Refusal {
-  try {
-    const { code, message } = JSON.parse(body) as { code?: unknown; message?: unknown }
-    if (typeof code === 'string' && CODES.has(code) && typeof message === 'string') {
-      return { status, code: code as PeerErrorCode, message: message.slice(0, 500) }
-    }
-  } catch {
-    // Not JSON: somebody else's server. Told below.
-  }
+  const refusal = tryParseJson(v.object({ code: CODE, message: v.string() }), body)
+  if (refusal !== undefined) return { status, code: refusal.code, message: refusal.message.slice(0, 500) }
   return {
     status,
     code: 'MUSTER_PEER_UNREACHABLE',
@@ -240,14 +236,6 @@ function commonProtocol(header: IncomingHttpHeaders[string]): number | undefined
   const [, oldest, newest] = /^([1-9]\d{0,5})-(\d{1,6})$/.exec(String(header))?.map(Number) ?? []
   if (oldest === undefined || newest === undefined || oldest > newest) return undefined
   return oldest > PROTOCOL_NEWEST ? 0 : Math.min(newest, PROTOCOL_NEWEST)
-}
-
-function parseId(text: string): MemberId | undefined {
-  try {
-    return memberId(text)
-  } catch {
-    return undefined
-  }
 }
 
 /** Reads URLs with commas between; undefined when they make no sense. */

@@ -6,18 +6,22 @@
  */
 
 import type { IncomingHttpHeaders } from 'node:http'
+import * as v from 'valibot'
 import { hostNames, LookupPending } from '../platform/host-names.ts'
-import { memberId } from '../raft/types.ts'
+import { parseWith, tryParseJson } from '../platform/schema.ts'
 import type { Answer, ClusterListing } from '../replica/admission/seeker.ts'
 import { APPLICANT_HEADER, parseApplicant } from './applicant.ts'
 import { callPeer } from './call.ts'
 import { connectError } from './dial.ts'
 import { PeerError } from './errors.ts'
 import type { ListedMember, PeerTls } from './options.ts'
-import { parseRoster, ROSTER_HEADER } from './roster-header.ts'
+import { MEMBER_ID, ROSTER, ROSTER_HEADER } from './schemas.ts'
 
 /** Names the cluster in an answer that lists its members. */
 export const CLUSTER_HEADER = 'x-etcd-cluster-id'
+
+const URLS = v.nullish(v.array(v.string()), [])
+const MEMBERS = v.array(v.object({ id: MEMBER_ID, name: v.nullish(v.string(), ''), peerURLs: URLS, clientURLs: URLS }))
 
 /** Asks at `url`, and ends within `timeoutMs` once its name is known, or when `over` does. Never rejects. */
 export async function lookAt(
@@ -49,7 +53,7 @@ export async function fetchListing(url: string, tls: PeerTls | undefined, timeou
 /** Reads an answer of `url` that holds a list. Throws when it makes no sense. */
 export function readListing(url: string, headers: IncomingHttpHeaders, text: string): ClusterListing {
   const clusterId = headers[CLUSTER_HEADER]
-  const roster = parseRoster(headers[ROSTER_HEADER])
+  const roster = tryParseJson(ROSTER, headers[ROSTER_HEADER])
   if (roster === undefined && ROSTER_HEADER in headers) throw new TypeError(`cannot use header "${ROSTER_HEADER}"`)
   if (typeof clusterId === 'string') return { clusterId, members: parseMembers(text), ...(roster && { roster }) }
   throw new PeerError('MUSTER_PEER_UNREACHABLE', `${url} answered without saying which cluster it belongs to`)
@@ -66,16 +70,6 @@ export function listingBody(members: readonly ListedMember[]): Buffer {
 
 /** A name cannot be mistaken for an id: its quotes are escaped. */
 function parseMembers(text: string): readonly ListedMember[] {
-  const members = JSON.parse(text.replace(/"id":(\d+)/g, '"id":"$1"')) as unknown
-  if (!Array.isArray(members)) throw new TypeError('a list of members is an array')
-  return members.map(({ id, name, peerURLs, clientURLs }: Record<string, unknown>) => ({
-    id: memberId(BigInt(String(id)).toString(16)),
-    name: String(name ?? ''),
-    peerURLs: strings(peerURLs),
-    clientURLs: strings(clientURLs),
-  }))
-}
-
-function strings(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.map(String) : []
+  const inHex = text.replace(/"id":(\d{1,20})\b/g, (_, digits: string) => `"id":"${BigInt(digits).toString(16)}"`)
+  return parseWith(MEMBERS, JSON.parse(inHex), 'members')
 }

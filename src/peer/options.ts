@@ -3,12 +3,14 @@
  *
  * Owns: the shapes and the default limits. Leaves to others: where the values come from (`server/config/`, `server/cluster/replication.ts`).
  */
+
 import type { RequestListener, Server, ServerOptions } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
+import type { Log } from '../platform/logger.ts'
 import type { InstallSnapshot } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { RosterData } from '../replica/membership/roster.ts'
-import type { Clock, Log, PeerEvents } from '../replica/ports.ts'
+import type { Clock, PeerEvents } from '../replica/ports.ts'
 
 /** Who we are; compared in every handshake. */
 export interface PeerIdentity {

@@ -8,11 +8,10 @@
  * the round after the end of a settled stream starts at once.
  */
 import { doubledMs } from '../platform/backoff.ts'
-import { Durations, ROUND_TRIP_BOUNDS_S } from '../platform/metrics.ts'
 import type { Message, Propose } from '../raft/message.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { Frame, FrameEncoder } from './codec.ts'
-import type { TrafficCounters } from './counters.ts'
+import type { PeerCounters, TrafficCounters } from './counters.ts'
 import { type DialAnswer, dial } from './dial.ts'
 import { PeerError, type PeerErrorCode } from './errors.ts'
 import type { PeerTransportOptions } from './options.ts'
@@ -25,12 +24,6 @@ export interface RemoteStatus {
   readonly urls: readonly string[]
   /** Monotonic milliseconds since when our stream to it stands; undefined while there is none. */
   readonly connectedSinceMs: number | undefined
-  /** When it was last heard on our stream, monotonic milliseconds; undefined while there is none. */
-  readonly lastHeardMs: number | undefined
-  /** Smoothed, milliseconds; 0 until measured. */
-  readonly roundTripMs: number
-  /** All that were measured since we know it, one a second while our stream stands. */
-  readonly roundTrips: Durations
   /** Bytes that wait for its socket. */
   readonly queuedBytes: number
   /** Why the last stream ended or the last attempt failed; undefined while all is well. */
@@ -44,7 +37,7 @@ export class Remote {
   readonly #log: ThrottledLog
   readonly #traffic: TrafficCounters
   readonly #total: TrafficCounters
-  readonly #roundTrips = new Durations(ROUND_TRIP_BOUNDS_S)
+  readonly #roundTrips: PeerCounters['roundTrips']
   #urls: readonly string[]
   #batch: Message[] = []
   #stream: Stream | undefined
@@ -76,15 +69,15 @@ export class Remote {
     urls: readonly string[],
     options: PeerTransportOptions,
     log: ThrottledLog,
-    traffic: TrafficCounters,
-    total: TrafficCounters,
+    counters: PeerCounters,
   ) {
     this.id = id
     this.#urls = urls
     this.#options = options
     this.#log = log
-    this.#traffic = traffic
-    this.#total = total
+    this.#traffic = counters.of(id)
+    this.#total = counters.total
+    this.#roundTrips = counters.roundTrips
     this.#startRound()
   }
 
@@ -141,9 +134,6 @@ export class Remote {
       id: this.id,
       urls: this.#urls,
       connectedSinceMs: stream === undefined ? undefined : this.#connectedSinceMs,
-      lastHeardMs: stream?.lastHeardMs,
-      roundTripMs: stream?.roundTripMs ?? 0,
-      roundTrips: this.#roundTrips,
       queuedBytes: stream?.queuedBytes ?? 0,
       lastFailure: this.#lastFailure,
       traffic: this.#traffic,
@@ -244,7 +234,7 @@ export class Remote {
     const { clock, limits, log } = this.#options
     const stream = new Stream(socket, 'dialler', limits, clock, {
       frame: () => {},
-      roundTrip: (ms) => this.#roundTrips.add(ms),
+      roundTrip: (ms) => this.#roundTrips.observe({ To: this.id }, ms / 1000),
       closed: (cause) => this.#closed(cause),
     })
     this.#stream = stream

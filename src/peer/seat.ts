@@ -5,16 +5,27 @@
  * to others: who asks (`replica/admission/decide.ts`), who gets a seat (`replica/admission/seats.ts`).
  */
 import type { FastifyInstance } from 'fastify'
-import { memberId } from '../raft/types.ts'
+import * as v from 'valibot'
+import { tryParseJson } from '../platform/schema.ts'
 import type { SeatAnswer, SeatWish } from '../replica/admission/seeker.ts'
 import { callPeer } from './call.ts'
 import { parseRefusal, parseUrls, type Refusal, refusalBody } from './handshake.ts'
 import type { PeerIdentity, PeerTls } from './options.ts'
-import { checkId } from './roster-header.ts'
+import { ID, MEMBER_ID } from './schemas.ts'
 
 const SEAT_PATH = '/muster/v1/peer/seat'
 const WISH_HEADER = 'muster-wish'
-const KINDS: readonly string[] = ['claim', 'replace', 'retry', 'confirm'] satisfies SeatWish['kind'][]
+const WISH = v.object({
+  kind: v.picklist(['claim', 'replace', 'retry', 'confirm']),
+  clusterId: ID,
+  founding: v.string(),
+  memberId: MEMBER_ID,
+  disk: ID,
+  peerUrls: v.pipe(
+    v.array(v.string()),
+    v.check((urls) => parseUrls(urls.join(','))?.length === urls.length),
+  ),
+})
 
 /** Registers the route. */
 export function serveSeats(
@@ -23,7 +34,7 @@ export function serveSeats(
   { clusterId }: PeerIdentity,
 ): void {
   const answer = async (header: unknown): Promise<Refusal | undefined> => {
-    const wish = parseWish(header)
+    const wish = tryParseJson(WISH, header)
     if (wish === undefined) {
       return { status: 400, code: 'MUSTER_PEER_BAD_HANDSHAKE', message: `cannot use header "${WISH_HEADER}"` }
     }
@@ -59,16 +70,4 @@ export async function askForSeat(
   if (status === 200) return { kind: 'done' }
   const { code, message } = parseRefusal(status, text)
   return code === 'MUSTER_PEER_REMOVED' ? { kind: 'removed' } : { kind: 'notNow', reason: `${url} refused: ${message}` }
-}
-
-function parseWish(header: unknown): SeatWish | undefined {
-  try {
-    const { kind, clusterId, founding, memberId: id, disk, peerUrls: urls } = JSON.parse(String(header)) as SeatWish
-    const peerUrls = parseUrls(urls.join(','))
-    if (!KINDS.includes(kind) || peerUrls === undefined) return undefined
-    const ids = { clusterId: checkId(clusterId), memberId: memberId(checkId(id)), disk: checkId(disk) }
-    return { kind, ...ids, founding: String(founding), peerUrls }
-  } catch {
-    return undefined
-  }
 }

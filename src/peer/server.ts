@@ -34,7 +34,7 @@ import {
 import { CLUSTER_HEADER, listingBody } from './listing.ts'
 import type { ListedMember, PeerOptions, SnapshotSink } from './options.ts'
 import { type ReportPort, serveReports } from './report.ts'
-import { ROSTER_HEADER } from './roster-header.ts'
+import { ROSTER_HEADER } from './schemas.ts'
 import { serveSeats } from './seat.ts'
 import { listenersFor } from './shared-port.ts'
 import { SnapshotReceiver } from './snapshot-receive.ts'

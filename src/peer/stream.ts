@@ -28,10 +28,6 @@ export interface StreamEvents {
 }
 
 export class Stream {
-  /** Smoothed time from a keep-alive to its answer, milliseconds; 0 until measured. Only at the dialler. */
-  roundTripMs = 0
-  /** When anything was last heard, monotonic milliseconds. */
-  lastHeardMs: number
   readonly #socket: Duplex
   readonly #events: StreamEvents
   readonly #clock: Clock
@@ -58,7 +54,6 @@ export class Stream {
     this.#answersKeepAlive = role === 'acceptor'
     this.#silentTicksMax = Math.ceil(limits.keepAliveTimeoutMs / limits.keepAliveMs)
     this.#closeMs = limits.closeMs
-    this.lastHeardMs = clock.monotonicMs()
     socket.on('data', (chunk: Buffer) => this.#onData(chunk))
     // Who half-closes has said all it had to say, and reads no more.
     socket.on('end', () => socket.destroy())
@@ -114,7 +109,6 @@ export class Stream {
   #onData(chunk: Buffer): void {
     if (this.#cause !== undefined) return
     this.#silentTicks = 0
-    this.lastHeardMs = this.#clock.monotonicMs()
     try {
       this.#decoder.push(chunk, this.#onFrame)
     } catch (error) {
@@ -135,7 +129,6 @@ export class Stream {
     const tripMs = this.#clock.monotonicMs() - this.#askedMs
     this.#askedMs = undefined
     this.#events.roundTrip?.(tripMs)
-    this.roundTripMs = this.roundTripMs === 0 ? tripMs : this.roundTripMs * 0.875 + tripMs * 0.125
   }
 
   #onTick(): void {

@@ -3,7 +3,8 @@
  *
  * Owns: who was told what, and when. Strangers cause most lines here, so their number must not matter.
  */
-import type { Clock, Log } from '../replica/ports.ts'
+import type { Log } from '../platform/logger.ts'
+import type { Clock } from '../replica/ports.ts'
 
 const INTERVAL_MS = 10_000
 const SUBJECTS_MAX = 1_024

@@ -145,8 +145,7 @@ export class PeerTransport implements Transport {
   }
 
   #open(id: MemberId, urls: readonly string[]): void {
-    const traffic = this.counters.of(id)
-    this.#remotes.set(id, new Remote(id, urls, this.#options, this.#log, traffic, this.counters.total))
+    this.#remotes.set(id, new Remote(id, urls, this.#options, this.#log, this.counters))
   }
 
   #forget(remote: Remote): void {

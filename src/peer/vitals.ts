@@ -10,6 +10,8 @@
 
 import { stringify } from 'node:querystring'
 import type { FastifyInstance } from 'fastify'
+import * as v from 'valibot'
+import { COUNT, parseWith } from '../platform/schema.ts'
 import type { MemberId } from '../raft/types.ts'
 import { senderOf } from './handshake.ts'
 
@@ -26,17 +28,19 @@ export type RoomStage = (typeof ROOM_STAGES)[number]
 export const ALLOWANCES = ['all', 'small', 'deletes'] as const
 export type Allowance = (typeof ALLOWANCES)[number]
 
-export interface Vitals {
-  readonly room: RoomStage
+/** An optional field that cannot be understood is dropped, since a later release may have more values. */
+const VITALS = v.object({
+  room: v.picklist(ROOM_STAGES),
   /** Wall time, milliseconds since 1970. */
-  readonly wallMs: number
+  wallMs: v.pipe(v.number(), v.finite()),
   /** Bytes of store that its memory and the size of its disk are enough for. */
-  readonly storeLimit?: number
+  storeLimit: v.fallback(v.optional(v.pipe(COUNT, v.minValue(1))), undefined),
   /** Missing: by memory. */
-  readonly limitedBy?: 'disk'
+  limitedBy: v.fallback(v.optional(v.literal('disk')), undefined),
   /** Missing: all. 1.3.0 neither sends nor reads it. */
-  readonly allowance?: Allowance
-}
+  allowance: v.fallback(v.optional(v.picklist(ALLOWANCES)), undefined),
+})
+export type Vitals = Readonly<v.InferOutput<typeof VITALS>>
 
 /** The member behind the port. */
 export interface VitalsPort {
@@ -47,7 +51,8 @@ export interface VitalsPort {
 export function serveVitals(routes: FastifyInstance, port: VitalsPort): void {
   routes.post(VITALS_PATH, async ({ headers, query }) => {
     const fields = query as Readonly<Record<string, unknown>>
-    const vitals = vitalsOf({ ...fields, wallMs: Number(fields['wallMs']), storeLimit: Number(fields['storeLimit']) })
+    const numbers = { wallMs: Number(fields['wallMs']), storeLimit: Number(fields['storeLimit']) }
+    const vitals = parseWith(VITALS, { ...fields, ...numbers })
     return JSON.stringify(port.exchange(senderOf(headers), vitals))
   })
 }
@@ -57,24 +62,7 @@ export function vitalsPath(vitals: Vitals): string {
   return `${VITALS_PATH}?${stringify({ ...vitals })}`
 }
 
-/** @throws TypeError when these are no vitals. */
+/** Throws when these are no vitals. */
 export function parseVitals(text: string): Vitals {
-  return vitalsOf(JSON.parse(text) as Readonly<Record<string, unknown>>)
-}
-
-function vitalsOf(fields: Readonly<Record<string, unknown>>): Vitals {
-  const { wallMs, storeLimit, limitedBy } = fields
-  const allowance = ALLOWANCES.find((name) => name === fields['allowance'])
-  const room = ROOM_STAGES.find((name) => name === fields['room'])
-  if (room === undefined || typeof wallMs !== 'number' || !Number.isFinite(wallMs)) {
-    throw new TypeError('vitals have room and wallMs')
-  }
-  const isLimit = typeof storeLimit === 'number' && Number.isSafeInteger(storeLimit) && storeLimit > 0
-  return {
-    room,
-    wallMs,
-    ...(isLimit && { storeLimit }),
-    ...(limitedBy === 'disk' && { limitedBy }),
-    ...(allowance && { allowance }),
-  }
+  return parseWith(VITALS, JSON.parse(text))
 }

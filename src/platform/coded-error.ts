@@ -9,3 +9,8 @@ export abstract class CodedError<Code extends string> extends Error {
     this.code = code
   }
 }
+
+/** Of anything that was thrown. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error)
+}

@@ -1,4 +1,5 @@
 /** The tokens of a JSON text. `JSON.parse` takes twenty times the memory of a text of tiny values, so they are counted before it runs. */
+import { endOfString } from './json-size.ts'
 
 /** Without commas and colons. Behind the last one they are empty. */
 export class JsonTokens {
@@ -24,10 +25,8 @@ export class JsonTokens {
     }
     const from = this.#at
     let to = from + 1
-    if (text[from] === '"') {
-      while (to < text.length && text[to] !== '"') to += text[to] === '\\' ? 2 : 1
-      to += 1
-    } else if (!'{}[]'.includes(text.charAt(from))) {
+    if (text[from] === '"') to = endOfString(text, from) + 1
+    else if (!'{}[]'.includes(text.charAt(from))) {
       while (!' \t\r\n,]}'.includes(text.charAt(to))) to += 1
     }
     this.#at = to

@@ -31,7 +31,7 @@ export function decodeText(bytes: Uint8Array): string {
     if (!text.includes('\0')) return text
   } catch {
     if (encoding !== 'utf-8') throw new TextError('begins as UTF-16 and does not go on so; save it as UTF-8')
-    throw new TextError(`${firstWrong(bytes)}; save it as UTF-8`)
+    throw new TextError(`line ${firstWrongLine(bytes)} is not UTF-8; save it as UTF-8`)
   }
   throw new TextError(
     'holds bytes that are zero, so it is no text, or UTF-16 without a byte-order mark; save it as UTF-8',
@@ -80,19 +80,8 @@ function tooLong(bytes: string, bytesMax: number): TextError {
   return new TextError(`has ${bytes} bytes, and ${bytesMax} are the most that is read; is it the right file?`)
 }
 
-/** Says where the first byte is that begins no character. */
-function firstWrong(bytes: Uint8Array): string {
-  const decoder = new TextDecoder('utf-8', { fatal: true })
-  let line = 1
-  for (let from = 0; from < bytes.length; line += 1) {
-    const end = bytes.indexOf(10, from)
-    const to = end === -1 ? bytes.length : end + 1
-    try {
-      decoder.decode(bytes.subarray(from, to))
-    } catch {
-      return `line ${line} is not UTF-8`
-    }
-    from = to
-  }
-  return 'it is not UTF-8'
+/** The line of the first byte that begins no character. */
+function firstWrongLine(bytes: Uint8Array): number {
+  const text = new TextDecoder().decode(bytes)
+  return text.slice(0, text.indexOf('\ufffd')).replace(/[^\n]+/g, '').length + 1
 }

@@ -244,11 +244,6 @@ export class Raft {
     return metaAt(this.#state, this.#state.log.compactIndex)
   }
 
-  /** What a snapshot of the tree stands for when everything that was handed out for applying has been applied. */
-  snapshotMeta(): SnapshotMeta {
-    return metaAt(this.#state, this.#state.log.appliedIndex)
-  }
-
   /** The batch of this turn, or undefined when there is nothing to do. */
   ready(): Ready | undefined {
     assert(!this.#writing, 'the batch before must be written first')

@@ -3,13 +3,14 @@
  *
  * Owns: the shapes and what each number is for. Leaves to `server/cluster/replication.ts` where they come from.
  */
+import type { Log } from '../platform/logger.ts'
 import type { RaftConfig } from '../raft/config.ts'
 import type { MemberId } from '../raft/types.ts'
 import type { StateMachine } from '../store/state-machine.ts'
 import type { RaftState } from './disk.ts'
 import type { AgreedLevel } from './leader/level-raiser.ts'
 import type { RosterData } from './membership/roster.ts'
-import type { Clock, Log, Transport } from './ports.ts'
+import type { Clock, Transport } from './ports.ts'
 import type { LargeBounds } from './requests/large-proposals.ts'
 import type { CheckpointBounds, CheckpointRoom } from './saving/checkpoints.ts'
 import type { LogBounds } from './saving/log-retention.ts'

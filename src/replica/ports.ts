@@ -57,14 +57,6 @@ export interface Loop {
   every(ms: number, act: () => void): () => void
 }
 
-/** A log of structured lines; pino fits. */
-export interface Log {
-  debug(fields: object, message: string): void
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-  error(fields: object, message: string): void
-}
-
 /** Codes of the conditions that a waiting client may meet. Stable; the wording is not. */
 export type ConditionCode =
   /** There was no leader when it was asked. Nothing was applied. */

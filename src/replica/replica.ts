@@ -6,6 +6,7 @@
  */
 
 import assert from 'node:assert'
+import type { Log } from '../platform/logger.ts'
 import type { InstallSnapshot, Message, Propose } from '../raft/message.ts'
 import { isVote } from '../raft/message.ts'
 import { Raft, type RaftStatus } from '../raft/raft.ts'
@@ -25,7 +26,7 @@ import { type MemberAnswer, MemberChanges } from './membership/member-changes.ts
 import type { MemberRequest } from './membership/member-entry.ts'
 import { Members } from './membership/members.ts'
 import type { ReplicaParts, Staged } from './parts.ts'
-import type { Clock, Condition, Log, PeerEvents } from './ports.ts'
+import type { Clock, Condition, PeerEvents } from './ports.ts'
 import { Proposer } from './requests/proposer.ts'
 import { Requests } from './requests/requests.ts'
 import { Waiters, type WriteAnswer } from './requests/waiters.ts'

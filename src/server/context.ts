@@ -36,9 +36,11 @@ export interface MemberContext extends StartParts {
   /** The clock by which keys expire. A test may move it ahead, so timeouts use `systemClock`. */
   readonly clock: Clock
   readonly overload: Overload
+  /** Aborts when the member begins to stop, or has failed to start. It ends all periodic work. */
+  readonly stopping: AbortSignal
 }
 
-export function contextOf(parts: StartParts, { state }: MemberData, time: Clock): MemberContext {
+export function contextOf(parts: StartParts, { state }: MemberData, time: Clock, stopping: AbortSignal): MemberContext {
   const { clusterId, memberId: id } = state.raft.identity
   const directory = resolve(parts.config.dataDir)
   const memoryBytes = parts.home.memoryBytes ?? usableBytes(parts.config.memoryLimitBytes)
@@ -50,5 +52,16 @@ export function contextOf(parts: StartParts, { state }: MemberData, time: Clock)
     skippedMs: () => time.skippedMs?.() ?? 0,
     pace: () => overload.pace,
   }
-  return { ...parts, overload, clusterId, id, directory, usage, version: packageVersion(), memoryBytes, clock }
+  return {
+    ...parts,
+    overload,
+    clusterId,
+    id,
+    directory,
+    usage,
+    version: packageVersion(),
+    memoryBytes,
+    clock,
+    stopping,
+  }
 }

@@ -23,7 +23,7 @@ import { buildReplication } from './cluster/replication.ts'
 import { Upkeep } from './cluster/upkeep.ts'
 import type { StartParts } from './context.ts'
 import { contextOf } from './context.ts'
-import { CertificateWatch } from './health/certificate-watch.ts'
+import { watchCertificates } from './health/certificate-watch.ts'
 import { DirectoryWatch } from './health/directory-watch.ts'
 import { Eraser } from './health/eraser.ts'
 import { Health } from './health/health.ts'
@@ -49,11 +49,12 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     (entry) => entry.kind === EntryKind.command && isOfKind(entry.data, 'purge'),
   )
   const testTime = parts.home.time?.join()
-  const context = contextOf(parts, data, testTime ?? systemClock)
-  const { config, log, tls, clusterId, id, directory, version, usage } = context
+  const shutdown = new AbortController()
+  const context = contextOf(parts, data, testTime ?? systemClock, shutdown.signal)
+  const { config, log, tls, clusterId, id, directory, version, usage, stopping } = context
   const { promise: finished, resolve: ended } = Promise.withResolvers<Error | undefined>()
 
-  // Build. Nothing runs yet, so a part may refer to a later one through a function.
+  // Build. Nothing calls another part yet, so a part may refer to a later one through a function.
   const telemetry: Telemetry = new Telemetry(context, { port: () => port, http: () => http })
   const later = { health: () => health, removal: () => removal, scrub: () => scrub }
   const replication: Replication = buildReplication(context, data, telemetry, later, ended)
@@ -98,6 +99,7 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   try {
     await listenAll(config.listenPeerUrls, (urls) => peerServer.listen(urls), log)
   } catch (error) {
+    shutdown.abort()
     await Promise.all([transport.close(), peerServer.close()])
     throw error
   }
@@ -115,23 +117,19 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
   }
   const directoryWatch = new DirectoryWatch({ directory, disk, driver, replica, log, rewritten })
   directoryWatch.begin()
-  const lostPassword = new LostPassword({ directory, member: port, clock: systemClock, log })
-  const eraser = new Eraser({ disk, driver, replica, log, isOwed })
-  const certificates = new CertificateWatch(tls, replica.alarms, systemClock)
+  new LostPassword({ directory, member: port, clock: systemClock, log, stopping })
+  new Eraser({ disk, driver, replica, log, isOwed, stopping })
+  watchCertificates(context, replica.alarms)
   telemetry.begin(replica, health, scrub, catalog)
   const ready = serving.begin(removal)
 
   // Stop: the checks first, then clients, then other members, and the disk last.
   const stop = async (handOver: boolean): Promise<void> => {
     testTime?.leave()
+    shutdown.abort()
     health.end()
-    telemetry.end()
-    lostPassword.end()
-    eraser.end()
-    certificates.end()
     removal.cancel()
     await serving.end()
-    port.end()
     await dns.close()
     if (handOver) await untilLedByAnother(replica, HAND_OVER_MS_MAX)
     // What still waits when half of the time is over is told that the member stops, while its connection is there to hear it.
@@ -152,10 +150,10 @@ export async function startOn(data: MemberData, parts: StartParts, loading: Load
     await disk.close()
     ended(undefined)
   }
-  let stopping: Promise<void> | undefined
+  let stopped: Promise<void> | undefined
   const stopOnce = ({ handOver = true }: StopOptions = {}): Promise<void> => {
-    stopping ??= stop(handOver)
-    return stopping
+    stopped ??= stop(handOver)
+    return stopped
   }
 
   return {

@@ -73,11 +73,6 @@ export class ByteWriter {
     this.#end += value.length
   }
 
-  /** About so many bytes will follow. Saves a long piece from moving each time that it outgrows its block. */
-  expect(bytes: number): void {
-    if (this.#end + bytes > this.#block.length) this.#moveTo(this.length + bytes + BLOCK_BYTES)
-  }
-
   /** Length of the piece under construction. */
   get length(): number {
     return this.#end - this.#start

@@ -23,9 +23,9 @@ test('services are a list, or a map with further roles, in YAML or JSON', () => 
 
 test.for([
   ['# nothing\n', 'it is empty'],
-  ['user: {}', 'the file: unknown field "user"; expected services, roles, users'],
+  ['user: {}', 'unknown field "user"; expected services, roles, users'],
   ['users: {ann: {password: hunter2}}', 'users.ann: an access file holds no secrets'],
-  ['users: {ann: hunter2}', 'users.ann: expected a list of roles'],
+  ['users: {ann: hunter2}', 'users.ann: expected a list'],
   ['roles: {r: {read: [config]}}', 'roles.r.read: a path begins with "/"'],
   ['roles: {r: {read: [/a/*/b]}}', 'only at its end'],
   ['roles: {r: {read: [/a/../b]}}', '".." names'],

@@ -44,7 +44,7 @@ test('three members that are well: the leader, no lag, sizes, status 0', async (
 })
 
 describe('three members of which one', () => {
-  const WELL: Told = { version: '1.0.0', clusterId: 'c1', leader: 'a1', learners: [], raftIndex: 100_000 }
+  const WELL: Told = { version: '1.3.0', clusterId: 'c1', leader: 'a1', learners: [], raftIndex: 100_000 }
 
   /** Three servers that tell what a member would; the third one tells something else. */
   async function crowd(other: Partial<Told>, published?: string): Promise<readonly string[]> {
@@ -76,7 +76,7 @@ describe('three members of which one', () => {
       { alarms: [{ code: 'MUSTER_DATA_DIFFERS', text: 'm0 holds other data' }] },
       /^! member m2 raises an alarm: m0 holds other data$/m,
     ],
-    ['runs another version', { version: '1.1.0' }, /^! members run different versions$/m],
+    ['runs another version', { version: '2.0.0' }, /^! members run different versions$/m],
     ['is of another cluster', { clusterId: 'c2' }, /^! http.* and http.* are different\s+clusters/m],
   ])('%s: an alarm that says so, and status 5', async (_, other, alarm) => {
     const { code, stdout } = await status(await crowd(other))

@@ -98,7 +98,7 @@ describe.for([
   test('takes no founding from a learned URL', async () => {
     const twin = await startOfCluster('id', { founding: 'twin' })
     const { given, read, warnings } = await start(twin.url)
-    // As a member of an older release, by which the twin cannot be told apart.
+    // As a member of 1.3.0, by which the twin cannot be told apart.
     given.founding = undefined
     await read({ endpoint: twin.url })
     given.founding = 'ours'

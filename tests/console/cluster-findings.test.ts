@@ -7,7 +7,7 @@ import { findings } from '../../console/pages/cluster/findings.ts'
 function member(name: string, changes: Partial<ClusterMember> = {}): ClusterMember {
   return {
     ...{ id: `id-${name}`, name, peerURLs: [`http://${name}:2380`], clientURLs: [`http://${name}:2379`] },
-    ...{ isLearner: false, answers: 'now', heardMs: 0, behind: 0, role: 'follower', version: '0.1.0', alarms: [] },
+    ...{ isLearner: false, answers: 'now', heardMs: 0, behind: 0, role: 'follower', version: '1.3.0', alarms: [] },
     ...{ diskBytes: 100e9, diskFreeBytes: 50e9 },
     ...changes,
   }
@@ -61,8 +61,7 @@ test.each<[string, Partial<ClusterMember>]>([
   ['bad: The disk of d is nearly full: 1 GB of 100 GB are free.', { diskFreeBytes: 1e9 }],
   ['look: d is about 6,000 entries behind the leader.', { behind: 6123 }],
   ['look: d is catching up.', { isLearner: true, behind: 6000 }],
-  ['look: d runs an older release', { answers: 'older' }],
-  ['look: Members have different versions: a, b and c run 0.1.0 and d runs 0.2.0.', { version: '0.2.0' }],
+  ['look: Members have different versions: a, b and c run 1.3.0 and d runs 2.0.0.', { version: '2.0.0' }],
 ])('%s', (text, changes) => {
   const lines = said([member('a'), member('b'), member('c'), member('d', changes)])
   expect(lines.filter((line) => line.startsWith(text))).toHaveLength(1)

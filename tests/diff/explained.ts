@@ -82,6 +82,17 @@ const OTHERS: readonly Explanation[] = [
       return asksAuth && step.kind === 'ask' && step.target === '/v2/stats/store' && without(etcd) === without(muster)
     },
   ),
+  row('describes a malformed `peerURLs` or `Content-Type` in the words of Go', ({ step }, { etcd, muster }) => {
+    const without = (text: string): string => text.replace(/\nContent-Length: \d+|"cause":"mime:[^"]*"/g, '')
+    const isRefused = [etcd, muster].every((text) => /^HTTP\/1.1 400 .*\{"message":/s.test(text))
+    const isOfMembers = step.kind === 'ask' && step.target.startsWith('/v2/members')
+    return (isOfMembers && isRefused) || (etcd.includes('mime:') && without(etcd) === without(muster))
+  }),
+  row(
+    'refuses a malformed parameter of `Content-Type`',
+    (_, { etcd }) => /mime: (invalid media|duplicate) parameter/.test(etcd),
+    true,
+  ),
   row('a login with an empty name crashes the request', ({ step }, { etcd, muster }) => {
     const isNameless = step.kind === 'ask' && step.headers.some((line) => /^Authorization: Basic (Og|On)/.test(line))
     return isNameless && etcd === '(closed)' && muster.startsWith('HTTP/1.1 401 ')

@@ -13,8 +13,8 @@ import { parseScript } from '../support/script.ts'
 
 const FILES = ['values.txt', 'directories.txt', 'refused.txt', 'paths.txt'] as const
 
-/** Requests that are answered otherwise, and why. */
-const DIFFERS: Readonly<Record<string, string>> = {}
+/** Lines of requests that are answered otherwise, and why. */
+const DIFFERS: Readonly<Record<string, string>> = { 'Content-Type: ;;': 'the cause is in our own words' }
 
 const folder = fileURLToPath(new URL('../http/transcripts/', import.meta.url))
 
@@ -40,7 +40,7 @@ describe.skipIf(!isEtcdInstalled())('etcd 3.4 and muster answer alike', () => {
       const [first = '', ...rest] = commands
       const [method = '', target = ''] = first.split(' ')
       if (method === 'refuse') break
-      if (DIFFERS[first] !== undefined) continue
+      if (commands.some((line) => line in DIFFERS)) continue
       const body = rest.find((line) => line.startsWith('body: '))?.slice(6)
       const headers = rest.filter((line) => !line.startsWith('body: '))
       const request = requestText(method, target, body, headers)

@@ -11,7 +11,7 @@ export const ACCESS_BUGS: readonly Bug[] = [
     find: 'if (authIndex >= auth.index) return true',
     put: 'if (authIndex >= 0) return true',
     risks: 'data',
-    regression: { seed: 5, kind: 'revoking' },
+    regression: { seed: 4, kind: 'revoking' },
   },
   {
     name: 'a quorum read is not authorized again after it has waited',

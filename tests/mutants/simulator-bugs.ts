@@ -16,7 +16,7 @@ export const SIMULATOR_BUGS: readonly Bug[] = [
     find: 'for (const client of [...bankers, ...renewers, ...logins]) client.stop()\n  await mustServe(world, well)',
     put: 'await mustServe(world, well)\n  for (const client of [...bankers, ...renewers, ...logins]) client.stop()',
     risks: 'neither',
-    regression: { seed: 276684, kind: 'changing' },
+    regression: { seed: 384, kind: 'changing' },
   },
   {
     name: 'simulated damage hits the last record after a power cut has set the mark back',

@@ -332,12 +332,8 @@ describe('watching', () => {
     const b = await member({ id: 'b', limits })
     a.meet(b)
     const { connectedSinceMs } = await connected(a, 'b')
-    await eventually('it stood for twice the time-out', () => {
-      const { lastHeardMs, roundTripMs } = statusOf(a, 'b')
-      return lastHeardMs !== undefined && lastHeardMs - (connectedSinceMs ?? 0) > 400 && roundTripMs > 0
-    })
+    await eventually('it stood for twice the time-out', async () => (await roundTripsOf(a)) > 400 / limits.keepAliveMs)
     expect(statusOf(a, 'b').connectedSinceMs).toBe(connectedSinceMs)
-    expect(statusOf(a, 'b').roundTrips.count).toBeGreaterThan(0)
     expect(b.server.connected()).toEqual(['a'])
   })
 
@@ -383,13 +379,13 @@ describe('watching', () => {
     const b = await member({ id: 'b', limits })
     a.meet(b)
     const { connectedSinceMs } = await connected(a, 'b')
-    await eventually('a keep-alive was answered', () => statusOf(a, 'b').roundTripMs > 0)
+    await eventually('a keep-alive was answered', async () => (await roundTripsOf(a)) > 0)
     const endMs = performance.now() + 600
     while (performance.now() < endMs) {
       // Holds the loop for three times the time-out.
     }
-    const heardMs = performance.now()
-    await eventually('both heard each other since', () => (statusOf(a, 'b').lastHeardMs ?? 0) > heardMs)
+    const before = await roundTripsOf(a)
+    await eventually('both heard each other since', async () => (await roundTripsOf(a)) > before + 1)
     expect(statusOf(a, 'b').connectedSinceMs).toBe(connectedSinceMs)
     expect(b.server.connected()).toEqual(['a'])
   })
@@ -480,3 +476,8 @@ describe('closing', () => {
     expect(a.gone).toEqual([])
   })
 })
+
+async function roundTripsOf({ transport }): Promise<number> {
+  const { values } = await transport.counters.roundTrips.get()
+  return values.find(({ metricName }) => metricName.endsWith('_count'))?.value ?? 0
+}

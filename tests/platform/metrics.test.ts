@@ -1,31 +1,32 @@
 /** The metrics of a member in Prometheus text form. */
 
 import { describe, expect, test, vi } from 'vitest'
-import { Durations, Metrics, RequestMeter, ROUND_TRIP_BOUNDS_S } from '../../src/platform/metrics.ts'
+import { PeerCounters } from '../../src/peer/counters.ts'
+import { Metrics, RequestMeter } from '../../src/platform/metrics.ts'
 import { timedDisk } from '../../src/server/metrics/timed-disk.ts'
 import { loadOrFound } from '../disk/disk-rig.ts'
 import { startHttp } from '../support/http-member.ts'
 import { MemoryFiles } from '../support/memory-files.ts'
 
 describe('requests', () => {
-  test('are counted by method, code and duration', () => {
+  test('are counted by method, code and duration', async () => {
     const meter = new RequestMeter()
     meter.succeeded('GET', 0.4)
     meter.succeeded('GET', 3)
     meter.succeeded('GET', 5000)
     meter.failed('GET', 404)
     meter.failed('PUT', 412)
-    meter.watched()
-    const text = meter.text()
+    meter.watches.inc()
+    const text = await meter.registry.metrics()
     for (const line of [
       'etcd_http_received_total{method="GET"} 4',
       'etcd_http_received_total{method="PUT"} 1',
       'etcd_http_failed_total{method="GET",code="404"} 1',
-      'etcd_http_successful_duration_seconds_bucket{method="GET",le="0.0005"} 1',
-      'etcd_http_successful_duration_seconds_bucket{method="GET",le="0.002"} 1',
-      'etcd_http_successful_duration_seconds_bucket{method="GET",le="0.004"} 2',
-      'etcd_http_successful_duration_seconds_bucket{method="GET",le="2.048"} 2',
-      'etcd_http_successful_duration_seconds_bucket{method="GET",le="+Inf"} 3',
+      'etcd_http_successful_duration_seconds_bucket{le="0.0005",method="GET"} 1',
+      'etcd_http_successful_duration_seconds_bucket{le="0.002",method="GET"} 1',
+      'etcd_http_successful_duration_seconds_bucket{le="0.004",method="GET"} 2',
+      'etcd_http_successful_duration_seconds_bucket{le="2.048",method="GET"} 2',
+      'etcd_http_successful_duration_seconds_bucket{le="+Inf",method="GET"} 3',
       'etcd_http_successful_duration_seconds_count{method="GET"} 3',
       'etcd_debugging_store_watch_requests_total 1',
     ]) {
@@ -39,7 +40,7 @@ test('writes to the disk are counted by how long they took, and only those that 
   const metrics = new Metrics()
   const real = await new MemoryFiles().open()
   await loadOrFound(real)
-  const disk = timedDisk(real, (ms) => metrics.syncs.synced(ms + 5))
+  const disk = timedDisk(real, (ms) => metrics.synced(ms + 5))
   const inTerm = (term: number) => ({ facts: { hardState: { term, vote: undefined, commitIndex: 0 } } })
   const write = vi.spyOn(real, 'write')
   await disk.write(inTerm(2), true)
@@ -70,9 +71,10 @@ test('what is registered is read when it is asked for', async () => {
 test('a server counts what it answers and shows what its member tells', async () => {
   const metrics = new Metrics()
   const http = await startHttp({ metrics })
-  const roundTrips = new Durations(ROUND_TRIP_BOUNDS_S)
-  roundTrips.add(0.3)
-  http.member.peers = [{ id: '2b', active: true, sentBytes: 5, receivedBytes: 6, droppedMessages: 7, roundTrips }]
+  const { roundTrips } = new PeerCounters()
+  roundTrips.observe({ To: '2b' }, 0.0003)
+  metrics.add(roundTrips)
+  http.member.peers = [{ id: '2b', active: true, sentBytes: 5, receivedBytes: 6, droppedMessages: 7 }]
   try {
     await http.ask('PUT', '/v2/keys/k', 'value=x')
     await http.ask('GET', '/v2/keys/k')
@@ -103,8 +105,8 @@ test('a server counts what it answers and shows what its member tells', async ()
       'etcd_network_peer_sent_bytes_total{To="2b"} 5',
       'etcd_network_peer_received_bytes_total{From="2b"} 6',
       'etcd_network_peer_sent_failures_total{To="2b"} 7',
-      'etcd_network_peer_round_trip_time_seconds_bucket{To="2b",le="0.0002"} 0',
-      'etcd_network_peer_round_trip_time_seconds_bucket{To="2b",le="0.0004"} 1',
+      'etcd_network_peer_round_trip_time_seconds_bucket{le="0.0002",To="2b"} 0',
+      'etcd_network_peer_round_trip_time_seconds_bucket{le="0.0004",To="2b"} 1',
       'etcd_network_peer_round_trip_time_seconds_count{To="2b"} 1',
       `etcd_network_active_peers{Local="${http.member.memberId}",Remote="2b"} 1`,
     ]) {

@@ -20,17 +20,11 @@
  *     status [1] · log 1 · holds 1 · contradiction 1
  */
 import type { RaftConfig } from '../../src/raft/config.ts'
-import {
-  describeEntry,
-  describeMembership,
-  describeMessage,
-  describeReady,
-  describeStatus,
-} from '../../src/raft/describe.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { MembershipChange, Proposal } from '../../src/raft/types.ts'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
 import { CONFIG, membership } from './builders.ts'
+import { describeEntry, describeMembership, describeMessage, describeReady, describeStatus } from './describe.ts'
 import { encodeChange, Member } from './member.ts'
 
 const ROUNDS_MAX = 1000

@@ -1,12 +1,5 @@
 /** Every message, entry, batch and status has one line, and says what matters. */
 import { describe, expect, test } from 'vitest'
-import {
-  describeEntry,
-  describeMembership,
-  describeMessage,
-  describeReady,
-  describeStatus,
-} from '../../src/raft/describe.ts'
 import { EntryKind, memberId } from '../../src/raft/types.ts'
 import {
   append,
@@ -21,6 +14,7 @@ import {
   makeSettledLeader,
   membership,
 } from './builders.ts'
+import { describeEntry, describeMembership, describeMessage, describeReady, describeStatus } from './describe.ts'
 
 const snapshot = { index: 4, term: 2, stampMs: 90, membership: membership('12', '3') }
 const change = makeProposal(5, { kind: EntryKind.membership, seq: 3 })

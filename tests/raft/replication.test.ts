@@ -228,7 +228,6 @@ describe('snapshots', () => {
     expect(raft.ready()).toBeUndefined()
     raft.step(make('heartbeatReply', { readRound: 0 }))
     expect(turn(raft)).toEqual(batch({ messages: [offer] }))
-    expect(raft.snapshotMeta()).toEqual(snapshot)
     raft.propose([makeProposal()])
     expect(messagesOf(turn(raft), 'append').map((message) => message.to)).toEqual(['3'])
   })

@@ -1,13 +1,13 @@
 /** Entries, waiters, batches and a lone replica, for the tests of this folder. */
 
 import { crc32 } from 'node:zlib'
+import type { Log } from '../../src/platform/logger.ts'
 import { RAFT_DEFAULTS } from '../../src/raft/config.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { Ready } from '../../src/raft/ready.ts'
 import { type Entry, EntryKind, memberId } from '../../src/raft/types.ts'
 import { loneRoster } from '../../src/replica/membership/roster.ts'
 import type { ReplicaParts, ReplicaSettings } from '../../src/replica/parts.ts'
-import type { Log } from '../../src/replica/ports.ts'
 import { Replica } from '../../src/replica/replica.ts'
 import type { WriteAnswer, WriteWaiter } from '../../src/replica/requests/waiters.ts'
 import { bootstrap } from '../../src/replica/start/bootstrap.ts'

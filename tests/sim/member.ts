@@ -4,14 +4,16 @@
  * Owns: start from the disk, crash, pause, the scrub, and what checkers see of a turn. Leaves to others: the network, clients, which fault comes
  * when.
  */
+
 import type { Storage } from '../../src/disk/storage.ts'
+import type { Log } from '../../src/platform/logger.ts'
 import { isMember } from '../../src/raft/membership.ts'
 import type { Message } from '../../src/raft/message.ts'
 import type { MemberId } from '../../src/raft/types.ts'
 import type { MemberState } from '../../src/replica/disk.ts'
 import { Driver } from '../../src/replica/driver.ts'
 import { loneRoster } from '../../src/replica/membership/roster.ts'
-import type { Log, Transport } from '../../src/replica/ports.ts'
+import type { Transport } from '../../src/replica/ports.ts'
 import { Replica } from '../../src/replica/replica.ts'
 import { saveState } from '../../src/replica/saving/save-state.ts'
 import { refound } from '../../src/replica/start/force-new-cluster.ts'

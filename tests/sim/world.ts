@@ -4,10 +4,12 @@
  * Owns: the members, the order of everything, what is asked and answered, and the trace. Leaves to others: which faults
  * come (faults.ts), what clients want (clients.ts, watchers.ts), what must hold (judge.ts).
  */
+
 import { isDamage } from '../../src/disk/errors.ts'
+import type { Log } from '../../src/platform/logger.ts'
 import type { MemberId } from '../../src/raft/types.ts'
 import type { MemberState } from '../../src/replica/disk.ts'
-import type { ConditionCode, Log } from '../../src/replica/ports.ts'
+import type { ConditionCode } from '../../src/replica/ports.ts'
 import type { Replica } from '../../src/replica/replica.ts'
 import { bootstrap, initialMemberId } from '../../src/replica/start/bootstrap.ts'
 import type { Command } from '../../src/store/commands/command.ts'

@@ -12,10 +12,11 @@ import {
 } from '../../src/peer/options.ts'
 import { PeerServer } from '../../src/peer/server.ts'
 import { PeerTransport } from '../../src/peer/transport.ts'
+import type { Log } from '../../src/platform/logger.ts'
 import type { InstallSnapshot, Message, Propose } from '../../src/raft/message.ts'
 import type { Entry, MemberId } from '../../src/raft/types.ts'
 import { memberId } from '../../src/raft/types.ts'
-import type { Clock, Log } from '../../src/replica/ports.ts'
+import type { Clock } from '../../src/replica/ports.ts'
 import { NEVER_MS } from './eventually.ts'
 import { freePort } from './free-port.ts'
 

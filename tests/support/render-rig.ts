@@ -3,6 +3,7 @@
  *
  * Owns: the directory, the log, starting and ending with the test. Asserts nothing.
  */
+
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { onTestFinished } from 'vitest'
@@ -10,9 +11,10 @@ import { Agent } from '../../src/agents/render/agent.ts'
 import { readDirectory } from '../../src/agents/render/directory.ts'
 import { DocumentSource } from '../../src/agents/render/document-source.ts'
 import type { ReloadPorts } from '../../src/agents/render/reload.ts'
-import type { JobSettings, RenderLog } from '../../src/agents/render/template-job.ts'
+import type { JobSettings } from '../../src/agents/render/template-job.ts'
 import { StoreHealth } from '../../src/agents/store-health.ts'
 import type { MusterClient } from '../../src/client/client.ts'
+import type { Log } from '../../src/platform/logger.ts'
 import type { StoreOptions } from '../../src/store/options.ts'
 import { FakeMember } from './fake-member.ts'
 import { type HttpMember, startHttp } from './http-member.ts'
@@ -21,7 +23,7 @@ import { scratchDir } from './scratch.ts'
 import { deadPort, TcpProxy } from './tcp-proxy.ts'
 
 /** A log that keeps what it is told, as `level message`. */
-export class LogBook implements RenderLog {
+export class LogBook implements Log {
   readonly lines: string[] = []
 
   debug(_fields: object, message: string): void {

@@ -39,7 +39,7 @@ export async function startRolloutRig(cluster: Pick<Cluster, 'urls'>, group: str
     set: (value: string) => put(client, wanted(`_value: ${value}`, 'yaml', prefix)),
     async apply(value: string, ...words: string[]): Promise<string> {
       await writeFile(join(folder, 'app.yaml'), `_value: ${value}`)
-      // Older releases print values without being asked, and do not know the option.
+      // 1.3.0 prints values without being asked, and does not know the option.
       return muster('apply', 'app.yaml', '--prefix', prefix, ...(tool === MUSTER ? ['--values'] : []), ...words)
     },
     env: (name: string, ...words: string[]) =>

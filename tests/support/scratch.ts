@@ -40,3 +40,10 @@ export function onFileFinished(end: () => unknown): void {
 export async function finishFile(): Promise<void> {
   for (const end of fileEnds.splice(0).reverse()) await end()
 }
+
+/** Aborts when the running test ends. */
+export function testSignal(): AbortSignal {
+  const controller = new AbortController()
+  onTestFinished(() => controller.abort())
+  return controller.signal
+}

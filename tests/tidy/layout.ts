@@ -33,7 +33,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: [],
     types: [],
     node: 'any',
-    packages: ['pino', 'prom-client', 'smol-toml', 'yaml'],
+    packages: ['pino', 'prom-client', 'smol-toml', 'valibot', 'yaml'],
     says: 'platform/ imports nothing of ours',
   },
   {
@@ -79,7 +79,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
   {
     folder: 'src/replica/',
     values: ['src/raft/', 'src/store/'],
-    types: ['src/api.ts'],
+    types: ['src/api.ts', 'src/platform/logger.ts'],
     node: ['node:assert', 'node:buffer', 'node:crypto', 'node:zlib'],
     packages: [],
     says: 'replica/ imports raft/ and store/; it sees disk, peers and clock only through ports',
@@ -105,7 +105,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/platform/', 'src/raft/types.ts'],
     types: ['src/raft/', 'src/replica/ports.ts', 'src/replica/membership/roster.ts', 'src/replica/admission/'],
     node: 'any',
-    packages: ['fastify', 'msgpackr', 'undici'],
+    packages: ['fastify', 'msgpackr', 'prom-client', 'undici', 'valibot'],
     says: 'peer/ imports types of raft/ and of the ports of replica/; never store/, disk/ or http/',
   },
   {
@@ -113,7 +113,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/api.ts', 'src/platform/', 'src/auth/', 'src/document/', 'src/rollout/'],
     types: ['src/store/', 'src/catalog/record.ts'],
     node: 'any',
-    packages: ['ajv', 'fastify'],
+    packages: ['ajv', 'fastify', 'valibot'],
     says: 'http/ imports auth/, document/ and rollout/, and types of store/ and of an instance; never raft/, replica/, disk/ or peer/',
   },
   {
@@ -121,7 +121,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/api.ts', 'src/platform/', 'src/document/'],
     types: [],
     node: 'any',
-    packages: ['undici'],
+    packages: ['p-map', 'undici'],
     says: 'client/ imports api.ts, platform/ and document/',
   },
   {
@@ -129,7 +129,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     values: ['src/api.ts', 'src/platform/', 'src/client/'],
     types: [],
     node: 'any',
-    packages: [],
+    packages: ['p-map'],
     says: 'catalog/ imports client/, and never an agent or the server',
   },
   {
@@ -153,7 +153,19 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     ],
     types: [],
     node: 'any',
-    packages: ['dns-packet', 'dotenv', 'prom-client', 'smol-toml', 'toml-eslint-parser', 'undici', 'yaml'],
+    packages: [
+      'dns-packet',
+      'dotenv',
+      'p-map',
+      'p-queue',
+      'p-retry',
+      'prom-client',
+      'smol-toml',
+      'toml-eslint-parser',
+      'undici',
+      'valibot',
+      'yaml',
+    ],
     says: 'agents/ imports client/, catalog/, document/, rollout/ and lifecycle/, and never the server',
   },
   {
@@ -174,7 +186,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     ],
     types: [],
     node: 'any',
-    packages: ['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'commander', 'fastify', 'pino', 'undici'],
+    packages: ['@peculiar/asn1-schema', '@peculiar/asn1-x509', 'commander', 'fastify', 'p-map', 'pino', 'undici'],
     says: 'server/ imports what it puts together; of the agents that is DNS alone',
   },
   {
@@ -204,7 +216,7 @@ export const IMPORT_ROWS: readonly ImportRow[] = [
     ],
     types: ['src/api.ts'],
     node: 'any',
-    packages: ['commander', 'diff'],
+    packages: ['commander', 'damerau-levenshtein', 'diff', 'p-retry', 'valibot'],
     says: 'bin/ imports what its commands run; never raft/, store/, replica/, peer/ or http/',
   },
 ]
@@ -286,7 +298,7 @@ export const RAFT_ORDER: readonly (readonly string[])[] = [
   ['contradiction.ts'],
   ['election.ts', 'follower.ts', 'leader.ts'],
   ['terms.ts', 'dispatch.ts'],
-  ['raft.ts', 'describe.ts'],
+  ['raft.ts'],
 ]
 
 /** The only files that may import `level`. */

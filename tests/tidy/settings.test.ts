@@ -2,10 +2,12 @@
  * The server reads every setting. A search for names cannot show that, since other objects have a `name` or a `maxConnections` too. So the
  * fields are renamed in a copy, and the compiler says who misses them.
  */
+
 import { cp, readFile, symlink, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { buildConfig } from '../../src/server/config/build.ts'
+import { OPTIONS } from '../../src/server/config/options.ts'
 import { scratchDir, startChild } from '../support/scratch.ts'
 import { ROOT } from './sources.ts'
 
@@ -20,7 +22,13 @@ test('every setting is read outside the code that loads it', async () => {
   await symlink(join(ROOT, 'node_modules'), join(copy, 'node_modules'))
   const file = join(copy, 'src/server/config/config.ts')
   const rename = (fields: string) => fields.replace(/^ {2}readonly /gm, '$&renamed_')
-  await writeFile(file, (await readFile(file, 'utf8')).replace(/interface (Tls)?Config \{.*?^\}/gms, rename))
+  const renamed = (await readFile(file, 'utf8'))
+    .replace(/interface TlsConfig \{.*?^\}/ms, rename)
+    .replace(
+      /type Config = (.*)/,
+      (_, type) => `type Config = { [Key in keyof (${type}) as \`renamed_\${Key}\`]: (${type})[Key] }`,
+    )
+  await writeFile(file, renamed)
   const compiler = startChild(join(ROOT, 'node_modules/.bin/tsc'), ['-p', '.', '--pretty', 'false'], { cwd: copy })
   await compiler.exited
 
@@ -30,5 +38,9 @@ test('every setting is read outside the code that loads it', async () => {
       (name) => !errors.some((line) => line.includes(`'${name}' does not exist on type '${type}'`)),
     )
   const config = buildConfig(new Map())
-  expect([...unread('Config', config), ...unread('TlsConfig', config.peerTls)], 'use it, or remove it').toEqual([])
+  const outsideTls = Object.entries(config).filter(([key]) => !OPTIONS[key]?.group.endsWith('TLS'))
+  expect(
+    [...unread('Config', Object.fromEntries(outsideTls)), ...unread('TlsConfig', config.peerTls)],
+    'use it, or remove it',
+  ).toEqual([])
 })

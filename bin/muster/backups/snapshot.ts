@@ -25,7 +25,7 @@ import { noteFounded, rootTokenOf } from '../../../src/server/config/member-fold
 import { OPTIONS } from '../../../src/server/config/options.ts'
 import { type RestoredAccess, restoredAccess } from '../../../src/server/recovery/restored-access.ts'
 import { keyPath, wholeNumber } from '../cli/connection.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { ending, say } from '../cli/exit.ts'
 import { print, printLine, printNames } from '../cli/output.ts'
 import { group } from '../cli/progress.ts'
 import { addSave } from './snapshot-save.ts'
@@ -91,16 +91,6 @@ export function addSnapshot(program: Command): void {
   restoring
     .addHelpText('after', RESTORE_HELP)
     .action((file: string, flags: RestoreFlags) => ending(() => restoreMember(file, flags)))
-}
-
-async function ending(work: () => Promise<void>): Promise<void> {
-  try {
-    await work()
-  } catch (error) {
-    if (!(error instanceof Error)) throw error
-    say(failureText(error))
-    process.exitCode = 1
-  }
 }
 
 async function status(file: string, json: boolean): Promise<void> {

@@ -75,3 +75,14 @@ export function fail(display: ProgressDisplay, error: unknown, signal: AbortSign
   else if (!(error instanceof RangeError)) display.say(advice)
   return EXIT.failed
 }
+
+/** Runs a command. A failure is printed, and gives the exit status 1. */
+export async function ending(work: () => Promise<void>): Promise<void> {
+  try {
+    await work()
+  } catch (error) {
+    if (!(error instanceof Error)) throw error
+    say(failureText(error))
+    process.exitCode = 1
+  }
+}

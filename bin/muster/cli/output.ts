@@ -24,3 +24,11 @@ export function printNames(names: readonly string[]): void {
 export function printLine(...lines: readonly string[]): void {
   for (const line of lines) print(printable(line))
 }
+
+/** A table as text, with its columns aligned. */
+export function columns(table: readonly (readonly string[])[]): string {
+  const rows = table.map((cells) => cells.map(printable))
+  const widths = rows[0]?.map((_, at) => rows.reduce((most, cells) => Math.max(most, cells[at]?.length ?? 0), 0))
+  const lines = rows.map((cells) => cells.map((cell, at) => cell.padEnd(widths?.[at] ?? 0)).join('  '))
+  return lines.map((line) => `${line.trimEnd()}\n`).join('')
+}

@@ -1,12 +1,14 @@
 /**
  * Asks for a password: on a terminal without showing it, else the next line of standard input.
  *
- * Owns: the prompt, what the keys do, standard input while it is read, signals meanwhile. Leaves to others: what the password is for.
+ * Owns: the prompt, standard input while it is read, signals meanwhile. Leaves to others: what the password is for.
  */
+
 import { Buffer } from 'node:buffer'
 import { readSync } from 'node:fs'
 import { constants } from 'node:os'
 import process from 'node:process'
+import { createInterface } from 'node:readline'
 import { setTimeout as wait } from 'node:timers/promises'
 
 /** Bytes that are taken; more is no password but a mistake. */
@@ -14,13 +16,11 @@ const BYTES_MAX = 64 * 1024
 /** How often a pipe that is empty is looked at again. Milliseconds. */
 const LOOK_MS = 10
 
-/** Bytes that end a line, and keys of a terminal. */
 const LINE_END = 0x0a
-const RETURN = 0x0d
-const CTRL_C = 0x03
-const CTRL_D = 0x04
-
 const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
+
+/** Lines that came together with an earlier one, for the next prompt. */
+const pasted: string[] = []
 
 /**
  * The password without blanks around it; empty when input ends. What follows on standard input stays there. Ctrl-C and signals end the
@@ -42,8 +42,8 @@ export async function askPassword(prompt: string, shown: NodeJS.WriteStream): Pr
   if (isTerminal) stdin.setRawMode(true)
   shown.write(prompt)
   try {
-    const line = isTerminal ? await typedLine(() => end('SIGINT')) : await pipedLine()
-    return line.toString('utf8').trim()
+    const line = isTerminal ? await typedLine(() => end('SIGINT')) : String(await pipedLine())
+    return line.trim()
   } finally {
     restore()
     for (const signal of ENDING) process.off(signal, end)
@@ -62,7 +62,7 @@ async function pipedLine(): Promise<Buffer> {
     try {
       if (readSync(0, byte) === 0 || byte[0] === LINE_END) return Buffer.from(line)
       line.push(byte[0] as number)
-      if (line.length > BYTES_MAX) throw tooLong()
+      if (line.length > BYTES_MAX) throw new Error('a password is no longer than 64 KiB')
     } catch (error) {
       if (!(error instanceof Error && 'code' in error)) throw error
       // Closed, or nothing that can be read: the same as empty.
@@ -73,40 +73,16 @@ async function pipedLine(): Promise<Buffer> {
 }
 
 /** @param interrupt Ctrl-C: the terminal sends no signal while its keys come one by one. */
-function typedLine(interrupt: () => void): Promise<Buffer> {
-  const { stdin } = process
-  return new Promise((done, failed) => {
-    let line = Buffer.alloc(0)
-    const finish = (): void => {
-      stdin.off('data', take).off('end', finish).off('error', failed)
-      stdin.pause()
-      done(line)
-    }
-    const take = (piece: Buffer): void => {
-      const end = piece.findIndex((byte) => byte === LINE_END || byte === RETURN || byte === CTRL_D)
-      const typed = end < 0 ? piece : piece.subarray(0, end)
-      if (typed.includes(CTRL_C)) return interrupt()
-      line = edited(line, typed)
-      if (line.length > BYTES_MAX) return failed(tooLong())
-      if (end < 0) return
-      finish()
-      if (end + 1 < piece.length) stdin.unshift(piece.subarray(end + 1))
-    }
-    // It rests since the question before, if there was one.
-    stdin.on('data', take).on('end', finish).on('error', failed).resume()
-  })
-}
-
-function tooLong(): Error {
-  return new Error('a password is no longer than 64 KiB')
-}
-
-/** The line after further keys: a backspace takes the last character away, all of its bytes. */
-function edited(line: Buffer, typed: Buffer): Buffer<ArrayBuffer> {
-  let text = line.toString('utf8')
-  for (const key of typed.toString('utf8')) {
-    if (key === '\b' || key === '\x7f') text = [...text].slice(0, -1).join('')
-    else text += key
+async function typedLine(interrupt: () => void): Promise<string> {
+  if (pasted.length === 0) {
+    // Without an output nothing is echoed.
+    using lines = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
+    await new Promise((done) =>
+      lines
+        .on('line', (line) => done(pasted.push(line)))
+        .on('close', done)
+        .on('SIGINT', interrupt),
+    )
   }
-  return Buffer.from(text)
+  return pasted.shift() ?? ''
 }

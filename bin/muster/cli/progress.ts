@@ -147,5 +147,5 @@ export class ProgressDisplay implements Report {
 
 /** 1,234,567. */
 export function group(count: number): string {
-  return String(count).replace(/\B(?=(\d{3})+$)/g, ',')
+  return count.toLocaleString('en')
 }

@@ -3,7 +3,9 @@
  *
  * Owns: what v3's commands and flags are called here, and what counts as a near miss. Leaves to others: printing (dispatch).
  */
+
 import type { Command } from 'commander'
+import editDistance from 'damerau-levenshtein'
 import type { BadFlag } from './arguments.ts'
 import { durationMs } from './go-values.ts'
 
@@ -122,24 +124,7 @@ function nearest(text: string, names: readonly string[]): readonly string[] {
   const typed = text.toLowerCase()
   const allowed = typed.length > 4 ? 2 : 1
   const candidates = names.filter((name) => Math.abs(name.length - typed.length) <= allowed)
-  const least = Math.min(allowed, ...candidates.map((name) => distance(typed, name)))
-  const near = candidates.filter((name) => distance(typed, name) === least)
+  const least = Math.min(allowed, ...candidates.map((name) => editDistance(typed, name).steps))
+  const near = candidates.filter((name) => editDistance(typed, name).steps === least)
   return near.length > 0 || typed.length < 2 ? near : names.filter((name) => name.startsWith(typed))
-}
-
-/** How many letters must be added, dropped, replaced or swapped with their neighbour to turn one text into the other. */
-function distance(one: string, other: string): number {
-  const rows = [Array.from({ length: other.length + 1 }, (_, column) => column)]
-  const at = (row: number, column: number): number => rows[row]?.[column] ?? Number.POSITIVE_INFINITY
-  for (let row = 1; row <= one.length; row += 1) {
-    const cells = [row]
-    rows.push(cells)
-    for (let column = 1; column <= other.length; column += 1) {
-      const replaced = at(row - 1, column - 1) + (one[row - 1] === other[column - 1] ? 0 : 1)
-      const isSwap = one[row - 1] === other[column - 2] && one[row - 2] === other[column - 1]
-      const swapped = isSwap ? at(row - 2, column - 2) + 1 : replaced
-      cells.push(Math.min(replaced, swapped, at(row - 1, column) + 1, at(row, column - 1) + 1))
-    }
-  }
-  return at(one.length, other.length)
 }

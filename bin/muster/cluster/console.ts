@@ -18,7 +18,7 @@ import { packageFolder } from '../../../src/platform/package-version.ts'
 import type { ConsoleCluster } from '../../../src/server/console-proxy/console-server.ts'
 import { type ConnectionFlags, tlsOf } from '../cli/connection.ts'
 import { endpointsIn, listOf, serversOf } from '../cli/endpoints.ts'
-import { failureText, say } from '../cli/exit.ts'
+import { ending, failureText, say } from '../cli/exit.ts'
 import { print } from '../cli/output.ts'
 
 interface ConsoleFlags extends ConnectionFlags {
@@ -59,14 +59,10 @@ export function addConsole(program: Command): void {
     .addHelpText('after', HELP)
     .action(async (_options: object, self: Command) => {
       const flags = self.optsWithGlobals<ConsoleFlags>()
-      try {
-        const isServed = flags.listen !== undefined || flags.cluster !== undefined
+      const isServed = flags.listen !== undefined || flags.cluster !== undefined
+      await ending(async () => {
         process.exitCode = isServed ? await serve(flags) : await openMember(flags)
-      } catch (error) {
-        if (!(error instanceof Error)) throw error
-        say(failureText(error))
-        process.exitCode = 1
-      }
+      })
     })
 }
 

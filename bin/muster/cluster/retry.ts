@@ -3,8 +3,9 @@
  *
  * Owns: the option, how often, what is said meanwhile, giving up. Leaves to others: what "not yet" means (the servers, members).
  */
+
 import type { Command } from 'commander'
-import { pause } from '../../../src/platform/backoff.ts'
+import pRetry, { type RetryContext } from 'p-retry'
 import { say } from '../cli/exit.ts'
 import { timeMs } from '../cli/go-values.ts'
 import { AskFailed } from '../etcdctl/failures.ts'
@@ -31,22 +32,19 @@ export function withWait(command: Command): Command {
 }
 
 /** The result of `work`, which is done again as long as it throws `NotYet` and time is left. Standard error says what it waits for. */
-export async function retrying<T>({ wait = 0 }: WaitFlags, work: () => Promise<T>): Promise<T> {
-  const endMs = performance.now() + wait
-  let said = ''
-  for (;;) {
-    try {
-      return await work()
-    } catch (error) {
-      if (!(error instanceof NotYet)) throw error
-      if (wait === 0)
-        throw new AskFailed(`${error.message}\nmuster: with --wait 2m this command waits for that by itself`)
-      if (performance.now() >= endMs) throw new AskFailed(`gave up waiting: ${error.message}`)
-      // A reason that differs by its seconds only is the same.
-      const reason = error.message.replaceAll(/\d+ s\b/g, '')
-      if (reason !== said) say(`waiting: ${error.message}`)
-      said = reason
-    }
-    await pause(Math.max(0, Math.min(PAUSE_MS, endMs - performance.now())))
+export function retrying<T>({ wait = 0 }: WaitFlags, work: () => Promise<T>): Promise<T> {
+  let printed = ''
+  const onFailedAttempt = ({ error }: RetryContext): void => {
+    if (!(error instanceof NotYet)) throw error
+    if (wait === 0)
+      throw new AskFailed(`${error.message}\nmuster: with --wait 2m this command waits for that by itself`)
+    // A reason that differs by its seconds only is the same.
+    const reason = error.message.replaceAll(/\d+ s\b/g, '')
+    if (reason !== printed) say(`waiting: ${error.message}`)
+    printed = reason
   }
+  const pace = { retries: Number.POSITIVE_INFINITY, factor: 1, minTimeout: PAUSE_MS, maxRetryTime: wait }
+  return pRetry(() => work(), { ...pace, onFailedAttempt }).catch((error: unknown) => {
+    throw error instanceof NotYet ? new AskFailed(`gave up waiting: ${error.message}`) : error
+  })
 }

@@ -1,5 +1,5 @@
 /** The table of clients below that of `muster status`. */
-import { columns } from '../services/instance-text.ts'
+import { columns } from '../cli/output.ts'
 import type { ClusterReport } from './status-report.ts'
 
 const HEADS = ['MEMBER', 'CLIENT', 'USER', 'REQUESTS/S', 'REFUSED', 'LIMIT']

@@ -11,7 +11,7 @@ import { begin, type Decision, failureIn, retried, together } from '../../../src
 import type { Lane, State, Version } from '../../../src/rollout/records.ts'
 import { progressText, type RolloutStatus, shortId, statusesOf, statusOf } from '../../../src/rollout/status.ts'
 import { EXIT, say } from '../cli/exit.ts'
-import { columns } from '../services/instance-text.ts'
+import { columns } from '../cli/output.ts'
 import { groupName } from './group-name.ts'
 import { print, ROLLOUT_FAILED, timeText, withClient } from './run.ts'
 

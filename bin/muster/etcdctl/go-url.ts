@@ -3,7 +3,9 @@
  *
  * Owns: which characters are escaped where. A value may be any bytes.
  */
+
 import { Buffer } from 'node:buffer'
+import { posix } from 'node:path'
 
 /** Names and values; undefined ones are left out. */
 export type Pairs = Readonly<Record<string, string | Buffer | number | boolean | undefined>>
@@ -39,12 +41,7 @@ export function encodePairs(pairs: Pairs): string {
 
 /** A path without `.`, `..` and empty names, as Go's `path.Clean` of what begins with a slash. */
 export function cleanPath(path: string): string {
-  const names: string[] = []
-  for (const name of path.split('/')) {
-    if (name === '..') names.pop()
-    else if (name !== '' && name !== '.') names.push(name)
-  }
-  return `/${names.join('/')}`
+  return posix.resolve('/', path)
 }
 
 function joined(prefix: string, path: string): string {

@@ -1,13 +1,14 @@
 /** `admin/cluster.yaml`: the cluster as its administrator wants it. Commands that edit it keep its comments. */
-import { readYaml, readYamlToEdit, type YamlOptions } from '../../../src/platform/yaml-text.ts'
+import * as v from 'valibot'
+import { parseWith } from '../../../src/platform/schema.ts'
+import { readYaml, readYamlToEdit } from '../../../src/platform/yaml-text.ts'
 import { parseEndpoint } from '../../../src/server/config/urls.ts'
+import { AS_TEXT, converted, fields, named, readTextYaml } from '../cli/yaml-schema.ts'
 import { CLIENT_PORT, hostOf, type Options, type Seat, withSeat } from './seats.ts'
 
 export const DESCRIPTION_FILE = 'cluster.yaml'
 export const DAYS_MAX = 3650
 const DAYS_DEFAULT = 365
-/** Scalars stay text: a member may be called 1 or no. */
-const AS_TEXT: YamlOptions = { schema: 'failsafe', customTags: ['null'], merge: true }
 /** Clients trust the first, which signs only servers. Members trust the second, so nothing that a client has opens a peer port. */
 export const CA_NAMES = ['ca', 'peer-ca'] as const
 export type CaName = (typeof CA_NAMES)[number]
@@ -49,8 +50,54 @@ peer-ca: { cert: peer-ca.pem, key: peer-ca-key.pem }
 options: {}
 `
 
-const FIELDS = ['members', 'names', 'endpoints', 'certificate-days', ...CA_NAMES, 'plain', 'options']
-const MEMBER_FIELDS = ['host', 'client-port', 'peer-port', 'peer-host', 'listen', 'names', 'options']
+const TEXT = v.string('expected a single value')
+const HOST = v.pipe(
+  TEXT,
+  converted((text: string) => hostOf(text)),
+)
+const PORT = v.optional(v.pipe(TEXT, v.transform(Number)))
+
+/** One value counts as a list. Undefined: it is empty. */
+function listOf(item: v.GenericSchema<string>) {
+  return v.pipe(
+    v.optional(v.unknown(), []),
+    v.transform((value) => [value].flat()),
+    v.array(item),
+    v.transform((items) => (items.length === 0 ? undefined : items)),
+  )
+}
+
+const OPTIONS = v.pipe(
+  named(listOf(TEXT)),
+  v.transform(
+    (options): Options => Object.fromEntries([...options].map(([flag, values = []]) => [flag, values.join()])),
+  ),
+)
+const MEMBER = fields({
+  host: HOST,
+  'client-port': PORT,
+  'peer-port': PORT,
+  'peer-host': v.optional(HOST),
+  listen: listOf(
+    v.pipe(
+      TEXT,
+      converted((text: string) => hostOf(text, true)),
+    ),
+  ),
+  names: listOf(HOST),
+  options: OPTIONS,
+})
+const CA = fields({ cert: v.exactOptional(TEXT), key: v.exactOptional(TEXT) })
+const DESCRIPTION = fields({
+  members: named(MEMBER),
+  names: listOf(HOST),
+  endpoints: listOf(v.pipe(TEXT, converted(endpointOf))),
+  'certificate-days': v.pipe(v.optional(TEXT, `${DAYS_DEFAULT}`), converted(daysOf)),
+  ca: CA,
+  'peer-ca': CA,
+  plain: v.optional(v.picklist(['true', 'false'], 'expected true or false')),
+  options: OPTIONS,
+})
 
 export function defaultFiles(name: string): CaFiles {
   return { cert: `${name}.pem`, key: `${name}-key.pem` }
@@ -82,24 +129,29 @@ export function documentOf(text: string): ReturnType<typeof readYaml> {
   return readYaml(text, AS_TEXT)
 }
 
-/** @throws RangeError that names the field. */
+/** Throws an error that names the field. */
 export function parseDescription(text: string): Description {
-  const field = fieldsOf(documentOf(text).toJS({ mapAsMap: true }), FIELDS)
-  const seats = field('members', seatsOf) ?? []
-  if (seats.length === 0) throw new RangeError('members: expected at least one')
-  const filesOf = (name: CaName): CaFiles => {
-    const [inner, { cert, key }] = [field(name, (value) => fieldsOf(value, ['cert', 'key'])), defaultFiles(name)]
-    return { cert: inner?.('cert', textOf) ?? cert, key: inner?.('key', textOf) ?? key }
+  const given = parseWith(DESCRIPTION, readTextYaml(text))
+  if (given.members.size === 0) throw new RangeError('members: expected at least one')
+  let seats: readonly Seat[] = []
+  for (const [name, member] of given.members) {
+    const {
+      'client-port': clientPort = CLIENT_PORT,
+      'peer-port': peerPort = clientPort + 1,
+      'peer-host': peerHost,
+      ...rest
+    } = member
+    seats = within(`members: ${name}`, () => withSeat(seats, { name, clientPort, peerPort, peerHost, ...rest }))
   }
   return {
     seats,
-    names: field('names', hostsOf) ?? [],
-    endpoints: field('endpoints', (value) => listOf(value)?.map(endpointOf)),
-    days: field('certificate-days', daysOf) ?? DAYS_DEFAULT,
-    ca: filesOf('ca'),
-    'peer-ca': filesOf('peer-ca'),
-    isPlain: field('plain', switchOf) ?? false,
-    options: field('options', optionsOf) ?? {},
+    names: given.names ?? [],
+    endpoints: given.endpoints,
+    days: given['certificate-days'],
+    ca: { ...defaultFiles('ca'), ...given.ca },
+    'peer-ca': { ...defaultFiles('peer-ca'), ...given['peer-ca'] },
+    isPlain: given.plain === 'true',
+    options: given.options,
   }
 }
 
@@ -112,76 +164,14 @@ export function within<T>(place: string, read: () => T): T {
   }
 }
 
-function seatsOf(value: unknown): readonly Seat[] {
-  let seats: readonly Seat[] = []
-  for (const [name, entry] of mapOf(value)) seats = within(name, () => withSeat(seats, seatOf(name, entry)))
-  return seats
-}
-
-function seatOf(name: string, entry: unknown): Seat {
-  const field = fieldsOf(entry, MEMBER_FIELDS)
-  const [host, peerHost] = ['host', 'peer-host'].map((key) => field(key, (value) => hostOf(textOf(value))))
-  if (host === undefined) throw new RangeError('host is missing')
-  const clientPort = field('client-port', Number) ?? CLIENT_PORT
-  return {
-    ...{ name, host, peerHost, clientPort, peerPort: field('peer-port', Number) ?? clientPort + 1 },
-    listen: field('listen', (value) => hostsOf(value, true)),
-    names: field('names', hostsOf),
-    options: field('options', optionsOf) ?? {},
-  }
-}
-
-/** @returns what reads one field. One that is missing or empty is undefined. */
-function fieldsOf(
-  value: unknown,
-  known: readonly string[],
-): <T>(name: string, read: (value: unknown) => T) => T | undefined {
-  const fields = mapOf(value)
-  const unknown = [...fields.keys()].find((name) => !known.includes(name))
-  if (unknown !== undefined)
-    throw new RangeError(`unknown field "${unknown.slice(0, 40)}"; expected ${known.join(', ')}`)
-  return (name, read) => ((fields.get(name) ?? null) === null ? undefined : within(name, () => read(fields.get(name))))
-}
-
-function mapOf(value: unknown): ReadonlyMap<string, unknown> {
-  if (value instanceof Map && [...value.keys()].every((key) => typeof key === 'string')) return value
-  throw new RangeError('expected names, each with a colon')
-}
-
-function textOf(value: unknown): string {
-  if (typeof value === 'string') return value
-  throw new RangeError('expected a single value')
-}
-
-/** One value counts as a list. Undefined: it is empty. */
-function listOf(value: unknown): readonly string[] | undefined {
-  const items = [value].flat().map(textOf)
-  return items.length === 0 ? undefined : items
-}
-
-function hostsOf(value: unknown, isToListen = false): readonly string[] | undefined {
-  return listOf(value)?.map((text) => hostOf(text, isToListen))
-}
-
 function endpointOf(text: string): string {
   const { href, protocol } = parseEndpoint(text)
   if (protocol === 'https') return href
   throw new RangeError('expected https URLs, since tokens are sent to them')
 }
 
-function daysOf(value: unknown): number {
+function daysOf(value: string): number {
   const days = Number(value)
   if (Number.isInteger(days) && days >= 1 && days <= DAYS_MAX) return days
   throw new RangeError(`expected a whole number from 1 to ${DAYS_MAX}`)
-}
-
-function switchOf(value: unknown): boolean {
-  if (value === 'true' || value === 'false') return value === 'true'
-  throw new RangeError('expected true or false')
-}
-
-function optionsOf(value: unknown): Options {
-  return Object.fromEntries(
-    [...mapOf(value)].map(([flag, given]) => [flag, within(flag, () => listOf(given)?.join() ?? '')]),
-  )
 }

@@ -6,9 +6,9 @@ import { EnvFollower } from '../../../src/agents/env/env-follower.ts'
 import { DocumentSource } from '../../../src/agents/render/document-source.ts'
 import { Follower } from '../../../src/agents/render/follower.ts'
 import { FetchedKeys, FollowedKeys } from '../../../src/agents/render/keys.ts'
-import type { RenderLog } from '../../../src/agents/render/template-job.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
 import { MusterClient } from '../../../src/client/client.ts'
+import type { Log } from '../../../src/platform/logger.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
 import { allowCachedOption, cacheOf, cacheOption } from '../cli/cache-flag.ts'
@@ -88,12 +88,7 @@ function begin(flags: EnvFlags, prefix: string, argv: readonly string[]): Promis
   return withLog({}, (log) => run(flags, [keyPath(prefix), ...(flags.prefix ?? [])], argv, log))
 }
 
-async function run(
-  flags: EnvFlags,
-  prefixes: readonly string[],
-  argv: readonly string[],
-  log: RenderLog,
-): Promise<number> {
+async function run(flags: EnvFlags, prefixes: readonly string[], argv: readonly string[], log: Log): Promise<number> {
   if (flags.group === undefined && flags.settle !== undefined) throw new Error('--settle needs --group')
   if (flags.group !== undefined && (flags.onetime === true || (flags.signal !== undefined && flags.restart !== true)))
     throw new Error('--group has to restart the program with each version: leave out --onetime and --signal')

@@ -11,9 +11,9 @@ import process from 'node:process'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { parseListen } from '../../../src/agents/ambassador/settings.ts'
 import type { Wait } from '../../../src/agents/render/duration.ts'
-import { reasonOf } from '../../../src/agents/render/errors.ts'
 import { type ConfdSettings, INTERVAL_S_MAX, readConfdSettings } from '../../../src/agents/render/settings-file.ts'
 import type { HostPort } from '../../../src/catalog/names.ts'
+import { messageOf } from '../../../src/platform/coded-error.ts'
 import type { CacheFlags } from '../cli/cache-flag.ts'
 import { allowCachedOption, cacheOption } from '../cli/cache-flag.ts'
 import type { ConnectionFlags } from '../cli/connection.ts'
@@ -143,7 +143,7 @@ function addressOf(text: string): HostPort {
   try {
     return parseListen(text)
   } catch (error) {
-    throw new InvalidArgumentError(reasonOf(error))
+    throw new InvalidArgumentError(messageOf(error))
   }
 }
 

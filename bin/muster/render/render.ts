@@ -16,11 +16,12 @@ import { GoodFiles } from '../../../src/agents/render/good-files.ts'
 import { SYSTEM_NAMES } from '../../../src/agents/render/names.ts'
 import { WAIT_DEFAULT } from '../../../src/agents/render/resource.ts'
 import { renderPages } from '../../../src/agents/render/status-pages.ts'
-import type { JobSettings, RenderLog } from '../../../src/agents/render/template-job.ts'
+import type { JobSettings } from '../../../src/agents/render/template-job.ts'
 import { serveStatus } from '../../../src/agents/status-server.ts'
 import { StoreHealth } from '../../../src/agents/store-health.ts'
 import type { Supervisor } from '../../../src/agents/supervisor/supervisor.ts'
 import { MusterClient } from '../../../src/client/client.ts'
+import type { Log } from '../../../src/platform/logger.ts'
 import { withArgumentRules } from '../cli/arguments.ts'
 import { cacheOf } from '../cli/cache-flag.ts'
 import { connectionOf } from '../cli/connection.ts'
@@ -72,7 +73,7 @@ async function run(
   flags: RenderFlags & GroupFlags,
   settings: RenderSettings,
   argv: readonly string[],
-  log: RenderLog,
+  log: Log,
 ): Promise<number> {
   for (const warning of settings.warnings) log.warn({}, warning)
   const supervisor = supervisorOf(flags, argv, log)
@@ -147,7 +148,7 @@ function workSettings(
   settings: RenderSettings,
   child: Supervisor | undefined,
   goodFiles: GoodFiles | undefined,
-  log: RenderLog,
+  log: Log,
 ): Omit<JobSettings, 'hasLogin'> {
   const tellChild = async (signal: NodeJS.Signals | undefined): Promise<boolean> => {
     // Before it is started it has nothing to be told: it will read the new file.

@@ -3,10 +3,12 @@
  *
  * Owns: the three forms. What stands in the store is never believed: nothing of it can end a quoted word or move a cursor.
  */
+
 import type { InstanceList } from '../../../src/catalog/discover.ts'
 import { formatAddress } from '../../../src/catalog/names.ts'
 import { reasonText, type ServiceInstance } from '../../../src/catalog/record.ts'
 import { printable } from '../../../src/platform/printable.ts'
+import { columns } from '../cli/output.ts'
 
 /** Names for `--output`. */
 export const INSTANCE_FORMS = ['table', 'json', 'env'] as const
@@ -47,13 +49,6 @@ function tableText({ instances }: InstanceList): string {
     return [id, formatAddress(instance), status, tags.join(','), ...(hasReasons ? [since, reasonText(instance)] : [])]
   })
   return columns([hasReasons ? [...HEADS, 'SINCE', 'REASON'] : HEADS, ...rows])
-}
-
-export function columns(table: readonly (readonly string[])[]): string {
-  const rows = table.map((cells) => cells.map(printable))
-  const widths = rows[0]?.map((_, at) => rows.reduce((most, cells) => Math.max(most, cells[at]?.length ?? 0), 0))
-  const lines = rows.map((cells) => cells.map((cell, at) => cell.padEnd(widths?.[at] ?? 0)).join('  '))
-  return lines.map((line) => `${line.trimEnd()}\n`).join('')
 }
 
 /**

@@ -1,10 +1,12 @@
 /** `muster service`: the user, the role and the tokens of a service, managed together. */
+
 import type { Command } from 'commander'
 import type { TokenJson } from '../../../src/api.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import { printable } from '../../../src/platform/printable.ts'
 import { EXIT } from '../cli/exit.ts'
+import { columns, write } from '../cli/output.ts'
 import { serviceUser } from '../config/group-name.ts'
 import { counted, print, withClient } from '../config/run.ts'
 import { examples } from '../etcdctl/command.ts'
@@ -70,10 +72,9 @@ async function servicesOf(client: ClusterClient): Promise<readonly Service[]> {
 
 async function show(client: ClusterClient, isJson = false): Promise<number> {
   const services = await servicesOf(client)
-  const rows = [{ name: 'SERVICE', user: 'USER', tokens: 'TOKENS' }, ...services]
-  const width = Math.max(...rows.map(({ name }) => name.length))
+  const rows = services.map(({ name, user, tokens }) => [name, user, `${tokens}`])
   if (isJson) print(services.map((service) => JSON.stringify(service)))
-  else print(rows.map(({ name, user, tokens }) => printable(`${name.padEnd(width)}  ${user.padEnd(width)}  ${tokens}`)))
+  else write(columns([['SERVICE', 'USER', 'TOKENS'], ...rows]))
   return EXIT.done
 }
 

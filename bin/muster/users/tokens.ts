@@ -20,6 +20,7 @@ import { commandLine } from '../../../src/platform/shell-words.ts'
 import { wholeSeconds } from '../cli/connection.ts'
 import { EXIT, say } from '../cli/exit.ts'
 import { collect } from '../cli/go-values.ts'
+import { columns, write } from '../cli/output.ts'
 import { print, timeText, withClient } from '../config/run.ts'
 import { ask, askForAccess } from './access-api.ts'
 
@@ -180,17 +181,16 @@ async function show(client: ClusterClient, user: string | undefined, isJson = fa
   const { tokens } = await ask<{ tokens: readonly TokenJson[] }>(client, 'GET', `tokens${query}`)
   if (isJson) print(tokens.map((token) => JSON.stringify(token)))
   else {
-    const width = tokens.reduce((most, token) => Math.max(most, token.user.length), 'USER'.length)
-    const line = (id: string, name: string, created: string, end: string, note = ''): string =>
-      printable([id.padEnd(16), name.padEnd(width), created.padEnd(23), end.padEnd(23), note].join('  ').trimEnd())
     const endOf = (time?: string): string =>
       time === undefined ? 'never' : Date.parse(time) <= Date.now() ? 'expired' : timeText(time)
-    print([
-      line('ID', 'USER', 'CREATED', 'EXPIRES', 'NOTE'),
-      ...tokens.map((token) =>
-        line(token.id, token.user, timeText(token.created), endOf(token.expiration), token.note),
-      ),
+    const rows = tokens.map(({ id, user, created, expiration, note = '' }) => [
+      id,
+      user,
+      timeText(created),
+      endOf(expiration),
+      note,
     ])
+    write(columns([['ID', 'USER', 'CREATED', 'EXPIRES', 'NOTE'], ...rows]))
     for (const { id, user, created, expiration = '' } of tokens) {
       if (isTokenExpiring({ fromMs: Date.parse(created), toMs: Date.parse(expiration) }, Date.now()))
         say(`the token ${id} of ${user} expires soon: add another, and then revoke this one`)

@@ -3,6 +3,7 @@
  *
  * Owns: the questions and what is told meanwhile. Leaves to others: whether a change may be made, which the members decide.
  */
+
 import { type Signal, useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import {
@@ -15,7 +16,7 @@ import {
 } from '../../api/cluster.ts'
 import { ApiError } from '../../api/http.ts'
 import { failureOf } from '../../api/messages.ts'
-import { Dialog } from '../../parts/dialog.tsx'
+import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { cluster } from '../../state.ts'
 import { startCommand } from './command.ts'
@@ -184,14 +185,7 @@ function Add({ report, onClose }: ChangeProps) {
           <input name="url" type="url" required pattern="https?://.+" placeholder="http://10.0.0.4:2380" />
         </label>
         {typeof step.value === 'object' && <Notice kind="bad">{step.value.refused}</Notice>}
-        <div class="buttons">
-          <button type="button" onClick={onClose}>
-            Cancel
-          </button>
-          <button type="submit" class="main" disabled={step.value === 'making'}>
-            {step.value === 'making' ? 'Adding…' : 'Add'}
-          </button>
-        </div>
+        <DialogButtons disabled={step.value === 'making'}>{step.value === 'making' ? 'Adding…' : 'Add'}</DialogButtons>
       </form>
     </Dialog>
   )

@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals'
 import { useLayoutEffect, useRef } from 'preact/hooks'
 import { putKey } from '../../api/keys.ts'
 import { failureOf } from '../../api/messages.ts'
-import { Dialog } from '../../parts/dialog.tsx'
+import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { SAVES } from '../../shortcuts.ts'
 import { hrefOf } from '../../state.ts'
@@ -81,14 +81,7 @@ export function CreateDialog({ session, directory, onClose }: CreateProps) {
         )}
         <LifeFields />
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        <div class="buttons">
-          <button type="button" onClick={onClose}>
-            Cancel
-          </button>
-          <button type="submit" class="main" {...SAVES}>
-            Create
-          </button>
-        </div>
+        <DialogButtons {...SAVES}>Create</DialogButtons>
       </form>
     </Dialog>
   )

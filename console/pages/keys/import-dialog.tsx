@@ -1,7 +1,8 @@
 /** Reading keys from a file into the open directory. */
+
 import { useSignal } from '@preact/signals'
 import { failureOf, messageOf } from '../../api/messages.ts'
-import { Dialog } from '../../parts/dialog.tsx'
+import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import type { KeysSession } from './session.ts'
 import { plural } from './subtree.ts'
@@ -61,14 +62,9 @@ export function ImportDialog({ session, directory, onClose }: ImportProps) {
           Replace values that differ
         </label>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        <div class="buttons">
-          <button type="button" onClick={onClose}>
-            Cancel
-          </button>
-          <button type="submit" class="main" disabled={lines.value.length === 0 || isBusy.value}>
-            {lines.value.length === 0 ? 'Import' : `Import ${plural(lines.value.length, 'key', 'keys')}`}
-          </button>
-        </div>
+        <DialogButtons disabled={lines.value.length === 0 || isBusy.value}>
+          {lines.value.length === 0 ? 'Import' : `Import ${plural(lines.value.length, 'key', 'keys')}`}
+        </DialogButtons>
       </form>
     </Dialog>
   )

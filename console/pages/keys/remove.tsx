@@ -4,7 +4,7 @@ import { useSignal } from '@preact/signals'
 import { useEffect } from 'preact/hooks'
 import { deleteKey, type Node } from '../../api/keys.ts'
 import { failureOf, messageOf } from '../../api/messages.ts'
-import { Dialog } from '../../parts/dialog.tsx'
+import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { hrefOf } from '../../state.ts'
@@ -57,7 +57,7 @@ function RemoveKey({ session, node, onClose }: RemoveProps) {
             </Masked>
           </>
         )}
-        <Buttons onClose={onClose} isDisabled={false} />
+        <DialogButtons class="danger">Delete</DialogButtons>
       </form>
     </Dialog>
   )
@@ -122,22 +122,11 @@ function RemoveDirectory({ session, node, onClose }: RemoveProps) {
           />
         </label>
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        <Buttons onClose={onClose} isDisabled={!isTyped || subtree.value === undefined} />
+        <DialogButtons class="danger" disabled={!isTyped || subtree.value === undefined}>
+          Delete
+        </DialogButtons>
       </form>
     </Dialog>
-  )
-}
-
-function Buttons({ onClose, isDisabled }: { readonly onClose: () => void; readonly isDisabled: boolean }) {
-  return (
-    <div class="buttons">
-      <button type="button" onClick={onClose}>
-        Cancel
-      </button>
-      <button type="submit" class="danger" disabled={isDisabled}>
-        Delete
-      </button>
-    </div>
   )
 }
 

@@ -6,7 +6,7 @@ import { isShapeKey } from '../../../src/document/shape.ts'
 import { type Planned, planRevert, revert } from '../../api/changes.ts'
 import { ApiError, type Cluster } from '../../api/http.ts'
 import { Code, failureOf } from '../../api/messages.ts'
-import { Dialog } from '../../parts/dialog.tsx'
+import { Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Masked } from '../../parts/masked.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { Difference } from './differences.tsx'
@@ -58,14 +58,9 @@ export function RevertDialog({ cluster, index, onClose }: RevertProps) {
       </ul>
       {changes.length > SHOWN_MAX && <p>And {(changes.length - SHOWN_MAX).toLocaleString('en')} more.</p>}
       {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-      <div class="buttons">
-        <button type="button" onClick={onClose}>
-          Cancel
-        </button>
-        <button type="button" class="main" onClick={act} disabled={changes.length === 0 || isBusy.value}>
-          Revert
-        </button>
-      </div>
+      <DialogButtons type="button" onClick={act} disabled={changes.length === 0 || isBusy.value}>
+        Revert
+      </DialogButtons>
     </Dialog>
   )
 }

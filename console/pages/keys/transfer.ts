@@ -4,6 +4,7 @@
  * Owns: the form of that file, which people can read and write: names below the directory and their values. A key that expires is
  * `{ "value": …, "ttl": … }`, an empty directory a name with a slash at its end and `null`.
  */
+import { isRecord } from '../../../src/platform/schema.ts'
 import { type Change, transact } from '../../api/changes.ts'
 import type { Cluster } from '../../api/http.ts'
 import { type Node, putKey } from '../../api/keys.ts'
@@ -125,8 +126,4 @@ async function makeDirectory(cluster: Cluster, key: string): Promise<boolean> {
     if (codeOf(error) === Code.exists) return false
     throw error
   }
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

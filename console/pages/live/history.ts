@@ -3,6 +3,7 @@
  *
  * Owns: that question, and asking until somebody answers. Leaves to others: the events themselves (`follow`).
  */
+import { pause as pauseQuietly } from '../../../src/platform/backoff.ts'
 import { ApiError, type Cluster } from '../../api/http.ts'
 import { openEvents } from '../../api/keys.ts'
 
@@ -63,18 +64,9 @@ export function refusalOf(path: string, { status, message }: ApiError): string {
 }
 
 /** Rejects with the signal's reason when that comes first. */
-export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((done, failed) => {
-    const stop = (): void => {
-      clearTimeout(timer)
-      failed(signal.reason)
-    }
-    const timer = setTimeout(() => {
-      signal.removeEventListener('abort', stop)
-      done()
-    }, ms)
-    signal.addEventListener('abort', stop, { once: true })
-  })
+export async function pause(ms: number, signal: AbortSignal): Promise<void> {
+  await pauseQuietly(ms, signal)
+  signal.throwIfAborted()
 }
 
 /**

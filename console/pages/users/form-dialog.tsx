@@ -3,7 +3,7 @@
 import { useSignal } from '@preact/signals'
 import type { ComponentChildren } from 'preact'
 import { failureOf } from '../../api/messages.ts'
-import { Dialog } from '../../parts/dialog.tsx'
+import { closeDialog, Dialog, DialogButtons } from '../../parts/dialog.tsx'
 import { Notice } from '../../parts/notice.tsx'
 import { SAVES } from '../../shortcuts.ts'
 
@@ -30,7 +30,7 @@ export function FormDialog({ title, action, isDanger = false, submit, onClose, c
     problem.value = ''
     try {
       await submit(new FormData(form))
-      close(form)
+      closeDialog(form)
     } catch (error) {
       problem.value = failureOf(error)
     } finally {
@@ -42,27 +42,16 @@ export function FormDialog({ title, action, isDanger = false, submit, onClose, c
       <form class="people-form" onSubmit={send}>
         {children}
         {problem.value !== '' && <Notice kind="bad">{problem.value}</Notice>}
-        <div class="buttons">
-          <button type="button" onClick={({ currentTarget }) => close(currentTarget)}>
-            Cancel
-          </button>
-          <button
-            type="submit"
-            class={isDanger ? 'danger' : 'main'}
-            disabled={isBusy.value}
-            {...(action === 'Save' || action === 'Create' ? SAVES : {})}
-          >
-            {action}
-          </button>
-        </div>
+        <DialogButtons
+          class={isDanger ? 'danger' : 'main'}
+          disabled={isBusy.value}
+          {...(action === 'Save' || action === 'Create' ? SAVES : {})}
+        >
+          {action}
+        </DialogButtons>
       </form>
     </Dialog>
   )
-}
-
-/** By the browser, which then gives the focus back to where it was. */
-function close(within: Element): void {
-  within.closest('dialog')?.close()
 }
 
 export interface NewPasswordProps {

@@ -5,6 +5,7 @@
  */
 
 import { decodeShape, isShapeKey } from '../../document/shape.ts'
+import { isRecord } from '../../platform/schema.ts'
 import { Entries, type Entry } from './entries.ts'
 import { LineError } from './errors.ts'
 
@@ -107,8 +108,4 @@ function consoleEntry(name: string, given: unknown): Entry | undefined {
   const { value, ttl, ...others } = isRecord(given) ? given : ({} as Fields)
   const isExpiring = typeof value === 'string' && Number.isSafeInteger(ttl) && Object.keys(others).length === 0
   return isExpiring ? { value, ttl: Math.max(1, ttl as number) } : undefined
-}
-
-export function isRecord(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

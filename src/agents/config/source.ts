@@ -3,14 +3,16 @@
  *
  * Owns: which format it is, that a document saved on Windows gives the same keys, that a file which becomes a value keeps its bytes, and where the keys of a dump go.
  */
+
 import { isUtf8 } from 'node:buffer'
 import { readdirSync, statSync } from 'node:fs'
 import { basename, extname, join } from 'node:path'
 import { collection, type DocumentNode, scalar } from '../../document/node.ts'
 import type { TypedFormat } from '../../document/scalars.ts'
+import { isRecord } from '../../platform/schema.ts'
 import { readBytes, readTextFile, TextError } from '../../platform/text-file.ts'
 import { Budget, countOf, TOKENS_MAX, tooMany } from './bounds.ts'
-import { type Dump, isFromConsole, isRecord, mayBeFromConsole, readConsoleExport, readDump } from './dumps.ts'
+import { type Dump, isFromConsole, mayBeFromConsole, readConsoleExport, readDump } from './dumps.ts'
 import { Entries, type Entry } from './entries.ts'
 import { readEnv } from './env.ts'
 import { ConfigError, LineError } from './errors.ts'

@@ -2,14 +2,15 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { pause } from '../../platform/backoff.ts'
+import { messageOf } from '../../platform/coded-error.ts'
+import type { Log } from '../../platform/logger.ts'
 import { Debounce } from '../render/debounce.ts'
 import type { Wait } from '../render/duration.ts'
-import { RenderError, reasonOf } from '../render/errors.ts'
+import { RenderError } from '../render/errors.ts'
 import type { Snapshot } from '../render/feed.ts'
 import type { Follower } from '../render/follower.ts'
 import type { Keys, KeysUser } from '../render/keys.ts'
 import { LastGood } from '../render/last-good.ts'
-import type { RenderLog } from '../render/template-job.ts'
 import type { StateCache } from '../state-cache.ts'
 import { type Environment, environmentOf, mergeEnvironments } from './environment.ts'
 
@@ -26,7 +27,7 @@ export interface EnvFollowerOptions {
   readonly splayMs: number
   /** Gets the first variables too. If it throws, the program still has the old ones. */
   readonly onChange: (variables: Environment, index: number) => Promise<void>
-  readonly log: RenderLog
+  readonly log: Log
   readonly cache?: StateCache | undefined
 }
 
@@ -98,7 +99,7 @@ export class EnvFollower implements KeysUser {
         if (snapshots !== undefined && !over.aborted) this.lastGood.keep(READER, prefixes, snapshots, TRIAL_MS)
         this.#problem = undefined
       } catch (error) {
-        const problem = reasonOf(error)
+        const problem = messageOf(error)
         const standing =
           this.#present === undefined ? 'the command is not started yet' : 'the command keeps its environment'
         if (problem !== this.#problem) log.error({}, `${standing}: ${problem}`)

@@ -75,12 +75,11 @@ export class Agent {
   constructor({ store, settings, log, follow, shutdownMs, looksFirst = false, takesOver = false }: AgentOptions) {
     const storeGate = new Semaphore(STORE_REQUESTS_MAX, STORE_REQUESTS_AT_FIRST)
     const checkGate = new Semaphore(CHECKS_MAX)
-    const isAnnounced = (key: string): boolean => this.#wanted.has(key)
     const outages = new OutageLog(log)
     const drains = follow && new DrainWatch(follow, store, settings.refreshMs)
     const heartbeat = new Heartbeat(store, settings.refreshMs)
     const shared = { store, settings, log, heartbeat, storeGate, checkGate, outages, drains }
-    this.#around = { ...shared, looksFirst, takesOver, isAnnounced, onStatus: () => this.onStatus() }
+    this.#around = { ...shared, looksFirst, takesOver, onStatus: () => this.onStatus() }
     this.#shutdownMs = shutdownMs
   }
 

@@ -27,6 +27,4 @@ export interface AgentContext {
   readonly looksFirst?: boolean
   /** What an earlier agent left as well stays so until a check says otherwise. */
   readonly takesOver?: boolean
-  /** Whether the same agent registers an instance. @param key see `keyOfInstance` */
-  readonly isAnnounced?: (key: string) => boolean
 }

@@ -13,16 +13,17 @@
  */
 
 import { TomlError } from 'smol-toml'
+import * as v from 'valibot'
 import { type Document, isPair, isScalar, Scalar, visit } from 'yaml'
 import { RegisterError } from '../../catalog/errors.ts'
 import { formatAddress, parseAddress } from '../../catalog/names.ts'
 import { parseSeconds } from '../../platform/duration.ts'
 import { JsonTokens } from '../../platform/json-tokens.ts'
+import { closedObject, isRecord, parseWith, recordOf } from '../../platform/schema.ts'
 import { readTextFile } from '../../platform/text-file.ts'
 import { parseToml } from '../../platform/toml-text.ts'
 import { readYaml } from '../../platform/yaml-text.ts'
 import type { CheckOptions } from './checks/check.ts'
-import { HTTP_OPTIONS, type HttpCheckOptions } from './checks/http-target.ts'
 import { type AddressChoice, isChosen } from './own-address.ts'
 import { keyOfInstance, type Service, type ServiceOptions, settleService } from './service.ts'
 
@@ -32,7 +33,63 @@ const JSON_TOKENS_MAX = 100 * SERVICES_MAX
 /** Fields whose values are text for others to read. */
 const WRITTEN: ReadonlySet<unknown> = new Set(['attrs', 'tags', 'headers'])
 
-type Fields = Readonly<Record<string, unknown>>
+const STRING = v.exactOptional(v.string())
+const NUMBER = v.exactOptional(v.number())
+const NO_DURATION = 'expected a duration: seconds, or a value like 500ms, 15s or 2m'
+const SECONDS = v.exactOptional(
+  v.union([v.number(), v.pipe(v.string(), v.transform(parseSeconds), v.number(NO_DURATION))], NO_DURATION),
+)
+const STATUS = v.exactOptional(v.picklist(['passing', 'critical']))
+const SCALAR = v.nullable(v.union([v.string(), v.number(), v.boolean()], 'expected a string'), '')
+const STRINGS = v.exactOptional(recordOf(v.string(), v.pipe(SCALAR, v.toString())))
+
+const CHECK = v.pipe(
+  closedObject({
+    http: STRING,
+    tcp: v.exactOptional(v.union([v.string(), v.boolean()], 'expected an address')),
+    cmd: STRING,
+    interval: SECONDS,
+    timeout: SECONDS,
+    rise: NUMBER,
+    fall: NUMBER,
+    initialStatus: STATUS,
+    'initial-status': STATUS,
+    deregisterAfter: SECONDS,
+    'deregister-after': SECONDS,
+    method: STRING,
+    headers: STRINGS,
+    user: STRING,
+    // A number, a text, or a list of them.
+    status: v.exactOptional(v.pipe(v.unknown(), v.toString())),
+    serverName: STRING,
+    ca: STRING,
+    skipVerify: v.exactOptional(v.boolean()),
+  }),
+  v.transform(
+    ({ 'initial-status': initialStatus, 'deregister-after': deregisterAfter, ...check }): CheckOptions => ({
+      ...(initialStatus !== undefined && { initialStatus }),
+      ...(deregisterAfter !== undefined && { deregisterAfter }),
+      ...check,
+    }),
+  ),
+)
+
+const SERVICE = closedObject({
+  name: STRING,
+  port: NUMBER,
+  host: STRING,
+  interface: STRING,
+  subnet: STRING,
+  id: STRING,
+  proto: v.exactOptional(v.picklist(['tcp', 'udp'])),
+  tags: v.exactOptional(v.array(v.string())),
+  attrs: STRINGS,
+  weight: NUMBER,
+  priority: NUMBER,
+  text: STRING,
+  exposedPort: NUMBER,
+  check: v.exactOptional(v.lazy((check) => (typeof check === 'string' ? v.string() : CHECK))),
+})
 
 /**
  * The services of a file, settled.
@@ -129,150 +186,15 @@ function parseJson(text: string): unknown {
 }
 
 function servicesIn(document: unknown): readonly ServiceOptions[] {
-  const list = Array.isArray(document) ? document : isFields(document) ? document['services'] : undefined
+  const list = Array.isArray(document) ? document : isRecord(document) ? document['services'] : undefined
   if (!Array.isArray(list)) throw new Error('expected a list "services"')
   if (list.length > SERVICES_MAX) throw new Error(`it has more than ${SERVICES_MAX} services`)
   return list.map((item, at) => {
-    if (!isFields(item)) throw new Error(`services[${at}] is not a map of fields`)
-    return serviceIn(item, `services[${at}]`)
+    const fields = parseWith(SERVICE, item, `services[${at}]`)
+    const { name, port = parseAddress(fields.host ?? '')?.port } = fields
+    if (name === undefined || port === undefined) throw new Error(`services[${at}] needs a name and a port`)
+    return { ...fields, name, port }
   })
-}
-
-const SERVICE_FIELDS = [
-  'name',
-  'port',
-  'host',
-  'interface',
-  'subnet',
-  'id',
-  'proto',
-  'tags',
-  'attrs',
-  'weight',
-  'priority',
-  'text',
-  'exposedPort',
-]
-
-function serviceIn(fields: Fields, where: string): ServiceOptions {
-  refuseUnknown(fields, [...SERVICE_FIELDS, 'check'], where)
-  const text = (name: string): string | undefined => typed(fields, name, 'string', where)
-  const number = (name: string): number | undefined => typed(fields, name, 'number', where)
-  const name = text('name')
-  const port = number('port') ?? parseAddress(text('host') ?? '')?.port
-  if (name === undefined || port === undefined) throw new Error(`${where} needs a name and a port`)
-  const proto = text('proto')
-  if (proto !== undefined && proto !== 'tcp' && proto !== 'udp') throw new Error(`${where}.proto must be tcp or udp`)
-  const { check } = fields
-  return {
-    name,
-    port,
-    ...given({ host: text('host'), id: text('id'), proto, text: text('text') }),
-    ...given({ interface: text('interface'), subnet: text('subnet') }),
-    ...given({ weight: number('weight'), priority: number('priority'), exposedPort: number('exposedPort') }),
-    ...given({ tags: tagsIn(fields['tags'], where), attrs: textsIn(fields['attrs'], `${where}.attrs`) }),
-    ...(check === undefined ? {} : { check: checkIn(check, `${where}.check`) }),
-  }
-}
-
-const CHECK_FIELDS = [
-  ...['http', 'tcp', 'cmd', 'interval', 'timeout', 'rise', 'fall'],
-  ...['initialStatus', 'initial-status', 'deregisterAfter', 'deregister-after'],
-  ...HTTP_OPTIONS,
-]
-
-function checkIn(check: unknown, where: string): CheckOptions | string {
-  if (typeof check === 'string') return check
-  if (!isFields(check)) throw new Error(`${where} is not a check`)
-  refuseUnknown(check, CHECK_FIELDS, where)
-  const seconds = (name: string): number | undefined => secondsIn(check, name, where)
-  const number = (name: string): number | undefined => typed(check, name, 'number', where)
-  const { tcp } = check
-  if (tcp !== undefined && typeof tcp !== 'string' && typeof tcp !== 'boolean')
-    throw new Error(`${where}.tcp is not an address`)
-  return {
-    ...given({ http: typed(check, 'http', 'string', where), cmd: typed(check, 'cmd', 'string', where), tcp }),
-    ...given({
-      interval: seconds('interval'),
-      timeout: seconds('timeout'),
-      rise: number('rise'),
-      fall: number('fall'),
-    }),
-    ...given({
-      initialStatus: initialStatusIn(check, where),
-      deregisterAfter: seconds('deregisterAfter') ?? seconds('deregister-after'),
-    }),
-    ...httpOptionsIn(check, where),
-  }
-}
-
-function httpOptionsIn(check: Fields, where: string): HttpCheckOptions {
-  const text = (name: string): string | undefined => typed(check, name, 'string', where)
-  return given({
-    ...{ method: text('method'), user: text('user'), serverName: text('serverName'), ca: text('ca') },
-    headers: textsIn(check['headers'], `${where}.headers`),
-    // A number, a text, or a list of them.
-    status: check['status'] === undefined ? undefined : String(check['status']),
-    skipVerify: typed(check, 'skipVerify', 'boolean', where),
-  })
-}
-
-function initialStatusIn(check: Fields, where: string): 'passing' | 'critical' | undefined {
-  const status = check['initialStatus'] ?? check['initial-status']
-  if (status === undefined || status === 'passing' || status === 'critical') return status
-  throw new Error(`${where}.initialStatus must be passing or critical`)
-}
-
-function secondsIn(fields: Fields, name: string, where: string): number | undefined {
-  const value = fields[name]
-  const seconds = typeof value === 'string' ? parseSeconds(value) : value
-  if (seconds === undefined && value === undefined) return undefined
-  if (typeof seconds !== 'number')
-    throw new Error(`${where}.${name} is not a duration: expected seconds, or a value like 500ms, 15s or 2m`)
-  return seconds
-}
-
-function tagsIn(tags: unknown, where: string): readonly string[] | undefined {
-  if (tags === undefined) return undefined
-  if (Array.isArray(tags) && tags.every((tag) => typeof tag === 'string')) return tags
-  throw new Error(`${where}.tags is not a list of strings`)
-}
-
-function textsIn(map: unknown, where: string): Readonly<Record<string, string>> | undefined {
-  if (map === undefined) return undefined
-  if (!isFields(map)) throw new Error(`${where} is not a map`)
-  return Object.fromEntries(
-    Object.entries(map).map(([name, value]) => {
-      if (typeof value === 'object' && value !== null) throw new Error(`${where}.${name} is not a string`)
-      return [name, String(value ?? '')]
-    }),
-  )
-}
-
-function typed(fields: Fields, name: string, type: 'string', where: string): string | undefined
-function typed(fields: Fields, name: string, type: 'number', where: string): number | undefined
-function typed(fields: Fields, name: string, type: 'boolean', where: string): boolean | undefined
-function typed(fields: Fields, name: string, type: string, where: string): unknown {
-  const value = fields[name]
-  if (value === undefined || typeof value === type) return value
-  throw new Error(`${where}.${name} is not a ${type}`)
-}
-
-function refuseUnknown(fields: Fields, known: readonly string[], where: string): void {
-  const unknown = Object.keys(fields).find((name) => !known.includes(name))
-  if (unknown !== undefined)
-    throw new Error(`${where} has the unknown field "${unknown}": expected some of ${known.join(', ')}`)
-}
-
-/** Without what is undefined. */
-function given<T extends object>(fields: T): { [Name in keyof T]?: Exclude<T[Name], undefined> } {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as {
-    [Name in keyof T]?: Exclude<T[Name], undefined>
-  }
-}
-
-function isFields(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function withDistinctIds(services: readonly Service[]): readonly Service[] {

@@ -5,7 +5,7 @@
  * registered there (metadata).
  */
 import { type HostPort, isPort, parseAddress } from '../../catalog/names.ts'
-import type { Container, NetworkEnd, PortBinding } from './container.ts'
+import type { Container, PortBinding } from './container.ts'
 
 export interface AddressRules {
   /** For published ports, whatever address they are bound to; empty: that one, or this machine's for all addresses. */
@@ -90,7 +90,7 @@ function ownOf({ HostConfig, NetworkSettings }: Container, { ip, ownAddress }: A
   const mode = HostConfig?.NetworkMode ?? ''
   if (mode === 'host') return ip || ownAddress
   const ends = Object.entries(NetworkSettings?.Networks ?? {})
-  const ranked: readonly (NetworkEnd | null | undefined)[] = [
+  const ranked = [
     NetworkSettings?.Networks?.[mode],
     NetworkSettings,
     ...ends.filter(([name]) => !CARRIERS.has(name)).map(([, end]) => end),

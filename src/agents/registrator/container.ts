@@ -1,57 +1,70 @@
 /**
  * A container as Docker and Podman describe it: the few fields that matter here, most of which need not be there.
  *
- * Owns: the types, which `engine-json.ts` holds the engine's answers to.
+ * Owns: the schemas, which `engine-json.ts` holds the engine's answers to.
  * Source: the engine's HTTP API, `GET /containers/{id}/json` and `GET /events`.
  */
 
 import { constants } from 'node:os'
+import * as v from 'valibot'
+import { RECORD, recordOf } from '../../platform/schema.ts'
 
-export interface Container {
-  readonly Id: string
-  /** With a leading slash. */
-  readonly Name?: string
-  readonly Config?: {
-    readonly Image?: string
-    /** A name or a number. Missing: SIGTERM. */
-    readonly StopSignal?: unknown
-    readonly Env?: readonly string[] | null
-    readonly Labels?: Readonly<Record<string, string>> | null
-    readonly ExposedPorts?: Readonly<Record<string, unknown>> | null
-  } | null
-  readonly HostConfig?: { readonly NetworkMode?: string } | null
-  readonly NetworkSettings?: {
-    readonly IPAddress?: string
-    readonly GlobalIPv6Address?: string
-    /** `80/tcp` → where it is published. */
-    readonly Ports?: Readonly<Record<string, readonly PortBinding[] | null>> | null
-    readonly Networks?: Readonly<Record<string, NetworkEnd | null>> | null
-  } | null
-  readonly State: {
-    readonly Running: boolean
+/** Half a character could stand in no path of a request, neither to the engine nor to the store. */
+const STRING = v.pipe(
+  v.string(),
+  v.check((text) => text.isWellFormed(), 'expected valid Unicode'),
+)
+export const ID = v.pipe(STRING, v.nonEmpty('it is empty'))
+/** Go writes a missing map or list as `null`, but never a missing string. */
+export const TEXT = v.exactOptional(STRING)
+
+export function fields<Entries extends v.ObjectEntries>(entries: Entries) {
+  return v.nullish(v.pipe(RECORD, v.object(entries)))
+}
+
+const ADDRESSES = { IPAddress: TEXT, GlobalIPv6Address: TEXT }
+const PORT_BINDING = v.object({ HostIp: TEXT, HostPort: TEXT })
+
+export const CONTAINER_STATE = v.object({
+  Id: ID,
+  State: v.object({
+    Running: v.boolean(),
     /** It has ended and waits to be started anew; Docker counts that as running, too. */
-    readonly Restarting?: boolean
-    readonly Paused?: boolean
-    readonly ExitCode?: number
+    Restarting: v.exactOptional(v.boolean()),
+    Paused: v.exactOptional(v.boolean()),
+    ExitCode: v.exactOptional(v.number()),
     /** RFC 3339, of the last start. */
-    readonly StartedAt?: string
+    StartedAt: TEXT,
     /** Missing, or with the status `none` or empty, when the image has no HEALTHCHECK. */
-    readonly Health?: { readonly Status?: string } | null
+    Health: fields({ Status: TEXT }),
     /** Podman's name for it. */
-    readonly Healthcheck?: { readonly Status?: string } | null
-  }
-}
+    Healthcheck: fields({ Status: TEXT }),
+  }),
+})
 
-/** A container's end of a network. */
-export interface NetworkEnd {
-  readonly IPAddress?: string
-  readonly GlobalIPv6Address?: string
-}
+export const CONTAINER = v.object({
+  ...CONTAINER_STATE.entries,
+  /** With a leading slash. */
+  Name: TEXT,
+  Config: fields({
+    Image: TEXT,
+    /** A name or a number. Missing: SIGTERM. */
+    StopSignal: v.optional(v.unknown()),
+    Env: v.nullish(v.array(STRING)),
+    Labels: v.nullish(recordOf(STRING, STRING)),
+    ExposedPorts: v.nullish(recordOf(STRING, v.unknown())),
+  }),
+  HostConfig: fields({ NetworkMode: TEXT }),
+  NetworkSettings: fields({
+    ...ADDRESSES,
+    /** `80/tcp` → where it is published. */
+    Ports: v.nullish(recordOf(STRING, v.nullable(v.array(PORT_BINDING)))),
+    Networks: v.nullish(recordOf(STRING, fields(ADDRESSES))),
+  }),
+})
 
-export interface PortBinding {
-  readonly HostIp?: string
-  readonly HostPort?: string
-}
+export type Container = v.InferOutput<typeof CONTAINER>
+export type PortBinding = v.InferOutput<typeof PORT_BINDING>
 
 /** Something happened to a container or a network. */
 export interface EngineEvent {

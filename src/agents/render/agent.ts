@@ -6,10 +6,11 @@
  */
 
 import { pause } from '../../platform/backoff.ts'
+import { messageOf } from '../../platform/coded-error.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { StateCache } from '../state-cache.ts'
 import { Backoff } from './backoff.ts'
 import type { BrokenResource, ResourceDirectory } from './directory.ts'
-import { reasonOf } from './errors.ts'
 import type { FeedSource } from './feed.ts'
 import { FileGroup } from './file-group.ts'
 import { Follower } from './follower.ts'
@@ -17,7 +18,7 @@ import { FetchedKeys, FollowedKeys, type Keys, type KeysUser, type Stager } from
 import { LastGood } from './last-good.ts'
 import { groupByReaders, readersOf } from './readers.ts'
 import type { TemplateResource } from './resource.ts'
-import { type JobSettings, type RenderLog, TemplateJob } from './template-job.ts'
+import { type JobSettings, TemplateJob } from './template-job.ts'
 
 /** The longest that a timer can wait. Milliseconds. */
 const FOREVER_MS = 2 ** 31 - 1
@@ -27,7 +28,7 @@ export interface AgentOptions {
   /** Reads the directory. @throws RenderError */
   readonly load: () => ResourceDirectory
   readonly settings: JobSettings
-  readonly log: RenderLog
+  readonly log: Log
   readonly cache?: StateCache | undefined
   readonly stager?: Stager | undefined
   /** Followed and staged together with the keys of the templates. */
@@ -154,7 +155,10 @@ export class Agent implements KeysUser {
       try {
         directory = this.#options.load()
       } catch (error) {
-        this.#options.log.error({}, `cannot read the directory again, so the earlier settings stay: ${reasonOf(error)}`)
+        this.#options.log.error(
+          {},
+          `cannot read the directory again, so the earlier settings stay: ${messageOf(error)}`,
+        )
         return
       }
       const resources = this.#take(directory)

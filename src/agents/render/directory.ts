@@ -3,10 +3,12 @@
  *
  * Owns: finding them, and that one that is wrong costs nobody but itself. Leaves to others: what one says (resource).
  */
+
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { messageOf } from '../../platform/coded-error.ts'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
-import { lineOf, RenderError, reasonOf } from './errors.ts'
+import { lineOf, RenderError } from './errors.ts'
 import { parseResource, type ResourceDefaults, type TemplateResource } from './resource.ts'
 
 /** Resources in a directory. */
@@ -37,7 +39,7 @@ export function readDirectory(defaults: ResourceDefaults): ResourceDirectory {
       (name) => name.endsWith('toml') && !name.startsWith('..'),
     )
   } catch (error) {
-    throw new RenderError('MUSTER_RENDER_CONFIG', `cannot read ${folder}: ${reasonOf(error)}`, error)
+    throw new RenderError('MUSTER_RENDER_CONFIG', `cannot read ${folder}: ${messageOf(error)}`, error)
   }
   if (names.length > RESOURCES_MAX) {
     const problem = `${folder} holds ${names.length} resources, more than ${RESOURCES_MAX}`
@@ -75,6 +77,6 @@ function readResource(path: string, name: string, defaults: ResourceDefaults): T
 
 /** A sentence on a file that cannot be read, with the line where a parser stopped. */
 export function problemOf(path: string, error: unknown): string {
-  if (error instanceof TextError) return `${path} ${reasonOf(error)}`
-  return `${path}${lineOf(error)}: ${reasonOf(error).split('\n')[0]}`
+  if (error instanceof TextError) return `${path} ${messageOf(error)}`
+  return `${path}${lineOf(error)}: ${messageOf(error).split('\n')[0]}`
 }

@@ -29,8 +29,3 @@ export class RenderError extends CodedError<RenderErrorCode> {
 export function lineOf(error: unknown): string {
   return error instanceof Error && 'line' in error ? `, line ${String(error.line)}` : ''
 }
-
-/** The sentence of anything that was thrown. */
-export function reasonOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
-}

@@ -22,7 +22,7 @@ export class Fields {
   }
 
   text(field: string): string | undefined {
-    const value = this.#get(field)
+    const value = this.any(field)
     if (value === undefined || value === '') return undefined
     if (typeof value === 'string') return value
     throw wrong(this.#name, `${field} is not a string`)
@@ -35,20 +35,20 @@ export class Fields {
   }
 
   texts(field: string): readonly string[] {
-    const value = this.#get(field) ?? []
+    const value = this.any(field) ?? []
     if (Array.isArray(value) && value.every((one) => typeof one === 'string')) return value
     throw wrong(this.#name, `${field} is not a list of strings`)
   }
 
   switch(field: string): boolean | undefined {
-    const value = this.#get(field)
+    const value = this.any(field)
     if (value === undefined || typeof value === 'boolean') return value
     throw wrong(this.#name, `${field} is neither true nor false`)
   }
 
   /** A user's or group's number; -1 is none, as in confd. */
   number(field: string): number | undefined {
-    const value = this.#get(field)
+    const value = this.any(field)
     if (value === undefined || value === -1) return undefined
     if (typeof value === 'number' && Number.isInteger(value) && value >= 0) return value
     throw wrong(this.#name, `${field} is not the number of a user or group`)
@@ -91,7 +91,7 @@ export class Fields {
     return Object.keys(this.#fields).filter((field) => !this.#known.has(field.toLowerCase()))
   }
 
-  #get(field: string): unknown {
+  any(field: string): unknown {
     this.#known.add(field)
     return fieldOf(this.#fields, field)
   }

@@ -4,21 +4,22 @@
  * Owns: the feeds and their loops, and the word of events that were lost. On muster all paths share one stream, so all feeds stand at one
  * index. Elsewhere each has a loop of its own. A path that cannot be followed (nobody may read it) is tried again, ever more seldom.
  */
+
 import { NoStreams } from '../../client/watch/stream.ts'
 import { pause } from '../../platform/backoff.ts'
+import type { Log } from '../../platform/logger.ts'
 import { Backoff } from './backoff.ts'
 import { Feed, type FeedSource, type FeedView, readOnce } from './feed.ts'
-import type { RenderLog } from './template-job.ts'
 
 export class Follower {
   readonly #source: FeedSource
-  readonly #log: RenderLog
+  readonly #log: Log
   #feeds: ReadonlyMap<string, Feed> = new Map()
   #over = new AbortController()
   #done: Promise<void> = Promise.resolve()
   #resyncs = 0
 
-  constructor(source: FeedSource, log: RenderLog) {
+  constructor(source: FeedSource, log: Log) {
     this.#source = source
     this.#log = log
   }

@@ -3,6 +3,7 @@
  *
  * Owns: that what one attempt sees is of one moment, as far as the store can give that.
  */
+import pMap from 'p-map'
 import { NoStreams } from '../../client/watch/stream.ts'
 import { type FeedSource, readOnce, type Snapshot, snapshotOf } from './feed.ts'
 import type { Follower } from './follower.ts'
@@ -63,16 +64,12 @@ export class FetchedKeys implements Keys {
   async prepare(paths: readonly string[], signal: AbortSignal): Promise<void> {
     this.#found.clear()
     this.#problems.clear()
-    const left = paths.values()
-    const read = async (): Promise<void> => {
-      for (const path of left) {
-        await readOnce(this.#source, path, signal).then(
-          (snapshot) => this.#found.set(path, snapshot),
-          (error: unknown) => this.#problems.set(path, error),
-        )
-      }
-    }
-    await Promise.all(Array.from({ length: READS_AT_ONCE }, read))
+    const read = (path: string): Promise<unknown> =>
+      readOnce(this.#source, path, signal).then(
+        (snapshot) => this.#found.set(path, snapshot),
+        (error: unknown) => this.#problems.set(path, error),
+      )
+    await pMap(paths, read, { concurrency: READS_AT_ONCE })
     // A transaction may have come between two of the readings.
     if (new Set([...this.#found.values()].map(({ index }) => index)).size > 1) await this.#readTogether(signal)
   }

@@ -4,11 +4,12 @@
  * They do at a start while the store is away, if there is a cache. And they do for a path that the store has lost: it is missing, and nobody
  * was seen to delete it.
  */
+
 import { isForbidden } from '../../client/errors.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import type { AgentLog } from '../log.ts'
 import type { StateCache } from '../state-cache.ts'
 import { CACHE_PATIENCE_MS } from '../state-cache.ts'
-import { reasonOf } from './errors.ts'
 import type { Snapshot } from './feed.ts'
 import { type Keys, snapshotsOf } from './keys.ts'
 
@@ -59,7 +60,7 @@ export class LastGood {
       // Or the next start in an outage would get what the store has refused.
       if (isForbidden(error)) this.#cache?.set(name, undefined)
       if (cached === undefined || isForbidden(error)) throw error
-      if (!this.#standingIn.has(name)) this.#log.warn({ reason: reasonOf(error) }, 'cannot read the keys')
+      if (!this.#standingIn.has(name)) this.#log.warn({ reason: messageOf(error) }, 'cannot read the keys')
     }
     this.#standingIn.add(name)
     if (now === undefined) {

@@ -4,10 +4,11 @@
  * Owns: whom a rule means, and the sentence when somebody could not be told. Leaves to others: when.
  */
 
+import { messageOf } from '../../platform/coded-error.ts'
 import { readBytesAsync } from '../../platform/text-file.ts'
 import { askEngine } from '../engine-client.ts'
 import { DOCKER_SOCKET, engineTarget, engineTlsFor } from '../engine-target.ts'
-import { RenderError, reasonOf } from './errors.ts'
+import { RenderError } from './errors.ts'
 import type { ReloadRule } from './resource.ts'
 import { runCommand } from './shell.ts'
 
@@ -48,7 +49,7 @@ export async function signalReaders(
     try {
       await once(`container ${container} ${signal}`, () => signalContainer(ports.env, container, signal))
     } catch (error) {
-      throw failed(`cannot signal the container ${container}: ${reasonOf(error)}`, error)
+      throw failed(`cannot signal the container ${container}: ${messageOf(error)}`, error)
     }
   }
   const { tellChild } = ports
@@ -56,7 +57,7 @@ export async function signalReaders(
   try {
     return await once(`child ${rule.signal}`, () => tellChild(rule.signal))
   } catch (error) {
-    throw failed(`cannot signal the command: ${reasonOf(error)}`, error)
+    throw failed(`cannot signal the command: ${messageOf(error)}`, error)
   }
 }
 
@@ -72,7 +73,7 @@ async function signalPid(file: string, signal: NodeJS.Signals): Promise<void> {
     if (!/^[1-9]\d*$/.test(text)) throw new Error('it contains no process id')
     process.kill(Number(text), signal)
   } catch (error) {
-    throw failed(`cannot signal the process in ${file}: ${reasonOf(error)}`, error)
+    throw failed(`cannot signal the process in ${file}: ${messageOf(error)}`, error)
   }
 }
 

@@ -8,6 +8,7 @@ import { randomBytes } from 'node:crypto'
 import { lstat, mkdir, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import process from 'node:process'
+import { messageOf } from '../../platform/coded-error.ts'
 import { refusePlugNPlay } from '../../platform/plug-n-play.ts'
 import {
   Draft,
@@ -21,7 +22,7 @@ import {
   targetOf,
 } from '../../platform/replace-file.ts'
 import { readBytesAsync } from '../../platform/text-file.ts'
-import { RenderError, reasonOf } from './errors.ts'
+import { RenderError } from './errors.ts'
 
 /** Before the umask. */
 const MODE_PUBLIC = 0o644
@@ -68,7 +69,7 @@ export async function stageFile(rule: FileRule, text: string | Buffer): Promise<
     return await stage(rule, typeof text === 'string' ? Buffer.from(text) : text, suffix)
   } catch (error) {
     // Without what is another each time, so that the same trouble reads the same.
-    const reason = reasonOf(error).replaceAll(`.${suffix}`, '')
+    const reason = messageOf(error).replaceAll(`.${suffix}`, '')
     throw new RenderError('MUSTER_RENDER_WRITE', `cannot write ${rule.dest}: ${reason}`, error)
   }
 }
@@ -92,7 +93,7 @@ export async function removeFile(dest: string): Promise<void> {
   try {
     await rm(await targetOf(dest), { force: true })
   } catch (error) {
-    throw new RenderError('MUSTER_RENDER_WRITE', `cannot remove ${dest}: ${reasonOf(error)}`, error)
+    throw new RenderError('MUSTER_RENDER_WRITE', `cannot remove ${dest}: ${messageOf(error)}`, error)
   }
 }
 
@@ -135,7 +136,7 @@ async function stage(rule: FileRule, bytes: Buffer, suffix: string): Promise<Sta
       }
       return await draft.commit().then(() => undefined, whyNotSynced)
     } catch (error) {
-      throw new RenderError('MUSTER_RENDER_WRITE', `cannot replace ${rule.dest}: ${reasonOf(error)}`, error)
+      throw new RenderError('MUSTER_RENDER_WRITE', `cannot replace ${rule.dest}: ${messageOf(error)}`, error)
     }
   }
   return { path: draft.path, same, disowned: asksOwner ? draft.disowned : undefined, replace, discard }

@@ -4,10 +4,13 @@
  * Owns: making the file's text from keys, and what the status and the log say of the template. Leaves to others: when (file-group), putting
  * the file in place (exchange).
  */
+
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
+import { messageOf } from '../../platform/coded-error.ts'
+import type { Log } from '../../platform/logger.ts'
 import { readTextFile, TextError } from '../../platform/text-file.ts'
-import { RenderError, reasonOf } from './errors.ts'
+import { RenderError } from './errors.ts'
 import type { Snapshot } from './feed.ts'
 import type { GoodFiles } from './good-files.ts'
 import type { ReloadPorts } from './reload.ts'
@@ -15,14 +18,6 @@ import { parseConfdTemplate, type RenderSettings, renderText } from './render-te
 import type { TemplateResource } from './resource.ts'
 import { type StagedFile, stageFile } from './stage.ts'
 import type { ParsedTemplate } from './template/nodes.ts'
-
-/** What pino has. */
-export interface RenderLog {
-  debug(fields: object, message: string): void
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-  error(fields: object, message: string): void
-}
 
 /** How files are made, the same for all. */
 export interface JobSettings {
@@ -38,7 +33,7 @@ export interface JobSettings {
   readonly reloadPorts: ReloadPorts
   readonly goodFiles?: GoodFiles | undefined
   readonly isInGroup?: boolean
-  readonly log: RenderLog
+  readonly log: Log
 }
 
 /** What an operator sees. Times in milliseconds since 1970; undefined: never. */
@@ -127,7 +122,7 @@ export class TemplateJob {
   failed(error: unknown, { snapshots, standing, culprit }: FailureDetails): void {
     const { state, resource } = this
     const code = error instanceof Error && 'code' in error ? String(error.code) : 'unexpected'
-    const message = `${culprit === undefined ? '' : `it belongs with ${culprit.resource.name}: `}${reasonOf(error)}`
+    const message = `${culprit === undefined ? '' : `it belongs with ${culprit.resource.name}: `}${messageOf(error)}`
     state.failures += 1
     state.lastErrorMs = Date.now()
     // Said once, and again when it changes: an attempt a minute would fill the log.
@@ -193,7 +188,7 @@ export class TemplateJob {
       source = readTextFile(src)
     } catch (error) {
       const problem =
-        error instanceof TextError ? `${src} ${reasonOf(error)}` : `cannot read ${src}: ${reasonOf(error)}`
+        error instanceof TextError ? `${src} ${messageOf(error)}` : `cannot read ${src}: ${messageOf(error)}`
       throw new RenderError('MUSTER_RENDER_CONFIG', problem, error)
     }
     // What a disk that was full left of it, or an editor that is just writing.

@@ -10,8 +10,8 @@ import type { View } from '../../client/watch/follow.ts'
 import { NoStreams } from '../../client/watch/stream.ts'
 import { Alarm } from '../../platform/alarm.ts'
 import { backoffMs, pause } from '../../platform/backoff.ts'
+import { messageOf } from '../../platform/coded-error.ts'
 import { type Lane, laneOf, lanesOf, rightsFor } from '../../rollout/records.ts'
-import { reasonOf } from '../render/errors.ts'
 import type { CopyOptions } from './ports.ts'
 
 /** Between two looks. A lead reads all reports and keys at each, so it must not look for each of their changes. */
@@ -92,7 +92,7 @@ export class LaneLoop {
     // The agent says itself when the store does not answer.
     if (error instanceof TxnError || (error instanceof ClientError && error.retriable && !(error instanceof ApiError)))
       return
-    let problem = reasonOf(error)
+    let problem = messageOf(error)
     if (error instanceof NoStreams) problem = '--group needs the /muster/v1 API, which these endpoints do not serve'
     if (error instanceof ApiError && error.status === 401)
       problem = `the user has to read and write ${rightsFor(group)}`

@@ -2,11 +2,11 @@
 
 import type { ClusterClient } from '../../client/cluster-client.ts'
 import type { Vitals } from '../../lifecycle/types.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Diagnosis, PublicReason } from '../../platform/public-reason.ts'
 import type { Report } from '../../rollout/records.ts'
 import type { Settings } from '../../rollout/settings.ts'
 import type { FeedSource } from '../render/feed.ts'
-import type { RenderLog } from '../render/template-job.ts'
 
 /** The configuration as the store has it now. */
 export interface Newest {
@@ -53,5 +53,5 @@ export interface CopyOptions {
   /** After so long without a sign of life a copy is gone. */
   readonly ttlSeconds: number
   readonly program: Program
-  readonly log: RenderLog
+  readonly log: Log
 }

@@ -4,13 +4,14 @@
  * A version reaches the program with one restart or one reload, after all files are written. A restart happens only in the copy's turn:
  * at any other time all copies would have the same reason for it.
  */
+
 import { isDeepStrictEqual } from 'node:util'
+import { messageOf } from '../../platform/coded-error.ts'
+import type { Log } from '../../platform/logger.ts'
 import { EnvFollower } from '../env/env-follower.ts'
 import type { Wait } from '../render/duration.ts'
-import { reasonOf } from '../render/errors.ts'
 import type { Follower } from '../render/follower.ts'
 import type { Keys, KeysUser, Stager } from '../render/keys.ts'
-import type { RenderLog } from '../render/template-job.ts'
 import type { StateCache } from '../state-cache.ts'
 import type { Supervisor } from '../supervisor/supervisor.ts'
 
@@ -30,7 +31,7 @@ export interface ConfigurationOptions {
   readonly reloadSignal: NodeJS.Signals | undefined
   readonly hasLogin: boolean
   readonly cache: StateCache | undefined
-  readonly log: RenderLog
+  readonly log: Log
 }
 
 export class Configuration implements Stager, KeysUser {
@@ -108,7 +109,7 @@ export class Configuration implements Stager, KeysUser {
     // The way back is taken even if a part of it fails.
     if (isOnTrial && this.problem !== undefined) return
     await this.#deliver().catch((error: unknown) => {
-      this.#refusal = reasonOf(error)
+      this.#refusal = messageOf(error)
     })
   }
 

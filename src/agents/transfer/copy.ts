@@ -33,25 +33,18 @@ export interface CopyOptions {
   readonly signal: AbortSignal
 }
 
-/** What a pass did. */
-export interface CopyResult {
-  /** The source's store index from which on changes have to be followed. */
-  readonly index: number
-  readonly clusterId: string
-  /** Nodes of the source. */
-  readonly nodes: number
-  /** Nodes that only the target has and that were left alone. */
-  readonly extras: number
-}
-
-/** Runs one pass. @throws ClientError; TransferError; the signal's reason. */
-export async function copyTree(options: CopyOptions): Promise<CopyResult> {
+/**
+ * Runs one pass.
+ *
+ * @returns the source's store index from which on changes have to be followed.
+ * @throws ClientError; TransferError; the signal's reason.
+ */
+export async function copyTree(options: CopyOptions): Promise<number> {
   const { table, source, counts, signal } = options
   table.unmarkAll(Mark.target | Mark.source | Mark.directory)
   const targetHasData = await readTarget(options)
   const workers = new WorkerPool(options.concurrency)
   const listing = await source.list(signal)
-  let nodes = 0
   let sourceHasData = false
   /** Keys where the target has a directory, which can only go once it is empty. */
   const inTheWay: TreeNode[] = []
@@ -59,7 +52,6 @@ export async function copyTree(options: CopyOptions): Promise<CopyResult> {
     for await (const batch of listing.nodes) {
       for (const node of batch) {
         signal.throwIfAborted()
-        nodes += 1
         sourceHasData ||= isData(node)
         counts.read += 1
         await copyNode(options, node, workers, inTheWay)
@@ -74,12 +66,12 @@ export async function copyTree(options: CopyOptions): Promise<CopyResult> {
       'the source has no key without a TTL, so --delete would empty the target; if you mean that, use muster rm --recursive'
     throw new TransferError('MUSTER_TRANSFER_NOTHING_THERE', sentence)
   }
-  const extras = await removeGone(options)
+  await removeGone(options)
   for (const node of inTheWay) {
     await options.target.remove(node.path, { dir: true, recursive: options.mirror })
     if (await options.target.put(node)) counts.written += 1
   }
-  return { index: listing.index, clusterId: listing.clusterId, nodes, extras }
+  return listing.index
 }
 
 /** A wiped cluster soon has registrations and muster's own notes again, so those do not count. */
@@ -157,16 +149,13 @@ async function copyNode(
   })
 }
 
-/** Removes what the source no longer has, as far as it is ours to remove. Returns how many are left over. */
-async function removeGone(options: CopyOptions): Promise<number> {
+/** Removes what the source no longer has, as far as it is ours to remove. */
+async function removeGone(options: CopyOptions): Promise<void> {
   const { table, target, targetTree, mirror, concurrency, counts, ttls, signal } = options
-  const extras = table.count(Mark.target, Mark.source)
-  const ours = mirror ? extras : table.count(Mark.target | Mark.imported, Mark.source)
-  if (ours === 0) return extras
+  if (table.count(mirror ? Mark.target : Mark.target | Mark.imported, Mark.source) === 0) return
   const { nodes } = await targetTree.list(signal)
   const mayGo = (slot: number): boolean => (mirror || table.has(slot, Mark.imported)) && !table.has(slot, Mark.source)
   await removeWritten(nodes, { target, table, ttls, counts, concurrency, mayGo })
-  return extras - ours
 }
 
 /** When a node falls due, in seconds of this process's monotonic clock; 0: never. */

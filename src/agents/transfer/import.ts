@@ -8,7 +8,7 @@ import type { MusterClient } from '../../client/client.ts'
 import { ClientError } from '../../client/errors.ts'
 import type { EventJson } from '../../client/keys/node.ts'
 import { applyEvents } from './apply.ts'
-import { type CopyResult, copyTree } from './copy.ts'
+import { copyTree } from './copy.ts'
 import type { CutOver } from './cut-over.ts'
 import { EventQueue } from './event-queue.ts'
 import { Feed } from './feed.ts'
@@ -171,7 +171,7 @@ export class LiveImport {
     const { feed, queue, feeding } = await this.#startFeed(isFirst, AbortSignal.any([signal, ending.signal]))
     try {
       report.phase('copying')
-      const copied = await this.#copy()
+      const copiedIndex = await this.#copy()
       if (this.#hidden.missed > 0 && !(sourceListsHidden && targetListsHidden)) {
         const what = sourceListsHidden ? 'copied, and cannot be compared' : 'not looked for'
         report.note('hidden-bound', `more than ${this.#hidden.all.length} hidden paths: others are ${what}`)
@@ -180,7 +180,7 @@ export class LiveImport {
         report.note('ttl-bound', `${this.#ttls.missed} keys with a TTL are too many to be kept fresh between passes`)
       }
       report.phase('following')
-      return await this.#follow(feed, queue, copied)
+      return await this.#follow(feed, queue, copiedIndex)
     } finally {
       ending.abort()
       await feeding
@@ -211,7 +211,7 @@ export class LiveImport {
     return searchHidden({ source, path: paths.from, retry, hidden, report, signal })
   }
 
-  #copy(): Promise<CopyResult> {
+  #copy(): Promise<number> {
     const { mirror, concurrency, signal } = this.#options
     return this.#patiently(() => {
       this.#hasNewPlaces = false
@@ -243,7 +243,7 @@ export class LiveImport {
   }
 
   /** Carries changes over until the end, and compares. Undefined: changes were lost. */
-  async #follow(feed: Feed, queue: EventQueue, copied: CopyResult): Promise<Verdict | undefined> {
+  async #follow(feed: Feed, queue: EventQueue, copiedIndex: number): Promise<Verdict | undefined> {
     const { target, paths, cutOver } = { ...this.#options, target: this.#target }
     const { mirror, concurrency, report } = this.#options
     const own = { targetTree: this.#targetTree, table: this.#table, counts: this.#counts, ttls: this.#ttls }
@@ -253,7 +253,7 @@ export class LiveImport {
     let verdicts = 0
     let verifying: Promise<void> | undefined
     let verdict: Verdict | undefined
-    let since = copied.index
+    let since = copiedIndex
     for (;;) {
       this.#check()
       if (queue.lost !== undefined) {
@@ -264,11 +264,11 @@ export class LiveImport {
       const events = queue.take().filter(({ index }) => index > since)
       this.#counts.behind = events.length + feed.behind
       if (events.length > 0) await applyEvents(events, options)
-      if (this.#hasNewPlaces && verifying === undefined) since = Math.max(since, (await this.#copy()).index)
+      if (this.#hasNewPlaces && verifying === undefined) since = Math.max(since, await this.#copy())
       if (verdict !== undefined) {
         if (verdict.equal || verdicts >= VERDICTS_MAX) return verdict
         verdict = undefined
-        since = Math.max(since, (await this.#copy()).index)
+        since = Math.max(since, await this.#copy())
       }
       if (cutOver.wish === 'quiet' && !saidQuiet) {
         saidQuiet = true
@@ -278,7 +278,7 @@ export class LiveImport {
         goal ??= cutOver.wish === 'now' ? await this.#position() : undefined
         if (this.#mayEnd(feed, goal)) {
           // muster tells no watcher of hidden keys, so their last changes come with a pass.
-          if (this.#options.sourceListsHidden) since = Math.max(since, (await this.#copy()).index)
+          if (this.#options.sourceListsHidden) since = Math.max(since, await this.#copy())
           report.phase('verifying')
           verdicts += 1
           const comparing = this.#verify().then((found) => {

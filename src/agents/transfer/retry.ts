@@ -4,13 +4,11 @@
  * Owns: the backoff, and the timeout. Everything that a transfer asks may be asked twice: it reads, or writes what it
  * wrote before.
  */
-import { setTimeout as wait } from 'node:timers/promises'
+import pRetry from 'p-retry'
 import { ApiError, ClientError } from '../../client/errors.ts'
-import { doubledMs } from '../../platform/backoff.ts'
 import { TransferError } from './errors.ts'
 
-const PAUSE_MS_MIN = 50
-const PAUSE_MS_MAX = 2_000
+const BACKOFF = { retries: Number.POSITIVE_INFINITY, minTimeout: 35, maxTimeout: 2_000, randomize: true }
 
 /** Repeats calls that fail for a reason that may pass. */
 export class Retry {
@@ -34,22 +32,20 @@ export class Retry {
    * What `call` gives.
    * @throws TransferError after the timeout; the signal's reason; what the call throws when asking again will not help.
    */
-  async ask<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  ask<T>(call: (signal: AbortSignal) => Promise<T>): Promise<T> {
+    const signal = this.#signal
     const endMs = performance.now() + this.#msMax
-    for (let failures = 1; ; failures += 1) {
-      this.#signal.throwIfAborted()
-      try {
-        return await call(this.#signal)
-      } catch (error) {
-        this.#signal.throwIfAborted()
+    return pRetry(() => call(signal), {
+      ...BACKOFF,
+      signal,
+      onFailedAttempt: ({ error }) => {
+        signal.throwIfAborted()
         if (!(error instanceof ClientError) || !error.retriable) throw error
         if (error instanceof ApiError && error.keyLimit !== undefined) throw error
         if (performance.now() > endMs) throw this.#gone(error)
         this.#onWait(error)
-      }
-      const pauseMs = doubledMs(failures, PAUSE_MS_MAX, PAUSE_MS_MIN)
-      await wait(pauseMs * (0.5 + Math.random()), undefined, { signal: this.#signal })
-    }
+      },
+    })
   }
 
   #gone(error: ClientError): TransferError {

@@ -40,7 +40,6 @@ interface Kept {
 
 /** A look under way. */
 interface Look {
-  readonly kept: Kept
   /** Undefined until the source has answered. */
   writing: Promise<void> | undefined
 }
@@ -134,7 +133,7 @@ export class TtlKeeper {
       this.#late += 1
       port.late(this.#late)
     }
-    const look: Look = { kept, writing: undefined }
+    const look: Look = { writing: undefined }
     this.#looks.set(path, look)
     try {
       const node = await port.lookUp(path, signal)

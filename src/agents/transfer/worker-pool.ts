@@ -1,31 +1,20 @@
-/**
- * Work side by side, so many at a time.
- */
+/** A queue of tasks that holds back its producer, and stops at the first failure. */
+import PQueue from 'p-queue'
 
-/** Starts tasks, at most `width` at once; whoever adds one more waits. */
 export class WorkerPool {
-  readonly #width: number
-  readonly #waiting: (() => void)[] = []
-  #busy = 0
-  #failure: { readonly error: unknown } | undefined
+  readonly #queue: PQueue
+  readonly #failure = new AbortController()
 
-  constructor(width: number) {
-    this.#width = width
+  constructor(concurrency: number) {
+    this.#queue = new PQueue({ concurrency })
   }
 
-  /** Starts a task once there is room. @throws what an earlier task threw. */
+  /** Resolves when the task has started. @throws what an earlier task threw. */
   async add(task: () => Promise<void>): Promise<void> {
-    while (this.#busy >= this.#width) await this.#next()
+    const failure = this.#failure
+    void this.#queue.add(() => failure.signal.aborted || task().catch((error: unknown) => failure.abort(error)))
+    if (this.#queue.size > 0) await this.#queue.onEmpty()
     this.check()
-    this.#busy += 1
-    task()
-      .catch((error: unknown) => {
-        this.#failure ??= { error }
-      })
-      .finally(() => {
-        this.#busy -= 1
-        for (const go of this.#waiting.splice(0)) go()
-      })
   }
 
   /** Waits until nothing runs. @throws what a task threw. */
@@ -35,16 +24,12 @@ export class WorkerPool {
   }
 
   /** Waits until nothing runs, whatever came of it. */
-  async settle(): Promise<void> {
-    while (this.#busy > 0) await this.#next()
+  settle(): Promise<void> {
+    return this.#queue.onIdle()
   }
 
   /** @throws what a task threw. */
   check(): void {
-    if (this.#failure !== undefined) throw this.#failure.error
-  }
-
-  #next(): Promise<void> {
-    return new Promise((go) => this.#waiting.push(go))
+    this.#failure.signal.throwIfAborted()
   }
 }

@@ -4,6 +4,7 @@
  * Owns: the listing, finding the shapes, the hidden keys that they name, and that all of it is of one moment.
  */
 
+import pMap from 'p-map'
 import { ErrorCode } from '../../api.ts'
 import { assemble } from '../../document/assemble.ts'
 import { type DocumentValue, jsonOf, valueOfDocument } from '../../document/json.ts'
@@ -145,13 +146,8 @@ class Reading implements Stored {
 
   /** In the order of the paths. */
   async #askAll(paths: readonly string[]): Promise<ReadonlyMap<string, NodeJson | undefined>> {
-    const found = new Map<string, NodeJson | undefined>(paths.map((path) => [path, undefined]))
-    const left = paths.values()
-    const work = async (): Promise<void> => {
-      for (const path of left) found.set(path, (await this.#ask(path)).node)
-    }
-    await Promise.all(Array.from({ length: READS_AT_ONCE }, work))
-    return found
+    const read = async (path: string) => [path, (await this.#ask(path)).node] as const
+    return new Map(await pMap(paths, read, { concurrency: READS_AT_ONCE }))
   }
 
   async #ask(path: string): Promise<{ readonly node?: NodeJson; readonly index: number }> {

@@ -21,12 +21,12 @@ export function keyTarget(path: string, query: Parameters): string {
 }
 
 /** The text of a query. */
-export function encode(parameters: Parameters): string {
+export function encode(parameters: Parameters, encodeValue = encodeText): string {
   let text = ''
   for (const name in parameters) {
     const value = parameters[name]
     if (value === undefined) continue
-    text += `${text === '' ? '' : '&'}${name}=${encodeText(String(value))}`
+    text += `${text === '' ? '' : '&'}${name}=${encodeValue(String(value))}`
   }
   return text
 }
@@ -36,13 +36,7 @@ export function encode(parameters: Parameters): string {
  * triple that of JSON and of most scripts.
  */
 export function encodeForm(parameters: Parameters): string {
-  let text = ''
-  for (const name in parameters) {
-    const value = parameters[name]
-    if (value === undefined) continue
-    text += `${text === '' ? '' : '&'}${name}=${encodeFormText(String(value))}`
-  }
-  return text
+  return encode(parameters, encodeFormText)
 }
 
 function encodeFormText(text: string): string {

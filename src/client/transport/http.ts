@@ -22,6 +22,7 @@ import { type ClientOptions, CONNECT_MS_MAX, checkMs, type Settings, settingsOf 
 import { StreamSupport } from '../watch/stream-support.ts'
 import { type Answer, type Ask, type Carrier, type OpenAnswer, readAll } from './carrier.ts'
 import { asClientError, busyError, closedError, errorOf, isServersFault, Stranger, staleError } from './failures.ts'
+import { refusalOf as tlsRefusalOf } from './tls-failures.ts'
 
 /** A server that takes so long for a new connection has many waiting. Milliseconds. */
 export const CROWDED_MS = 500
@@ -267,7 +268,8 @@ export class Http {
       } catch (thrown) {
         ask.signal?.throwIfAborted()
         if (this.#over.signal.aborted) throw closedError(reads)
-        const isNeverSent = thrown instanceof Stranger || this.#wire.isNeverSent(thrown)
+        const isNeverSent =
+          thrown instanceof Stranger || tlsRefusalOf(thrown) !== undefined || this.#wire.isNeverSent(thrown)
         const error = asClientError(thrown, endpoint, reads || isNeverSent, earlier)
         if (!isServersFault(error)) {
           if (error instanceof ApiError) this.endpoints.worked(endpoint, ask.endpoint !== undefined)

@@ -14,7 +14,6 @@ import { CONNECT_MS_MAX, type Settings } from '../options.ts'
 import type { Ask } from './carrier.ts'
 import { type AnswerBody, type Carrier, type OpenAnswer, openAnswer, type RawHead } from './carrier.ts'
 import type { ClientTls } from './credentials.ts'
-import { refusalOf } from './tls-failures.ts'
 
 /** Not by `import`, which would look at all that the module has, and so load a browser's web sockets. */
 const modules = {
@@ -35,7 +34,6 @@ export class ShortWire implements Carrier {
   }
 
   isNeverSent(thrown: unknown): boolean {
-    if (refusalOf(thrown) !== undefined) return true
     return typeof thrown === 'object' && thrown !== null && this.#neverSent.has(thrown)
   }
 

@@ -14,7 +14,6 @@ import { connectorOf } from './connector.ts'
 import type { Credentials } from './credentials.ts'
 import { IDLE_MS_MAX } from './lean-connection.ts'
 import { LeanPool, type LeanPoolParts } from './lean-pool.ts'
-import { refusalOf } from './tls-failures.ts'
 
 /** Connections to the servers of one cluster. */
 export class Wire implements Carrier {
@@ -45,7 +44,6 @@ export class Wire implements Carrier {
   }
 
   isNeverSent(thrown: unknown): boolean {
-    if (refusalOf(thrown) !== undefined) return true
     return typeof thrown === 'object' && thrown !== null && this.#neverSent.has(thrown)
   }
 

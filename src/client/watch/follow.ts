@@ -7,6 +7,7 @@
  * The tree changes only while the reader waits for the next view, so a view is complete and stays as it is in between; what
  * happens meanwhile is queued, and makes one view. A queue that is full is thrown away and the tree read again.
  */
+import pMap from 'p-map'
 import { scaledToHeap } from '../../platform/heap-share.ts'
 import { ApiError, ClientError } from '../errors.ts'
 import { type ChangeJson, type EventJson, type NodeJson, parseEvent, plainEvent } from '../keys/node.ts'
@@ -168,23 +169,20 @@ async function readTrees(
   options: FollowTogetherOptions,
 ): Promise<Followed[] | undefined> {
   const all: Followed[] = []
-  const left = wanted.values()
-  const work = async (): Promise<void> => {
-    for (const one of left) {
-      try {
-        // The right on `/app/*` covers a listing of `/app/`, and not one of `/app`.
-        const listed = one.path.endsWith('/') && one.top !== '/' ? `${one.top}/` : one.top
-        const read = await readTree(http, prefix, listed, isFirst, options)
-        if (read === undefined) return
-        one.tree.replace(read.node)
-        all.push({ ...one, read: { index: read.index, clusterId: read.clusterId } })
-      } catch (error) {
-        if (options.onRefused === undefined || !(error instanceof ClientError)) throw error
-        options.onRefused(one.path, error)
-      }
+  const readOne = async (one: Omit<Followed, 'read'>): Promise<void> => {
+    try {
+      // The right on `/app/*` covers a listing of `/app/`, and not one of `/app`.
+      const listed = one.path.endsWith('/') && one.top !== '/' ? `${one.top}/` : one.top
+      const read = await readTree(http, prefix, listed, isFirst, options)
+      if (read === undefined) return
+      one.tree.replace(read.node)
+      all.push({ ...one, read: { index: read.index, clusterId: read.clusterId } })
+    } catch (error) {
+      if (options.onRefused === undefined || !(error instanceof ClientError)) throw error
+      options.onRefused(one.path, error)
     }
   }
-  await Promise.all(Array.from({ length: Math.min(READS_AT_ONCE, wanted.length) }, work))
+  await pMap(wanted, readOne, { concurrency: READS_AT_ONCE })
   return http.interruption(options.signal) === undefined ? all : undefined
 }
 

@@ -4,8 +4,9 @@
  * Owns: their fields, and their rate. Failed logins have a bound of their own, so that a stranger cannot crowd out what an administrator
  * did. Nothing here is a secret: tokens appear by id, and the name of a failed login only if it is a user's, since people type passwords there.
  */
+
 import type { AccessChangeJson } from '../../api.ts'
-import type { HttpLog } from '../ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Caller } from './caller.ts'
 
 export const AUDIT_LIMITS = {
@@ -31,14 +32,14 @@ type Fields = Readonly<Record<string, string | number | readonly string[] | unde
 export class Audit {
   /** Since the start. */
   failedLogins = 0
-  readonly #log: HttpLog
+  readonly #log: Log
   #window: NodeJS.Timeout | undefined
   #actions = 0
   /** Those of this window that have a line. A repetition gets none. */
   readonly #failures = new Set<string>()
   #omittedFailures = 0
 
-  constructor(log: HttpLog, closing: AbortSignal) {
+  constructor(log: Log, closing: AbortSignal) {
     this.#log = log
     closing.addEventListener('abort', () => this.#endWindow())
   }

@@ -3,8 +3,9 @@
  *
  * Owns: the counts of the last one or two minutes, and naming a refused client in the log.
  */
+
 import type { ClientJson, ClientsJson } from '../../api.ts'
-import type { HttpLog } from '../ports.ts'
+import type { Log } from '../../platform/logger.ts'
 
 const WINDOW_MS = 60_000
 /** Addresses counted in a window. Further ones share the row `others`. */
@@ -29,14 +30,14 @@ export function clientOf(peer: Peer): string {
 export class ClientTable {
   /** Since the start. */
   refusals = 0
-  readonly #log: HttpLog
+  readonly #log: Log
   #current = new Map<string, ClientJson>()
   #previous = new Map<string, ClientJson>()
   #previousFromMs = performance.now()
   #currentFromMs = this.#previousFromMs
   #lines = 0
 
-  constructor(log: HttpLog, closing: AbortSignal) {
+  constructor(log: Log, closing: AbortSignal) {
     this.#log = log
     const timer = setInterval(() => this.#nextWindow(), WINDOW_MS).unref()
     closing.addEventListener('abort', () => clearInterval(timer), { once: true })

@@ -6,10 +6,10 @@
  */
 
 import type { Duplex } from 'node:stream'
+import type { Log } from '../../platform/logger.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import { clientOf, type Peer } from '../clients/client-table.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { HttpLog } from '../ports.ts'
 
 /** Between two lines about the same, at least. Milliseconds. */
 const WARNING_MS = 1000
@@ -36,7 +36,7 @@ export class ConnectionLimit {
 
   constructor(
     { connectionsMax, openFilesMax }: Pick<HttpLimits, 'connectionsMax' | 'openFilesMax'>,
-    log: HttpLog,
+    log: Log,
     clients?: ClientTable,
   ) {
     this.#clients = clients

@@ -11,13 +11,13 @@ import type { ServerResponse } from 'node:http'
 import { createServer, type Server, type ServerOptions } from 'node:http'
 import { type AddressInfo, Socket } from 'node:net'
 import { type Duplex, duplexPair } from 'node:stream'
+import type { Log } from '../../platform/logger.ts'
 import { declineUpgrade, resumeAfterOffers } from '../../platform/upgrade-offers.ts'
 import type { ClientTable } from '../clients/client-table.ts'
 import type { PlainHandler, Successor } from '../fast-path/connection.ts'
 import { PlainConnections } from '../fast-path/connections.ts'
 import { Detour } from '../fast-path/detour.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { HttpLog } from '../ports.ts'
 import { EtcdResponse } from '../response/etcd-response.ts'
 import { logFailures } from '../response/internal-errors.ts'
 import type { Listener } from '../routing/request-listener.ts'
@@ -40,7 +40,7 @@ export type MakeSecureServer = (options: ServerOptions, listener: Listener, also
 export interface ListenersOptions {
   readonly listener: Listener
   readonly limits: HttpLimits
-  readonly log: HttpLog
+  readonly log: Log
   /** Hears whose connections were refused. */
   readonly clients?: ClientTable
   /** Missing: https URLs cannot be listened at. */
@@ -55,7 +55,7 @@ export interface ListenersOptions {
 export class Listeners {
   readonly #listener: Listener
   readonly #limits: HttpLimits
-  readonly #log: HttpLog
+  readonly #log: Log
   readonly #connections: ConnectionLimit
   readonly #makeSecureServer: MakeSecureServer | undefined
   readonly #plain: PlainConnections | undefined

@@ -5,15 +5,19 @@
  */
 
 import type { FastifyInstance } from 'fastify'
+import { tryParseJson } from '../../platform/schema.ts'
 import { decodeUtf8 } from '../request/text.ts'
 import { bodyOf } from '../routing/declarations.ts'
 import { HttpError, Rejection, rewordRejections } from '../routing/errors.ts'
+import { GO_STRING, goStruct } from './go-struct.ts'
 
 /** A level of our log. */
 export type LocalLogLevel = 'fatal' | 'error' | 'warn' | 'info' | 'debug' | 'trace'
 
 /** Bytes of a body. A longer one is no level, and answered as one that is no JSON. */
 const BODY_BYTES_MAX = 4096
+
+const BODY = goStruct({ level: GO_STRING })
 
 const LEVELS: ReadonlyMap<string, LocalLogLevel> = new Map([
   ['CRITICAL', 'fatal'],
@@ -47,30 +51,11 @@ export async function logLevelRoutes(
   )
   const config = { access: 'root', isUnlogged: true, bodyBytesMax: BODY_BYTES_MAX } as const
   app.put('/config/local/log', { config }, (request, reply) => {
-    const name = readLevelName(decodeUtf8(bodyOf(request)))
+    const name = tryParseJson(BODY, decodeUtf8(bodyOf(request)))?.level
     if (name === undefined) throw new Rejection('malformed')
     const level = LEVELS.get(name.toUpperCase())
     if (level === undefined) throw new HttpError(400, `Invalid log level ${name}`)
     options.setLogLevel(level)
     reply.code(204).send()
   })
-}
-
-/** The value of `Level`, in whatever case its name is written; undefined when the text is not such an object. */
-function readLevelName(text: string): string | undefined {
-  let body: unknown
-  try {
-    body = JSON.parse(text)
-  } catch {
-    return undefined
-  }
-  if (body === null) return ''
-  if (typeof body !== 'object' || Array.isArray(body)) return undefined
-  let name = ''
-  for (const [field, value] of Object.entries(body)) {
-    if (field.toLowerCase() !== 'level' || value === null) continue
-    if (typeof value !== 'string') return undefined
-    name = value
-  }
-  return name
 }

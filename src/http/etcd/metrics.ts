@@ -104,12 +104,6 @@ function registerPeerMetrics(metrics: Metrics, member: MemberPort): void {
     'To',
     byPeer(({ droppedMessages }) => droppedMessages),
   )
-  metrics.labelledHistogram(
-    'etcd_network_peer_round_trip_time_seconds',
-    'Round-trip time to another member.',
-    'To',
-    () => member.peerTraffic().map(({ id, roundTrips }) => [id, roundTrips] as const),
-  )
   metrics.labelledGauge(
     'etcd_network_active_peers',
     'Whether this member is connected to it.',

@@ -4,14 +4,15 @@
  * Owns: one request after the other, and which way each takes. A plain one is served here. Another takes a detour through `node:http`. If it
  * is not certain where a request ends, `node:http` gets the connection for good. Leaves to others: what is plain (request), what is done (handler).
  */
+
 import { AssertionError } from 'node:assert'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
+import type { Log } from '../../platform/logger.ts'
 import type { PlainClient } from '../keys/client.ts'
 import type { Answer, OpenAnswer } from '../keys/reply.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { HttpLog } from '../ports.ts'
 import { Detour } from './detour.ts'
 import { OpenResponse } from './open-response.ts'
 import type { Paced, Pacer } from './pacer.ts'
@@ -23,7 +24,7 @@ export type PlainHandler = (request: PlainRequest, client: PlainClient) => void
 export interface PlainConnectionsParts {
   readonly serve: PlainHandler
   readonly limits: Pick<HttpLimits, 'bodyBytesMax' | 'headBytesMax' | 'headMsMax' | 'slowLookMs' | 'stallMsMax'>
-  readonly log: HttpLog
+  readonly log: Log
 }
 
 export interface ConnectionOwner {

@@ -111,7 +111,7 @@ export class KeysHandler {
   #watch({ client, permit }: Exchange, request: WatchKeyRequest): void {
     const { meter, clients, guard, closing } = this.#context
     if ('decline' in client && (request.stream || closing.aborted)) return client.decline(true)
-    meter.watched()
+    meter.watches.inc()
     const track = (open: OpenAnswer): (() => boolean) => guard.streams.track(open, permit)
     if ('decline' in client) {
       clients.asked(client.socket)
@@ -203,7 +203,7 @@ export class KeysHandler {
     const { member, meter } = this.#context
     const { client } = exchange
     if (!outcome.ok) {
-      if ('condition' in outcome) meter.proposalFailed()
+      if ('condition' in outcome) meter.failedProposals.inc()
       const isLong = 'cause' in outcome && !isShort(outcome.cause)
       if (isLong && 'stream' in client) return this.#sendLongFailure({ ...exchange, client }, outcome)
       return this.#finish(exchange, refusedAnswer(member, outcome))

@@ -50,7 +50,7 @@ const LEADER = {
   },
   response: {
     200: responseOf('Another member leads now.', ['NewLeader']),
-    ...errorResponses('Refusal', 400, 401, 409, 413, 415, 501, 503),
+    ...errorResponses('Refusal', 400, 401, 409, 413, 415, 503),
   },
 }
 

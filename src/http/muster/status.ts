@@ -11,7 +11,7 @@ import { HttpError } from '../routing/errors.ts'
 import { FLAG, responseOf } from '../routing/schema.ts'
 import { SingleFlight } from './single-flight.ts'
 
-const ROLES = {
+export const ROLES = {
   StateLeader: 'leader',
   StateFollower: 'follower',
   StateCandidate: 'candidate',

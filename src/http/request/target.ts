@@ -3,6 +3,7 @@
  *
  * Owns: slashes, dots, escapes and the redirect, as in etcd. Leaves to others: who serves the path.
  */
+import { cleanPath } from '../../store/tree/path.ts'
 import { decodeUtf8, unescapeBytes } from './text.ts'
 
 export type Target =
@@ -50,13 +51,7 @@ export function keyIn(path: string): string | undefined {
 
 /** Resolves repeated slashes, `.` and `..`; keeps one trailing slash unless the last segment was a dot. */
 function cleanBytes(path: string): string {
-  const kept: string[] = []
-  for (const segment of path.split('/')) {
-    if (segment === '' || segment === '.') continue
-    if (segment === '..') kept.pop()
-    else kept.push(segment)
-  }
-  const clean = `/${kept.join('/')}`
+  const clean = cleanPath(path)
   return path.endsWith('/') && clean !== '/' ? `${clean}/` : clean
 }
 

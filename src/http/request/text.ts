@@ -1,10 +1,9 @@
 /**
  * Bytes of requests as text: percent escapes and UTF-8.
  *
- * Owns: what Go's `net/url` does to escapes and its JSON encoder to bytes that are no UTF-8, since clients of this API
- * see both. Text that comes in is Latin-1, one character per byte as received. Leaves to others: what the text means.
+ * Owns: what Go's `net/url` does to escapes, since clients of this API see it.
+ * Text that comes in is Latin-1, one character per byte as received. Leaves to others: what the text means.
  */
-import { isUtf8 } from 'node:buffer'
 
 const PERCENT = 0x25
 const PLUS = 0x2b
@@ -25,23 +24,15 @@ export function decodeFormText(text: string): string | BadEscape {
 
 /** Percent-decodes Latin-1 text to Latin-1 text, byte for byte. */
 export function unescapeBytes(text: string): string | BadEscape {
-  let at = text.indexOf('%')
-  if (at < 0) return text
-  let bytes = ''
-  let from = 0
-  for (; at >= 0; at = text.indexOf('%', from)) {
-    const high = hexDigit(text.charCodeAt(at + 1))
-    const low = hexDigit(text.charCodeAt(at + 2))
-    if (high < 0 || low < 0) return { badEscape: text.slice(at, at + 3) }
-    bytes += text.slice(from, at) + String.fromCharCode(high * 16 + low)
-    from = at + 3
-  }
-  return bytes + text.slice(from)
+  if (!text.includes('%')) return text
+  const bad = /%(?![0-9a-f]{2})/i.exec(text)
+  if (bad !== null) return { badEscape: text.slice(bad.index, bad.index + 3) }
+  return text.replace(/%(..)/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
 }
 
-/** Latin-1 text that holds UTF-8, as a string. Each byte that is no UTF-8 becomes U+FFFD. */
+/** Latin-1 text that holds UTF-8, as a string. What is not UTF-8 becomes U+FFFD. */
 export function decodeUtf8(bytes: string): string {
-  return isAscii(bytes) ? bytes : textOf(Buffer.from(bytes, 'latin1'))
+  return isAscii(bytes) ? bytes : Buffer.from(bytes, 'latin1').toString()
 }
 
 /** In one pass and in place. On base64 it takes half the time of `decodeURIComponent`, which also knows no `+` and no damaged UTF-8. */
@@ -72,16 +63,12 @@ function decodeEscapes(text: string): string | BadEscape {
       at += 1
     }
   }
-  return textOf(bytes.subarray(0, to))
+  return bytes.toString('utf8', 0, to)
 }
 
 /** Not 0 if one of the four bytes of `word` is 0: only such a byte gains its top bit when 1 is taken from it. */
 function zeroBytes(word: number): number {
   return ((word - 0x01010101) | 0) & ~word & 0x80808080
-}
-
-function textOf(bytes: Buffer): string {
-  return isUtf8(bytes) ? bytes.toString('utf8') : decodeDamaged(bytes)
 }
 
 /** On a long value this takes a hundredth of the time that a pattern needs. */
@@ -93,28 +80,4 @@ function hexDigit(code: number): number {
   if (code >= 48 && code <= 57) return code - 48
   const lower = code | 32
   return lower >= 97 && lower <= 102 ? lower - 87 : -1
-}
-
-/** Go replaces every single byte that is no UTF-8; the WHATWG decoder replaces the longest damaged run by one. */
-function decodeDamaged(buffer: Buffer): string {
-  let text = ''
-  for (let at = 0; at < buffer.length; ) {
-    const length = sequenceLength(buffer[at] ?? 0)
-    const end = at + length
-    if (length > 0 && end <= buffer.length && isUtf8(buffer.subarray(at, end))) {
-      text += buffer.toString('utf8', at, end)
-      at = end
-    } else {
-      text += '\ufffd'
-      at += 1
-    }
-  }
-  return text
-}
-
-function sequenceLength(first: number): number {
-  if (first < 0x80) return 1
-  if (first >= 0xc2 && first <= 0xdf) return 2
-  if (first >= 0xe0 && first <= 0xef) return 3
-  return first >= 0xf0 && first <= 0xf4 ? 4 : 0
 }

@@ -5,16 +5,17 @@
  * replica with its answer. Leaves to others: broken invariants. An assert that fails says that this member's state is not what it
  * should be, and still ends the process.
  */
+
 import { AssertionError } from 'node:assert'
 import type { Server, ServerResponse } from 'node:http'
-import type { HttpLog } from '../ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import { sendMessage } from './send.ts'
 
 /** Where each server's failures are told: a request knows its socket, and that its server. */
-const logs = new WeakMap<object, HttpLog>()
+const logs = new WeakMap<object, Log>()
 
 /** Has failures of requests to `server` told to `log`. */
-export function logFailures(server: Server, log: HttpLog): void {
+export function logFailures(server: Server, log: Log): void {
   logs.set(server, log)
 }
 

@@ -1,5 +1,6 @@
 /** What the routes of one server share. Every plugin gets it as its options. */
 
+import type { Log } from '../../platform/logger.ts'
 import type { RequestMeter } from '../../platform/metrics.ts'
 import type { Audit } from '../access/audit.ts'
 import type { Guard } from '../access/guard.ts'
@@ -8,7 +9,7 @@ import type { SharedLimit } from '../clients/shared-limit.ts'
 import type { LargeWork } from '../keys/large-work.ts'
 import type { Slices } from '../keys/slices.ts'
 import type { HttpLimits } from '../limits.ts'
-import type { HttpLog, MemberPort } from '../ports.ts'
+import type { MemberPort } from '../ports.ts'
 
 export interface RouteContext {
   readonly member: MemberPort
@@ -17,7 +18,7 @@ export interface RouteContext {
   /** See `lockedTo` in `declarations.ts`. */
   readonly requireLogin: boolean
   readonly enforceLogin: boolean
-  readonly log: HttpLog
+  readonly log: Log
   readonly limits: HttpLimits
   readonly meter: RequestMeter
   /** muster's own version. */

@@ -7,9 +7,9 @@
  *
  * `--strict-reconfig-check` has no say: the old member counts in majorities and is not there, the new one counts once it is.
  */
+import type { Log } from '../../platform/logger.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { MemberRequest } from '../membership/member-entry.ts'
-import type { Log } from '../ports.ts'
 import type { Replica } from '../replica.ts'
 import { successorId } from '../start/bootstrap.ts'
 import { type SeatAnswer, type SeatWish, sameUrls } from './seeker.ts'

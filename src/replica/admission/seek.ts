@@ -4,7 +4,7 @@
  * Owns: that loop, what is on the disk before anybody hears of it, and what the log says meanwhile. It may be cut short anywhere: the
  * next start goes on. The world comes through ports, so the simulator runs it as it is. Leaves to `decide.ts` every decision.
  */
-import type { Log } from '../ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Applicant } from './charter.ts'
 import { applicantOf, decide, type Request, type Seated } from './decide.ts'
 import { type Refusal, removed } from './refusals.ts'

@@ -4,7 +4,7 @@
  * Owns: one alarm of each code, and that each new one is a line in the log. `/health` fails while there is one that is no mere
  * warning. Leaves to others: finding out, and what an operator should do (`docs/errors.md`).
  */
-import type { Log } from '../ports.ts'
+import type { Log } from '../../platform/logger.ts'
 
 /** Codes are stable; the wording is not. */
 export type AlarmCode =

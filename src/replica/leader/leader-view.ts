@@ -3,9 +3,10 @@
  *
  * Owns: the last role view, the moments of its changes, the clock between two stamps. Decides nothing: the core does.
  */
+import type { Log } from '../../platform/logger.ts'
 import type { RoleView } from '../../raft/ready.ts'
 import type { MemberId, Term } from '../../raft/types.ts'
-import type { Clock, ConditionCode, Log } from '../ports.ts'
+import type { Clock, ConditionCode } from '../ports.ts'
 
 export interface LeaderViewParts {
   readonly id: MemberId

@@ -4,14 +4,16 @@
  * Owns: that a membership entry changes core, member list, roster and transport, in that order; which others there are to talk to.
  * Leaves to others: what a change means (`member-entry.ts`), who asks for one.
  */
+
 import assert from 'node:assert'
+import type { Log } from '../../platform/logger.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Raft } from '../../raft/raft.ts'
 import { type Entry, type MemberId, type Membership, memberId } from '../../raft/types.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { RaftState } from '../disk.ts'
 import type { ReplicaStats } from '../health/stats.ts'
-import type { Log, Transport } from '../ports.ts'
+import type { Transport } from '../ports.ts'
 import { successorId } from '../start/bootstrap.ts'
 import { Addresses } from './addresses.ts'
 import {

@@ -6,11 +6,11 @@
  * about its own disk. Leaves to the next turn: all writing, expiry, large writes, changes of members, and messages of other terms.
  */
 
+import type { Log } from '../../platform/logger.ts'
 import type { Message } from '../../raft/message.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 import type { LeaderView } from '../leader/leader-view.ts'
-import type { Log } from '../ports.ts'
 import type { Proposer } from '../requests/proposer.ts'
 import type { Checkpoints } from '../saving/checkpoints.ts'
 import type { Flusher } from '../saving/flusher.ts'

@@ -4,9 +4,10 @@
  * Owns: when the present turn began, how far the replicated clock moves from one to the next, how many ticks have passed, and that a
  * leader leads no longer if it did nothing for an election timeout, or if its disk is far slower than those of the others. Leaves to `replica.ts` what a turn does.
  */
+import type { Log } from '../../platform/logger.ts'
 import type { Raft } from '../../raft/raft.ts'
 import type { LeaderView } from '../leader/leader-view.ts'
-import type { Clock, Log } from '../ports.ts'
+import type { Clock } from '../ports.ts'
 
 export interface TurnTimeParts {
   readonly clock: Clock

@@ -4,15 +4,15 @@
  * Owns: the choice, and the settings that follow from the answer. Leaves to others: whether there is data already, which makes
  * all of this moot (`start/start-state.ts`).
  */
+import type { Log } from '../../platform/logger.ts'
 import type { Config, InitialMember } from '../config/config.ts'
 import { type Resolver, srvCluster, srvPeers } from './srv.ts'
 import { systemResolver } from './system-resolver.ts'
-import type { DiscoveryLog } from './token.ts'
 import type { Registry } from './token-registry.ts'
 
 /** What discovery needs of the world. */
 export interface DiscoveryParts {
-  readonly log: DiscoveryLog
+  readonly log: Log
   readonly resolver?: Resolver
 }
 

@@ -3,10 +3,10 @@
  *
  * Owns: which names are asked for, and which of the records is this member. Leaves to others: asking (`Resolver`, a port).
  */
+import type { Log } from '../../platform/logger.ts'
 import type { Endpoint, InitialMember } from '../config/config.ts'
 import { parseEndpoint } from '../config/urls.ts'
 import { DiscoveryError } from './errors.ts'
-import type { DiscoveryLog } from './token.ts'
 
 /** One SRV record; its priority and weight say nothing here. */
 export interface SrvRecord {
@@ -29,7 +29,7 @@ export interface SrvOptions {
   /** Appended to the service names with a hyphen, or empty. */
   readonly suffix: string
   readonly resolver: Resolver
-  readonly log: DiscoveryLog
+  readonly log: Log
 }
 
 /** More records are a slip of somebody's hand. */

@@ -4,23 +4,19 @@
  * Owns: the order of steps (look, register, wait until all are there), trying again, and what the entries mean. Leaves to
  * others: the requests (`token-registry.ts`), what becomes of a member that comes too late (`server.ts` of the server).
  */
+
 import { setTimeout as wait } from 'node:timers/promises'
+import type { Log } from '../../platform/logger.ts'
 import type { InitialMember } from '../config/config.ts'
 import { parseCluster } from '../config/values.ts'
 import { DiscoveryError } from './errors.ts'
 import { type Registry, type RegistryEntry, RegistryUnreachable, type RegistryView } from './token-registry.ts'
 
-/** What this needs of a log. */
-export interface DiscoveryLog {
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-}
-
 export interface JoinOptions {
   readonly registry: Registry
   /** As the user gave it, for sentences. */
   readonly url: string
-  readonly log: DiscoveryLog
+  readonly log: Log
   /** Waits before the next try. Milliseconds. */
   readonly pause?: (ms: number) => Promise<unknown>
 }

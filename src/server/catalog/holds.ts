@@ -5,6 +5,7 @@
  * ends it, whoever leads by then, and a renewal puts the usual TTL back. Each write names the index that was seen, and loses to a renewal.
  */
 
+import pMap from 'p-map'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { Command, KeyCommand, Ttl } from '../../store/commands/command.ts'
@@ -32,18 +33,13 @@ interface HoldChanges {
 /** What fails is found again by the next look. */
 export async function writeHolds(parts: HoldParts, changes: HoldChanges): Promise<void> {
   const { replica } = parts
-  const commands = commandsFor(parts, changes)
-  const count = changes.hold.length + changes.release.length + changes.spentMarks.length
-  const work = async (): Promise<void> => {
-    for (const command of commands) {
-      if (replica.roleView.role !== 'leader') return
-      // A full store takes marks too: there is at most one for each instance.
-      await new Promise((done) =>
-        replica.write({ ...command, by: { timeMs: parts.clock.wallMs(), author: '' } }, done, true),
-      )
-    }
+  const write = async (command: Command): Promise<void> => {
+    if (replica.roleView.role !== 'leader') return
+    const by = { timeMs: parts.clock.wallMs(), author: '' }
+    // A full store takes marks too: there is at most one for each instance.
+    await new Promise((done) => replica.write({ ...command, by }, done, true))
   }
-  await Promise.all(Array.from({ length: Math.min(WRITES_MAX, count) }, work))
+  await pMap(commandsFor(parts, changes), write, { concurrency: WRITES_MAX })
 }
 
 function* commandsFor(parts: HoldParts, { hold, release, spentMarks }: HoldChanges): Generator<Command, void, void> {

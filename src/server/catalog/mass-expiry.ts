@@ -9,7 +9,7 @@
 import { setImmediate as nextPass } from 'node:timers/promises'
 import { mayGuest } from '../../auth/access.ts'
 import { AuthRecords } from '../../auth/records.ts'
-import type { Log } from '../../replica/ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import { Level } from '../../store/commands/level.ts'
 import type { Node } from '../../store/tree/node.ts'
 import type { Freshness } from '../health/freshness.ts'
@@ -63,23 +63,15 @@ export class MassExpiry {
   readonly #rights: AuthRecords
   /** By the path of their directories. */
   #services = new Map<string, Watched>()
-  #timer: NodeJS.Timeout | undefined
-  #hasEnded = false
 
   constructor(parts: MassExpiryParts) {
     this.#parts = parts
     this.#rights = new AuthRecords(() => parts.replica.store.auth)
   }
 
-  begin(busyMs = 0): void {
-    if (this.#hasEnded) return
+  begin(stopping: AbortSignal, busyMs = 0): void {
     const restMs = restMsAfter([...this.#services.values()], busyMs)
-    this.#timer = setTimeout(async () => this.begin(await this.look()), restMs).unref()
-  }
-
-  end(): void {
-    this.#hasEnded = true
-    clearTimeout(this.#timer)
+    setTimeout(async () => stopping.aborted || this.begin(stopping, await this.look()), restMs).unref()
   }
 
   /** @returns for how many milliseconds it held the loop. */

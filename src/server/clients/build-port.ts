@@ -6,20 +6,20 @@ import type { Replication } from '../cluster/replication.ts'
 import type { MemberContext } from '../context.ts'
 import type { Health } from '../health/health.ts'
 import { openSavedState } from './backup-stream.ts'
-import type { EndingMemberPort } from './member-port.ts'
-import { memberPort } from './member-port.ts'
+import { ReplicaPort } from './member-port.ts'
 import { WriteGate } from './write-gate.ts'
 
 export function buildMemberPort(
-  { config, log, clock, clusterId, usage, version, overload }: MemberContext,
+  { config, log, clock, clusterId, usage, version, overload, stopping }: MemberContext,
   { replica, settings, driver, transport }: Replication,
   { memory, vitals, time, freshness }: Health,
   metrics: Metrics,
-): EndingMemberPort {
+): ReplicaPort {
   const { name, strictReconfigCheck: isStrict } = config
   const { requestBytesMax: heldBytesMax, requestMsMax: waitMsMax } = settings
-  return memberPort({
-    ...{ replica, transport, clock, clusterId, name, time, freshness, overload, data: usage },
+  metrics.add(transport.counters.roundTrips)
+  return new ReplicaPort({
+    ...{ replica, transport, clock, clusterId, name, time, freshness, overload, stopping, data: usage },
     readPast: (index) => driver.readPast(index),
     metricsText: (mayRead) => metrics.text(mayRead),
     writes: new WriteGate({ replica, memory, vitals, clock, heldBytesMax, waitMsMax }),

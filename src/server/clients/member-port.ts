@@ -44,6 +44,7 @@ const HEALTH_MS_MAX = 1000
 
 export interface MemberPortOptions {
   readonly overload: Overload
+  readonly stopping: AbortSignal
   readonly replica: Replica
   /** Where the writes of clients go. */
   readonly writes: Pick<Replica, 'write'>
@@ -64,33 +65,18 @@ export interface MemberPortOptions {
   readonly freshness: Freshness
 }
 
-/** A port with a life: it measures traffic until it is ended. */
-export interface EndingMemberPort extends MemberPort, ConsensusPort {
-  end(): void
-}
-
-/** Builds the port of a running member. */
-export function memberPort(options: MemberPortOptions): EndingMemberPort {
-  return new ReplicaPort(options)
-}
-
-class ReplicaPort implements EndingMemberPort {
+export class ReplicaPort implements MemberPort, ConsensusPort {
   readonly clusterId: string
   readonly memberId: string
   readonly memberChanges: MemberChangesPort
   readonly freshness: Freshness
   exportedWallMs = 0
-  readonly #name: string
+  readonly #options: MemberPortOptions
   readonly #replica: Replica
-  readonly #writes: MemberPortOptions['writes']
   readonly #renewals: SharedRenewals
   readonly metricsText: MemberPort['metricsText']
-  readonly #clock: Clock
-  readonly #time: MemberPortOptions['time']
   readonly #startWallMs: number
-  readonly #transport: MemberPortOptions['transport']
   readonly #traffic: TrafficMeter
-  readonly #data: DiskUsage
   readonly openSavedState: () => Promise<SavedState>
   readonly readPast: MemberPort['readPast']
 
@@ -99,19 +85,18 @@ class ReplicaPort implements EndingMemberPort {
     this.memberId = options.replica.id
     this.memberChanges = options.memberChanges
     this.freshness = options.freshness
-    this.#name = options.name
-    this.#writes = options.writes
     this.#renewals = new SharedRenewals(options.writes, options.overload)
+    this.#options = options
     this.#replica = options.replica
     this.metricsText = options.metricsText
-    this.#clock = options.clock
-    this.#time = options.time
     this.#startWallMs = options.clock.wallMs()
-    this.#transport = options.transport
-    this.#data = options.data
     this.openSavedState = options.openSavedState
     this.readPast = options.readPast
-    this.#traffic = new TrafficMeter(options.transport.counters.total, () => options.clock.monotonicMs())
+    this.#traffic = new TrafficMeter(
+      options.transport.counters.total,
+      () => options.clock.monotonicMs(),
+      options.stopping,
+    )
   }
 
   get store(): StoreView {
@@ -143,14 +128,14 @@ class ReplicaPort implements EndingMemberPort {
   }
 
   wallNowMs(): number {
-    return this.#clock.wallMs() + this.#time.aheadMs
+    return this.#options.clock.wallMs() + this.#options.time.aheadMs
   }
 
   write(command: Command, done: (answer: WriteAnswer) => void, author?: string, fence?: Fence): void {
     // A refresh makes no event that could have an author.
     const isSigned = author !== undefined && !('refresh' in command && command.refresh)
     const by = isSigned ? { timeMs: this.wallNowMs(), author } : undefined
-    this.#writes.write({ ...command, by, fence }, done)
+    this.#options.writes.write({ ...command, by, fence }, done)
   }
 
   renew(renewal: Renewal, done: (answer: RenewAnswer) => void): void {
@@ -185,7 +170,7 @@ class ReplicaPort implements EndingMemberPort {
   }
 
   get dataBytes(): number | undefined {
-    return this.#data.bytes
+    return this.#options.data.bytes
   }
 
   leader(): string | undefined {
@@ -206,12 +191,12 @@ class ReplicaPort implements EndingMemberPort {
     const { appendsReceived, appendsSent } = this.#replica.stats
     const { rates } = this.#traffic
     return {
-      name: this.#name,
+      name: this.#options.name,
       id: this.memberId,
       state: STATES[role],
-      startWallMs: this.#startWallMs + this.#time.aheadMs,
+      startWallMs: this.#startWallMs + this.#options.time.aheadMs,
       leader: leader ?? '',
-      leaderSinceWallMs: this.#replica.leaderSinceWallMs + this.#time.aheadMs,
+      leaderSinceWallMs: this.#replica.leaderSinceWallMs + this.#options.time.aheadMs,
       recvAppendRequestCnt: appendsReceived,
       sendAppendRequestCnt: appendsSent,
       recvPkgRate: rates.receivedAppends,
@@ -240,21 +225,16 @@ class ReplicaPort implements EndingMemberPort {
   }
 
   peerTraffic(): readonly PeerTraffic[] {
-    return this.#transport.status().map(({ id, connectedSinceMs, traffic, roundTrips }) => ({
+    return this.#options.transport.status().map(({ id, connectedSinceMs, traffic }) => ({
       id,
       active: connectedSinceMs !== undefined,
       sentBytes: traffic.sentBytes,
       receivedBytes: traffic.receivedBytes,
       droppedMessages: traffic.droppedMessages,
-      roundTrips,
     }))
   }
 
   exported(): void {
-    this.exportedWallMs = this.#clock.wallMs()
-  }
-
-  end(): void {
-    this.#traffic.end()
+    this.exportedWallMs = this.#options.clock.wallMs()
   }
 }

@@ -4,13 +4,14 @@
  * Owns: the words for a member whose founding or disk is the wrong one, the warning about it, and noticing that this member is not where
  * the list says. Leaves to others: whose messages count (`replica/membership/roster.ts`), the headers (`peer/handshake.ts`).
  */
+
 import type { Refusal } from '../../peer/handshake.ts'
 import type { PeerIdentity } from '../../peer/options.ts'
+import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import { sameUrls } from '../../replica/admission/seeker.ts'
 import type { Identity } from '../../replica/disk.ts'
 import type { Objection, RosterData } from '../../replica/membership/roster.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { LEVEL_BASE, LEVEL_MAX } from '../../store/commands/level.ts'
 import type { Config } from '../config/config.ts'

@@ -5,14 +5,16 @@
  * They are made by the member that is asked, from what it sees; what must hold is checked when the change is applied
  * (`replica/membership/member-entry.ts`).
  */
+
 import assert from 'node:assert'
 import type { MemberJson } from '../../api.ts'
 import type { Authorize, MemberChangeAnswer, MemberChangesPort } from '../../http/ports.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
+import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import type { MemberAnswer } from '../../replica/membership/member-changes.ts'
 import { LEARNERS_MAX, type MemberRequest } from '../../replica/membership/member-entry.ts'
-import type { Clock, ConditionCode, Log } from '../../replica/ports.ts'
+import type { Clock, ConditionCode } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { addedMemberId } from '../../replica/start/bootstrap.ts'
 

@@ -4,8 +4,10 @@
  * Owns: what of the member's state is told, and giving leadership away when that is asked for. Leaves to others: statistics
  * (`metrics/recent-stats.ts`), and who takes over (the replica).
  */
+
 import type { DiskUsage } from '../../disk/usage.ts'
-import type { MemberPort, SelfStats } from '../../http/ports.ts'
+import { ROLES } from '../../http/muster/status.ts'
+import type { MemberPort } from '../../http/ports.ts'
 import type { MemberReport, ReportPort } from '../../peer/report.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import type { Replica } from '../../replica/replica.ts'
@@ -15,13 +17,6 @@ import { untilLedByAnother } from './leader-transfer.ts'
 
 /** For another member to be elected, milliseconds. */
 const HAND_OVER_MS_MAX = 2_000
-
-const ROLES = {
-  StateLeader: 'leader',
-  StateFollower: 'follower',
-  StateCandidate: 'candidate',
-  StatePreCandidate: 'preCandidate',
-} as const satisfies Record<SelfStats['state'], MemberReport['role']>
 
 export interface MemberReporterParts {
   readonly member: MemberPort

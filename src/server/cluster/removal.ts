@@ -6,9 +6,9 @@
  * the change is committed; so it stays until the cluster has let it go: that is an entry by which a majority knows (`forget`). It
  * hears of that in its log, or from a member that turns it away. Leaves to others: stopping (`member.ts`).
  */
+import type { Log } from '../../platform/logger.ts'
 import type { MemberId } from '../../raft/types.ts'
 import { removed } from '../../replica/admission/refusals.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { MemberError } from '../errors.ts'
 

@@ -1,4 +1,5 @@
 /** What a serving member keeps in line with its options: its peer URLs in the list, `--allow-downgrade`, and the alarms about its folder. */
+import { every } from '../../platform/every.ts'
 import { sameUrls } from '../../replica/admission/seeker.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { firstReleaseOf, LEVEL_BASE } from '../../store/commands/level.ts'
@@ -15,7 +16,6 @@ export class Upkeep {
   readonly #context: MemberContext
   readonly #replica: Replica
   readonly #fit: Fit
-  #looking: NodeJS.Timeout | undefined
   #isWriting = false
   /** Only once: an operator may update the list before the member moves again. */
   #mayMove: boolean
@@ -41,12 +41,8 @@ export class Upkeep {
       this.#tellLevel()
       if (!this.#isWriting) void this.#write()
     }
-    this.#looking = setInterval(look, LOOK_MS).unref()
+    every(LOOK_MS, this.#context.stopping, look)
     look()
-  }
-
-  end(): void {
-    clearInterval(this.#looking)
   }
 
   #tellLevel(): void {

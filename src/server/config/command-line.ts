@@ -6,7 +6,7 @@
 import { Command, CommanderError, Option as CommanderOption } from 'commander'
 import { type FlagArity, reduceGoFlags } from './go-flags.ts'
 import { OBSOLETE_FLAGS, obsoleteFlag } from './obsolete.ts'
-import type { Option, OptionGroup } from './option.ts'
+import { GROUP_TITLES, type Option } from './option.ts'
 import { OPTION_ROWS } from './options.ts'
 
 /** What the command line asks for. `flags` has the text of every flag that was given; the last one wins, as in Go. */
@@ -18,22 +18,6 @@ export type CommandLine =
   | { readonly kind: 'wrong'; readonly status: 1 | 2; readonly message: string }
 
 const HELP_WIDTH = 110
-const GROUP_TITLES: Readonly<Record<OptionGroup, string>> = {
-  Member: 'This member:',
-  Cluster: 'The cluster:',
-  Discovery: 'Finding the other members at the first start:',
-  Access: 'Authentication:',
-  'Client TLS': 'TLS towards clients:',
-  'Peer TLS': 'TLS between members:',
-  Proxy: 'A proxy in place of a member:',
-  Services: 'Registered services:',
-  DNS: 'Registered services as names:',
-  Timing: 'Timing (the same on all members):',
-  History: 'Log and history:',
-  Limits: 'Limits:',
-  Log: 'Logging:',
-}
-
 /** Reads the words after the program's name. */
 export function parseCommandLine(argv: readonly string[]): CommandLine {
   const { words, stray, problem } = reduceGoFlags(argv, arityOf)

@@ -4,6 +4,9 @@
  * Owns: the shape. Leaves to others: where the values come from (`load.ts`) and their rules (`checks.ts`).
  */
 
+import type { OPTIONS, OptionKey } from './options.ts'
+import type { CLIENT_TLS_ROWS, PEER_TLS_ROWS } from './rows/security.ts'
+
 /** A URL of ours: scheme, host and port, nothing else. `href` has no trailing slash, and is what members tell others. */
 export interface Endpoint {
   readonly href: string
@@ -43,91 +46,41 @@ export interface TlsConfig {
   readonly folder?: string | undefined
 }
 
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'fatal'
+/** What each kind is read into. */
+export interface ValueOfKind {
+  name: string
+  text: string
+  output: string
+  list: readonly string[]
+  integer: number
+  switch: boolean
+  choice: string
+  urls: readonly Endpoint[]
+  cluster: readonly InitialMember[]
+}
 
-/** Deep-frozen. The names are those of the rows in `options.ts`, which say what each is for. */
-export interface Config {
+type Rows = typeof OPTIONS
+
+/** The value of each row in `options.ts`, which says what it is for. An option that is not set has `''`, 0 or an empty list. */
+export type OptionValues = {
+  readonly [Key in OptionKey]: Rows[Key] extends { readonly choices: readonly (infer Choice)[] }
+    ? Choice
+    : ValueOfKind[Rows[Key]['kind']]
+}
+
+/** What `build.ts` works out from several options, or puts into another form. */
+interface Derived {
   /** The member's folder from `muster init`, if the options come from one. Absolute. */
   readonly folder?: string | undefined
-  readonly name: string
-  /** As given: a relative path is relative to the working directory. */
-  readonly dataDir: string
-  /** Where an etcd kept its log. Empty: in the data directory. */
-  readonly walDir: string
-  readonly damagedData: 'stop' | 'rejoin' | 'use'
   readonly listenClientUrls: readonly ListenEndpoint[]
-  readonly advertiseClientUrls: readonly Endpoint[]
-  /** Empty: no page may. `['*']`: any. */
-  readonly cors: readonly string[]
-  /** `['*']`: any. Not compared on TLS connections. */
-  readonly hostWhitelist: readonly string[]
-  /** Empty: nowhere but at the client URLs. */
+  readonly listenPeerUrls: readonly ListenEndpoint[]
   readonly listenMetricsUrls: readonly ListenEndpoint[]
-  /** Empty: nowhere. Read by `agents/dns/settings.ts`, as the next three. */
-  readonly listenDns: string
-  readonly dnsDomain: string
-  readonly dnsDatacenter: string
-  readonly dnsForward: string
-  readonly dnsForwardFor: string
-  /** 0: no limit. */
-  readonly dnsMaxStaleMs: number
-  readonly holdMassExpiry: boolean
-  readonly holdMassExpiryMs: number
-  readonly leaveApi3Keys: boolean
-  readonly console: 'on' | 'read-only' | 'off'
-  readonly legacyEndpoints: boolean
-  /** Empty: not given. */
-  readonly initialRootTokenHash: string
-  readonly requireLogin: boolean
-  /** Listen URLs that `tls/protection.ts` does not refuse. */
-  readonly allowInsecureUrls: readonly Endpoint[]
-  readonly enforceLogin: boolean
   readonly clientTls: TlsConfig
   readonly peerTls: TlsConfig
-  readonly listenPeerUrls: readonly ListenEndpoint[]
-  readonly initialAdvertisePeerUrls: readonly Endpoint[]
-  /** Matters only while there is no data: check it then with `checkBootstrap`. */
-  readonly initialCluster: readonly InitialMember[]
-  readonly initialClusterState: 'new' | 'existing'
-  readonly initialClusterToken: string
-  readonly strictReconfigCheck: boolean
-  readonly allowDowngrade: boolean
-  readonly updatePeerUrls: boolean
-  readonly forceNewCluster: boolean
-  readonly forceNewClusterFrom: string
-  /** Empty: not given; so are the next four. At most one of this, `discoverySrv` and a given `--initial-cluster` is set. */
-  readonly discovery: string
-  readonly discoveryFallback: 'proxy' | 'exit'
-  readonly discoveryProxy: string
-  readonly discoverySrv: string
-  readonly discoverySrvName: string
-  readonly proxy: 'off' | 'on' | 'readonly'
-  /** Empty: not given. */
-  readonly proxyConnection: string
-  readonly proxyFailureWaitMs: number
-  readonly proxyRefreshIntervalMs: number
-  readonly proxyDialTimeoutMs: number
-  readonly proxyWriteTimeoutMs: number
-  readonly proxyReadTimeoutMs: number
-  readonly heartbeatIntervalMs: number
-  readonly electionTimeoutMs: number
-  /** Entries. */
-  readonly snapshotCount: number
-  /** Events. */
-  readonly eventHistory: number
-  readonly eventHistoryBytes: number
-  readonly maxRequestBytes: number
-  /** 0: not bounded by itself. */
-  readonly maxValueBytes: number
-  /** 0 or less: none. */
-  readonly quotaBackendBytes: number
-  /** 0: what the system allows. */
-  readonly memoryLimitBytes: number
-  readonly maxConnections: number
-  readonly maxWatchers: number
-  readonly maxRequestsInFlight: number
-  readonly logLevel: LogLevel
-  readonly logFormat: 'pretty' | 'json'
-  /** `stderr`, `stdout`, or the path of a file. */
-  readonly logOutput: string
 }
+
+/** These are read through `clientTls` and `peerTls`. */
+type TlsKey = keyof typeof CLIENT_TLS_ROWS | keyof typeof PEER_TLS_ROWS
+
+/** Deep-frozen. `initialCluster` matters only while there is no data: check it then with `checkBootstrap`. */
+export type Config = Omit<OptionValues, keyof Derived | TlsKey> & Derived

@@ -5,32 +5,25 @@
  */
 
 /** How the text of a value is read; see `values.ts`. */
-export type OptionKind =
-  | 'name'
-  | 'text'
-  | 'output'
-  | 'list'
-  | 'integer'
-  | 'switch'
-  | 'choice'
-  | 'urls'
-  | 'cluster'
-  | 'origins'
+export type OptionKind = 'name' | 'text' | 'output' | 'list' | 'integer' | 'switch' | 'choice' | 'urls' | 'cluster'
 
-export type OptionGroup =
-  | 'Member'
-  | 'Cluster'
-  | 'Discovery'
-  | 'Access'
-  | 'Client TLS'
-  | 'Peer TLS'
-  | 'Proxy'
-  | 'Services'
-  | 'DNS'
-  | 'Timing'
-  | 'History'
-  | 'Limits'
-  | 'Log'
+/** The groups of options, with their titles in `--help`. */
+export const GROUP_TITLES = {
+  Member: 'This member:',
+  Cluster: 'The cluster:',
+  Discovery: 'Finding the other members at the first start:',
+  Access: 'Authentication:',
+  'Client TLS': 'TLS towards clients:',
+  'Peer TLS': 'TLS between members:',
+  Proxy: 'A proxy in place of a member:',
+  Services: 'Registered services:',
+  DNS: 'Registered services as names:',
+  Timing: 'Timing (the same on all members):',
+  History: 'Log and history:',
+  Limits: 'Limits:',
+  Log: 'Logging:',
+} as const
+export type OptionGroup = keyof typeof GROUP_TITLES
 
 /** One option. `fallback` is the default as one would type it, and is read like any other value. */
 export interface Option {
@@ -52,10 +45,16 @@ export interface Option {
   readonly choices?: readonly string[]
   /** Other words for a choice, understood for the sake of old command lines. */
   readonly aliases?: Readonly<Record<string, string>>
-  /** `cluster`: all members must agree, and the peer handshake refuses those that do not. */
-  readonly scope: 'cluster' | 'member'
+  /** All members must agree, and the peer handshake refuses those that do not. */
+  readonly isClusterWide?: true
   /** What it is for, and what goes wrong at either end. Full sentences. */
   readonly help: string
+}
+
+/** Puts each row into `group`. */
+export function optionGroup<const Rows extends Record<string, Omit<Option, 'group'>>>(group: OptionGroup, rows: Rows) {
+  const grouped = Object.entries(rows).map(([key, row]) => [key, { ...row, group }])
+  return Object.fromEntries(grouped) as { readonly [Key in keyof Rows]: Rows[Key] & Pick<Option, 'group'> }
 }
 
 /** The environment variable of a flag under one of the two prefixes. */

@@ -14,9 +14,9 @@ import { LIMIT_ROWS } from './rows/limits.ts'
 import { LOG_ROWS } from './rows/log.ts'
 import { MEMBER_ROWS } from './rows/member.ts'
 import { PROXY_ROWS } from './rows/proxy.ts'
-import { SECURITY_ROWS } from './rows/security.ts'
+import { CLIENT_TLS_ROWS, PEER_TLS_ROWS } from './rows/security.ts'
 import { SERVICE_ROWS } from './rows/services.ts'
-import { TIMING_ROWS } from './rows/timing.ts'
+import { HISTORY_ROWS, TIMING_ROWS } from './rows/timing.ts'
 import { parseSwitch } from './switch.ts'
 
 export const OPTIONS = {
@@ -24,11 +24,13 @@ export const OPTIONS = {
   ...CLUSTER_ROWS,
   ...DISCOVERY_ROWS,
   ...ACCESS_ROWS,
-  ...SECURITY_ROWS,
+  ...CLIENT_TLS_ROWS,
+  ...PEER_TLS_ROWS,
   ...PROXY_ROWS,
   ...SERVICE_ROWS,
   ...DNS_ROWS,
   ...TIMING_ROWS,
+  ...HISTORY_ROWS,
   ...LIMIT_ROWS,
   ...LOG_ROWS,
 } as const

@@ -3,8 +3,10 @@
  *
  * Owns: reading one value, and the sentence when that fails. Leaves to others: who comes before whom (`load.ts`).
  */
+
+import type { ValueOfKind } from './config.ts'
 import type { Option, OptionKind } from './option.ts'
-import { parseValue, type ValueOfKind } from './values.ts'
+import { parseValue } from './values.ts'
 
 /** Where a value came from, for the sentence that says what is wrong with it. */
 export interface Setting {

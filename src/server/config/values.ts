@@ -5,24 +5,10 @@
  * number out of bounds is reported like the other rules of the cluster and not like a slip of the keyboard.
  */
 import { parseDurationMs } from '../../platform/duration.ts'
-import type { Endpoint, InitialMember } from './config.ts'
+import type { Endpoint, InitialMember, ValueOfKind } from './config.ts'
 import type { Option, OptionKind } from './option.ts'
 import { parseSwitch } from './switch.ts'
 import { parseEndpoint, parseEndpoints } from './urls.ts'
-
-/** What each kind is read into. */
-export interface ValueOfKind {
-  name: string
-  text: string
-  output: string
-  list: readonly string[]
-  integer: number
-  switch: boolean
-  choice: string
-  urls: readonly Endpoint[]
-  cluster: readonly InitialMember[]
-  origins: readonly string[]
-}
 
 /** Reads `text` as the kind of `option` says. Throws a RangeError whose message says what is wanted. */
 export function parseValue<K extends OptionKind>(option: Option & { readonly kind: K }, text: string): ValueOfKind[K] {
@@ -39,7 +25,6 @@ const PARSERS: { readonly [K in OptionKind]: (text: string, option: Option) => V
   choice: parseChoice,
   urls: (text) => parseEndpoints(text),
   cluster: (text) => parseCluster(text),
-  origins: parseList,
 }
 
 /** Blanks at the ends do not count: they do not in `--initial-cluster` either, where names are told apart. */

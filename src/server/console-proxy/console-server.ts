@@ -13,9 +13,9 @@ import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import { consoleRoutes } from '../../http/muster/console.ts'
-import type { HttpLog } from '../../http/ports.ts'
 import { send, sendEarly, sendNotFound, TEXT_PAIRS } from '../../http/response/send.ts'
 import { baseApp } from '../../http/routing/base-app.ts'
+import type { Log } from '../../platform/logger.ts'
 import { collectBody } from '../proxy/body.ts'
 import { UpstreamCluster, type UpstreamTlsTexts } from './upstream-cluster.ts'
 
@@ -36,14 +36,14 @@ export interface ConsoleServerOptions {
   /** Where `npm run build` puts the pages. */
   readonly folder: string
   readonly tls: UpstreamTlsTexts
-  readonly log: HttpLog
+  readonly log: Log
 }
 
 /** Serves the console and, below `/clusters/NAME/`, what its pages ask of each cluster. */
 export class ConsoleServer {
   readonly #clusters: ReadonlyMap<string, UpstreamCluster>
   readonly #held = new SharedLimit(LIMITS.bodiesBytesMax)
-  readonly #log: HttpLog
+  readonly #log: Log
   readonly #app = baseApp()
   #listeners: Listeners | undefined
 

@@ -4,11 +4,12 @@
  * Owns: what a request carries there, which is what the API reads and nothing more. Leaves to others: trying members one after the other
  * (`proxy/exchange.ts`).
  */
+
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { ConnectionOptions } from 'node:tls'
 import type { Dispatcher } from 'undici'
 import { Choice } from '../../client/failover/choice.ts'
-import type { HttpLog } from '../../http/ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
 import { Exchange, type ExchangePort, isWatchRequest } from '../proxy/exchange.ts'
 import { Failover } from '../proxy/failover.ts'
@@ -36,7 +37,7 @@ export class UpstreamCluster {
   readonly #port: ExchangePort
   readonly #failover: Failover
 
-  constructor(urls: readonly string[], tls: UpstreamTlsTexts, log: HttpLog) {
+  constructor(urls: readonly string[], tls: UpstreamTlsTexts, log: Log) {
     this.#endpoints = new Choice(urls, () => FAILURE_WAIT_MS)
     let trust: ConnectionOptions | undefined
     this.#upstreams = new Upstreams({

@@ -1,25 +1,18 @@
 /** Warns before a certificate of this member expires, and when its files cannot be used. */
+import { every } from '../../platform/every.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
-import type { Clock } from '../../replica/ports.ts'
+import type { MemberContext } from '../context.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
 
 const LOOK_MS = 1000
 
-export class CertificateWatch {
-  readonly #looking: NodeJS.Timeout
-
-  constructor(tls: MemberTls, alarms: Pick<Alarms, 'warnOrClear'>, clock: Pick<Clock, 'wallMs'>) {
-    const look = (): void => {
-      alarms.warnOrClear('MUSTER_CERTIFICATE_EXPIRES', warningOf(tls, clock.wallMs()))
-      alarms.warnOrClear('MUSTER_CERTIFICATE_UNUSABLE', tls.peer?.trouble ?? tls.client?.trouble)
-    }
-    this.#looking = setInterval(look, LOOK_MS).unref()
-    look()
+export function watchCertificates({ tls, stopping }: MemberContext, alarms: Pick<Alarms, 'warnOrClear'>): void {
+  const check = (): void => {
+    alarms.warnOrClear('MUSTER_CERTIFICATE_EXPIRES', warningOf(tls, Date.now()))
+    alarms.warnOrClear('MUSTER_CERTIFICATE_UNUSABLE', tls.peer?.trouble ?? tls.client?.trouble)
   }
-
-  end(): void {
-    clearInterval(this.#looking)
-  }
+  every(LOOK_MS, stopping, check)
+  check()
 }
 
 function warningOf(tls: MemberTls, nowMs: number): string | undefined {

@@ -7,14 +7,17 @@
  * Data can be compared at one index of the log only, and writes never rest. So the leader names an index that is about to come, and
  * each member takes references to its tree in the moment in which it has applied that one.
  */
+
 import { setTimeout as wait } from 'node:timers/promises'
 import { PeerClient } from '../../peer/client.ts'
 import type { ComparisonPort, Missed, TreeDigest, Verdict } from '../../peer/comparison.ts'
 import type { PeerIdentity, PeerTls } from '../../peer/options.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
+import { every } from '../../platform/every.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { MemberId } from '../../raft/types.ts'
 import type { Members } from '../../replica/membership/members.ts'
-import type { Clock, Log } from '../../replica/ports.ts'
+import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { doubted, judge, sentenceOf, succeeding } from './consistency-verdict.ts'
 import { type OwnDigest, TreeDigests } from './tree-digests.ts'
@@ -70,7 +73,6 @@ export class ConsistencyCheck implements ComparisonPort {
   readonly #parts: ConsistencyCheckParts
   readonly #digests: TreeDigests
   readonly #ended = new AbortController()
-  #timer: NodeJS.Timeout | undefined
   /** When each member was compared last, or would have been if it could. */
   readonly #comparedMs = new Map<MemberId, number>()
   #isComparing = false
@@ -87,12 +89,11 @@ export class ConsistencyCheck implements ComparisonPort {
 
   /** From now on it is compared when this member leads. */
   begin(): void {
-    this.#timer = setInterval(() => void this.#look(), this.#parts.pace.lookMs).unref()
+    every(this.#parts.pace.lookMs, this.#ended.signal, () => this.#look())
   }
 
   /** Ends what is under way. */
   end(): void {
-    clearInterval(this.#timer)
     this.#ended.abort()
     this.#digests.end()
   }

@@ -4,9 +4,10 @@
  * Owns: how often it looks, the hold on writes, and the alarm. Leaves to others: where data may be written (`disk/database.ts`), the repair
  * (`replica/driver.ts`), damage within files (`scrub.ts`).
  */
+
 import type { Database } from '../../disk/database.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Driver } from '../../replica/driver.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 
 const LOOK_MS = 1000

@@ -5,12 +5,14 @@
  * deleted keys until it happens to write their tables anew. Leaves to others: the numbers (`disk-space-rules.ts`, `write-allowance.ts`), and what the members'
  * stages mean together (`peer-vitals.ts`).
  */
+
 import type { Database } from '../../disk/database.ts'
 import { reserveOf } from '../../disk/spare-room.ts'
 import type { Room } from '../../disk/usage.ts'
 import type { Allowance, RoomStage } from '../../peer/vitals.ts'
+import { every } from '../../platform/every.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 import type { CheckpointRoom } from '../../replica/saving/checkpoints.ts'
 import {
@@ -115,7 +117,6 @@ export class SpaceWatch {
   #allowance: Allowance = 'all'
   /** Of the writes that were let in since the last measurement began. */
   #claimedBytes = 0
-  #timer: NodeJS.Timeout | undefined
   /** What is free and what the data take, added up: the latest sums, of which an older one is larger than any that follows. */
   #sums: { readonly atMs: number; readonly bytes: number }[] = []
   #isLooking = false
@@ -129,7 +130,7 @@ export class SpaceWatch {
   /** The last compaction. */
   #tookMs = 0
   #endedMs = Number.NEGATIVE_INFINITY
-  #hasEnded = false
+  #stopping: AbortSignal | undefined
 
   constructor(parts: SpaceParts) {
     this.#parts = parts
@@ -163,14 +164,10 @@ export class SpaceWatch {
     return this.#measured && diskLimitOf(this.#measured.diskBytes)
   }
 
-  begin(): void {
-    this.#timer = setInterval(() => void this.look(), LOOK_MS).unref()
+  begin(stopping: AbortSignal): void {
+    this.#stopping = stopping
+    every(LOOK_MS, stopping, () => this.look())
     void this.look()
-  }
-
-  end(): void {
-    this.#hasEnded = true
-    clearInterval(this.#timer)
   }
 
   /** A write reached the disk. */
@@ -211,7 +208,7 @@ export class SpaceWatch {
   }
 
   async look(): Promise<void> {
-    if (this.#isLooking || this.#hasEnded) return
+    if (this.#isLooking || this.#stopping?.aborted) return
     this.#isLooking = true
     this.#lookAtBytes = Number.POSITIVE_INFINITY
     const claimedBytes = this.#claimedBytes
@@ -219,7 +216,7 @@ export class SpaceWatch {
     const measured = await this.#measure()
     this.#isLooking = false
     this.#hasLooked = true
-    if (measured === undefined || this.#hasEnded) return
+    if (measured === undefined || this.#stopping?.aborted) return
     const { quotaBytes } = this.#parts
     const isResized = measured.diskBytes !== this.#measured?.diskBytes
     this.#measured = measured

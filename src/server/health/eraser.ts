@@ -5,9 +5,10 @@
  * data are written anew from memory, as after damage. Leaves to others: the history (`disk/history/thinning.ts`).
  */
 
+import { every } from '../../platform/every.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Disk } from '../../replica/disk.ts'
 import type { Driver } from '../../replica/driver.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 
 const LOOK_MS = 500
@@ -17,29 +18,23 @@ export interface EraserParts {
   readonly driver: Pick<Driver, 'repair'>
   readonly replica: Pick<Replica, 'store' | 'status'>
   readonly log: Log
+  readonly stopping: AbortSignal
   /** The log that the start has read holds a purge, so the last process ended before it was done. */
   readonly isOwed: boolean
 }
 
 export class Eraser {
   readonly #parts: EraserParts
-  readonly #looking: NodeJS.Timeout
   /** As `StateMachine.purgeCount`. */
   #handled: number
   /** The last entry that may share a file with a purged value. That file can go once it is applied. */
   #awaitedIndex: number | undefined
   #isWriting = false
-  #isOver = false
 
   constructor(parts: EraserParts) {
     this.#parts = parts
     this.#handled = parts.isOwed ? -1 : 0
-    this.#looking = setInterval(() => this.#look(), LOOK_MS).unref()
-  }
-
-  end(): void {
-    this.#isOver = true
-    clearInterval(this.#looking)
+    every(LOOK_MS, parts.stopping, () => this.#look())
   }
 
   #look(): void {
@@ -58,6 +53,6 @@ export class Eraser {
     this.#isWriting = true
     await this.#parts.driver.repair()
     this.#isWriting = false
-    if (!this.#isOver) this.#parts.log.info({}, 'the data were rewritten without the purged values')
+    if (!this.#parts.stopping.aborted) this.#parts.log.info({}, 'the data were rewritten without the purged values')
   }
 }

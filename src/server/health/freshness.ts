@@ -6,6 +6,7 @@
  */
 
 import type { FreshnessView } from '../../http/ports.ts'
+import { every } from '../../platform/every.ts'
 import type { Clock } from '../../replica/ports.ts'
 import type { Replica } from '../../replica/replica.ts'
 
@@ -34,7 +35,6 @@ export class Freshness implements FreshnessView {
   #isAsking = false
   /** Looks in a row that found it too old. */
   #oldLooks = 0
-  #timer: NodeJS.Timeout | undefined
 
   constructor(
     replica: Pick<Replica, 'quorumRead' | 'alarms' | 'members' | 'store'>,
@@ -51,18 +51,14 @@ export class Freshness implements FreshnessView {
     return this.#replica.members.isAlone ? 0 : Math.round(this.#clock.monotonicMs() - this.#confirmedMs)
   }
 
-  begin(listener: FreshnessListener): void {
+  begin(listener: FreshnessListener, stopping: AbortSignal): void {
     const { members } = this.#replica.store
     let { version } = members
-    this.#timer = setInterval(() => {
+    every(LOOK_MS, stopping, () => {
       this.#look(listener)
       if (members.version !== version) listener.membersChanged()
       version = members.version
-    }, LOOK_MS).unref()
-  }
-
-  end(): void {
-    clearInterval(this.#timer)
+    })
   }
 
   /** A linearizable read that also counts as a confirmation. */

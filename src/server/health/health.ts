@@ -16,7 +16,6 @@ import type { FreshnessListener } from './freshness.ts'
 import { Freshness } from './freshness.ts'
 import { MemoryWatch } from './memory.ts'
 import { leasesMaxOf } from './memory-rules.ts'
-import type { Overload } from './overload.ts'
 import { PeerVitals } from './peer-vitals.ts'
 import { ViewWarning } from './view-warning.ts'
 
@@ -35,14 +34,14 @@ export class Health {
   readonly freshness: Freshness
   readonly massExpiry: MassExpiry
   readonly views: ViewWarning
-  readonly #overload: Overload
+  readonly #context: MemberContext
 
   constructor(context: MemberContext, disk: Database, { replica, transport, peerOptions }: Checked) {
     const { config, log, home, memoryBytes } = context
     const { comparisonPace: pace = COMPARISON_PACE, room = () => roomOf(config.dataDir) } = home
     const withOthers = { replica, identity: peerOptions.identity, tls: context.tls.peer, clock: systemClock }
     const changed = (): void => void this.vitals.ask()
-    this.#overload = context.overload
+    this.#context = context
     const { quotaBackendBytes: quotaBytes, eventHistoryBytes } = config
     this.space = new SpaceWatch({ disk, room, replica, log, quotaBytes, eventHistoryBytes, changed })
     this.memory = new MemoryWatch({ memoryBytes, replica, changed })
@@ -60,22 +59,18 @@ export class Health {
   }
 
   begin(clients: FreshnessListener): void {
-    this.freshness.begin(clients)
-    this.#overload.begin()
-    this.massExpiry.begin()
+    const { overload, stopping } = this.#context
+    this.freshness.begin(clients, stopping)
+    overload.begin(stopping)
+    this.massExpiry.begin(stopping)
     this.consistency.begin()
-    this.space.begin()
-    this.memory.begin()
+    this.space.begin(stopping)
+    this.memory.begin(stopping)
     this.vitals.begin()
   }
 
   end(): void {
-    this.freshness.end()
-    this.#overload.end()
-    this.massExpiry.end()
     this.consistency.end()
-    this.space.end()
-    this.memory.end()
     this.vitals.end()
     this.views.end()
   }

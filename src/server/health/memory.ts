@@ -4,7 +4,9 @@
  * Owns: the stage and its warning, the writes that were let in and are not applied yet, and whether a snapshot fits. Leaves to others: the
  * numbers (`memory-rules.ts`), the limits of the other members (`peer-vitals.ts`), refusing (`clients/write-gate.ts`).
  */
+
 import type { RoomStage, Vitals } from '../../peer/vitals.ts'
+import { every } from '../../platform/every.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
 import { fitsWithSnapshot, isOut, judgeMemory, pendingBytesMax, storeLimitOf, writeBytesMax } from './memory-rules.ts'
 
@@ -47,7 +49,6 @@ export class MemoryWatch {
   #doubtfulBytes = 0
   /** The applied index at which a snapshot did not fit, for as long as the member has not got further. */
   #stuckAtIndex: number | undefined
-  #timer: NodeJS.Timeout | undefined
 
   constructor(parts: MemoryParts) {
     this.#parts = parts
@@ -78,13 +79,9 @@ export class MemoryWatch {
     return this.#sharedStage === 'full'
   }
 
-  begin(): void {
-    this.#timer = setInterval(() => this.look(), LOOK_MS).unref()
+  begin(stopping: AbortSignal): void {
+    every(LOOK_MS, stopping, () => this.look())
     this.look()
-  }
-
-  end(): void {
-    clearInterval(this.#timer)
   }
 
   /** @param told by the voters. The size of a disk limits the store just as memory does. */

@@ -4,7 +4,8 @@
  * A renewal that waits in one of our own queues says nothing about its owner. So while an overloaded member leads, TTLs run slower. They do
  * not stop, or whoever can keep a member busy could keep every dead instance and lock alive.
  */
-import type { Log } from '../../replica/ports.ts'
+import { every } from '../../platform/every.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { ClientLoad } from '../tls/handshake-line.ts'
 
 const OVERLOADED_PACE = 1 / 4
@@ -26,7 +27,6 @@ export class Overload implements ClientLoad {
   readonly #renewals = new Set<{ readonly sinceMs: number }>()
   /** Undefined: it is not overloaded. */
   #untilMs: number | undefined
-  #timer: NodeJS.Timeout | undefined
 
   constructor(log: Log) {
     this.#log = log
@@ -53,10 +53,10 @@ export class Overload implements ClientLoad {
     if (ms > HANDSHAKE_WAIT_MS_MAX) this.#notice('TLS handshakes wait')
   }
 
-  begin(): void {
+  begin(stopping: AbortSignal): void {
     let lookedMs = performance.now()
     let laggingLooks = 0
-    this.#timer = setInterval(() => {
+    every(LOOK_MS, stopping, () => {
       const nowMs = performance.now()
       laggingLooks = nowMs - lookedMs > LOOK_MS + LAG_MS_MAX ? laggingLooks + 1 : 0
       lookedMs = nowMs
@@ -64,11 +64,7 @@ export class Overload implements ClientLoad {
       if (this.#untilMs === undefined || nowMs < this.#untilMs) return
       this.#untilMs = undefined
       this.#log.info({}, 'this member is no longer overloaded')
-    }, LOOK_MS).unref()
-  }
-
-  end(): void {
-    clearInterval(this.#timer)
+    })
   }
 
   #notice(reason: string): void {

@@ -4,12 +4,13 @@
  * Owns: when, how fast, and the alarm if writing them anew does not help. Damage to a file that nobody reads would be found at the next
  * start, when memory no longer has what it held. Leaves to others: what is checked (`disk/verify.ts`), the repair (`replica/driver.ts`).
  */
+
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Storage } from '../../disk/storage.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Metrics } from '../../platform/metrics.ts'
 import type { Driver } from '../../replica/driver.ts'
 import type { Alarms } from '../../replica/health/alarms.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Damage } from '../../store/errors.ts'
 import type { StateMachine } from '../../store/state-machine.ts'
 

@@ -34,7 +34,6 @@ export class RecentStats {
   readonly #wallMs: () => number
   readonly #ring = eachFigure(() => new Float32Array(SAMPLES).fill(Number.NaN))
   readonly #loop = monitorEventLoopDelay({ resolution: LOOP_LOOK_MS })
-  #timer: NodeJS.Timeout | undefined
   /** Numbers of the first and the latest sample, counted since 1970. */
   #first = 1
   #last = 0
@@ -50,14 +49,10 @@ export class RecentStats {
     this.#wallMs = wallMs
   }
 
-  begin(): void {
+  begin(stopping: AbortSignal): void {
     this.#loop.enable()
-    this.#wait()
-  }
-
-  end(): void {
-    clearTimeout(this.#timer)
-    this.#loop.disable()
+    stopping.addEventListener('abort', () => this.#loop.disable())
+    this.#wait(stopping)
   }
 
   /** A write was on the disk after so long. */
@@ -93,11 +88,12 @@ export class RecentStats {
     }
   }
 
-  #wait(): void {
+  #wait(stopping: AbortSignal): void {
     const restMs = EVERY_MS - (this.#wallMs() % EVERY_MS)
-    this.#timer = setTimeout(() => {
+    setTimeout(() => {
+      if (stopping.aborted) return
       this.sample()
-      this.#wait()
+      this.#wait(stopping)
     }, restMs).unref()
   }
 

@@ -30,7 +30,7 @@ export class Telemetry {
 
   /** A write to the disk took so many milliseconds. */
   synced(ms: number): void {
-    this.metrics.syncs.synced(ms)
+    this.metrics.synced(ms)
     this.stats.synced(ms)
   }
 
@@ -40,14 +40,10 @@ export class Telemetry {
     scrub: Scrub,
     catalog: MemberCatalog,
   ): void {
-    const { version, clusterId, usage, directory, tls } = this.#context
-    this.stats.begin()
+    const { version, clusterId, usage, directory, tls, stopping } = this.#context
+    this.stats.begin(stopping)
     scrub.measure(this.metrics)
     const parts = { store, catalog, data: usage, tls, space, memory, time, freshness, massExpiry }
     registerMetrics(this.metrics, { version, clusterId, directory, ...parts })
-  }
-
-  end(): void {
-    this.stats.end()
   }
 }

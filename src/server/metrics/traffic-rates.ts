@@ -4,6 +4,7 @@
  * Owns: the looks at counters that only grow. etcd takes the rate over its last 200 messages; between two looks of a second it
  * is as current, and costs nothing per message.
  */
+import { every } from '../../platform/every.ts'
 
 /** Counters since the process started. */
 export interface TrafficCounts {
@@ -20,22 +21,21 @@ export type TrafficRates = TrafficCounts
 const LOOK_MS = 1000
 const NONE: TrafficCounts = { sentAppends: 0, sentBytes: 0, receivedAppends: 0, receivedBytes: 0 }
 
-/** Looks at counters once a second, until `end`. */
+/** Looks at counters once a second. */
 export class TrafficMeter {
   readonly #counts: TrafficCounts
   readonly #nowMs: () => number
-  readonly #timer: NodeJS.Timeout
   #before: TrafficCounts
   #lookedMs: number
   #rates: TrafficRates = NONE
 
   /** @param counts Read at every look. @param nowMs A monotonic clock. */
-  constructor(counts: TrafficCounts, nowMs: () => number) {
+  constructor(counts: TrafficCounts, nowMs: () => number, stopping: AbortSignal) {
     this.#counts = counts
     this.#nowMs = nowMs
     this.#before = copyOf(counts)
     this.#lookedMs = nowMs()
-    this.#timer = setInterval(() => this.look(), LOOK_MS).unref()
+    every(LOOK_MS, stopping, () => this.look())
   }
 
   /** What the last look found. */
@@ -58,10 +58,6 @@ export class TrafficMeter {
     }
     this.#before = counts
     this.#lookedMs = nowMs
-  }
-
-  end(): void {
-    clearInterval(this.#timer)
   }
 }
 

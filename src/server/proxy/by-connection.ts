@@ -4,14 +4,15 @@
  * Owns: finding the members at their client ports, and lending the token. That lets a program such as Traefik, which reads its own
  * credentials only once, outlive a token.
  */
+
 import type { ConnectionOptions } from 'node:tls'
 import { Members } from '../../client/cluster/members.ts'
 import { readConnection } from '../../client/transport/connection-file.ts'
 import { type ClientTls, Credentials } from '../../client/transport/credentials.ts'
 import { Http } from '../../client/transport/http.ts'
 import { Wire } from '../../client/transport/wire.ts'
+import type { Log } from '../../platform/logger.ts'
 import { verifyingOptions } from '../../platform/tls-trust.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 import type { ProxyServerOptions } from './proxy-server.ts'

@@ -14,9 +14,9 @@ import { onlyHosts } from '../../http/access/host-whitelist.ts'
 import { SharedLimit } from '../../http/clients/shared-limit.ts'
 import { Listeners, type MakeSecureServer } from '../../http/connections/listeners.ts'
 import { HTTP_LIMITS, type HttpLimits } from '../../http/limits.ts'
-import type { HttpLog } from '../../http/ports.ts'
 import { send, sendEarly, sendMessage, TEXT_PAIRS, TEXT_TYPE } from '../../http/response/send.ts'
 import { type ClusterIdentity, identityHeaders } from '../../platform/cluster-identity.ts'
+import type { Log } from '../../platform/logger.ts'
 import { Metrics } from '../../platform/metrics.ts'
 import { collectBody } from './body.ts'
 import { Exchange, type ExchangePort, isWatchRequest } from './exchange.ts'
@@ -48,7 +48,7 @@ export interface ProxyServerOptions {
   readonly list: (peerUrl: string) => Promise<MemberList>
   /** Remembers where the members are, and whose. */
   readonly remember: (peerUrls: readonly string[], identity: ClusterIdentity | undefined) => void
-  readonly log: HttpLog
+  readonly log: Log
   readonly limits?: Partial<HttpLimits>
   readonly cors?: CorsOption
   /** Names under which clients may ask without TLS. Missing, empty or with `*`: any. */

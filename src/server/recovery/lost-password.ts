@@ -7,13 +7,16 @@
  * The change goes through the log like any other, so all members have it. The file is removed once that is done: where the member ends
  * in between it is made again, which changes nothing.
  */
+
 import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Administration, type AuthWriter, type Ended } from '../../auth/administration.ts'
 import { decideRootHash, REQUEST_FILE, readRequest } from '../../auth/lost-password.ts'
 import type { AuthSource } from '../../auth/ports.ts'
 import { AuthRecords } from '../../auth/records.ts'
-import type { Clock, Log } from '../../replica/ports.ts'
+import { every } from '../../platform/every.ts'
+import type { Log } from '../../platform/logger.ts'
+import type { Clock } from '../../replica/ports.ts'
 
 const LOOK_MS = 1000
 
@@ -22,29 +25,22 @@ export interface LostPasswordParts {
   readonly member: AuthWriter & { readonly store: { readonly auth: AuthSource } }
   readonly clock: Pick<Clock, 'wallMs'>
   readonly log: Log
+  /** What is under way then is done again at the next start. */
+  readonly stopping: AbortSignal
 }
 
 export class LostPassword {
   readonly #parts: LostPasswordParts
   readonly #records: AuthRecords
-  readonly #looking: NodeJS.Timeout
   #isBusy = false
   /** What keeps the present request waiting was said. */
   #isSaid = false
-  #isOver = false
 
   constructor(parts: LostPasswordParts) {
     this.#parts = parts
     this.#records = new AuthRecords(() => parts.member.store.auth)
-    this.#looking = setInterval(() => this.#look(), LOOK_MS)
-    this.#looking.unref()
+    every(LOOK_MS, parts.stopping, () => this.#look())
     this.#look()
-  }
-
-  /** What is under way then is done again at the next start. */
-  end(): void {
-    this.#isOver = true
-    clearInterval(this.#looking)
   }
 
   #look(): void {
@@ -97,7 +93,7 @@ export class LostPassword {
   }
 
   #sayOnce(sentence: string): void {
-    if (!this.#isSaid && !this.#isOver) this.#parts.log.warn({}, sentence)
+    if (!this.#isSaid && !this.#parts.stopping.aborted) this.#parts.log.warn({}, sentence)
     this.#isSaid = true
   }
 }

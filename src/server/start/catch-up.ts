@@ -5,7 +5,7 @@
  * disk holds could show a past that it, or another member, has already left (etcd waits likewise). And looking whether it
  * votes: a member that joins and says that it is ready may be what its cluster's majority depends on in the next moment.
  */
-import type { Log } from '../../replica/ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Replica } from '../../replica/replica.ts'
 
 /** After so long without a majority the log says what is being waited for. Milliseconds. */

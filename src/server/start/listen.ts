@@ -3,8 +3,9 @@
  *
  * Owns: which may fail, and the sentence for one that may not. Leaves to others: the listeners themselves.
  */
+
 import type { HttpServer } from '../../http/server.ts'
-import type { Log } from '../../replica/ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Config, ListenEndpoint } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 

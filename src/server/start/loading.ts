@@ -8,13 +8,14 @@
  * refused, and some only then. The port for other members stays closed while data are read. They see at once that this one is away, and it
  * cannot vote before its data were checked.
  */
+
 import { resolve } from 'node:path'
 import { LoadingServer, type Loading as Progress, type Stranded } from '../../http/loading-server.ts'
 import type { MemberPort } from '../../http/ports.ts'
 import type { HttpServer } from '../../http/server.ts'
 import type { PeerTransport } from '../../peer/transport.ts'
+import type { Log } from '../../platform/logger.ts'
 import { packageVersion } from '../../platform/package-version.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import type { MemberTls } from '../tls/member-tls.ts'
 import { PATIENCE_MS } from './catch-up.ts'

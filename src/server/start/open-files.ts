@@ -4,11 +4,12 @@
  *
  * Owns: reading the limit, the reserve, what is left for connections, and saying so. Leaves to others: holding to it (http, peer).
  */
+
 import { readFileSync } from 'node:fs'
 import { dnsFilesMax } from '../../agents/dns/server.ts'
 import { HTTP_LIMITS } from '../../http/limits.ts'
 import { PEER_LIMITS } from '../../peer/options.ts'
-import type { Log } from '../../replica/ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import { dnsSettings } from '../clients/dns.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'

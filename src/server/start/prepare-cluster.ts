@@ -7,7 +7,7 @@
 
 import { decideSecuring, isOpenToGuests } from '../../auth/flag.ts'
 import { AuthRecords } from '../../auth/records.ts'
-import type { Log } from '../../replica/ports.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Replica } from '../../replica/replica.ts'
 import { LEVEL_BASE } from '../../store/commands/level.ts'
 import type { Config } from '../config/config.ts'

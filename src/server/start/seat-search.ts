@@ -4,6 +4,7 @@
  * Owns: the ports of `replica/admission/seek.ts`: timeouts, and the peer port of a founder that waits. Leaves to
  * `replica/admission/` every decision.
  */
+
 import { randomBytes } from 'node:crypto'
 import { setTimeout as wait } from 'node:timers/promises'
 import { sendApplicant } from '../../peer/applicant.ts'
@@ -11,12 +12,12 @@ import { lookAt } from '../../peer/listing.ts'
 import type { PeerTls } from '../../peer/options.ts'
 import { askForSeat } from '../../peer/seat.ts'
 import { WaitingPort } from '../../peer/waiting-port.ts'
+import type { Log } from '../../platform/logger.ts'
 import type { Applicant } from '../../replica/admission/charter.ts'
 import type { Request } from '../../replica/admission/decide.ts'
 import type { StartFlags } from '../../replica/admission/enroll.ts'
 import type { SeekPorts } from '../../replica/admission/seek.ts'
 import type { Answer, SeatAnswer } from '../../replica/admission/seeker.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import { listenAll } from './listen.ts'
 import { waitsForAdmission } from './wait-reasons.ts'

@@ -72,7 +72,6 @@ export class Serving {
   async end(): Promise<void> {
     await this.cancelCatchUp()
     this.#publishing?.cancel()
-    this.#parts.upkeep.end()
     await this.#parts.loading.close()
   }
 

@@ -15,17 +15,17 @@ import {
   askFounding,
   type Choice,
   type FoundingRequest,
-  FoundingServer,
+  foundingPort,
   type Pledge,
   type RunningMember,
   type Standing,
 } from '../../peer/founding.ts'
 import type { ListedMember, PeerTls } from '../../peer/options.ts'
+import type { Log } from '../../platform/logger.ts'
 import { type MemberId, memberId } from '../../raft/types.ts'
 import { bind, isMajority } from '../../replica/admission/paxos.ts'
 import { removed, taken } from '../../replica/admission/refusals.ts'
 import type { ClusterListing } from '../../replica/admission/seeker.ts'
-import type { Log } from '../../replica/ports.ts'
 import type { Config } from '../config/config.ts'
 import { MemberError } from '../errors.ts'
 import { listenAll } from './listen.ts'
@@ -58,7 +58,7 @@ export interface FoundingParts extends Pick<SearchParts, 'onWait'> {
 export async function placeOf(parts: FoundingParts): Promise<ClusterListing | undefined> {
   const { config, tls, log } = parts
   const founding = new Founding(parts, (await readPledge(config.dataDir)) as Pledge | undefined)
-  const server = new FoundingServer(founding, tls)
+  const server = foundingPort(founding, tls)
   try {
     const listen = (urls: readonly URL[]): Promise<void> => server.listen(...urls)
     await listenAll(config.listenPeerUrls, listen, log)

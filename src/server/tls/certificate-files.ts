@@ -8,15 +8,16 @@
  * links that are swapped, network file systems and folders that are replaced.
  */
 
+import type { Log } from '../../platform/logger.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { filesOf, type Material, readMaterial, stampOf, type TlsFile } from './certificates.ts'
 import { faultsOf } from './faults.ts'
-import { demandsCertificate, TLS_LIMITS, type TlsError, type TlsLog, type TlsRole } from './settings.ts'
+import { demandsCertificate, TLS_LIMITS, type TlsError, type TlsRole } from './settings.ts'
 
 export interface CertificateFilesOptions {
   readonly role: TlsRole
   readonly settings: TlsConfig
-  readonly log: TlsLog
+  readonly log: Log
   /** Wall clock, milliseconds: what validity is compared with. */
   readonly nowMs: () => number
   /** Hosts of the https URLs that the member advertises. */

@@ -9,6 +9,7 @@ import { existsSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
+import { messageOf } from '../../platform/coded-error.ts'
 import { decodeText, readBytesAsync } from '../../platform/text-file.ts'
 import { systemCas } from '../../platform/tls-trust.ts'
 import type { TlsConfig } from '../config/config.ts'
@@ -301,8 +302,4 @@ function fileError({ flag, path }: TlsFile, reason: string, cause?: unknown): Tl
 
 function codeOf(error: unknown): string {
   return error instanceof Error && 'code' in error ? String(error.code) : String(error)
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error)
 }

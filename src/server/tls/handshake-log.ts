@@ -3,11 +3,12 @@
  *
  * Owns: who was named when, how many lines there may be, and counting the rest.
  */
-import { TLS_LIMITS, type TlsLimits, type TlsLog, type TlsRole } from './settings.ts'
+import type { Log } from '../../platform/logger.ts'
+import { TLS_LIMITS, type TlsLimits, type TlsRole } from './settings.ts'
 
 /** The log of one listener. */
 export class HandshakeLog {
-  readonly #log: TlsLog
+  readonly #log: Log
   readonly #role: TlsRole
   readonly #limits: TlsLimits
   readonly #nowMs: () => number
@@ -18,7 +19,7 @@ export class HandshakeLog {
   #leftOut = 0
 
   /** @param nowMs a clock that does not go back */
-  constructor(log: TlsLog, role: TlsRole, nowMs: () => number, limits: TlsLimits = TLS_LIMITS) {
+  constructor(log: Log, role: TlsRole, nowMs: () => number, limits: TlsLimits = TLS_LIMITS) {
     this.#log = log
     this.#role = role
     this.#nowMs = nowMs

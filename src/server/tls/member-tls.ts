@@ -3,10 +3,12 @@
  *
  * Owns: from settings to the two sides, and the warning about an open peer port. Leaves to others: TLS itself (`tls-side.ts`).
  */
+
 import { join, resolve } from 'node:path'
+import type { Log } from '../../platform/logger.ts'
 import type { Config, ListenEndpoint, TlsConfig } from '../config/config.ts'
 import { openPeerUrls, PROTECT_PEER_PORT } from './protection.ts'
-import { canServe, isConfigured, TlsError, type TlsLog, type TlsRole } from './settings.ts'
+import { canServe, isConfigured, TlsError, type TlsRole } from './settings.ts'
 import type { TlsSide } from './tls-side.ts'
 
 /** Undefined where a side is not configured. */
@@ -22,7 +24,7 @@ export interface MemberTls {
  *
  * @throws TlsError with one sentence for the user.
  */
-export async function openTls(config: Config, log: TlsLog): Promise<MemberTls> {
+export async function openTls(config: Config, log: Log): Promise<MemberTls> {
   // Authentication may be enabled while the member runs, so this is logged in either case.
   const open = openPeerUrls(config)
   if (open.length > 0) {
@@ -57,7 +59,7 @@ async function openSide(
   settings: TlsConfig,
   urls: readonly ListenEndpoint[],
   { dataDir, advertiseClientUrls, initialAdvertisePeerUrls }: Config,
-  log: TlsLog,
+  log: Log,
 ): Promise<TlsSide | undefined> {
   const secure = urls.find(({ protocol }) => protocol === 'https')
   if (secure !== undefined && !canServe(settings)) {

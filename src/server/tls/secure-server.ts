@@ -7,6 +7,7 @@
 import { Server, type ServerOptions } from 'node:https'
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
+import type { Log } from '../../platform/logger.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { whyNotAllowed } from './allowed.ts'
 import type { CertificateFiles } from './certificate-files.ts'
@@ -14,13 +15,13 @@ import { untilFirstByte, untilFirstMessage } from './client-hello.ts'
 import { reasonOf, TOOK_TOO_LONG, verdictReason } from './handshake-errors.ts'
 import { type ClientLoad, HandshakeLine } from './handshake-line.ts'
 import { HandshakeLog } from './handshake-log.ts'
-import { demandsCertificate, type TlsLimits, type TlsLog, type TlsRole } from './settings.ts'
+import { demandsCertificate, type TlsLimits, type TlsRole } from './settings.ts'
 
 export interface SecureServerOptions {
   readonly role: TlsRole
   readonly settings: TlsConfig
   readonly files: CertificateFiles
-  readonly log: TlsLog
+  readonly log: Log
   readonly limits: TlsLimits
   /** What `node:http` is told. */
   readonly http: ServerOptions

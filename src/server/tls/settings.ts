@@ -10,13 +10,6 @@ import type { TlsConfig } from '../config/config.ts'
 /** Which connections: those of clients, or those between members. */
 export type TlsRole = 'client' | 'peer'
 
-/** Where lines go. */
-export interface TlsLog {
-  info(fields: object, message: string): void
-  warn(fields: object, message: string): void
-  error(fields: object, message: string): void
-}
-
 /** Every bound of this folder. */
 export interface TlsLimits {
   /** Between looks at the files, milliseconds. */

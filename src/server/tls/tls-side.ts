@@ -8,6 +8,7 @@
 import type { RequestListener } from 'node:http'
 import type { Server, ServerOptions } from 'node:https'
 import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls'
+import type { Log } from '../../platform/logger.ts'
 import { systemCas } from '../../platform/tls-trust.ts'
 import type { TlsConfig } from '../config/config.ts'
 import { whyNotAllowed } from './allowed.ts'
@@ -18,11 +19,9 @@ import type { ClientLoad } from './handshake-line.ts'
 import { SecureServer } from './secure-server.ts'
 import {
   checkSettings,
-  demandsCertificate,
   isConfigured,
   TLS_LIMITS,
   type TlsLimits,
-  type TlsLog,
   type TlsRole,
   usesOwnCertificate,
 } from './settings.ts'
@@ -30,7 +29,7 @@ import {
 export interface TlsSideOptions {
   readonly role: TlsRole
   readonly settings: TlsConfig
-  readonly log: TlsLog
+  readonly log: Log
   /** Where a pair of our own making is kept; made when it is needed. */
   readonly ownFolder: string
   /** Hosts of the listen URLs: those for which a pair of our own is good. */
@@ -87,11 +86,6 @@ export class TlsSide {
     }
     const files = await CertificateFiles.open({ role, settings, log, nowMs, renew })
     return new TlsSide(options, settings, files)
-  }
-
-  /** Whether whoever connects has to show a certificate that is vouched for. */
-  get demandsCertificate(): boolean {
-    return demandsCertificate(this.#settings)
   }
 
   /** Undefined without a certificate, and for one that is renewed by itself. */

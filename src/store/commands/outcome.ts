@@ -40,8 +40,3 @@ export type Outcome = Success | Failure
 export function failure(code: ErrorCode, cause: string, storeIndex: number): Failure {
   return { ok: false, code, cause, storeIndex }
 }
-
-/** Tells a lookup's error from a node (or anything else that is no outcome). */
-export function isFailure(found: object): found is Failure {
-  return 'ok' in found && found.ok === false
-}

@@ -22,11 +22,6 @@ export class RowSpan {
     this.to = value.length
   }
 
-  /** The first byte of the key. */
-  get section(): number {
-    return this.keyBytes[this.keyFrom] as number
-  }
-
   key(): Buffer {
     return this.keyBytes.subarray(this.keyFrom, this.keyTo)
   }

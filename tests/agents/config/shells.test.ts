@@ -79,7 +79,7 @@ test.for([
   ['V="k7\'Qx$zR2"\n', "k7'Qx$zR2"],
   ['V="Don\'t `q` \\`"\n', "Don't `q` \\`"],
   ['V="a\\r\nb"\n', 'a\r\nb'],
-])('%j of release 1.2.0 is read back, and is still written for dotenv', ([file, value]) => {
+])('the stored export %j is read back, and is still written for dotenv', ([file, value]) => {
   expect(read(file, 'env')).toBe(value)
   expect(written(value, 'dotenv')).toBe(file)
   expect(() => written(value, 'env')).toThrow('--format dotenv')

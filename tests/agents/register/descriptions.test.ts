@@ -131,13 +131,13 @@ services: [{name: a, port: *port, host: h, tags: [*port], attrs: {<<: *x, versio
 
   test.each([
     ['services: 7', /list "services"/],
-    ['- 7', /not a map/],
+    ['- 7', /services\[0\]: expected a map/],
     ['- {name: a}', /needs a name and a port/],
-    ['- {name: a, port: "x"}', /port is not a number/],
+    ['- {name: a, port: "x"}', /port: expected a number/],
     ['- {name: a, port: 1, prot: udp}', /unknown field "prot"/],
     ['- {name: a, port: 1, check: {htp: /}}', /unknown field "htp"/],
-    ['- {name: a, port: 1, check: {http: /, interval: soon}}', /not a duration/],
-    ['- {name: a, port: 1, tags: a}', /not a list of strings/],
+    ['- {name: a, port: 1, check: {http: /, interval: soon}}', /check.interval: expected a duration/],
+    ['- {name: a, port: 1, tags: a}', /tags: expected a list/],
     ['- {name: _a, port: 1}', /hide/],
     ['- {name: a, port: 1}\n- {name: a, port: 1}', /listed twice/],
     ['"', /cannot read/],

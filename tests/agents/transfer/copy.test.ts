@@ -1,7 +1,7 @@
 /** A pass makes the target's tree like the source's, whatever was there, and touches nothing that is not its own. */
 import { expect, test } from 'vitest'
 import { applyEvents } from '../../../src/agents/transfer/apply.ts'
-import { type CopyResult, copyTree } from '../../../src/agents/transfer/copy.ts'
+import { copyTree } from '../../../src/agents/transfer/copy.ts'
 import { NodeTable } from '../../../src/agents/transfer/node-table.ts'
 import { newCounts } from '../../../src/agents/transfer/progress.ts'
 import { PathMap, type Tree, type TreeNode } from '../../../src/agents/transfer/tree.ts'
@@ -13,7 +13,7 @@ import { startTransferRig, type TransferRig, treeOf } from '../../support/transf
 interface Run {
   readonly rig: TransferRig
   readonly table: NodeTable
-  pass(source: Tree, mirror?: boolean): Promise<CopyResult & { readonly writes: number }>
+  pass(source: Tree, mirror?: boolean): Promise<{ readonly writes: number }>
   apply(events: readonly EventJson[], mirror?: boolean): Promise<void>
   verify(source: Tree, mirror?: boolean): ReturnType<typeof verifyTrees>
 }
@@ -35,8 +35,8 @@ async function startAt(paths: PathMap, ...before: readonly string[]): Promise<Ru
     table,
     pass: async (source, mirror = false) => {
       const from = target.writes
-      const result = await copyTree({ ...common, source, mirror, counts: newCounts(), ttls })
-      return { ...result, writes: target.writes - from }
+      await copyTree({ ...common, source, mirror, counts: newCounts(), ttls })
+      return { writes: target.writes - from }
     },
     apply: (events, mirror = false) => {
       const queued = events.map((event, at) => ({ event, index: at, arrivedMs: performance.now() }))
@@ -51,7 +51,7 @@ const SOURCE = treeOf('/a=1', '/d/', '/d/b=2', '/d/_h/', '/d/_h/c=3', '/empty/',
 
 test('everything arrives: directories, also empty ones, values, hidden keys, what is left of times', async () => {
   const { rig, pass, verify } = await start()
-  expect(await pass(SOURCE)).toMatchObject({ nodes: 8, extras: 0, writes: 8 })
+  expect(await pass(SOURCE)).toMatchObject({ writes: 8 })
   expect(await rig.show()).toEqual(['/a=1', '/d/', '/d/_h/', '/d/_h/c=3', '/d/b=2', '/empty/', '/t/+90', '/t/k=4+80'])
   expect(await verify(SOURCE)).toMatchObject({ equal: true, sourceNodes: 8, targetNodes: 8, differences: [] })
 })
@@ -78,18 +78,18 @@ test('a TTL that moved is refreshed without an event; one that came or went is w
 
 test('what only the target has stays and is counted; a mirror removes it', async () => {
   const { rig, pass, verify } = await start('/mine/', '/mine/x=1', '/d/', '/d/own=2', '/gone=3')
-  expect(await pass(SOURCE)).toMatchObject({ extras: 4 })
+  await pass(SOURCE)
   expect(await rig.show()).toEqual(expect.arrayContaining(['/mine/x=1', '/d/own=2', '/gone=3', '/d/b=2']))
   expect(await verify(SOURCE)).toMatchObject({ equal: true, extras: 4, extraPaths: expect.arrayContaining(['/mine']) })
   expect(await verify(SOURCE, true)).toMatchObject({ equal: false, differenceCount: 4 })
-  expect(await pass(SOURCE, true)).toMatchObject({ extras: 0 })
+  await pass(SOURCE, true)
   expect(await verify(SOURCE, true)).toMatchObject({ equal: true, extras: 0 })
 })
 
 test('a later pass removes what this run had copied and the source no longer has, and nothing else', async () => {
   const { rig, pass } = await start('/d/', '/d/own=2')
   await pass(SOURCE)
-  expect(await pass(treeOf('/a=1'))).toMatchObject({ extras: 1 })
+  await pass(treeOf('/a=1'))
   expect(await rig.show()).toEqual(['/a=1', '/d/', '/d/own=2'])
 })
 
@@ -162,7 +162,7 @@ test('a directory that went and came again by itself, with a key in it, is still
   await apply([set('/d/deep/x', '1'), remove('/d', true), set('/d/deep/y', '2'), remove('/d/deep/y')])
   expect(await rig.show()).toEqual(['/d/', '/d/deep/'])
   expect(await verify(treeOf())).toMatchObject({ equal: false, extras: 0, differenceCount: 2 })
-  expect(await pass(treeOf())).toMatchObject({ extras: 0 })
+  await pass(treeOf())
   expect(await rig.show()).toEqual([])
 })
 

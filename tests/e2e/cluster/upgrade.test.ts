@@ -51,7 +51,7 @@ test.for([1, 2, 3].flatMap((level) => ['first', 'last'].map((order) => [level, o
       for (const one of members.map((other) => clientOf(other))) {
         await one.get('/', { quorum: true })
         await one.txn(TRANSACTION)
-        expect((await one.renew(['/lease'], { ttl: 600 })).missing).toEqual([])
+        expect((await one.renew(['/lease'], { ttl: 600 })).failed).toEqual([])
       }
     }
     await endWrites(3)

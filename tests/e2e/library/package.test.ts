@@ -82,7 +82,7 @@ test('a program of CommonJS may require both', async () => {
   expect(await run(project, NODE, 'serve.cjs')).toBe('function function musterd\n')
 })
 
-test('the client loads nothing of the server, and of packages only undici', async () => {
+test('the client loads nothing of the server, and of packages only undici and p-map', async () => {
   await writeFile(
     join(project, 'light.js'),
     `import { registerHooks } from 'node:module'
@@ -93,7 +93,7 @@ test('the client loads nothing of the server, and of packages only undici', asyn
   )
   const loaded = (await run(project, NODE, 'light.js')).split('\n').filter((url) => url.startsWith('file:'))
   const packages = loaded.flatMap((url) => /.*\/node_modules\/((?:@[^/]+\/)?[^/]+)\//.exec(url)?.[1] ?? [])
-  expect([...new Set(packages)].sort()).toEqual(['musterd', 'undici'])
+  expect([...new Set(packages)].sort()).toEqual(['musterd', 'p-map', 'undici'])
   const folders = loaded.flatMap((url) => /\/musterd\/dist\/src\/((?:agents\/|platform\/)?[^/]+)/.exec(url)?.[1] ?? [])
   const platform = [
     'cluster-identity',

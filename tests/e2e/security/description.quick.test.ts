@@ -34,15 +34,15 @@ test("the manual's description reaches options, certificates and connection file
 })
 
 test.each([
-  ['', 'expected names'],
+  ['- a', 'expected names'],
   ['members: {}', 'members: expected at least one'],
-  ['members: { a: { hots: x } }', 'members: a: unknown field "hots"'],
+  ['members: { a: { hots: x } }', 'members.a: unknown field "hots"'],
   ['members: { ../a: { host: x } }', 'members: ../a: A name has'],
-  ['members: { a: { host: 0.0.0.0 } }', 'members: a: host: Expected the address'],
+  ['members: { a: { host: 0.0.0.0 } }', 'members.a.host: Expected the address'],
   ['members: { a: { host: x, client-port: http } }', 'members: a: Expected two different ports'],
   ['members: { a: { host: x }, b: { host: x } }', 'has this host and port already'],
   ['members: { a: { host: x } }\nplain: no', 'plain: expected true or false'],
-  ['members: { a: { host: x } }\nendpoints: http://x:1', 'endpoints: expected https'],
+  ['members: { a: { host: x } }\nendpoints: http://x:1', 'endpoints[0]: expected https'],
 ])('%j is refused', (text, message) => {
   expect(() => parseDescription(text)).toThrow(message)
 })

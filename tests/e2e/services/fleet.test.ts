@@ -147,7 +147,7 @@ test('lean clients go back to their own members after a rolling restart, and tak
   await eventually('all are back', async () => expect(await places()).toEqual(before) ?? true, 90_000)
 })
 
-test('an acknowledged renewal outlives its leader and a restart of all members, and 1.1.0 then refuses the data', async () => {
+test('an acknowledged renewal outlives its leader and a restart of all members', async () => {
   const cluster = await startCluster()
   const client = connect({ endpoints: cluster.urls })
   await client.set('/k', 'v', { ttl: 3 })

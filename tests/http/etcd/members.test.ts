@@ -1,8 +1,7 @@
-/** Changing the members over HTTP: every status and sentence, as etcd 3.4 was heard to say them. */
+/** Changing the members over HTTP: every status, as etcd 3.4 has it. */
 import { afterAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
 import { putUser } from '../../../src/auth/records.ts'
 import type { MemberChangeAnswer } from '../../../src/http/ports.ts'
-import { jsonFault } from '../../../src/http/request/go-json.ts'
 import { FakeMemberChanges } from '../../support/fake-member-changes.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
@@ -33,7 +32,7 @@ async function said(method: string, path: string, body?: string, type?: string):
 }
 
 const GOOD = '{"peerURLs":["http://b:2380","http://a:2380"],"name":"ignored"}'
-const STRUCTURE = 'Go value of type struct { PeerURLs []string "json:\\"peerURLs\\"" }'
+const NOT_THE_FORM = 'the body is not JSON of the form {"peerURLs":["http://host:port"]}'
 const fails = (reason: Extract<MemberChangeAnswer, { ok: false }>['reason']): MemberChangeAnswer =>
   reason === 'failed' ? { ok: false, reason, why: 'b (b2) was "away"' } : { ok: false, reason }
 
@@ -56,35 +55,30 @@ describe('POST', () => {
   })
 
   test.each([
-    ['', 'unexpected end of JSON input'],
-    ['x', "invalid character 'x' looking for beginning of value"],
+    ...['', 'x', '[]', '"s"', '1', 'true', '{"peerURLs":"x"}', '{"peerURLs":{}}', '{"peerURLs":[1]}'].map((body) => [
+      body,
+      NOT_THE_FORM,
+    ]),
     ['{}', 'no valid URLs given'],
     ['null', 'no valid URLs given'],
-    ['[]', `json: cannot unmarshal array into ${STRUCTURE}`],
-    ['"s"', `json: cannot unmarshal string into ${STRUCTURE}`],
-    ['1', `json: cannot unmarshal number into ${STRUCTURE}`],
-    ['true', `json: cannot unmarshal bool into ${STRUCTURE}`],
-    ['{"peerURLs":"x"}', 'json: cannot unmarshal string into Go struct field .peerURLs of type []string'],
-    ['{"peerURLs":{}}', 'json: cannot unmarshal object into Go struct field .peerURLs of type []string'],
-    ['{"peerURLs":[1]}', 'json: cannot unmarshal number into Go struct field .peerURLs of type string'],
     ['{"peerURLs":[null]}', 'URL scheme must be http, https, unix, or unixs: '],
     ['{"peerURLs":["ftp://h:1"]}', 'URL scheme must be http, https, unix, or unixs: ftp://h:1'],
     ['{"peerURLs":["h:1"]}', 'URL scheme must be http, https, unix, or unixs: h:1'],
-    ['{"peerURLs":["127.0.0.1:1"]}', 'parse "127.0.0.1:1": first path segment in URL cannot contain colon'],
+    ['{"peerURLs":["127.0.0.1:1"]}', 'URL scheme must be http, https, unix, or unixs: 127.0.0.1:1'],
     ['{"PEERurls":["http://h"]}', 'URL address does not have the form "host:port": http://h'],
     ['{"peerURLs":["http://h:1/"]}', 'URL must not contain a path: http://h:1/'],
-    ['{"peerURLs":["http://h:a"]}', 'parse "http://h:a": invalid port ":a" after host'],
-    ['{"peerURLs":["http://[::1:1"]}', `parse "http://[::1:1": missing ']' in host`],
-    ['{"peerURLs":["http://a b:1"]}', 'parse "http://a b:1": invalid character " " in host name'],
-    ['{"peerURLs":["http://a\\n:2380"]}', 'parse "http://a\\n:2380": net/url: invalid control character in URL'],
-    ['{"peerURLs":["http://a\\u007f:1"]}', 'parse "http://a\\x7f:1": net/url: invalid control character in URL'],
     [`{"peerURLs":["http://${'a'.repeat(2050)}:1"]}`, 'a URL has 2048 characters at most'],
     [JSON.stringify({ peerURLs: Array(65).fill('http://a:1') }), 'too many URLs: a member has 64 at most'],
-    ['{"peerURLs":["http://%zz:1"]}', 'parse "http://%zz:1": invalid URL escape "%zz"'],
+    ...['h:a', '[::1:1', 'a b:1', 'a\n:2380', 'a\x7f:1', '%zz:1', 'u@h:1', 'h:1?q', 'h:1#f', 'h:65536', 'a\\b:1'].map(
+      (rest) => [
+        JSON.stringify({ peerURLs: [`http://${rest}`] }),
+        `URL address does not have the form "host:port": http://${rest}`,
+      ],
+    ),
   ])('of %s is answered 400: %s', async (body, message) => {
     const answer = await ask('POST', '', body)
     expect(answer.status).toBe(400)
-    expect(answer.body).toBe(JSON.stringify({ message }))
+    expect(JSON.parse(answer.body)).toEqual({ message })
     expect(http.member.memberChanges.asked).toEqual([])
   })
 
@@ -166,51 +160,16 @@ describe('PUT', () => {
     expect(await said('PUT', '', '{', 'text/plain')).toBe('405 Method Not Allowed\n')
     expect(await said('PUT', '/zz', '{', 'text/plain')).toBe('404 {"message":"No such member: zz"}')
     expect((await ask('PUT', '/ab', '{', 'text/plain')).status).toBe(415)
-    expect(await said('PUT', '/ab', '{')).toBe('400 {"message":"unexpected end of JSON input"}')
+    expect(await said('PUT', '/ab', '{')).toBe(`400 ${JSON.stringify({ message: NOT_THE_FORM })}`)
   })
 })
 
-test.each([
-  ['{"peerURLs":[]}{', "invalid character '{' after top-level value"],
-  ['{"a":tru}', "invalid character '}' in literal true (expecting 'e')"],
-  ['{"a" 1}', "invalid character '1' after object key"],
-  ['{a:1}', "invalid character 'a' looking for beginning of object key string"],
-  ['{"a":1,}', "invalid character '}' looking for beginning of object key string"],
-  ['{"a":1 2}', "invalid character '2' after object key:value pair"],
-  ['[1 2]', "invalid character '2' after array element"],
-  ['{"a":"\\x"}', "invalid character 'x' in string escape code"],
-  ['"\\u00g0"', "invalid character 'g' in \\u hexadecimal character escape"],
-  ['"a\nb"', "invalid character '\\n' in string literal"],
-  ['{"a":01}', "invalid character '1' after object key:value pair"],
-  ['{"a":1.}', "invalid character '}' after decimal point in numeric literal"],
-  ['{"a":1e}', "invalid character '}' in exponent of numeric literal"],
-  ['{"a":-}', "invalid character '}' in numeric literal"],
-  ['{"a":[1,{"b":null}],"c":-0.5e+7,"d":"\\u00e9"} ', undefined],
-])('of %s Go says %s', (text, fault) => {
-  expect(jsonFault(text)).toBe(fault)
-})
-
-describe('nesting', () => {
-  const many = (piece: string, count: number) => piece.repeat(count)
-  test.each([
-    ['[', 10_000, 'unexpected end of JSON input'],
-    ['[', 10_001, "invalid character '[' exceeded max depth"],
-    ['{"a":', 10_000, 'unexpected end of JSON input'],
-    ['{"a":', 10_001, "invalid character '{' exceeded max depth"],
-    ['[{"a":', 6000, "invalid character '[' exceeded max depth"],
-    ['[', 900_000, "invalid character '[' exceeded max depth"],
-  ])('of %s times %i is answered as Go says it', async (piece, count, message) => {
-    expect(await said('POST', '', many(piece, count))).toBe(`400 ${JSON.stringify({ message })}`)
-    expect(await said('PUT', '/ab', many(piece, count))).toBe(`400 ${JSON.stringify({ message })}`)
-  })
-
-  test('within the limit is no fault', () => {
-    expect(jsonFault(`${many('[', 10_000)}${many(']', 10_000)}`)).toBeUndefined()
-    expect(jsonFault(`${many('[', 10_001)}${many(']', 10_001)}`)).toBe("invalid character '[' exceeded max depth")
-    expect(jsonFault(`${many('{"a":', 10_000)}[]${many('}', 10_000)}`)).toBe("invalid character '[' exceeded max depth")
-    expect(jsonFault(`${many('[{"a":{},"b":', 4999)}[1,[]]${many('}]', 4999)}`)).toBe(undefined)
-  })
-})
+test.each(['['.repeat(900_000), '['.repeat(400_000) + ']'.repeat(400_000)])(
+  'deep nesting is refused: %#',
+  async (body) => {
+    expect(await said('POST', '', body)).toBe(`400 ${JSON.stringify({ message: NOT_THE_FORM })}`)
+  },
+)
 
 test('an administrator who is none any more when the body has come changes nothing', async () => {
   await useOwnServer()

@@ -109,10 +109,10 @@ describe('where parameters come from', () => {
     expect(command('PUT', '&&value=x&=&')).toMatchObject({ value: 'x' })
   })
 
-  test('plus is a space, escapes are UTF-8, other bytes are replaced one by one', () => {
+  test('plus is a space, escapes are UTF-8, other bytes are replaced', () => {
     expect(command('PUT', '', 'value=a+b%2Bc%20d')).toMatchObject({ value: 'a b+c d' })
     expect(command('PUT', '', 'value=%C3%A9\xc3\xa9')).toMatchObject({ value: 'éé' })
-    expect(command('PUT', '', 'value=%e2%82%ff')).toMatchObject({ value: '\ufffd\ufffd\ufffd' })
+    expect(command('PUT', '', 'value=%e2%82%ff')).toMatchObject({ value: '\ufffd\ufffd' })
     expect(command('PUT', '', 'v%61lue=x%3D%26')).toMatchObject({ value: 'x=&' })
   })
 

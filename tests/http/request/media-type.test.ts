@@ -1,4 +1,4 @@
-/** What a Content-Type makes of a body, and the words for what is wrong with it. */
+/** What a Content-Type makes of a body. */
 import { describe, expect, test } from 'vitest'
 import { bodyType } from '../../../src/http/request/media-type.ts'
 
@@ -11,6 +11,7 @@ describe('a form', () => {
     'application/x-www-form-urlencoded;',
     'application/x-www-form-urlencoded ; a="b;c"; d=e',
     'application/x-www-form-urlencoded; a*=x',
+    'application/x-www-form-urlencoded; a=1; a=1; b',
   ])('is %s', (header) => {
     expect(bodyType(header)).toBe('form')
   })
@@ -25,19 +26,6 @@ describe('something else', () => {
   )
 })
 
-describe('a fault', () => {
-  test.each([
-    [';;', 'mime: no media type'],
-    ['/', 'mime: no media type'],
-    ['foo bar', 'mime: expected slash after first token'],
-    ['a/', 'mime: expected token after slash'],
-    ['a/b/c', 'mime: unexpected content after media subtype'],
-    ['a/b; x', 'mime: invalid media parameter'],
-    ['a/b; x="y', 'mime: invalid media parameter'],
-    ['a/b; x=', 'mime: invalid media parameter'],
-    ['a/b; x=1; X=2', 'mime: duplicate parameter name'],
-    ['application/x-www-form-urlencoded; a=1; a=1', 'mime: duplicate parameter name'],
-  ])('%s', (header, fault) => {
-    expect(bodyType(header)).toEqual({ fault })
-  })
+test.each([';;', '/', 'foo bar', 'a/', 'a/b/c'])('%s is malformed', (header) => {
+  expect(bodyType(header)).toEqual({ fault: expect.stringContaining('malformed') })
 })

@@ -1,13 +1,14 @@
 /** Code behind a request that throws: that request ends with 500 and a line, and nothing else does. */
+
 import { AssertionError } from 'node:assert'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { HttpLog } from '../../../src/http/ports.ts'
+import type { Log } from '../../../src/platform/logger.ts'
 import { FakeMember } from '../../support/fake-member.ts'
 import { type HttpMember, requestText, startHttp } from '../../support/http-member.ts'
 import { exchange, parseAnswer } from '../../support/raw-http.ts'
 
 const lines: string[] = []
-const log: HttpLog = { debug() {}, info() {}, warn() {}, error: (_, message) => void lines.push(message) }
+const log: Log = { debug() {}, info() {}, warn() {}, error: (_, message) => void lines.push(message) }
 
 /** Breaks where it is told to. */
 class BrokenMember extends FakeMember {

@@ -309,8 +309,7 @@ test('a large fleet is looked at more seldom, but in time to hold a service with
     const watch = rig.newWatch()
     await watch.look()
     using timer = vi.spyOn(globalThis, 'setTimeout')
-    watch.begin()
-    watch.end()
+    watch.begin(AbortSignal.abort())
     return timer.mock.lastCall[1]
   }
   register('many', 10_000, 30)

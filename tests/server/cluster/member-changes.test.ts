@@ -1,6 +1,5 @@
 /** Which changes of the members are refused before they are asked for (`--strict-reconfig-check`), and what is told of the others. */
 import { describe, expect, test } from 'vitest'
-import { Durations } from '../../../src/platform/metrics.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import type { MemberAnswer } from '../../../src/replica/membership/member-changes.ts'
 import type { MemberRequest } from '../../../src/replica/membership/member-entry.ts'
@@ -54,8 +53,7 @@ function makeChanges({ others, unstarted = [], learners = [], isStrict = true, a
     transport: {
       status: () =>
         Object.entries(others).map(([id, connectedSinceMs]) => ({
-          ...{ id: memberId(id), urls: [], lastHeardMs: undefined, roundTripMs: 0, queuedBytes: 0 },
-          roundTrips: new Durations([]),
+          ...{ id: memberId(id), urls: [], queuedBytes: 0 },
           ...{ connectedSinceMs, lastFailure: undefined, traffic: {} as never },
         })),
     },

@@ -1,5 +1,5 @@
 /** A member watches its room as it is used up, and has the database give back what was deleted. The disk is a fake: no root, no real full disk. */
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type { Room } from '../../../src/disk/usage.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { SpaceWatch } from '../../../src/server/health/disk-space.ts'
@@ -54,7 +54,6 @@ function watchOver(disk: FakeDisk) {
     },
     changed: () => void stages.push(watch.stage),
   })
-  onTestFinished(() => watch.end())
   return { watch, alarms, stages }
 }
 
@@ -146,7 +145,6 @@ function watchSmallDisk() {
     eventHistoryBytes: 64 * MIB,
     changed() {},
   })
-  onTestFinished(() => watch.end())
   const stateAt = async (freeMib: number): Promise<string> => {
     disk.freeMib = freeMib
     await eventually('a measurement', async () => {

@@ -1,8 +1,10 @@
 /** A member knows how old its data may be, and sends watchers away when that is too old. */
+
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { Alarms } from '../../../src/replica/health/alarms.ts'
 import { Freshness } from '../../../src/server/health/freshness.ts'
+import { testSignal } from '../../support/scratch.ts'
 
 function member(isAlone) {
   vi.useFakeTimers()
@@ -16,7 +18,7 @@ function member(isAlone) {
   }
   const freshness = new Freshness(replica, { monotonicMs: () => Date.now() }, 1000)
   const sendWaitersAway = vi.fn()
-  freshness.begin({ sendWaitersAway })
+  freshness.begin({ sendWaitersAway }, testSignal())
   return { freshness, reads, sendWaitersAway, alarms: replica.alarms }
 }
 

@@ -30,7 +30,7 @@ test.for([
   expect(Math.floor(storeLimitOf(memory * MIB) / MIB)).toBe(store)
 })
 
-test('a small member keeps up with any store that its heap could hold in release 1.0.0', () => {
+test('a small member keeps up with any store that its heap could hold without the limits', () => {
   expect([isOut(120 * MIB, 256 * MIB), isOut(128 * MIB, 256 * MIB)]).toEqual([false, true])
   expect(fitsWithSnapshot(60 * MIB, 60 * MIB, 256 * MIB)).toBe(true)
 })

@@ -1,9 +1,11 @@
 /** When a member takes itself for too busy to hear its clients, and what then goes first. */
+
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SILENT } from '../../../src/agents/log.ts'
 import { SharedRenewals } from '../../../src/server/clients/shared-renewals.ts'
 import { Overload } from '../../../src/server/health/overload.ts'
 import { HandshakeLine } from '../../../src/server/tls/handshake-line.ts'
+import { testSignal } from '../../support/scratch.ts'
 
 function start() {
   vi.useFakeTimers({ toFake: ['Date', 'setInterval', 'setTimeout', 'setImmediate'] })
@@ -13,7 +15,7 @@ function start() {
     vi.useRealTimers()
   })
   const overload = new Overload(SILENT)
-  overload.begin()
+  overload.begin(testSignal())
   /** The loop is held for so long, and then runs its timers. */
   const stall = (ms) => {
     vi.setSystemTime(Date.now() + ms)

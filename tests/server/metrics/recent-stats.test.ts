@@ -1,5 +1,5 @@
 /** An hour of figures in a ring: rates from counts, gaps, and clocks that jump. */
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { RecentStats } from '../../../src/server/metrics/recent-stats.ts'
 
 const START_MS = Date.UTC(2026, 10, 21, 17, 25)
@@ -21,7 +21,6 @@ beforeEach(() => {
   }
   figures = new RecentStats(sources, () => nowMs)
 })
-afterEach(() => figures.end())
 
 /** Takes so many samples, at their times. */
 function samples(count: number): void {

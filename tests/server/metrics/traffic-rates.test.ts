@@ -1,11 +1,13 @@
 /** How much goes between members, per second. */
+
 import { expect, test } from 'vitest'
 import { TrafficMeter } from '../../../src/server/metrics/traffic-rates.ts'
+import { testSignal } from '../../support/scratch.ts'
 
 test('a rate is what came between two looks, and goes back to zero when nothing comes', () => {
   const counts = { sentAppends: 10, sentBytes: 1000, receivedAppends: 0, receivedBytes: 0 }
   let nowMs = 5_000
-  const meter = new TrafficMeter(counts, () => nowMs)
+  const meter = new TrafficMeter(counts, () => nowMs, testSignal())
   expect(meter.rates).toEqual({ sentAppends: 0, sentBytes: 0, receivedAppends: 0, receivedBytes: 0 })
   counts.sentAppends += 30
   counts.sentBytes += 4000
@@ -18,5 +20,4 @@ test('a rate is what came between two looks, and goes back to zero when nothing 
   nowMs += 1_000
   meter.look()
   expect(meter.rates).toEqual({ sentAppends: 0, sentBytes: 0, receivedAppends: 0, receivedBytes: 0 })
-  meter.end()
 })

@@ -3,13 +3,13 @@
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { beforeEach, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { REQUEST_FILE, REQUEST_MS_MAX, requestText } from '../../../src/auth/lost-password.ts'
 import { checkPassword } from '../../../src/auth/password.ts'
 import { LostPassword } from '../../../src/server/recovery/lost-password.ts'
 import { AuthRig } from '../../support/auth-rig.ts'
 import { eventually } from '../../support/eventually.ts'
-import { scratchDir } from '../../support/scratch.ts'
+import { scratchDir, testSignal } from '../../support/scratch.ts'
 
 const NOW_MS = 1_800_000_000_000
 
@@ -27,7 +27,7 @@ beforeEach(async () => {
 
 function begin(): void {
   const note = (_fields: object, sentence: string): void => void said.push(sentence)
-  const lost = new LostPassword({
+  new LostPassword({
     directory,
     member: {
       store: rig.rig.store,
@@ -39,8 +39,8 @@ function begin(): void {
     },
     clock: { wallMs: () => NOW_MS },
     log: { debug: note, info: note, warn: note, error: note },
+    stopping: testSignal(),
   })
-  onTestFinished(() => lost.end())
 }
 
 const ask = async (text: string) => writeFile(join(directory, REQUEST_FILE), text)

@@ -4,7 +4,8 @@ import { expect, test, vi } from 'vitest'
 import { readEtcd } from '../../../src/disk/etcd/read-etcd.ts'
 import * as takeoverFile from '../../../src/disk/etcd/takeover-file.ts'
 import { serverConfig } from '../../../src/entry/server-settings.ts'
-import { askFounding, FoundingServer } from '../../../src/peer/founding.ts'
+import { askFounding } from '../../../src/peer/founding.ts'
+import { WaitingPort } from '../../../src/peer/waiting-port.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import { placeOf } from '../../../src/server/start/takeover-cluster.ts'
 import { add, dataDirOf, SELF, version } from '../../disk/etcd/written-log.ts'
@@ -21,7 +22,7 @@ test('a promise that is being written when the port closes is waited for: the ca
   const config = serverConfig({}, dataDir, { peer, client: 1 })
   const disk = Promise.withResolvers<void>()
   const writeNote = vi.spyOn(takeoverFile, 'writeNote').mockReturnValueOnce(disk.promise)
-  const close = vi.spyOn(FoundingServer.prototype, 'close')
+  const close = vi.spyOn(WaitingPort.prototype, 'close')
   const ended = vi.fn()
   const waiting = placeOf({ data, config, tls: undefined, log, signal: over.signal }).catch(ended)
 

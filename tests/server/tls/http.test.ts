@@ -206,7 +206,7 @@ describe('one port for http and https', () => {
     const { side } = await openRig({ certFile, keyFile })
     const loading = { phase: 'reading', rows: 0, share: 0, sentence: 'loading' } as const
     const early = new LoadingServer({
-      ...{ log, limits: {}, hostWhitelist: [], makeSecureServer: side.createServer, name: 'a', version: '1.0.0' },
+      ...{ log, limits: {}, hostWhitelist: [], makeSecureServer: side.createServer, name: 'a', version: '2.0.0' },
       loading: () => loading,
     })
     onTestFinished(() => early.close())

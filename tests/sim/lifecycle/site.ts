@@ -3,7 +3,7 @@
  *
  * Unlike `../world.ts` it knows no member ids. Who a machine is comes out of its own start. Owns: time, who can reach whom, the trace.
  */
-import type { Log } from '../../../src/replica/ports.ts'
+import type { Log } from '../../../src/platform/logger.ts'
 import { SimFailure } from '../failure.ts'
 import { Prng } from '../prng.ts'
 import { ROOMY, type WorldSettings } from '../settings.ts'

@@ -121,7 +121,7 @@ describe('where trees part', () => {
   })
 })
 
-test('long values are hashed a few at a time, and give the digest and landmarks of release 1.0.0', () => {
+test('long values are hashed a few at a time, and give the digest and landmarks of 1.3.0', () => {
   const { store } = treeOf(keysOf(1500), (key) => (key.endsWith('0') ? 'x'.repeat(100_000) : key))
   const landmarks = new Landmarks()
   const steps = store.digestSteps(landmarks)

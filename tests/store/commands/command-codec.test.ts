@@ -97,7 +97,7 @@ test('the encoding for new kinds carries all sorts of fields', () => {
   )
 })
 
-/** A command of each kind, with the bytes that release 1.1.0 made of it. */
+/** A command of each kind, with the bytes that stored logs of format 3 have. */
 const RELEASED = JSON.parse(readFileSync(join(import.meta.dirname, 'released-commands.json'), 'utf8'))
 
 test('released bytes stay as they are', () => {

@@ -44,7 +44,7 @@ test.each([
   expect((await takeIn([marks, ...nodes])).batches.map((batch) => batch.length)).toEqual(sizes)
 })
 
-test('what release 1.0.0 sends of a removed directory reaches neither the store nor the disk', async () => {
+test('what a snapshot of format 2 holds of a removed directory reaches neither the store nor the disk', async () => {
   const rig = new StoreRig()
   for (const path of ['/gone/old', '/back/old', '/back/sub/old']) rig.do(command.set(path, 'v'))
   const left = rowsOf(rig).nodes.filter(([key]) => key.lastIndexOf('/') > 1)

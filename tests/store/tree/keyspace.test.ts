@@ -2,7 +2,6 @@
 import { describe, expect, test } from 'vitest'
 import type { Command } from '../../../src/store/commands/command.ts'
 import { EXPIRED_COUNT_MAX } from '../../../src/store/commands/command.ts'
-import { isFailure } from '../../../src/store/commands/outcome.ts'
 import { viewNode } from '../../../src/store/tree/node.ts'
 import { command, StoreRig, ttl, WALL_MS } from '../../support/store-rig.ts'
 
@@ -120,7 +119,7 @@ describe('reading', () => {
     ['/dir/child/x/y', '104 /dir/child'],
   ])('%s answers %s', (path, wanted) => {
     const found = furnished().store.tree.get(path)
-    expect(isFailure(found) ? `${found.code} ${found.cause}` : found.key).toBe(wanted)
+    expect('ok' in found ? `${found.code} ${found.cause}` : found.key).toBe(wanted)
   })
 
   test('the root is a directory with indexes of zero', () => {

@@ -3,6 +3,7 @@
  *
  * Owns: `*`, `?`, `[a-z]`, `[^a]` and `\` in patterns of keys; `*` stops at `/`.
  */
+import { posix } from 'node:path'
 import { FunctionError } from '../template/errors.ts'
 import { withoutTrailing } from '../template/text-builder.ts'
 
@@ -109,15 +110,7 @@ function malformed(): FunctionError {
 
 /** Go's path.Clean. */
 export function cleanPath(path: string): string {
-  const rooted = path.startsWith('/')
-  if (rooted && !/\/\.{0,2}(\/|$)/.test(path)) return path
-  const names: string[] = []
-  for (const name of path.split('/')) {
-    if (name === '' || name === '.') continue
-    if (name === '..' && names.length > 0 && names.at(-1) !== '..') names.pop()
-    else if (name !== '..' || !rooted) names.push(name)
-  }
-  return `${rooted ? '/' : ''}${names.join('/')}` || '.'
+  return withoutTrailing(posix.normalize(path), '/') || '/'
 }
 
 /** Go's path.Dir. */
@@ -127,7 +120,5 @@ export function dirOf(path: string): string {
 
 /** Go's path.Base. */
 export function baseOf(path: string): string {
-  if (path === '') return '.'
-  const trimmed = withoutTrailing(path, '/')
-  return trimmed === '' ? '/' : trimmed.slice(trimmed.lastIndexOf('/') + 1)
+  return path === '' ? '.' : posix.basename(path) || '/'
 }

@@ -3,6 +3,7 @@
  *
  * Owns: what the text will cost, which has to be known before `JSON.parse` begins, since nothing can stop that.
  */
+import { measureJson } from '../../../platform/json-size.ts'
 import { type Budget, CHAR_BYTES, checkDepth, ITEM_BYTES, MAP_BYTES } from '../template/budget.ts'
 import { FunctionError } from '../template/errors.ts'
 import { detached } from '../template/text-builder.ts'
@@ -34,26 +35,11 @@ export function parseJson(text: string, kind: 'object' | 'array', budget: Budget
   return fromJson(parsed)
 }
 
-/** By the punctuation outside of strings. */
 function charge(text: string, budget: Budget): void {
   budget.spend(text.length / CHARS_PER_STEP)
-  let items = 1
-  let maps = 0
-  let depth = 0
-  let isInString = false
-  for (let at = 0; at < text.length; at += 1) {
-    const char = text[at]
-    if (char === '"') isInString = !isInString
-    else if (isInString) at += char === '\\' ? 1 : 0
-    else if (char === ',') items += 1
-    else if (char === ']' || char === '}') depth -= 1
-    else if (char === '[' || char === '{') {
-      items += 1
-      maps += char === '{' ? 1 : 0
-      depth += 1
-      checkDepth(depth)
-    }
-  }
+  const { values, maps, depth } = measureJson(text)
+  checkDepth(depth)
+  const items = values + 1
   budget.spend(items * PARSED_ITEM_STEPS)
   budget.need(items * PARSED_ITEM_BYTES + maps * MAP_BYTES + text.length * CHAR_BYTES)
 }

@@ -6,7 +6,8 @@
  */
 
 import { existsSync } from 'node:fs'
-import { RenderError, reasonOf } from '../errors.ts'
+import { messageOf } from '../../../platform/coded-error.ts'
+import { RenderError } from '../errors.ts'
 import type { Budget } from '../template/budget.ts'
 import type { TemplateFunction } from '../template/functions.ts'
 import { Moment } from '../template/moment.ts'
@@ -85,7 +86,11 @@ export class Names {
     wanted.forEach(([key], at) => {
       const answer = answers[at]
       if (answer?.status === 'rejected' && !NO_SUCH_NAME.has(answer.reason?.code)) {
-        throw new RenderError('MUSTER_RENDER_LOOKUP', `a DNS look-up failed: ${reasonOf(answer.reason)}`, answer.reason)
+        throw new RenderError(
+          'MUSTER_RENDER_LOOKUP',
+          `a DNS look-up failed: ${messageOf(answer.reason)}`,
+          answer.reason,
+        )
       }
       this.#answers.set(key, answer?.status === 'fulfilled' ? answer.value : [])
     })

@@ -1,100 +1,81 @@
 /**
  * Options of the cluster: who its members are and how they reach each other.
  */
-import type { Option } from '../option.ts'
+import { optionGroup } from '../option.ts'
 
-export const CLUSTER_ROWS = {
+export const CLUSTER_ROWS = optionGroup('Cluster', {
   listenPeerUrls: {
     flag: 'listen-peer-urls',
     kind: 'urls',
-    group: 'Cluster',
     placeholder: 'URLS',
     fallback: 'http://localhost:2380',
     fallbackNote: 'http://localhost:2380, and http://localhost:7001 when that port is free',
-    scope: 'member',
     help: 'Where this member listens for the other members: a comma-separated list of http://ADDRESS:PORT or https://ADDRESS:PORT. ADDRESS is an IP address or localhost.',
   },
   initialAdvertisePeerUrls: {
     flag: 'initial-advertise-peer-urls',
     kind: 'urls',
-    group: 'Cluster',
     placeholder: 'URLS',
     fallback: 'http://localhost:2380',
-    scope: 'member',
     help: 'The URLs at which the other members reach this one. --initial-cluster must list the same URLs for it.',
   },
   initialCluster: {
     flag: 'initial-cluster',
     kind: 'cluster',
-    group: 'Cluster',
     placeholder: 'NAME=URL,…',
     fallback: '',
     fallbackNote: 'NAME=URL for each of the --initial-advertise-peer-urls',
-    scope: 'member',
     help: 'The first members and their peer URLs. For a member with several URLs, repeat its name. Ignored once there is data.',
   },
   initialClusterState: {
     flag: 'initial-cluster-state',
     kind: 'choice',
-    group: 'Cluster',
     placeholder: 'STATE',
     fallback: 'new',
     choices: ['new', 'existing'],
-    scope: 'member',
     help: 'Whether a member without data starts a new cluster or joins an existing one.',
   },
   initialClusterToken: {
     flag: 'initial-cluster-token',
     kind: 'text',
-    group: 'Cluster',
     placeholder: 'TOKEN',
     fallback: 'etcd-cluster',
-    scope: 'cluster',
+    isClusterWide: true,
     help: "A seed for the ids of the cluster and its members. Give clusters with the same URLs different tokens, so that they never accept each other's members.",
   },
   strictReconfigCheck: {
     flag: 'strict-reconfig-check',
     kind: 'switch',
-    group: 'Cluster',
     placeholder: 'BOOL',
     fallback: 'true',
-    scope: 'member',
     help: 'Refuse membership changes that would cost the cluster its majority (quorum).',
   },
   allowDowngrade: {
     flag: 'allow-downgrade',
     kind: 'switch',
-    group: 'Cluster',
     placeholder: 'BOOL',
     fallback: 'false',
-    scope: 'member',
     help: 'Keep a downgrade to 1.3.0 possible. While any member runs with this, the cluster enables no feature that 1.3.0 lacks. Features that are already in use stay enabled. See upgrade.md.',
   },
   updatePeerUrls: {
     flag: 'update-peer-urls',
     kind: 'switch',
-    group: 'Cluster',
     placeholder: 'BOOL',
     fallback: 'false',
-    scope: 'member',
     help: 'If the cluster lists this member at other URLs than --initial-advertise-peer-urls, update the list, as muster member update does.',
   },
   forceNewCluster: {
     flag: 'force-new-cluster',
     kind: 'switch',
-    group: 'Cluster',
     placeholder: 'BOOL',
     fallback: 'false',
-    scope: 'member',
     help: 'Make a new cluster of this member alone, with the data that it has, after the majority was lost for good. It acts once, and is then ignored until the member has been started without it.',
   },
   forceNewClusterFrom: {
     flag: 'force-new-cluster-from',
     kind: 'text',
-    group: 'Cluster',
     placeholder: 'ID',
     fallback: '',
-    scope: 'member',
     help: 'Do what --force-new-cluster does, even a second time, if this member belongs to the cluster with this id. The new cluster has another id, so later starts ignore the option.',
   },
-} as const satisfies Readonly<Record<string, Option>>
+})

@@ -1,17 +1,15 @@
 /**
  * Options for names of registered services, which a member answers itself. What the words mean is read by `src/agents/dns/settings.ts`.
  */
-import type { Option } from '../option.ts'
+import { optionGroup } from '../option.ts'
 
-export const DNS_ROWS = {
+export const DNS_ROWS = optionGroup('DNS', {
   listenDns: {
     flag: 'listen-dns',
     kind: 'text',
-    group: 'DNS',
     placeholder: 'ADDRESSES',
     fallback: '',
     fallbackNote: 'nowhere',
-    scope: 'member',
     help:
       'Where to serve DNS for registered services, over UDP and TCP: a comma-separated list of ADDRESS:PORT, port 53 where none is ' +
       'given. It needs no login, and shows what guests may read.',
@@ -19,52 +17,42 @@ export const DNS_ROWS = {
   dnsDomain: {
     flag: 'dns-domain',
     kind: 'text',
-    group: 'DNS',
     placeholder: 'DOMAINS',
     fallback: 'muster',
-    scope: 'member',
     help: 'The DNS domains to answer for: a comma-separated list, such as muster,consul or skydns.local.',
   },
   dnsDatacenter: {
     flag: 'dns-datacenter',
     kind: 'name',
-    group: 'DNS',
     placeholder: 'NAME',
     fallback: 'dc1',
-    scope: 'member',
     help: "The datacenter for clients of Consul: in names like web.service.dc1.consul, and in Consul's HTTP API.",
   },
   dnsForward: {
     flag: 'dns-forward',
     kind: 'text',
-    group: 'DNS',
     placeholder: 'SERVERS',
     fallback: '',
     fallbackNote: 'none: other names are refused',
-    scope: 'member',
     help: 'The upstream DNS servers for all other names: a comma-separated list. Only this machine and the clients of --dns-forward-for may use them.',
   },
   dnsForwardFor: {
     flag: 'dns-forward-for',
     kind: 'text',
-    group: 'DNS',
     placeholder: 'SUBNETS',
     fallback: '',
     fallbackNote: 'this machine only',
-    scope: 'member',
     help: 'Other clients whose queries are forwarded: a comma-separated list of subnets, or private for all private addresses.',
   },
   dnsMaxStaleMs: {
     flag: 'dns-max-stale',
     kind: 'integer',
-    group: 'DNS',
     placeholder: 'MS',
     unit: 'milliseconds',
     fallback: '0',
     fallbackNote: 'no limit',
     min: 0,
     max: 86_400_000,
-    scope: 'member',
     help: "Answer SERVFAIL while this member's data may be older than this, such as 10s, so that resolvers ask another member. Too low: names fail during an election. With any limit, they fail while the cluster has no majority.",
   },
-} as const satisfies Readonly<Record<string, Option>>
+})

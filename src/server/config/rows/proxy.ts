@@ -1,86 +1,72 @@
 /**
  * Options of a process that keeps no data and passes requests on to a cluster.
  */
-import type { Option } from '../option.ts'
+import { optionGroup } from '../option.ts'
 
-export const PROXY_ROWS = {
+export const PROXY_ROWS = optionGroup('Proxy', {
   proxy: {
     flag: 'proxy',
     kind: 'choice',
-    group: 'Proxy',
     placeholder: 'MODE',
     fallback: 'off',
     choices: ['off', 'on', 'readonly'],
-    scope: 'member',
     help: 'Run as a member (off), as a proxy for the members (on), or as a proxy that passes on reads only (readonly). A data directory that was used by a member or a proxy stays in that role, whatever this option says; with readonly, that of a member is refused.',
   },
   proxyConnection: {
     flag: 'proxy-connection',
     kind: 'text',
-    group: 'Proxy',
     placeholder: 'FILE',
     fallback: '',
-    scope: 'member',
     help: 'A connection file. The proxy finds the members at its endpoints and trusts its CA, so it needs no peer port. Requests without a login get its token, and the proxy then listens on loopback only.',
   },
   proxyFailureWaitMs: {
     flag: 'proxy-failure-wait',
     kind: 'integer',
-    group: 'Proxy',
     placeholder: 'MS',
     unit: 'milliseconds',
     fallback: '5000',
     min: 0,
     max: 3_600_000,
-    scope: 'member',
     help: 'How long the proxy skips a member that it could not reach. Too low: requests wait for dead members.',
   },
   proxyRefreshIntervalMs: {
     flag: 'proxy-refresh-interval',
     kind: 'integer',
-    group: 'Proxy',
     placeholder: 'MS',
     unit: 'milliseconds',
     fallback: '30000',
     min: 100,
     max: 86_400_000,
-    scope: 'member',
     help: 'How often the proxy asks for the list of members. Too high: new members get no requests for that long.',
   },
   proxyDialTimeoutMs: {
     flag: 'proxy-dial-timeout',
     kind: 'integer',
-    group: 'Proxy',
     placeholder: 'MS',
     unit: 'milliseconds',
     fallback: '1000',
     min: 0,
     max: 600_000,
-    scope: 'member',
     help: 'The timeout for connecting to a member. 0: as long as the system allows.',
   },
   proxyWriteTimeoutMs: {
     flag: 'proxy-write-timeout',
     kind: 'integer',
-    group: 'Proxy',
     placeholder: 'MS',
     unit: 'milliseconds',
     fallback: '5000',
     min: 0,
     max: 600_000,
-    scope: 'member',
     help: 'The timeout for sending a request to a member. 0: no limit.',
   },
   proxyReadTimeoutMs: {
     flag: 'proxy-read-timeout',
     kind: 'integer',
-    group: 'Proxy',
     placeholder: 'MS',
     unit: 'milliseconds',
     fallback: '0',
     min: 0,
     max: 86_400_000,
-    scope: 'member',
     help: 'The timeout for the next bytes of an answer from a member. 0: no limit, which watches need.',
   },
-} as const satisfies Readonly<Record<string, Option>>
+})

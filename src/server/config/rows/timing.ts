@@ -1,67 +1,62 @@
 /**
  * Options of time, which all members must agree on, and of what is kept of log and history.
  */
-import type { Option } from '../option.ts'
+import { optionGroup } from '../option.ts'
 
-export const TIMING_ROWS = {
+export const TIMING_ROWS = optionGroup('Timing', {
   heartbeatIntervalMs: {
     flag: 'heartbeat-interval',
     kind: 'integer',
-    group: 'Timing',
     placeholder: 'MS',
     unit: 'milliseconds',
     fallback: '100',
     min: 1,
     max: 10_000,
-    scope: 'cluster',
+    isClusterWide: true,
     help: 'How often the leader sends a heartbeat: about one round trip between members. Too low: needless work. Too high: --election-timeout has to grow with it.',
   },
   electionTimeoutMs: {
     flag: 'election-timeout',
     kind: 'integer',
-    group: 'Timing',
     placeholder: 'MS',
     unit: 'milliseconds',
     fallback: '1000',
     min: 5,
     max: 50_000,
-    scope: 'cluster',
+    isClusterWide: true,
     help: 'How long a member hears nothing from the leader before it starts an election; at least 5 heartbeats. Too low: a slow disk write causes elections. Too high: when a machine vanishes, writes wait that long.',
   },
+})
+
+export const HISTORY_ROWS = optionGroup('History', {
   snapshotCount: {
     flag: 'snapshot-count',
     kind: 'integer',
-    group: 'History',
     placeholder: 'N',
     unit: 'entries',
     fallback: '10000',
     min: 1,
     max: 10_000_000,
-    scope: 'member',
     help: 'How many applied entries the log keeps for members that fall behind. A member that is further behind gets a snapshot. Too low: every hiccup takes a snapshot. Too high: more memory. A value below 10000 also makes checkpoints more frequent.',
   },
   eventHistory: {
     flag: 'event-history',
     kind: 'integer',
-    group: 'History',
     placeholder: 'N',
     unit: 'events',
     fallback: '100000',
     min: 1,
     max: 100_000_000,
-    scope: 'member',
     help: 'How many past events are kept for watchers that ask with waitIndex. etcd keeps 1000. Too low: watchers that were away get error 401. Too high: more disk.',
   },
   eventHistoryBytes: {
     flag: 'event-history-bytes',
     kind: 'integer',
-    group: 'History',
     placeholder: 'BYTES',
     unit: 'bytes',
     fallback: '67108864',
     min: 65_536,
     max: 68_719_476_736,
-    scope: 'member',
     help: 'The most disk space that past events may take, in bytes. The oldest go first, whatever --event-history says.',
   },
-} as const satisfies Readonly<Record<string, Option>>
+})

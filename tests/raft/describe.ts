@@ -3,11 +3,11 @@
  *
  * Owns: the text, which scripts compare. Renders only; nothing reads it back. Leaves to others: when to log.
  */
-import type { Message } from './message.ts'
-import type { Ready } from './ready.ts'
-import type { RaftStatus } from './status.ts'
-import type { Entry, HardState, Membership, Proposal, SnapshotMeta } from './types.ts'
-import { EntryKind } from './types.ts'
+import type { Message } from '../../src/raft/message.ts'
+import type { Ready } from '../../src/raft/ready.ts'
+import type { RaftStatus } from '../../src/raft/status.ts'
+import type { Entry, HardState, Membership, Proposal, SnapshotMeta } from '../../src/raft/types.ts'
+import { EntryKind } from '../../src/raft/types.ts'
 
 /** For example `5/2 command 1#7 12B @300`: index and term, kind, origin and its number, size, stamp. */
 export function describeEntry(entry: Entry): string {

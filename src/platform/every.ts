@@ -1,0 +1,8 @@
+/** Periodic work in the background. */
+
+/** Runs `work` every `ms` until `signal` aborts. It does not keep the process alive. */
+export function every(ms: number, signal: AbortSignal, work: () => unknown): void {
+  if (signal.aborted) return
+  const timer = setInterval(work, ms).unref()
+  signal.addEventListener('abort', () => clearInterval(timer), { once: true })
+}
