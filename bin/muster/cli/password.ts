@@ -43,6 +43,7 @@ export async function askPassword(prompt: string, shown: NodeJS.WriteStream): Pr
   shown.write(prompt)
   try {
     const line = isTerminal ? await typedLine(() => end('SIGINT')) : String(await pipedLine())
+    if (Buffer.byteLength(line) > BYTES_MAX) throw new Error('a password is no longer than 64 KiB')
     return line.trim()
   } finally {
     restore()
@@ -62,7 +63,7 @@ async function pipedLine(): Promise<Buffer> {
     try {
       if (readSync(0, byte) === 0 || byte[0] === LINE_END) return Buffer.from(line)
       line.push(byte[0] as number)
-      if (line.length > BYTES_MAX) throw new Error('a password is no longer than 64 KiB')
+      if (line.length > BYTES_MAX) return Buffer.from(line)
     } catch (error) {
       if (!(error instanceof Error && 'code' in error)) throw error
       // Closed, or nothing that can be read: the same as empty.

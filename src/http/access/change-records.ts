@@ -1,8 +1,8 @@
 /**
  * A change of users, roles or tokens on behalf of a request.
  *
- * Owns: that its maker has the right at the moment in which it is decided, and the audit log. Leaves to others:
- * deciding and writing (`auth/`).
+ * Owns: that its maker has the right at the moment in which it is decided, and the audit log. Leaves to others: deciding and
+ * writing (`auth/`).
  */
 
 import type { FastifyRequest } from 'fastify'

@@ -1,8 +1,7 @@
 /**
  * `POST /muster/v1/txn`.
  *
- * Owns: rights for every key and the answers. Leaves to others: the body
- * (`transaction-body.ts`), what a transaction does (the store).
+ * Owns: rights for every key and the answers. Leaves to others: the body (`transaction-body.ts`), what a transaction does (the store).
  */
 
 import type { TransactionCommand } from '../../store/commands/command.ts'

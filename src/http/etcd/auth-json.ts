@@ -1,8 +1,8 @@
 /**
  * Users and roles as JSON: bodies that come in, answers that go out.
  *
- * Owns: that, as in etcd, what follows the first value of a body is ignored, and
- * the order of fields going out. Leaves to others: what is done with them (auth/).
+ * Owns: the shapes of bodies, and the order of fields going out. As in etcd, what follows the first value of a body is ignored.
+ * Leaves to others: what is done with them (auth/).
  */
 
 import * as v from 'valibot'
