@@ -35,8 +35,8 @@ test('a web page under a foreign name gets nothing from a member, at either port
   expect(await statusOf(clientPort, '/muster/v1/snapshot', pageAt('other.test'))).toBe(421)
   expect(await statusOf(clientPort, '/v2/keys/k', pageAt('solo.test'))).toBe(404)
   expect(await statusOf(clientPort, '/v2/keys/k', { host: 'other.test' })).toBe(404)
-  expect(await statusOf(peerPort, '/muster/v1/peer/rejoin', pageAt('other.test'), 'POST')).toBe(404)
-  expect(await statusOf(peerPort, '/muster/v1/peer/rejoin', { host: 'other.test' }, 'POST')).not.toBe(404)
+  expect(await statusOf(peerPort, '/muster/v1/peer/seat', pageAt('other.test'), 'POST')).toBe(404)
+  expect(await statusOf(peerPort, '/muster/v1/peer/seat', { host: 'other.test' }, 'POST')).not.toBe(404)
   expect(member.output).not.toContain('the peer port is open')
 })
 

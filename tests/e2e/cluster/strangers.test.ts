@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { Database } from '../../../src/disk/database.ts'
 import { greetingHeaders, STREAM_PATH, STREAM_PROTOCOL } from '../../../src/peer/handshake.ts'
+import { ROSTER_HEADER } from '../../../src/peer/schemas.ts'
 import { memberId } from '../../../src/raft/types.ts'
 import { saveState } from '../../../src/replica/saving/save-state.ts'
 import { bootstrap } from '../../../src/replica/start/bootstrap.ts'
@@ -153,11 +154,14 @@ describe('strangers', () => {
     await target.child.untilOutput(/refused a request that does not belong at the peer port/)
 
     // The worst: somebody who knows the handshake of a true member, and then sends garbage.
+    const listing = await fetch(`http://127.0.0.1:${other.spec.peerPort}/members`)
     const identity = {
       clusterId: String(headers['x-etcd-cluster-id']),
       memberId: idOf(other.name),
       heartbeatMs: 100,
       electionMs: 1_000,
+      levels: { inUse: 3, agreed: 4 },
+      roster: JSON.parse(String(listing.headers.get(ROSTER_HEADER))),
     }
     const greeting = [
       `GET ${STREAM_PATH} HTTP/1.1`,
