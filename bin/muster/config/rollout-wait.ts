@@ -3,7 +3,6 @@ import type { Command } from 'commander'
 import { type Comparison, compare, type Made } from '../../../src/agents/config/apply.ts'
 import { ConfigError } from '../../../src/agents/config/errors.ts'
 import { DURATION_MS_MAX } from '../../../src/agents/render/duration.ts'
-import { patiently } from '../../../src/agents/rollout/patiently.ts'
 import {
   type Applied,
   awaitOutcome,
@@ -12,6 +11,7 @@ import {
   type Outcome,
   type ProgressOptions,
 } from '../../../src/agents/rollout/progress.ts'
+import { withRetry } from '../../../src/agents/rollout/with-retry.ts'
 import type { ClusterClient } from '../../../src/client/cluster-client.ts'
 import { ApiError } from '../../../src/client/errors.ts'
 import type { Committed, TxnCondition } from '../../../src/client/keys/changes.ts'
@@ -193,7 +193,7 @@ async function takeBack(client: Keys, { prefix, span }: Applied, group: string):
   try {
     // Sending it again is safe: the second time the keys are no longer what the change left.
     const note = `revert of ${index}: the rollout of ${group} failed`
-    await patiently(() => client.revert(index, { note }), AbortSignal.timeout(REVERT_MS_MAX))
+    await withRetry(() => client.revert(index, { note }), AbortSignal.timeout(REVERT_MS_MAX))
     print([`Took back the change at index ${index}.`])
   } catch (error) {
     say(`could not take the change back; see ${historyCommand(prefix)}: ${failureText(error as Error)}`)

@@ -18,9 +18,9 @@ import { Archive } from './archive.ts'
 import { type FirstVersion, firstVersion } from './first-version.ts'
 import { LaneLoop } from './lane-loop.ts'
 import { Lead } from './lead.ts'
-import { patiently } from './patiently.ts'
 import type { CopyOptions } from './ports.ts'
 import { Trials } from './trials.ts'
+import { withRetry } from './with-retry.ts'
 
 /** For removing its keys at the end. Otherwise they expire, and a turn that does so stops the rollout. */
 const LEAVE_MS_MAX = { plain: 1_000, withTurn: 5_000 } as const
@@ -73,7 +73,7 @@ export class Copy {
     const { signal } = this.#gone
     const timer = setTimeout(() => this.#gone.abort(), this.#hasTurn ? LEAVE_MS_MAX.withTurn : LEAVE_MS_MAX.plain)
     const remove = (key: string): Promise<unknown> =>
-      patiently(() => client.delete(key, { signal, timeoutMs: LEAVE_MS_MAX.plain }), signal).catch(() => {})
+      withRetry(() => client.delete(key, { signal, timeoutMs: LEAVE_MS_MAX.plain }), signal).catch(() => {})
     this.#over.abort()
     await this.#running
     await this.#lead?.close()

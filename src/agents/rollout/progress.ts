@@ -17,7 +17,7 @@ import { type Failure, groupOf, type Lane, othersOf, SEEN, type State } from '..
 import { type RolloutStatus, statusOf } from '../../rollout/status.ts'
 import { readLanes } from './archive.ts'
 import { checkLane } from './freshness.ts'
-import { patiently } from './patiently.ts'
+import { withRetry } from './with-retry.ts'
 
 /** Each look lists all reports, so a large group is looked at less often. */
 const LOOK_MS = { min: 200, perCopy: 1, beforeWriting: 1_000 } as const
@@ -65,7 +65,7 @@ export async function awaitQuiet(
   const { group, signal, onStatus } = options
   let busyMs = performance.now()
   for (let wasBusy = false; ; await pause(LOOK_MS.beforeWriting, signal)) {
-    const all = await patiently(() => readLanes(client, group, signal), signal)
+    const all = await withRetry(() => readLanes(client, group, signal), signal)
     const concerned = all.filter((lane) => lane.reports.size > 0 && concerns(change, lane))
     const busy = concerned.filter((lane) => isUnderWay(lane, othersOf(lane, all)))
     for (const lane of busy) onStatus(lane.directory, statusOf(lane) as RolloutStatus)
@@ -74,7 +74,7 @@ export async function awaitQuiet(
     wasBusy = busy.length > 0
     if (wasBusy) busyMs = performance.now()
     if (wasBusy || hasJustFailed) continue
-    const checked = await Promise.all(concerned.map((lane) => patiently(() => checkLane(client, lane, signal), signal)))
+    const checked = await Promise.all(concerned.map((lane) => withRetry(() => checkLane(client, lane, signal), signal)))
     if (checked.every(({ seen }) => seen >= 0) || performance.now() > busyMs + BEHIND_MS_MAX)
       return checked.flatMap(({ guards }) => guards)
   }
@@ -84,7 +84,7 @@ export async function awaitQuiet(
 export async function awaitOutcome(client: Keys, applied: Applied, options: ProgressOptions): Promise<Outcome> {
   const { signal } = options
   try {
-    const all = await patiently(() => readLanes(client, options.group, signal), signal)
+    const all = await withRetry(() => readLanes(client, options.group, signal), signal)
     const listening = all.filter((lane) => lane.reports.size > 0 && concerns({ prefix: applied.prefix }, lane))
     const heard = new Set(listening.filter((lane) => concerns(applied, lane)).map(groupOf))
     if (heard.size === 0) return { kind: listening.length === 0 ? 'unheard' : 'untouched' }
@@ -95,7 +95,7 @@ export async function awaitOutcome(client: Keys, applied: Applied, options: Prog
     for (;;) {
       const obstacles: Outcome[] = []
       for (const progress of watched) {
-        const outcome = await patiently(() => progress.look(), signal)
+        const outcome = await withRetry(() => progress.look(), signal)
         if (outcome?.kind === 'failed' || outcome?.kind === 'replaced') return outcome
         if (outcome?.kind === 'done') open.delete(progress)
         else if (outcome !== undefined) obstacles.push(outcome)

@@ -1,0 +1,17 @@
+/** Retries a request until the signal aborts: an election is no reason to give up. */
+import { ClientError } from '../../client/errors.ts'
+import { pause } from '../../platform/backoff.ts'
+
+const PAUSE_MS = 200
+
+/** Not p-retry, which rejects a success that arrives after the abort. A revert that took effect would be reported as failed. */
+export async function withRetry<T>(request: () => Promise<T>, signal: AbortSignal): Promise<T> {
+  for (; ; await pause(PAUSE_MS, signal)) {
+    signal.throwIfAborted()
+    try {
+      return await request()
+    } catch (error) {
+      if (!(error instanceof ClientError) || !error.retriable) throw error
+    }
+  }
+}
